@@ -1,6 +1,6 @@
 /**
  * `npm run bench:sim`: how fast the simulator is, and its seeds run in pieces with their coverage summed: what a claim of so many clean
- * seeds rests on. Pieces are `synod sim` processes; a finished one is kept in a file, so that a run may be stopped and go on.
+ * seeds rests on. Pieces are `npm run sim` processes; a finished one is kept in a file, so that a run may be stopped and go on.
  *
  * `-- [--from N] [--seeds N] [--jobs N] [--speed] [--write]`. See METHOD.md.
  */
@@ -39,7 +39,7 @@ type Piece = {
   readonly seen: Readonly<Record<string, number>>;
 };
 
-/** What `synod sim --json` prints: a line for each seed, and one for all. */
+/** What `npm run sim -- --json` prints: a line for each seed, and one for all. */
 type Line = Piece & { readonly summary?: true; readonly seed?: number; readonly violation?: unknown };
 
 type Speed = {
@@ -98,7 +98,7 @@ function runPiece(from: number, seeds: number, commit: string): Promise<Piece> {
   return new Promise((resolve, reject) => {
     const child = spawn(
       process.execPath,
-      [join(root, "bin", "synod"), "sim", "--seed", `${from}`, "--seeds", `${seeds}`, "--json", "--no-shrink"],
+      [join(root, "dist", "simulator", "main.js"), "--seed", `${from}`, "--seeds", `${seeds}`, "--json", "--no-shrink"],
       {
         stdio: ["ignore", "pipe", "inherit"],
       },

@@ -60,6 +60,11 @@ export async function buildConsole() {
   writeFileSync(join(root, outdir, "LICENSES.txt"), licencesOf(metafile));
 }
 
+/** Makes dist/simulator, the program behind `npm run sim`. It is one file, so a long run survives the next build. */
+export async function buildSimulator() {
+  await build({ ...COMMON, entryPoints: ["sim/cli/main.ts"], outdir: "dist/simulator", bundle: true, packages: "external" });
+}
+
 /** Makes every source, test and benchmark a file of its own at the same place below dist/. */
 export async function transpile() {
   const folders = ["src", "sim", "test", "bench"];

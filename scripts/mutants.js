@@ -38,7 +38,7 @@ function write(bugs, record) {
 A test that finds nothing proves little. Each of these bugs is planted on purpose in a copy of the program, and the checks that
 the program itself must pass must catch it. Invariants are those of [PROTOCOL §7.1](PROTOCOL.md).
 
-\`synod sim --mutant NAME --seed SEED\` shows how a bug is caught. \`npm run mutants\` hunts them all and writes this page.
+\`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught. \`npm run mutants\` hunts them all and writes this page.
 [Their descriptions](../sim/mutants/README.md) are patches of functions.
 
 | name | what is wrong | breaks | caught by | seed |

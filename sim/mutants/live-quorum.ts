@@ -1,5 +1,5 @@
 /**
- * The unsafe quorum rule of the planted bug `live-quorum`, which `synod sim --demo` shows: a majority of the servers that answer Pings.
+ * The unsafe quorum rule of the planted bug `live-quorum`, which `npm run sim -- --demo` shows: a majority of the servers that answer Pings.
  * The program must never import it.
  */
 

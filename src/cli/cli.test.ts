@@ -61,17 +61,11 @@ test("--version prints the package's version", async () => {
 });
 
 test("--help of every command succeeds", async () => {
-  for (const command of ["server", "up", "down", "client", "get", "put", "del", "status", "config", "sim", "check-history"]) {
+  for (const command of ["server", "up", "down", "client", "get", "put", "del", "status", "config", "check-history"]) {
     const { code, stdout } = await synod([command, "--help"]);
     assert.equal(code, 0, command);
     assert.match(stdout, /^Usage: bin\/synod /);
   }
-});
-
-test("sim runs a seed", async () => {
-  const { code, stdout } = await synod(["sim", "--seed", "1", "--minutes", "0.05", "--servers", "3"]);
-  assert.equal(code, 0);
-  assert.match(stdout, /^1 seeds?, no violation\n/);
 });
 
 test("put, get and del: outputs of etcdctl", async () => {

@@ -41,18 +41,6 @@ Settings:
 ${SETTINGS.map((setting) => `  ${setting.name.padEnd(22)} ${setting.summary}${setting.isRequired ? " (required)" : ""}`).join("\n")}
 `;
 
-const SIM_HELP = `
-The same seed and flags give the same run on every machine. Exit status: 0 no violation, 1 a violation (or, from 200 seeds on, a case
-that no seed has seen), 5 interrupted.
-
-Examples:
-  synod sim                             ten seeds
-  synod sim --seed 1000 --seeds 200     200 seeds, with the coverage they must reach
-  synod sim --seed 7 --trace run.txt    everything that happens in one
-  synod sim --faults network --servers 5
-  synod sim --demo partition            two halves that accept different writes, and why Synod does not
-`;
-
 const CHECK_HISTORY_HELP = `
 A line: {"client":1,"start_ns":0,"end_ns":900,"op":"put","key":"k","input":"v","output":null,"outcome":"ok"}
 op is get, put, delete or cas; outcome is ok, fail (never happened) or unknown (end_ns may be null). docs/HISTORIES.md has it all.
@@ -81,7 +69,6 @@ export function makeProgram(done: (exitCode: number) => void): Command {
   addMemberCommands(program, done);
   addLastResort(program, done);
   program.commandsGroup("Test:");
-  addSimCommand(program, done);
   addHistoryCommand(program, done);
   return program;
 }
@@ -258,30 +245,6 @@ function addMemberCommands(program: Command, done: (exitCode: number) => void): 
 
 function addWaitFlag(command: Command, usual: string): Command {
   return command.option("--wait <duration>", `how long to wait until the change is complete (default ${usual})`);
-}
-
-function addSimCommand(program: Command, done: (exitCode: number) => void): void {
-  program
-    .command("sim")
-    .description("test simulated clusters under crashes, partitions and disk faults")
-    .option("--seed <n>", "the first seed (default 1); alone it runs one seed")
-    .option("--seeds <k>", "how many seeds, from the first on (default 10)")
-    .option("--minutes <m>", "virtual minutes of faults for each seed (default 1, and 20 for every tenth)")
-    .option("--servers <n>", "servers of the cluster, 1 to 7 (default drawn)")
-    .option("--faults <list>", "kinds of faults or families (network,disk,process,clock,members), with commas; or none (default drawn)")
-    .option("--trace <file>", "write all that happens to a file")
-    .option("--pulse", "with --trace: also Pings, Pongs, ticks, and what is written before it is synced")
-    .option("--shrink", "make each failing run as small as it gets (default: the first one, for a minute)")
-    .option("--no-shrink", "show a failing run as it is")
-    .option("--replay <file>", "run the scenario that a failing run has written")
-    .option("--demo <name>", "partition or restart: what goes wrong where a quorum is a majority of whoever answers")
-    .option("--quorum <rule>", "with --demo: only live (the unsafe rule) or only majority (the real one)")
-    .option("--mutant <name>", "plant a bug on purpose, to see it caught (docs/MUTANTS.md; only in a checkout)")
-    .option("--json", "one line of JSON for each seed, and one for all")
-    .addHelpText("after", SIM_HELP)
-    .action(async (flags: Flags) => {
-      done(await (await import("./commands/sim.js")).runSim(flags));
-    });
 }
 
 function addHistoryCommand(program: Command, done: (exitCode: number) => void): void {

@@ -62,6 +62,7 @@ for (const [layer, forbidden] of [
   ["console", 'import { SynodClient } from "../src/client/client.js";'],
   ["linearizability", 'import { step } from "../paxos/replica.js";'],
   ["server", 'import { runScenario } from "../../sim/run.js";'],
+  ["cli", 'import { runScenario } from "../../sim/run.js";'],
   ["storage", 'import { GrpcServer } from "../grpc/server.js";'],
   ["grpc", 'import { step } from "../paxos/replica.js";'],
   ["http2", 'import { GrpcServer } from "../grpc/server.js";'],

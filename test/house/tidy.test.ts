@@ -49,7 +49,7 @@ function sourcesOf(folder: string): Source[] {
       const text = readFileSync(join(root, path), "utf8");
       return {
         path,
-        layer: path.replace(/^src\//, "").split("/")[0] ?? "",
+        layer: path.replace(/^src\/|^sim\/(?=cli\/)/, "").split("/")[0] ?? "",
         text,
         tree: ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true),
       };

@@ -1,5 +1,5 @@
 /**
- * `synod sim` as a user meets it: bin/synod as a process of its own with short seeds, its exit status, output and files. A planted bug
+ * `npm run sim` as a user meets it: a process of its own with short seeds, its exit status, output and files. A planted bug
  * stands for a violation.
  */
 import assert from "node:assert/strict";
@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-const ROOT = fileURLToPath(new URL("../../../../", import.meta.url));
+const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "synod-sim-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -20,7 +20,10 @@ type Run = { readonly code: number | null; readonly stdout: string; readonly std
 
 /** Runs the command in an empty folder; `onOutput` is told of what has come so far. */
 function sim(args: readonly string[], onOutput: (stdout: string, kill: () => void) => void = () => undefined): Promise<Run> {
-  const child = spawn(process.execPath, [join(ROOT, "bin/synod"), "sim", ...args], { cwd: folder, stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn(process.execPath, [join(ROOT, "dist/simulator/main.js"), ...args], {
+    cwd: folder,
+    stdio: ["ignore", "pipe", "pipe"],
+  });
   const output = { stdout: "", stderr: "" };
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
     output.stdout += text;
@@ -61,8 +64,8 @@ test("a violation: status 1, a report a person can read, and a file that replays
   assert.match(stdout, /\nViolation of invariant 14, seed 4, (commit [0-9a-f]{12}|version )/);
   assert.match(stdout, /\nShrunk from \d+ faults to 0 faults in \d+ runs: \d servers?, 1 client, /);
   assert.match(stdout, /\nTranscript.*:\n +0\.\d\d\d {2}-- n1 is started, life 1\n/);
-  assert.match(stdout, /\nTo replay the whole run: {3}\S+synod sim --seed 4 --mutant accepted-before-sync --minutes 0\.25 --servers 5\n/);
-  const file = /To replay the shrunk run: {2}\S+synod sim --replay (\S+)\n/.exec(stdout)?.[1] ?? "";
+  assert.match(stdout, /\nTo replay the whole run: {3}npm run sim -- --seed 4 --mutant accepted-before-sync --minutes 0\.25 --servers 5\n/);
+  const file = /To replay the shrunk run: {2}npm run sim -- --replay (\S+)\n/.exec(stdout)?.[1] ?? "";
   assert.ok(file.endsWith("synod-sim-4.json"), file);
   const replayed = await sim(["--replay", file, "--trace", "replay.txt"]);
   assert.equal(replayed.code, 1);

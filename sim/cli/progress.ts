@@ -3,8 +3,8 @@
  * the sum of what was seen; it must never slow a run down.
  */
 
-import type { BatchTotals } from "../../../sim/batch.js";
-import { formatDuration } from "../config/quantities.js";
+import { formatDuration } from "../../src/cli/config/quantities.js";
+import type { BatchTotals } from "../batch.js";
 import { FAMILIES } from "./options.js";
 
 /** What the progress writes to. */

@@ -1,7 +1,10 @@
 /**
- * What `synod sim` was told, checked: every mistake names the flag and what would be right. It must start nothing.
+ * What `npm run sim` was told, checked: every mistake names the flag and what would be right. It must start nothing.
  */
 import { resolve } from "node:path";
+import { badArgument } from "../../src/cli/errors.js";
+import { type Flags, isSet, textFlag } from "../../src/cli/flags.js";
+import { nearest } from "../../src/cli/suggest.js";
 import {
   ATTACKS,
   CLOCK_FAULTS,
@@ -11,10 +14,7 @@ import {
   MEMBER_FAULTS,
   NETWORK_FAULTS,
   PROCESS_FAULTS,
-} from "../../../sim/scenario/faults.js";
-import { badArgument } from "../errors.js";
-import { type Flags, isSet, textFlag } from "../flags.js";
-import { nearest } from "../suggest.js";
+} from "../scenario/faults.js";
 
 export const DEMOS = ["partition", "restart"] as const;
 export type DemoName = (typeof DEMOS)[number];
@@ -87,26 +87,29 @@ function isGiven(flags: Flags, name: string): boolean {
 
 function refuseTogether(flags: Flags, { quorum, demo, replay, pulse, trace }: SimOptions): void {
   if (pulse && trace === null) {
-    throw badArgument("--pulse goes with --trace: it says what the file holds", "synod sim --seed 1 --trace run.txt --pulse");
+    throw badArgument("--pulse goes with --trace: it says what the file holds", "npm run sim -- --seed 1 --trace run.txt --pulse");
   }
   if (quorum !== null && demo === null) {
     throw badArgument(
       "--quorum goes with --demo: the unsafe rule exists in the demonstrations alone",
-      `synod sim --quorum ${quorum} --demo partition`,
+      `npm run sim -- --quorum ${quorum} --demo partition`,
     );
   }
   const scenario = ["seed", "seeds", "minutes", "servers", "faults", "mutant"].find((name) => isGiven(flags, name));
   if (demo !== null && (scenario !== undefined || replay !== null)) {
-    throw badArgument(`--${scenario ?? "replay"} does not go with --demo, which has a schedule of its own`, `synod sim --demo ${demo}`);
+    throw badArgument(
+      `--${scenario ?? "replay"} does not go with --demo, which has a schedule of its own`,
+      `npm run sim -- --demo ${demo}`,
+    );
   }
   if (demo !== null && trace !== null) {
-    throw badArgument("--trace does not go with --demo, which tells everything by itself", `synod sim --demo ${demo} > ${trace}`);
+    throw badArgument("--trace does not go with --demo, which tells everything by itself", `npm run sim -- --demo ${demo} > ${trace}`);
   }
   if (replay !== null && trace !== null && resolve(replay) === resolve(trace)) {
-    throw badArgument("--trace names the file of --replay, which it would overwrite", `synod sim --replay ${replay} --trace run.txt`);
+    throw badArgument("--trace names the file of --replay, which it would overwrite", `npm run sim -- --replay ${replay} --trace run.txt`);
   }
   if (replay !== null && scenario !== undefined) {
-    throw badArgument(`--${scenario} does not go with --replay, whose file says everything`, `synod sim --replay ${replay}`);
+    throw badArgument(`--${scenario} does not go with --replay, whose file says everything`, `npm run sim -- --replay ${replay}`);
   }
 }
 
@@ -119,7 +122,7 @@ function integer(flags: Flags, name: string, { min, max }: { readonly min: numbe
   if (!Number.isSafeInteger(value) || value < min || value > max) {
     throw badArgument(
       `--${name} is '${text}', and must be a whole number from ${min} to ${max}`,
-      `synod sim --${name} ${Math.max(min, 5)}`,
+      `npm run sim -- --${name} ${Math.max(min, 5)}`,
     );
   }
   return value;
@@ -134,7 +137,7 @@ function minutes(flags: Flags): number | null {
   if (!(value > 0 && value <= MINUTES_MAX)) {
     throw badArgument(
       `--minutes is '${text}', and must be a number above 0, at most ${MINUTES_MAX}: minutes of virtual time`,
-      "synod sim --minutes 1",
+      "npm run sim -- --minutes 1",
     );
   }
   return value;
@@ -148,7 +151,7 @@ function oneOf<T extends string>(flags: Flags, name: string, allowed: readonly T
   const found = allowed.find((one) => one === text);
   if (found === undefined) {
     const guess = nearest(text, allowed) ?? allowed[0] ?? "";
-    throw badArgument(`--${name} is '${text}', and must be ${allowed.join(" or ")}`, `synod sim --${name} ${guess}`);
+    throw badArgument(`--${name} is '${text}', and must be ${allowed.join(" or ")}`, `npm run sim -- --${name} ${guess}`);
   }
   return found;
 }
@@ -175,7 +178,7 @@ function faultKinds(text: string | undefined): readonly FaultKind[] | null {
   if (words.length === 0 || (words.includes("none") && chosen.size > 0)) {
     throw badArgument(
       `--faults is '${text}', and must be a list of kinds with commas between them, or none`,
-      "synod sim --faults network,kill",
+      "npm run sim -- --faults network,kill",
     );
   }
   return FAULT_KINDS.filter((kind) => chosen.has(kind));
@@ -186,6 +189,6 @@ function unknownFault(word: string): Error {
   const guess = nearest(word, [...FAULT_KINDS, ...Object.keys(FAMILIES)]);
   return badArgument(
     `--faults has '${word}', which is no kind of fault. Families and their kinds: ${families.join(", ")}; or none`,
-    `synod sim --faults ${guess ?? "network,disk"}`,
+    `npm run sim -- --faults ${guess ?? "network,disk"}`,
   );
 }

@@ -1,31 +1,30 @@
 /**
- * `synod sim`: runs the production code of a whole cluster in virtual time, under faults, and checks all that it does. Exit status 0: no
+ * `npm run sim`: runs the production code of a whole cluster in virtual time, under faults, and checks all that it does. Exit status 0: no
  * promise was broken; 1: one was, or a case was never seen; 5: interrupted before the end.
  */
 
-import { type BatchTotals, newTotals } from "../../../sim/batch.js";
-import type { Observer } from "../../../sim/observer.js";
-import type { RunResult } from "../../../sim/run.js";
-import type { DrawOptions } from "../../../sim/scenario/draw.js";
-import type { Scenario } from "../../../sim/scenario/scenario.js";
-import { asTyped } from "../as-typed.js";
-import { EXIT } from "../errors.js";
-import type { Flags } from "../flags.js";
-import { investigate, narrate } from "../sim/investigate.js";
-import { type SimOptions, simOptions } from "../sim/options.js";
-import { makeProgress } from "../sim/progress.js";
-import { readReplay } from "../sim/replay-file.js";
-import { nameInvariant, renderReport, seedCommand } from "../sim/report.js";
-import { describeRevision } from "../sim/revision.js";
-import { drain, loadSimulator, type Simulator } from "../sim/simulator.js";
-import { summarize } from "../sim/summary.js";
-import { TraceFile } from "../sim/trace-file.js";
+import { EXIT } from "../../src/cli/errors.js";
+import type { Flags } from "../../src/cli/flags.js";
+import { type BatchTotals, newTotals } from "../batch.js";
+import type { Observer } from "../observer.js";
+import type { RunResult } from "../run.js";
+import type { DrawOptions } from "../scenario/draw.js";
+import type { Scenario } from "../scenario/scenario.js";
+import { investigate, narrate } from "./investigate.js";
+import { type SimOptions, simOptions } from "./options.js";
+import { makeProgress } from "./progress.js";
+import { readReplay } from "./replay-file.js";
+import { nameInvariant, renderReport, seedCommand } from "./report.js";
+import { describeRevision } from "./revision.js";
+import { drain, loadSimulator, type Simulator } from "./simulator.js";
+import { summarize } from "./summary.js";
+import { TraceFile } from "./trace-file.js";
 
 /** Runs what the flags ask for; resolves to the exit status. */
 export async function runSim(flags: Flags): Promise<number> {
   const options = simOptions(flags);
   if (options.demo !== null) {
-    const { tellDemo } = await import("../sim/demo.js");
+    const { tellDemo } = await import("./demo.js");
     return tellDemo(options.demo, options.quorum, (line) => process.stdout.write(`${line}\n`));
   }
   const trace = options.trace === null ? null : new TraceFile(options.trace);
@@ -111,7 +110,7 @@ class Batch {
       process.stdout.write(`${JSON.stringify(asJson(seed, result))}\n`);
     } else if (result.violation !== null) {
       this.progress.clear();
-      process.stdout.write(asTyped(await this.explain(seed, result, totals.violations === 1)));
+      process.stdout.write(await this.explain(seed, result, totals.violations === 1));
     }
     this.progress.update(totals);
   }
@@ -209,9 +208,9 @@ async function replay(options: SimOptions, path: string, trace: TraceFile | null
     const was = invariant === null ? "" : ` It broke ${nameInvariant(invariant)} once.`;
     process.stdout.write(`No violation: ${path}, seed ${scenario.seed}, ${describeRevision()}.${was}\n`);
   } else {
-    const command = `synod sim --replay ${path}`;
+    const command = `npm run sim -- --replay ${path}`;
     const shared = { scenario, violation, revision: describeRevision(), command, shrunk: null };
-    process.stdout.write(asTyped(renderReport({ ...shared, transcript: narrator.last(), lines: narrator.total })));
+    process.stdout.write(renderReport({ ...shared, transcript: narrator.last(), lines: narrator.total }));
   }
   return violation === null ? EXIT.ok : EXIT.error;
 }

@@ -1,12 +1,12 @@
-/** The parts of `synod sim`: flags, the bar of progress against a made-up screen, summary, report and files. The command itself: sim.slow.test.ts. */
+/** The parts of `npm run sim`: flags, the bar of progress against a made-up screen, summary, report and files. The command itself: sim.slow.test.ts. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { newTotals } from "../../../sim/batch.js";
-import { COVERAGE_GATES, COVERAGE_SEEDS_MIN, RARE_SEEDS_MIN } from "../../../sim/checkers/coverage.js";
-import { drawScenario } from "../../../sim/scenario/draw.js";
+import { newTotals } from "../batch.js";
+import { COVERAGE_GATES, COVERAGE_SEEDS_MIN, RARE_SEEDS_MIN } from "../checkers/coverage.js";
+import { drawScenario } from "../scenario/draw.js";
 import { simOptions } from "./options.js";
 import { makeProgress } from "./progress.js";
 import { readReplay } from "./replay-file.js";
@@ -37,8 +37,8 @@ test("wrong flags are named, with what would be right", () => {
   for (const [flags, message] of cases) {
     assert.throws(() => simOptions(flags), { message, exitCode: 128 });
   }
-  assert.throws(() => simOptions({ faults: "dorp" }), { hint: "synod sim --faults drop" });
-  assert.throws(() => simOptions({ demo: "partitoin" }), { hint: "synod sim --demo partition" });
+  assert.throws(() => simOptions({ faults: "dorp" }), { hint: "npm run sim -- --faults drop" });
+  assert.throws(() => simOptions({ demo: "partitoin" }), { hint: "npm run sim -- --demo partition" });
 });
 
 test("flags and their defaults", () => {
@@ -109,7 +109,7 @@ test("a report without shrinking lists the whole schedule, up to a bound", () =>
     scenario: { ...scenario, faults, held: [], left: [1] },
     violation: { invariant: "liveness", message: "nothing\nmoves", at: 2_500_000 },
     revision: "version 1.2.3",
-    command: "synod sim --seed 1",
+    command: "npm run sim -- --seed 1",
     shrunk: null,
     transcript: ["a", "b"],
     lines: 9,
@@ -121,7 +121,7 @@ test("a report without shrinking lists the whole schedule, up to a bound", () =>
   );
   assert.match(
     text,
-    /\nTranscript, its last 2 lines \(all 9 of them: synod sim --seed 1 --trace FILE\):\na\nb\n\nTo replay the whole run: {3}synod sim --seed 1\n$/,
+    /\nTranscript, its last 2 lines \(all 9 of them: npm run sim -- --seed 1 --trace FILE\):\na\nb\n\nTo replay the whole run: {3}npm run sim -- --seed 1\n$/,
   );
 });
 

@@ -2,12 +2,11 @@
  * Loads the simulator: that of the program, or that of a copy with a planted bug. The program never contains such a bug: a checkout makes
  * the copy when it is asked for.
  */
-import { existsSync } from "node:fs";
 import { pathToFileURL } from "node:url";
-import * as real from "../../../sim/simulator.js";
-import { badArgument, CliError, EXIT } from "../errors.js";
-import { PACKAGE_ROOT } from "../package.js";
-import { nearest } from "../suggest.js";
+import { badArgument } from "../../src/cli/errors.js";
+import { PACKAGE_ROOT } from "../../src/cli/package.js";
+import { nearest } from "../../src/cli/suggest.js";
+import * as real from "../simulator.js";
 
 export type Simulator = typeof real;
 
@@ -39,17 +38,11 @@ export async function loadSimulator(mutant: string | null): Promise<Simulator> {
   if (mutant === null) {
     return real;
   }
-  if (!existsSync(PLANTER)) {
-    throw new CliError("planted bugs exist only in a checkout of Synod, not in an installed package", {
-      exitCode: EXIT.io,
-      hint: "the same command in a checkout, after npm ci",
-    });
-  }
   const { readBugs, plantedSimulator } = (await import(PLANTER.href)) as Planter;
   const names = readBugs().flatMap(({ name, test }) => (test === null ? [name] : []));
   if (!names.includes(mutant)) {
     const meant = names.find((name) => name.startsWith(mutant)) ?? nearest(mutant, names) ?? names[0];
-    throw badArgument(`the simulator has no planted bug '${mutant}'; docs/MUTANTS.md lists them`, `synod sim --mutant ${meant}`);
+    throw badArgument(`the simulator has no planted bug '${mutant}'; docs/MUTANTS.md lists them`, `npm run sim -- --mutant ${meant}`);
   }
   return plantedSimulator(mutant);
 }

@@ -1,5 +1,5 @@
-/** `synod sim --demo`: the same schedule under the unsafe rule, which is a planted bug, and under the real one. */
-import { EXIT } from "../errors.js";
+/** `npm run sim -- --demo`: the same schedule under the unsafe rule, which is a planted bug, and under the real one. */
+import { EXIT } from "../../src/cli/errors.js";
 import type { DemoName, QuorumRule } from "./options.js";
 import { drain, loadSimulator } from "./simulator.js";
 

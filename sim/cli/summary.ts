@@ -1,7 +1,8 @@
 /** What a batch of seeds has seen, as a table, and whether that was enough. Pure. */
-import type { BatchTotals } from "../../../sim/batch.js";
-import { COVERAGE_SEEDS_MIN, missingCoverage } from "../../../sim/checkers/coverage.js";
-import { width } from "../views/table.js";
+
+import { width } from "../../src/cli/views/table.js";
+import type { BatchTotals } from "../batch.js";
+import { COVERAGE_SEEDS_MIN, missingCoverage } from "../checkers/coverage.js";
 import { FAMILIES, type SimOptions } from "./options.js";
 import { describeSpeed, faultsOf } from "./progress.js";
 import { nameInvariant } from "./report.js";

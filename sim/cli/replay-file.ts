@@ -3,9 +3,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { z } from "zod";
-import { FAULT_KINDS, type FaultKind } from "../../../sim/scenario/faults.js";
-import type { Scenario } from "../../../sim/scenario/scenario.js";
-import { CliError, EXIT } from "../errors.js";
+import { CliError, EXIT } from "../../src/cli/errors.js";
+import { FAULT_KINDS, type FaultKind } from "../scenario/faults.js";
+import type { Scenario } from "../scenario/scenario.js";
 
 /** What a file holds: the scenario, what it broke, and the bug that was planted, null where none was. */
 export type Replayed = { readonly scenario: Scenario; readonly invariant: string | null; readonly mutant: string | null };

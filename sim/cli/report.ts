@@ -2,10 +2,11 @@
  * A violation as a person reads it: what broke, in which run, which faults it takes, how it came about, and the one command that
  * shows it again. Pure: everything is handed in.
  */
-import type { Failure } from "../../../sim/cluster/watchers.js";
-import { describeScheduled, describeTime, nameServers } from "../../../sim/narrate/words.js";
-import type { Scenario } from "../../../sim/scenario/scenario.js";
-import { formatDuration } from "../config/quantities.js";
+
+import { formatDuration } from "../../src/cli/config/quantities.js";
+import type { Failure } from "../cluster/watchers.js";
+import { describeScheduled, describeTime, nameServers } from "../narrate/words.js";
+import type { Scenario } from "../scenario/scenario.js";
 import type { SimOptions } from "./options.js";
 
 /** Faults of a schedule that are listed. */
@@ -56,7 +57,7 @@ export function nameInvariant(invariant: string): string {
 /** The command that runs `seed` again as this command line ran it. */
 export function seedCommand(seed: number, options: SimOptions): string {
   const words = [
-    `synod sim --seed ${seed}`,
+    `npm run sim -- --seed ${seed}`,
     ...(options.mutant === null ? [] : [`--mutant ${options.mutant}`]),
     ...(options.minutes === null ? [] : [`--minutes ${options.minutes}`]),
     ...(options.servers === null ? [] : [`--servers ${options.servers}`]),
@@ -66,7 +67,7 @@ export function seedCommand(seed: number, options: SimOptions): string {
 }
 
 function replayCommand(file: string): string {
-  return `synod sim --replay ${/^[\w./-]+$/.test(file) ? file : `'${file}'`}`;
+  return `npm run sim -- --replay ${/^[\w./-]+$/.test(file) ? file : `'${file}'`}`;
 }
 
 function describeKind({ name, servers, durationMs, workload, faults }: Scenario): string {

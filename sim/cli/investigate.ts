@@ -2,10 +2,10 @@
  * What is done about a violation: the scenario is made smaller, run once more with a narrator, and told. The run is repeated first: one
  * that differs the second time is a fault of the simulator, and said to be.
  */
-import type { Failure } from "../../../sim/cluster/watchers.js";
-import type { Narrator, NarratorOptions } from "../../../sim/narrate/narrator.js";
-import type { RunResult } from "../../../sim/run.js";
-import type { Scenario } from "../../../sim/scenario/scenario.js";
+import type { Failure } from "../cluster/watchers.js";
+import type { Narrator, NarratorOptions } from "../narrate/narrator.js";
+import type { RunResult } from "../run.js";
+import type { Scenario } from "../scenario/scenario.js";
 import type { ShrinkMode } from "./options.js";
 import { writeReplay } from "./replay-file.js";
 import { type Report, renderReport } from "./report.js";

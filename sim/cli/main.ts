@@ -1,0 +1,55 @@
+/**
+ * `npm run sim`: the flags of the simulator, and its exit status. This folder is the only part of sim/ that uses Node.
+ * The product must never import it.
+ */
+import { Command } from "commander";
+import { CliError, EXIT, renderError } from "../../src/cli/errors.js";
+import { runSim } from "./run.js";
+
+const HELP = `
+The same seed and flags give the same run on every machine.
+
+Exit status:
+  0  no violation
+  1  a violation; or, with 200 seeds or more, a case that no seed covered
+  5  interrupted
+
+Examples:
+  npm run sim                                 ten seeds
+  npm run sim -- --seed 1000 --seeds 200      200 seeds, with the coverage they must reach
+  npm run sim -- --seed 7 --trace run.txt     everything that happens in one seed
+  npm run sim -- --faults network --servers 5
+  npm run sim -- --demo partition             two halves that accept different writes, and why Synod does not
+`;
+
+const flags = new Command("npm run sim --")
+  .description("Tests simulated clusters under crashes, partitions and disk faults.")
+  .option("--seed <n>", "the first seed (default 1); alone it runs one seed")
+  .option("--seeds <k>", "how many seeds, from the first on (default 10)")
+  .option("--minutes <m>", "virtual minutes of faults for each seed (default 1, and 20 for every tenth)")
+  .option("--servers <n>", "servers of the cluster, 1 to 7 (default drawn)")
+  .option("--faults <list>", "kinds of faults or families (network,disk,process,clock,members), with commas; or none (default drawn)")
+  .option("--trace <file>", "write all that happens to a file")
+  .option("--pulse", "with --trace: also Pings, Pongs, ticks, and what is written before it is synced")
+  .option("--shrink", "make each failing run as small as it gets (default: the first one, for a minute)")
+  .option("--no-shrink", "show a failing run as it is")
+  .option("--replay <file>", "run the scenario that a failing run has written")
+  .option("--demo <name>", "partition or restart: why a majority of the live servers is not a quorum")
+  .option("--quorum <rule>", "with --demo: only live (the unsafe rule) or only majority (the real one)")
+  .option("--mutant <name>", "plant a bug on purpose, to see it caught (docs/MUTANTS.md)")
+  .option("--json", "one line of JSON for each seed, and one for all")
+  .addHelpText("after", HELP)
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? EXIT.ok : EXIT.badArguments))
+  .parse()
+  .opts();
+
+process.stdout.on("error", () => process.exit(EXIT.io)); // the reader went away, as `head` does
+const exitCode = await runSim(flags).catch((error: unknown) => {
+  if (!(error instanceof CliError)) {
+    throw error;
+  }
+  process.stderr.write(renderError(error, false));
+  return error.exitCode;
+});
+// An interrupted run cannot be stopped from outside, so the process ends as soon as its output is written.
+process.stdout.write("", () => process.exit(exitCode));
