@@ -7,7 +7,7 @@ import type { ReplicaState } from "../../src/paxos/replica.js";
 import { compareBallots, formatBallot } from "../../src/paxos/terms/ballot.js";
 import { isQuorum } from "../../src/paxos/terms/configuration.js";
 import type { Event } from "../../src/paxos/terms/effect.js";
-import { type Address, VIRGIN } from "../../src/paxos/terms/ids.js";
+import { type Address, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import type { Header, Message, Pong } from "../../src/paxos/terms/message.js";
 import type { Durable } from "../../src/paxos/terms/record.js";
 import type { Candidate } from "../../src/paxos/terms/state.js";
@@ -59,7 +59,7 @@ export function checkNomination(state: Readonly<ReplicaState>, { ballot, handove
 
 /** Nobody speaks under an identity, or of a life, that is not on its disk (14; PROTOCOL §1.8). */
 export function checkIdentity(synced: Durable, header: Header, message: Message): void {
-  if (header.from !== VIRGIN && header.from !== synced.replica) {
+  if (header.from !== UNASSIGNED && header.from !== synced.replica) {
     throw new Violation("14", `${message.kind} leaves under replica ${header.from}, but ${synced.replica} is on disk`);
   }
   if (message.kind === "hello" && (message.boot !== synced.boot || message.diskId !== synced.diskId)) {
@@ -68,7 +68,7 @@ export function checkIdentity(synced: Durable, header: Header, message: Message)
       `Hello names life ${message.boot} of disk ${message.diskId}, but ${synced.boot} of ${synced.diskId} is on it`,
     );
   }
-  if (message.kind === "genesisAck" && synced.replica === VIRGIN) {
+  if (message.kind === "genesisAck" && synced.replica === UNASSIGNED) {
     throw new Violation("14", "GenesisAck leaves before Genesis is on disk");
   }
 }

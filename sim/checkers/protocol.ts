@@ -30,7 +30,7 @@ import { type Ballot, equalBallots } from "../../src/paxos/terms/ballot.js";
 import type { Batch } from "../../src/paxos/terms/batch.js";
 import { type Configuration, FOUNDING_EPOCH } from "../../src/paxos/terms/configuration.js";
 import type { Effect, Event, PledgeSend } from "../../src/paxos/terms/effect.js";
-import { type Address, type DiskId, type ReplicaId, type Slot, slot, VIRGIN } from "../../src/paxos/terms/ids.js";
+import { type Address, type DiskId, type ReplicaId, type Slot, slot, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import type { Header, Message, PromiseEntry, PromiseReply } from "../../src/paxos/terms/message.js";
 import { applyRecord, type Durable, durableDecided, type WalRecord } from "../../src/paxos/terms/record.js";
 import { sightingsOf } from "../../src/paxos/views/sightings.js";
@@ -123,9 +123,9 @@ export class ProtocolChecker implements Observer {
     return this.disks.get(server);
   }
 
-  /** The id that is on the disk of a server, as far as it was told; VIRGIN on an empty one. */
+  /** The id that is on the disk of a server, as far as it was told; UNASSIGNED on an empty one. */
   identityOf(server: number): ReplicaId {
-    return this.disks.get(server)?.replica ?? VIRGIN;
+    return this.disks.get(server)?.replica ?? UNASSIGNED;
   }
 
   /** The voters of the next slot, as far as anybody has decided; undefined before the founding. */
@@ -174,7 +174,7 @@ export class ProtocolChecker implements Observer {
   private count(server: number, durable: Durable): void {
     const at = { address: present(this.addresses[server], "a server of the run"), replica: durable.replica };
     const { clusterId, lineage, replica, trimmed, trimmedConfiguration } = durable;
-    if (replica === VIRGIN) {
+    if (replica === UNASSIGNED) {
       return;
     }
     this.history.founded.add(at.address);
@@ -298,7 +298,7 @@ export class ProtocolChecker implements Observer {
       checkNomination(state, state.candidate, event);
     }
     if (
-      state.durable.replica !== VIRGIN &&
+      state.durable.replica !== UNASSIGNED &&
       !life.isOlder &&
       (life.decided !== state.decided || !equalBallots(life.promised, state.durable.promised))
     ) {

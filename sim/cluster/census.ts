@@ -6,7 +6,7 @@
 
 import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
-import { type Address, type ReplicaId, VIRGIN } from "../../src/paxos/terms/ids.js";
+import { type Address, type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import type { ProtocolChecker } from "../checkers/protocol.js";
 import type { Machine } from "./machine.js";
 
@@ -54,7 +54,7 @@ export class Census {
   isRemoved(index: number): boolean {
     const { configuration } = this.protocol;
     const replica = this.identityOf(index);
-    return configuration !== undefined && replica !== VIRGIN && replica < configuration.nextReplicaId && !this.isMember(index);
+    return configuration !== undefined && replica !== UNASSIGNED && replica < configuration.nextReplicaId && !this.isMember(index);
   }
 
   /** The machine that holds the disk of a replica; undefined where that disk is lost. */
@@ -91,7 +91,7 @@ export class Census {
       return true;
     }
     const isFounded = decided > 0 || genesis.configuration.roster.every(({ address }) => history.founded.has(address));
-    return !isFounded && this.machines.some((machine) => machine.index !== index && this.identityOf(machine.index) !== VIRGIN);
+    return !isFounded && this.machines.some((machine) => machine.index !== index && this.identityOf(machine.index) !== UNASSIGNED);
   }
 
   /** Whether the cluster can do without what is on the disk of `index`. A damaged disk is not counted on, even while its server runs. */

@@ -3,7 +3,7 @@
  * after another away. They ask running servers, as `synod member` does, and believe what they are told; what they are told is checked.
  */
 import { unreachable } from "../../src/base/assert.js";
-import { type ReplicaId, VIRGIN } from "../../src/paxos/terms/ids.js";
+import { type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import type { MembershipChange } from "../../src/paxos/terms/message.js";
 import type { ChangeOutcome } from "../../src/server/requests/changes.js";
 import { Violation } from "../observer.js";
@@ -75,9 +75,9 @@ export class Churn {
 
   private ask(kind: "promote" | "remove" | "tieBreak", target: Machine | null, via: Machine | null): void {
     const { cluster } = this;
-    const replica = target === null ? VIRGIN : this.replicaAt(target.index);
+    const replica = target === null ? UNASSIGNED : this.replicaAt(target.index);
     const { server, host } = via ?? { server: null, host: null };
-    if (replica === VIRGIN || server === null || host === null || target === null || !this.isPrudent(kind, target, replica)) {
+    if (replica === UNASSIGNED || server === null || host === null || target === null || !this.isPrudent(kind, target, replica)) {
       cluster.tally.add("change not asked for");
       return;
     }
@@ -106,7 +106,7 @@ export class Churn {
   private replicaAt(index: number): ReplicaId {
     const { census } = this.cluster;
     const lost = census.configuration?.roster.find(({ address }) => address === census.addressOf(index))?.replica;
-    return census.isMember(index) ? census.identityOf(index) : (lost ?? VIRGIN);
+    return census.isMember(index) ? census.identityOf(index) : (lost ?? UNASSIGNED);
   }
 
   /** An operator who knows which disks are damaged takes no step after which only damaged ones would make a quorum. */

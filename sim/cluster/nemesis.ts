@@ -167,7 +167,7 @@ export class Nemesis {
       case "rolling":
         return this.roll(fault.everyMs);
       case "handover":
-        this.handOver(fault.heir);
+        this.handOver(fault.successor);
         return NOTHING;
       case "nominate": {
         const { server } = this.cluster.machine(fault.server);
@@ -263,10 +263,10 @@ export class Nemesis {
     return NOTHING;
   }
 
-  private handOver(heir: number | null): void {
+  private handOver(successor: number | null): void {
     const index = this.cluster.coordinator();
     const server = index === null ? null : this.cluster.server(index);
-    const address = this.cluster.addresses[heir ?? ((index ?? 0) + 1) % this.cluster.machines.length];
+    const address = this.cluster.addresses[successor ?? ((index ?? 0) + 1) % this.cluster.machines.length];
     if (index !== null && server !== null && address !== undefined) {
       this.cluster.machine(index).host?.enter(() => server.elect(address));
     }

@@ -70,7 +70,7 @@ const FAULTS: ReadonlyArray<readonly [Fault, string]> = [
   ],
   [{ kind: "crashLoop", at, forMs, server: 0, everyMs: 40 }, "n1 dies again and again, 40 ms after each start"],
   [{ kind: "rolling", at, forMs, everyMs: 900 }, "all servers are stopped and started one after another, one every 900 ms"],
-  [{ kind: "handover", at, forMs, heir: 2 }, "the coordinator is asked to hand over to n3"],
+  [{ kind: "handover", at, forMs, successor: 2 }, "the coordinator is asked to hand over to n3"],
   [{ kind: "nominate", at, forMs, server: 2 }, "n3 is asked to stand for election"],
   [{ kind: "rate", at, forMs, server: 2, ppm: -5000 }, "the clock of n3 runs 0.5 % too slow"],
   [{ kind: "jump", at, forMs, server: 2, byMs: -3_600_000 }, "the wall clock of n3 jumps back by 3600 s"],

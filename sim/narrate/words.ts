@@ -179,7 +179,7 @@ function describeProcessFault(fault: ProcessFault): string {
     case "rolling":
       return `all servers are stopped and started one after another, one every ${span(fault.everyMs)}`;
     case "handover":
-      return `the coordinator is asked to hand over${fault.heir === null ? "" : ` to ${nameServer(fault.heir)}`}`;
+      return `the coordinator is asked to hand over${fault.successor === null ? "" : ` to ${nameServer(fault.successor)}`}`;
     case "nominate":
       return `${nameServer(fault.server)} is asked to stand for election`;
     default:

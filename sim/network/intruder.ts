@@ -6,7 +6,7 @@
 import { MalformedBytes } from "../../src/base/bytes.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import { decodeEnvelope, type Envelope, encodeEnvelope } from "../../src/paxos/codec/message-codec.js";
-import { type Address, clusterId, diskId, VIRGIN } from "../../src/paxos/terms/ids.js";
+import { type Address, clusterId, diskId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import type { Hello, Message } from "../../src/paxos/terms/message.js";
 import type { Engine } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
@@ -46,7 +46,7 @@ export class Intruder {
     const { engine, prng, chance } = this.options;
     const { header, message } = decodeEnvelope(bytes);
     if (message.kind === "hello") {
-      this.hello = header.from === VIRGIN ? null : { header, message };
+      this.hello = header.from === UNASSIGNED ? null : { header, message };
     } else if (this.hello !== null && !CROSSES.has(message.kind) && nextChance(prng, chance)) {
       engine.after(nextInt(prng, 0, LATE_MICROS_MAX), () => this.repeat({ header, message }));
     }

@@ -7,7 +7,7 @@ import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
 import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
-import { type ReplicaId, VIRGIN } from "../../src/paxos/terms/ids.js";
+import { type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import { checkNewLineage } from "../checkers/new-lineage.js";
 import { checkRecoveryClaims, checkRefusal } from "../checkers/recovery-claims.js";
 import { isWhole } from "../cluster/census.js";
@@ -149,7 +149,7 @@ class Operator {
       machine.unusable ??= SET_ASIDE;
     }
     watchers.tell((observer) => observer.operated?.(engine.now, "all servers are stopped: a forced recovery begins"));
-    const left = whole.filter(({ index, disk }) => !disk.damaged && this.identityOf(index) !== VIRGIN);
+    const left = whole.filter(({ index, disk }) => !disk.damaged && this.identityOf(index) !== UNASSIGNED);
     return new Map(left.map(({ index, disk }) => [index, present(disk.copy().get(DIRECTORY), "a disk that a server ran on")]));
   }
 

@@ -8,7 +8,7 @@ import { ballot } from "../../src/paxos/terms/ballot.js";
 import { type Batch, commandsBatch } from "../../src/paxos/terms/batch.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import { address, clusterId, diskId, replicaId, slot } from "../../src/paxos/terms/ids.js";
-import { applyRecord, type Durable, virginDurable, type WalRecord } from "../../src/paxos/terms/record.js";
+import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../../src/paxos/terms/record.js";
 import { checkNewLineage } from "../checkers/new-lineage.js";
 import { checkRecoveryClaims, checkRefusal, type Told } from "../checkers/recovery-claims.js";
 
@@ -62,7 +62,7 @@ function merged(entries: readonly Batch[], decided: number, absentQuorum: boolea
 }
 
 function diskWith(replica: number, records: readonly WalRecord[]): Durable {
-  const disk = virginDurable(diskOf(replica));
+  const disk = emptyDurable(diskOf(replica));
   for (const record of records) {
     applyRecord(disk, record);
   }

@@ -101,7 +101,7 @@ export function drawFault(prng: Prng, kind: FaultKind, frame: Frame): Fault | nu
     case "rolling":
       return { kind, at, forMs: 0, everyMs: frame.pingMs * pick(prng, [3, 12, 30]) };
     case "handover":
-      return { kind, at, forMs: 0, heir: nextChance(prng, 0.5) ? null : server };
+      return { kind, at, forMs: 0, successor: nextChance(prng, 0.5) ? null : server };
     case "nominate":
       return { kind, at, forMs: 0, server };
     case "rate":

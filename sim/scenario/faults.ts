@@ -54,7 +54,7 @@ export type DiskFault = Window & { readonly server: number } & (
 /**
  * kill: kill -9, the system's cache survives; power: everything not synced may be lost, in any subset of sectors, several servers at once. Both come back when the window ends.
  * crashAt: dies at a boundary (before an operation of the disk: while it is under way); back after `downMs`. crashLoop: dies again and again, each time `everyMs` after its start. pause: SIGSTOP. stop: SIGTERM, back at the end of the window.
- * handover: an operator's wish, to `heir` or to the best. rolling: all servers stop and start one after another, each `everyMs` after the last.
+ * handover: an operator's wish, to `successor` or to the best. rolling: all servers stop and start one after another, each `everyMs` after the last.
  */
 export type ProcessFault = Window &
   (
@@ -63,7 +63,7 @@ export type ProcessFault = Window &
     | { readonly kind: "crashAt"; readonly server: number; readonly plan: CrashPlan; readonly power: boolean; readonly downMs: number }
     | { readonly kind: "crashLoop"; readonly server: number; readonly everyMs: number }
     | { readonly kind: "rolling"; readonly everyMs: number }
-    | { readonly kind: "handover"; readonly heir: number | null }
+    | { readonly kind: "handover"; readonly successor: number | null }
     | { readonly kind: "nominate"; readonly server: number }
   );
 

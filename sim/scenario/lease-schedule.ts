@@ -11,13 +11,13 @@ const LOSS_EVERY_MS = 4500;
 /** Messages about votes, and Pings, are no longer while nothing is adopted; a Propose with a command in it is. */
 const VOTE_BYTES_MAX = 49;
 
-/** How a coordinator loses its leases: for good; to an heir that dies; or to one that dies before it could write a word into the log. */
+/** How a coordinator loses its leases: for good; to a successor that dies; or to one that dies before it could write a word into the log. */
 const LOSSES = ["for good", "for good", "for a while", "for a while", "to nobody", "to nobody"] as const;
 const END_MS = FIRST_FAULT_MS + LOSSES.length * LOSS_EVERY_MS;
 
 /**
  * Each server in turn coordinates, and loses the others. Holders stay with it until it notices that it is alone; by then it has proposed Ends that
- * nobody else heard of, and it may come back with them when its heir is dead. Then disks are slow, and holders meet Ends that are under way.
+ * nobody else heard of, and it may come back with them when its successor is dead. Then disks are slow, and holders meet Ends that are under way.
  * The last renewals are answered late.
  */
 export function leasesHandedOn(base: Scenario, prng: Prng): Plan {
@@ -47,10 +47,10 @@ export function leasesHandedOn(base: Scenario, prng: Prng): Plan {
 function loseCoordinator(loss: (typeof LOSSES)[number], server: number, at: number): readonly Fault[] {
   const others = range(3).filter((other) => other !== server);
   const window = { at: at + 300, forMs: loss === "for good" ? 2800 : 2000 };
-  // Held for gone, it is replaced at once. Where it is not, it has the log to itself for a while, and its Ends stand above what the heir writes.
+  // Held for gone, it is replaced at once. Where it is not, it has the log to itself for a while, and its Ends stand above what the successor writes.
   const kind = loss === "for a while" ? "cut" : "refuse";
   return [
-    { kind: "handover", at, forMs: 0, heir: server },
+    { kind: "handover", at, forMs: 0, successor: server },
     { kind, ...window, links: { from: [server], to: others } },
     { kind, ...window, links: { from: others, to: [server] } },
     ...(loss === "to nobody" ? [{ kind: "large", ...window, links: { from: others, to: others }, bytes: VOTE_BYTES_MAX } as const] : []),

@@ -47,14 +47,14 @@ function oneByOne(base: Scenario, servers: number, fault: Omit<Extract<Fault, { 
 function staleEntries(): Fault[] {
   return range(3).flatMap((cut): Fault[] => {
     const at = FIRST_FAULT_MS + cut * 9000;
-    const [heir, other] = range(3).filter((server) => server !== cut);
+    const [successor, other] = range(3).filter((server) => server !== cut);
     const window = { at: at + 1000, forMs: 3500 };
     return [
-      { kind: "handover", at, forMs: 0, heir: cut },
+      { kind: "handover", at, forMs: 0, successor: cut },
       { kind: "cut", ...window, links: { from: [cut], to: range(3) } },
       { kind: "cut", ...window, links: { from: range(3), to: [cut] } },
-      { kind: "tieBreak", at: at + 1450, forMs: 0, server: heir ?? 0, via: cut },
-      { kind: "tieBreak", at: at + 2000, forMs: 0, server: other ?? 0, via: heir ?? 0 },
+      { kind: "tieBreak", at: at + 1450, forMs: 0, server: successor ?? 0, via: cut },
+      { kind: "tieBreak", at: at + 2000, forMs: 0, server: other ?? 0, via: successor ?? 0 },
       { kind: "kill", at: at + 4480, forMs: 2500, server: "coordinator" },
     ];
   });
@@ -234,7 +234,7 @@ export const MEMBER_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Pr
       ...shuffled(prng, range(3)).flatMap((alone, i): Fault[] => {
         const at = 7000 + i * 6000;
         return [
-          { kind: "handover", at, forMs: 0, heir: alone },
+          { kind: "handover", at, forMs: 0, successor: alone },
           { kind: "split", at: at + 500, forMs: 4000, groups: [[alone, 3], range(3).filter((server) => server !== alone)] },
         ];
       }),

@@ -284,7 +284,7 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
   }),
   "handed round": (base, prng) => ({
     durationMs: 20_000,
-    faults: inTurn(30, 500, (at, i) => ({ kind: "handover", at: at + nextInt(prng, 0, 200), forMs: 0, heir: i % base.servers })),
+    faults: inTurn(30, 500, (at, i) => ({ kind: "handover", at: at + nextInt(prng, 0, 200), forMs: 0, successor: i % base.servers })),
     ...whole(base.servers),
   }),
   /** One server starts again and again, and what was said to its former lives reaches the present one, while it answers many. */

@@ -132,8 +132,8 @@ function withoutServers(fault: Fault, count: number): Fault | null {
   if ("via" in fault && typeof fault.via === "number" && !stays(fault.via)) {
     return withoutServers({ ...fault, via: "coordinator" }, count);
   }
-  if ("heir" in fault) {
-    return fault.heir === null || stays(fault.heir) ? fault : { ...fault, heir: null };
+  if ("successor" in fault) {
+    return fault.successor === null || stays(fault.successor) ? fault : { ...fault, successor: null };
   }
   if ("server" in fault) {
     return typeof fault.server !== "number" || stays(fault.server) ? fault : null;

@@ -12,7 +12,7 @@ import { address, clusterId, diskId, replicaId, slot } from "../paxos/terms/ids.
 import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../paxos/terms/message.js";
 import { GrpcPeerNetwork } from "./grpc-peer-network.js";
 import { encodePeerFrame } from "./peer-frame.js";
-import { DEAF_LOOKS, SILENCE_LOOKS } from "./peer-link.js";
+import { DEAF_CHECKS, SILENCE_CHECKS } from "./peer-link.js";
 import { HandClock } from "./testing/hand-clock.js";
 
 const PEER = address("127.0.0.1:9001");
@@ -108,12 +108,12 @@ test("a peer that speaks keeps our stream, one that falls silent loses it", asyn
   const { clock, seen, stream } = await harness();
   const say = stream();
   say(HELLO);
-  for (let looks = 0; looks < 3 * SILENCE_LOOKS; looks++) {
+  for (let checks = 0; checks < 3 * SILENCE_CHECKS; checks++) {
     clock.next();
     say(PING);
   }
   equal(seen.includes("abort"), false);
-  for (let looks = 0; looks <= SILENCE_LOOKS; looks++) {
+  for (let checks = 0; checks <= SILENCE_CHECKS; checks++) {
     clock.next();
   }
   equal(seen.at(-1), "abort");
@@ -122,7 +122,7 @@ test("a peer that speaks keeps our stream, one that falls silent loses it", asyn
 test("the first Hello of a stream tells of a peer that came back, a later one does not", async () => {
   const { clock, seen, stream } = await harness();
   const silence = (): void => {
-    for (let looks = 0; looks < DEAF_LOOKS; looks++) {
+    for (let checks = 0; checks < DEAF_CHECKS; checks++) {
       clock.next();
     }
   };

@@ -5,7 +5,7 @@ import { present } from "../base/assert.js";
 import { EMPTY_BYTES } from "../base/bytes.js";
 import type { Channel, ChannelEvents, ClientStreamEvents } from "../grpc/channel.js";
 import { address } from "../paxos/terms/ids.js";
-import { PeerLink, REDIAL_MS_LAST, SILENCE_LOOKS, SILENCE_MS_MIN, STRAY_END_MS, SUSPECTS_SILENT } from "./peer-link.js";
+import { PeerLink, REDIAL_MS_LAST, SILENCE_CHECKS, SILENCE_MS_MIN, STRAY_END_MS, SUSPECTS_SILENT } from "./peer-link.js";
 import { HandClock } from "./testing/hand-clock.js";
 
 function harness(suspectMs = 600) {
@@ -127,21 +127,21 @@ test("a peer that was heard from is dialled without waiting", () => {
 test("a stream whose peer is silent for too long is replaced, at once and as often as it takes", () => {
   const { clock, seen, last, link } = harness();
   last().onConnected();
-  const lookMs = SILENCE_MS_MIN / SILENCE_LOOKS;
-  for (let looks = 0; looks < 3 * SILENCE_LOOKS; looks++) {
-    equal(clock.next(), lookMs);
+  const checkMs = SILENCE_MS_MIN / SILENCE_CHECKS;
+  for (let checks = 0; checks < 3 * SILENCE_CHECKS; checks++) {
+    equal(clock.next(), checkMs);
     link.heard(1);
   }
-  for (let looks = 0; looks < SILENCE_LOOKS; looks++) {
-    equal(clock.next(), lookMs);
+  for (let checks = 0; checks < SILENCE_CHECKS; checks++) {
+    equal(clock.next(), checkMs);
   }
   equal(seen.includes("abort"), false);
-  equal(clock.next(), lookMs);
+  equal(clock.next(), checkMs);
   deepEqual(seen.slice(2), ["abort"]);
   equal(clock.next(), 0);
   deepEqual(seen.slice(2), ["abort", "dial ::1 9001"]);
   last().onConnected(); // the new stream gets as long
-  for (let looks = 0; looks < SILENCE_LOOKS; looks++) {
+  for (let checks = 0; checks < SILENCE_CHECKS; checks++) {
     clock.next();
   }
   equal(seen.filter((line) => line === "abort").length, 1);
@@ -153,7 +153,7 @@ test("where servers ping seldom, silence is longer", () => {
   const suspectMs = 5000;
   const { clock, last } = harness(suspectMs);
   last().onConnected();
-  equal(clock.next(), (SUSPECTS_SILENT * suspectMs) / SILENCE_LOOKS);
+  equal(clock.next(), (SUSPECTS_SILENT * suspectMs) / SILENCE_CHECKS);
 });
 
 test("a new stream of a peer that was silent replaces ours of before; one of a peer that spoke does not", () => {

@@ -23,9 +23,9 @@ export const CONNECT_TIMEOUT_MS = 2000;
 export const SILENCE_MS_MIN = 2000;
 export const SUSPECTS_SILENT = 3;
 /** How often silence is looked at within its limit; so many looks later a stream is given up. */
-export const SILENCE_LOOKS = 4;
+export const SILENCE_CHECKS = 4;
 /** Looks without a word after which a new stream of the peer means that ours leads nowhere. */
-export const DEAF_LOOKS = 2;
+export const DEAF_CHECKS = 2;
 /** How long the end of a stream that looks like a lost connection waits for the connection's own end. */
 export const STRAY_END_MS = 100;
 /** Bytes queued to one peer above which messages to it are dropped: it gets them by catch-up. */
@@ -59,10 +59,10 @@ export class PeerLink {
   private redialMs = REDIAL_MS_FIRST;
   /** The wait before dialling again, or for a connection's end. */
   private timer: TimerHandle | null = null;
-  private readonly lookMs: number;
+  private readonly checkMs: number;
   private watch: TimerHandle | null = null;
   /** Looks at this stream since the peer was last heard. Counted, not timed: a pause of our own is no silence of the peer's. */
-  private silentLooks = 0;
+  private silentChecks = 0;
   /** Messages that found a full queue, over the life of the link. */
   dropped = 0;
   /** Bytes of messages, over the same. */
@@ -71,7 +71,7 @@ export class PeerLink {
 
   constructor(options: PeerLinkOptions) {
     this.options = options;
-    this.lookMs = Math.max(SILENCE_MS_MIN, SUSPECTS_SILENT * options.suspectMs) / SILENCE_LOOKS;
+    this.checkMs = Math.max(SILENCE_MS_MIN, SUSPECTS_SILENT * options.suspectMs) / SILENCE_CHECKS;
   }
 
   get connected(): boolean {
@@ -104,7 +104,7 @@ export class PeerLink {
   /** A message of the peer came, on its own stream. */
   heard(bytes: number): void {
     this.receivedBytes += bytes;
-    this.silentLooks = 0;
+    this.silentChecks = 0;
   }
 
   /**
@@ -115,7 +115,7 @@ export class PeerLink {
     if (this.channel === null) {
       this.redialMs = REDIAL_MS_FIRST;
       this.dial();
-    } else if (isNewStream && this.silentLooks >= DEAF_LOOKS) {
+    } else if (isNewStream && this.silentChecks >= DEAF_CHECKS) {
       this.giveUp();
     }
   }
@@ -202,13 +202,13 @@ export class PeerLink {
     this.onLost(false);
   }
 
-  private look(silentLooks: number): void {
-    this.silentLooks = silentLooks;
-    this.watch = this.options.clock.after(this.lookMs, () => {
-      if (this.silentLooks >= SILENCE_LOOKS) {
+  private look(silentChecks: number): void {
+    this.silentChecks = silentChecks;
+    this.watch = this.options.clock.after(this.checkMs, () => {
+      if (this.silentChecks >= SILENCE_CHECKS) {
         this.giveUp();
       } else {
-        this.look(this.silentLooks + 1);
+        this.look(this.silentChecks + 1);
       }
     });
   }
@@ -218,7 +218,7 @@ export class PeerLink {
     this.stream = null;
     this.timer?.cancel();
     this.watch?.cancel();
-    this.silentLooks = 0;
+    this.silentChecks = 0;
     if (this.stopped) {
       return;
     }

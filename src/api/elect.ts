@@ -1,4 +1,4 @@
-/** The choice of a coordinator by an operator: checks the heir, and asks the server that has to give way. Two calls use it, one on each port. */
+/** The choice of a coordinator by an operator: checks the successor, and asks the server that has to give way. Two calls use it, one on each port. */
 import { utf8Encode } from "../base/utf8.js";
 import type { UnaryReply } from "../grpc/channel.js";
 import type { Metadata } from "../grpc/metadata.js";
@@ -31,9 +31,9 @@ export type ElectOptions = {
   readonly call: (peer: Address, path: string, message: Uint8Array, metadata: Metadata) => Promise<UnaryReply>;
 };
 
-/** Why `heir` cannot coordinate, and what to do; null if it can, as far as this server knows. */
-export function heirProblem({ voters, members, blocked }: ReturnType<ElectServer["replicaStatus"]>, heir: Address): ApiError | null {
-  const voter = voters.find(({ address }) => address === heir);
+/** Why `successor` cannot coordinate, and what to do; null if it can, as far as this server knows. */
+export function heirProblem({ voters, members, blocked }: ReturnType<ElectServer["replicaStatus"]>, successor: Address): ApiError | null {
+  const voter = voters.find(({ address }) => address === successor);
   if (voter?.live === true) {
     return null;
   }
@@ -41,54 +41,54 @@ export function heirProblem({ voters, members, blocked }: ReturnType<ElectServer
     return { status: GRPC_STATUS.UNAVAILABLE, text: blocked ?? "No server coordinates yet." };
   }
   if (voter !== undefined) {
-    return { status: GRPC_STATUS.FAILED_PRECONDITION, text: `${heir} does not answer: start it first. Nothing was changed.` };
+    return { status: GRPC_STATUS.FAILED_PRECONDITION, text: `${successor} does not answer: start it first. Nothing was changed.` };
   }
   const list = voters.map(({ address }) => address).join(", ");
-  return members.some(({ address, kind }) => address === heir && kind === "observer")
+  return members.some(({ address, kind }) => address === successor && kind === "observer")
     ? {
         status: GRPC_STATUS.FAILED_PRECONDITION,
-        text: `${heir} does not vote, and only a voter can coordinate: promote it first. The voters are ${list}.`,
+        text: `${successor} does not vote, and only a voter can coordinate: promote it first. The voters are ${list}.`,
       }
-    : { status: GRPC_STATUS.INVALID_ARGUMENT, text: `${heir} is not a server of this cluster; its voters are ${list}.` };
+    : { status: GRPC_STATUS.INVALID_ARGUMENT, text: `${successor} is not a server of this cluster; its voters are ${list}.` };
 }
 
 /**
  * By hand-over where a coordinator works, by nomination where none does. One server asks one other: two that take each other for
- * the coordinator would ask in a circle, over new connections each time. Resolves to null once `heir` is seen to coordinate.
+ * the coordinator would ask in a circle, over new connections each time. Resolves to null once `successor` is seen to coordinate.
  */
 export async function electCoordinator(
   { server, self, call }: ElectOptions,
-  heir: Address,
+  successor: Address,
   { waitMs, isAskedByServer }: { readonly waitMs: number; readonly isAskedByServer: boolean },
 ): Promise<ApiError | null> {
   const { coordinator } = server;
-  const ask = coordinator ?? heir;
-  if (coordinator !== heir) {
+  const ask = coordinator ?? successor;
+  if (coordinator !== successor) {
     if (ask === self) {
-      server.elect(heir);
+      server.elect(successor);
     } else if (isAskedByServer) {
       return {
         status: GRPC_STATUS.UNAVAILABLE,
         text: `${self} takes ${ask} for the coordinator; the servers do not agree yet. Ask again.`,
       };
     } else {
-      const reply = await call(ask, ELECT_PATH, encodeElect(heir), [[ASKED_BY_SERVER, self]]);
+      const reply = await call(ask, ELECT_PATH, encodeElect(successor), [[ASKED_BY_SERVER, self]]);
       if (reply.status !== GRPC_STATUS.OK) {
         return { status: reply.status, text: `${ask} was asked to give way: ${reply.statusMessage}` };
       }
     }
   }
-  if (await server.waitForCoordinator(heir, waitMs)) {
+  if (await server.waitForCoordinator(successor, waitMs)) {
     return null;
   }
   const { blocked } = server.replicaStatus();
-  const now = `${heir} does not coordinate yet; ${server.coordinator ?? "no server"} does.`;
+  const now = `${successor} does not coordinate yet; ${server.coordinator ?? "no server"} does.`;
   return { status: GRPC_STATUS.UNAVAILABLE, text: blocked === null ? now : `${now} ${blocked}` };
 }
 
-/** An ElectCoordinatorRequest that names `heir` (field 2). */
-function encodeElect(heir: Address): Uint8Array {
-  const message = encodeGetResponse(utf8Encode(heir)).slice();
+/** An ElectCoordinatorRequest that names `successor` (field 2). */
+function encodeElect(successor: Address): Uint8Array {
+  const message = encodeGetResponse(utf8Encode(successor)).slice();
   message[0] = 0x12; // field 2, length-delimited
   return message;
 }

@@ -63,11 +63,11 @@ function server(options: {
     get coordinator() {
       return coordinator;
     },
-    elect: (heir) => {
-      elected.push(heir);
-      coordinator = heir;
+    elect: (successor) => {
+      elected.push(successor);
+      coordinator = successor;
     },
-    waitForCoordinator: async (heir) => coordinator === heir,
+    waitForCoordinator: async (successor) => coordinator === successor,
     change: async (change, withinMs) => {
       asked.push([change, withinMs]);
       return options.outcome ?? { ok: true, slot: slot(7) };
@@ -96,8 +96,8 @@ function changeRequest(change: NonNullable<ChangeRequest["change"]>, target: Cha
   return toBinary(ChangeMembersRequestSchema, create(ChangeMembersRequestSchema, { change, target }));
 }
 
-function handoverRequest(heir: string): Uint8Array {
-  return toBinary(HandoverRequestSchema, create(HandoverRequestSchema, { target: TARGET, heir }));
+function handoverRequest(successor: string): Uint8Array {
+  return toBinary(HandoverRequestSchema, create(HandoverRequestSchema, { target: TARGET, successor }));
 }
 
 test("each change reaches the server with the time that the client leaves", async () => {
@@ -151,7 +151,7 @@ test("a request that is meant for another cluster, or for members of the past, c
     const { change, handover, asked, elected } = server({});
     const requests = [
       await call(change, changeRequest({ case: "remove", value: 2n }, target)),
-      await call(handover, toBinary(HandoverRequestSchema, create(HandoverRequestSchema, { heir: B, ...(target && { target }) }))),
+      await call(handover, toBinary(HandoverRequestSchema, create(HandoverRequestSchema, { successor: B, ...(target && { target }) }))),
     ];
     for (const answer of requests) {
       deepEqual([answer.status, text.test(answer.text)], [status, true], answer.text);
@@ -161,7 +161,7 @@ test("a request that is meant for another cluster, or for members of the past, c
 });
 
 test("handover: to whom, and to whom not", async () => {
-  const cases: ReadonlyArray<readonly [heir: string, status: number, text: RegExp]> = [
+  const cases: ReadonlyArray<readonly [successor: string, status: number, text: RegExp]> = [
     [B, GRPC_STATUS.OK, /^$/],
     ["", GRPC_STATUS.OK, /^$/],
     [A, GRPC_STATUS.OK, /^$/],
@@ -169,13 +169,13 @@ test("handover: to whom, and to whom not", async () => {
     [D, GRPC_STATUS.FAILED_PRECONDITION, /9003 does not vote, and only a voter can coordinate: promote it first/],
     ["127.0.0.1:1", GRPC_STATUS.INVALID_ARGUMENT, /127.0.0.1:1 is not a server of this cluster; its voters are 127.0.0.1:9000, /],
   ];
-  for (const [heir, status, text] of cases) {
+  for (const [successor, status, text] of cases) {
     const { handover, elected } = server({});
-    const answer = await call(handover, handoverRequest(heir));
-    deepEqual([answer.status, text.test(answer.text)], [status, true], `${heir}: ${answer.text}`);
-    deepEqual(elected, status === GRPC_STATUS.OK && heir !== A ? [B] : [], "C does not answer, so B is the other voter");
+    const answer = await call(handover, handoverRequest(successor));
+    deepEqual([answer.status, text.test(answer.text)], [status, true], `${successor}: ${answer.text}`);
+    deepEqual(elected, status === GRPC_STATUS.OK && successor !== A ? [B] : [], "C does not answer, so B is the other voter");
     if (status === GRPC_STATUS.OK) {
-      equal(fromBinary(HandoverResponseSchema, answer.message).coordinator, heir === "" ? B : heir);
+      equal(fromBinary(HandoverResponseSchema, answer.message).coordinator, successor === "" ? B : successor);
     }
   }
   const alone = server({ voters: [A] });

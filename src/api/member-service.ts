@@ -60,21 +60,22 @@ export function memberHandlers(options: MemberServiceOptions): { change: UnaryHa
     },
     handover: (message, responder, stream) => {
       const request = decoded(HandoverRequestSchema, message);
-      const heir = request === undefined ? null : heirOf(server, request.heir);
-      if (heir === null) {
+      const successor = request === undefined ? null : heirOf(server, request.successor);
+      if (successor === null) {
         responder.fail(stream, GRPC_STATUS.INVALID_ARGUMENT, "The request is not a valid HandoverRequest.");
         return;
       }
       const status = server.replicaStatus();
-      const problem = targetProblem(status, request?.target) ?? (typeof heir === "string" ? heirProblem(status, heir) : heir);
-      if (problem !== null || typeof heir !== "string") {
+      const problem =
+        targetProblem(status, request?.target) ?? (typeof successor === "string" ? heirProblem(status, successor) : successor);
+      if (problem !== null || typeof successor !== "string") {
         fail(responder, stream, problem);
         return;
       }
       const bounds = { waitMs: waitMs(responder, stream, ELECT_WAIT_MS), isAskedByServer: false };
-      void electCoordinator(options, heir, bounds).then((error) => {
+      void electCoordinator(options, successor, bounds).then((error) => {
         if (error === null) {
-          responder.reply(stream, toBinary(HandoverResponseSchema, create(HandoverResponseSchema, { coordinator: heir })));
+          responder.reply(stream, toBinary(HandoverResponseSchema, create(HandoverResponseSchema, { coordinator: successor })));
         } else {
           fail(responder, stream, error);
         }
@@ -109,7 +110,7 @@ function changeOf({ case: kind, value }: ChangeMembersRequest["change"]): Member
   return { kind, replica: replicaId(Number(value)) };
 }
 
-/** The heir that was named or, where none was, the live voter that lacks least and does not coordinate. */
+/** The successor that was named or, where none was, the live voter that lacks least and does not coordinate. */
 function heirOf(server: MemberServiceOptions["server"], named: string): Address | ApiError {
   if (named !== "") {
     return addressOf(named);

@@ -20,9 +20,9 @@ const C = address("127.0.0.1:9002");
 /** What each server takes for the coordinator; null where it knows none. */
 type Views = Map<Address, Address | null>;
 
-/** An ElectCoordinatorRequest that names `heir`. */
-function request(heir: Address): Uint8Array {
-  const message = encodeGetResponse(utf8Encode(heir)).slice();
+/** An ElectCoordinatorRequest that names `successor`. */
+function request(successor: Address): Uint8Array {
+  const message = encodeGetResponse(utf8Encode(successor)).slice();
   message[0] = 0x12;
   return message;
 }
@@ -46,11 +46,11 @@ function elect(views: Views, at: Address, message: Uint8Array, asked: { readonly
     };
     const server: ElectServer = {
       coordinator: views.get(at) ?? null,
-      elect: (heir) => {
-        calls.push(`${at} elects ${heir}`);
-        views.set(at, heir);
+      elect: (successor) => {
+        calls.push(`${at} elects ${successor}`);
+        views.set(at, successor);
       },
-      waitForCoordinator: async (heir) => views.get(at) === heir || calls.includes(`${views.get(at)} elects ${heir}`),
+      waitForCoordinator: async (successor) => views.get(at) === successor || calls.includes(`${views.get(at)} elects ${successor}`),
       replicaStatus: () => ({
         blocked: null,
         voters: [A, B, C].map((voter, i) => ({ replica: replicaId(i + 1), address: voter, live: true })),

@@ -32,15 +32,15 @@ export function multiPaxosHandlers(options: ElectOptions): { ping: UnaryHandler;
         responder.fail(stream, GRPC_STATUS.INVALID_ARGUMENT, "The request is not a valid ElectCoordinatorRequest.");
         return;
       }
-      const heir = named === "" ? options.self : addressOf(named);
-      const problem = heirProblem(server.replicaStatus(), heir);
+      const successor = named === "" ? options.self : addressOf(named);
+      const problem = heirProblem(server.replicaStatus(), successor);
       if (problem !== null) {
         responder.fail(stream, problem.status, problem.text);
         return;
       }
       const waitMs = Math.min(ELECT_WAIT_MS, responder.deadlineMs(stream) ?? ELECT_WAIT_MS);
       const isAskedByServer = metadataGet(responder.metadata(stream), ASKED_BY_SERVER) !== undefined;
-      void electCoordinator(options, heir, { waitMs, isAskedByServer }).then((error) =>
+      void electCoordinator(options, successor, { waitMs, isAskedByServer }).then((error) =>
         error === null ? responder.reply(stream, EMPTY_BYTES) : responder.fail(stream, error.status, error.text),
       );
     },

@@ -194,9 +194,9 @@ export class SynodClient {
     return Number(slot);
   }
 
-  /** Lets the voter at the Paxos address `heir` coordinate, or without one the most advanced other voter; resolves with the new coordinator. */
-  async handover(heir: string | undefined, options: OperatorRequestOptions = {}): Promise<string> {
-    const request = create(HandoverRequestSchema, { heir: heir ?? "", target: await this.target(options) });
+  /** Lets the voter at the Paxos address `successor` coordinate, or without one the most advanced other voter; resolves with the new coordinator. */
+  async handover(successor: string | undefined, options: OperatorRequestOptions = {}): Promise<string> {
+    const request = create(HandoverRequestSchema, { successor: successor ?? "", target: await this.target(options) });
     const { coordinator } = await this.servers.writeOnce(
       (connection, timeoutMs) => connection.unary(Admin.method.handover, request, this.attempt(timeoutMs, options)),
       this.bounds(options),

@@ -475,9 +475,9 @@ export type HandoverRequest = Message<"synod.HandoverRequest"> & {
   /**
    * Paxos address of the voter that shall coordinate; empty: the one that is closest to the newest slot.
    *
-   * @generated from field: string heir = 1;
+   * @generated from field: string successor = 1;
    */
-  heir: string;
+  successor: string;
 
   /**
    * @generated from field: synod.Target target = 2;

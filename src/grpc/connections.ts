@@ -45,7 +45,7 @@ export type ConnectionsOptions = {
 };
 
 /** How often idle times and memory are looked at. */
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 /** How long a client may take to answer that it has heard the goodbye. */
 const GOODBYE_MS = 5000;
 const IDLE = "idle for too long";
@@ -91,7 +91,7 @@ export class Connections {
   constructor(options: ConnectionsOptions) {
     this.options = options;
     this.growthLeft = options.limits.heldBytesMax;
-    this.timer = setInterval(() => this.look(), LOOK_MS).unref();
+    this.timer = setInterval(() => this.check(), CHECK_INTERVAL_MS).unref();
   }
 
   get size(): number {
@@ -163,7 +163,7 @@ export class Connections {
     clearInterval(this.timer);
   }
 
-  private look(): void {
+  private check(): void {
     const now = performance.now();
     const { idleMsMax } = this.options.limits;
     for (const [socket, entry] of this.entries) {

@@ -73,8 +73,8 @@ export function forget(
     left.push(kept);
   }
   // In order of start, so that the later writes on which a removal rests are still there when it is decided.
-  const sight = new Sight(left);
-  return left.filter((operation) => !forgotten.has(operation) || sight.canSee(operation));
+  const visibility = new Visibility(left);
+  return left.filter((operation) => !forgotten.has(operation) || visibility.canSee(operation));
 }
 
 /**
@@ -119,7 +119,7 @@ function isCertainWrite(operation: Operation): boolean {
 const endOf = ({ outcome, end }: Operation): number => (outcome === "ok" && end !== null ? end : Number.POSITIVE_INFINITY);
 
 /** Who can see which write. */
-class Sight {
+class Visibility {
   private readonly lookers = new Map<string | null, Operation[]>();
   /** By value, in order of start. */
   private readonly writers = new Map<string | null, Operation[]>();

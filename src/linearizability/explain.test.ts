@@ -75,8 +75,8 @@ test("what is written is read back", () => {
   const again = readHistory(history.map(formatOperation).join("\n"));
   assert.equal(again.originNs, 0n);
   history.forEach((operation, i) => {
-    const isMute = operation.input.op === "get" && operation.output?.value === undefined && operation.outcome === "ok";
-    assert.deepEqual(again.operations[i], isMute ? { ...operation, outcome: "unknown", output: null } : operation);
+    const isEmptyRead = operation.input.op === "get" && operation.output?.value === undefined && operation.outcome === "ok";
+    assert.deepEqual(again.operations[i], isEmptyRead ? { ...operation, outcome: "unknown", output: null } : operation);
   });
 });
 

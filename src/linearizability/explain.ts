@@ -102,8 +102,8 @@ function circumstance(operation: Operation, accused: Operation): string {
   }
   if (input.op === "put" || output?.deleted === undefined) {
     const isSwap = input.op === "cas" && output?.swapped !== undefined;
-    const deed = isSwap ? (output.swapped ? "had swapped" : "had met another value") : "had been acknowledged";
-    return end < accused.start && !isSwap ? `${what} had been acknowledged at ${momentText(end)}` : `${what} ${deed} ${when}`;
+    const verb = isSwap ? (output.swapped ? "had swapped" : "had met another value") : "had been acknowledged";
+    return end < accused.start && !isSwap ? `${what} had been acknowledged at ${momentText(end)}` : `${what} ${verb} ${when}`;
   }
   return `${what} had ${output.deleted ? "removed it" : "found nothing"} ${when}`;
 }

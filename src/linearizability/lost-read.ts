@@ -18,7 +18,7 @@ type Sources = { readonly starts: number[]; readonly latestEnds: number[] };
 export function hasLostRead(register: Register): boolean {
   const sources = sourcesOf(register);
   const certain = new CertainWrites(register);
-  return register.deeds.some(({ need, isMaybe }, i) => {
+  return register.accesses.some(({ need, isMaybe }, i) => {
     if (need === NONE || isMaybe) {
       return false;
     }
@@ -29,11 +29,11 @@ export function hasLostRead(register: Register): boolean {
   });
 }
 
-function sourcesOf({ deeds, starts, ends, unknownKinds, valueCount }: Register): readonly Sources[] {
+function sourcesOf({ accesses, starts, ends, unknownKinds, valueCount }: Register): readonly Sources[] {
   const found: Array<{ readonly value: number; readonly start: number; readonly end: number }> = [
     { value: ABSENT, start: ALWAYS, end: ALWAYS },
   ];
-  deeds.forEach(({ write }, i) => {
+  accesses.forEach(({ write }, i) => {
     if (write !== NONE) {
       found.push({ value: write, start: starts[i] as number, end: ends[i] as number });
     }
@@ -56,11 +56,11 @@ class CertainWrites {
   private readonly starts: number[] = [];
   private readonly earliestEnds: number[] = [];
 
-  constructor({ deeds, starts, ends }: Register) {
+  constructor({ accesses, starts, ends }: Register) {
     let earliest = NEVER;
-    for (let i = deeds.length - 1; i >= 0; i--) {
-      const deed = deeds[i];
-      if (deed !== undefined && deed.write !== NONE && !deed.isMaybe) {
+    for (let i = accesses.length - 1; i >= 0; i--) {
+      const access = accesses[i];
+      if (access !== undefined && access.write !== NONE && !access.isMaybe) {
         earliest = Math.min(earliest, ends[i] as number);
         this.starts.push(starts[i] as number);
         this.earliestEnds.push(earliest);

@@ -22,7 +22,7 @@ const FIRST_SEEN = 2;
  * `write`: what it leaves. With `isMaybe` it writes where it meets `need` and does nothing elsewhere (a cas that was not told
  * whether it swapped).
  */
-export type Deed = { readonly need: number; readonly avoid: number; readonly write: number; readonly isMaybe: boolean };
+export type RegisterAccess = { readonly need: number; readonly avoid: number; readonly write: number; readonly isMaybe: boolean };
 
 /** Writes without an answer that do the same: `starts` ascends, microseconds; their indices among all such writes begin at `from`. */
 export type UnknownKind = { readonly need: number; readonly write: number; readonly starts: readonly number[]; readonly from: number };
@@ -32,7 +32,7 @@ export type Register = {
   readonly operations: readonly Operation[];
   readonly starts: Float64Array;
   readonly ends: Float64Array;
-  readonly deeds: readonly Deed[];
+  readonly accesses: readonly RegisterAccess[];
   readonly unknownKinds: readonly UnknownKind[];
   readonly unknownCount: number;
   /** Values are the integers below this. */
@@ -45,18 +45,18 @@ export type Register = {
  */
 export function prepareRegister(history: readonly Operation[]): Register {
   const values = new Values(history);
-  const answered: Array<{ readonly operation: Operation; readonly deed: Deed }> = [];
-  const unknown: Array<{ readonly start: number; readonly deed: Deed }> = [];
+  const answered: Array<{ readonly operation: Operation; readonly access: RegisterAccess }> = [];
+  const unknown: Array<{ readonly start: number; readonly access: RegisterAccess }> = [];
   for (const operation of history) {
-    const deed = values.deedOf(operation);
-    if (deed === null) {
+    const access = values.accessOf(operation);
+    if (access === null) {
       continue;
     }
     if (operation.outcome === "unknown") {
-      unknown.push({ start: operation.start, deed });
+      unknown.push({ start: operation.start, access });
     } else {
       assert(operation.end !== null && operation.end >= operation.start, "an answered operation ends, and not before it starts");
-      answered.push({ operation, deed });
+      answered.push({ operation, access });
     }
   }
   answered.sort((a, b) => a.operation.start - b.operation.start);
@@ -65,27 +65,27 @@ export function prepareRegister(history: readonly Operation[]): Register {
     operations: answered.map(({ operation }) => operation),
     starts: Float64Array.from(answered, ({ operation }) => operation.start),
     ends: Float64Array.from(answered, ({ operation }) => operation.end ?? Number.POSITIVE_INFINITY),
-    deeds: answered.map(({ deed }) => deed),
+    accesses: answered.map(({ access }) => access),
     unknownKinds: gatherKinds(unknown),
     unknownCount: unknown.length,
     valueCount: values.count,
   };
 }
 
-function gatherKinds(unknown: ReadonlyArray<{ readonly start: number; readonly deed: Deed }>): UnknownKind[] {
-  const gathered = new Map<string, { readonly deed: Deed; readonly starts: number[] }>();
-  for (const { start, deed } of unknown) {
-    const name = `${deed.need} ${deed.write}`;
+function gatherKinds(unknown: ReadonlyArray<{ readonly start: number; readonly access: RegisterAccess }>): UnknownKind[] {
+  const gathered = new Map<string, { readonly access: RegisterAccess; readonly starts: number[] }>();
+  for (const { start, access } of unknown) {
+    const name = `${access.need} ${access.write}`;
     const kind = gathered.get(name);
     if (kind === undefined) {
-      gathered.set(name, { deed, starts: [start] });
+      gathered.set(name, { access, starts: [start] });
     } else {
       kind.starts.push(start);
     }
   }
   let from = 0;
-  return [...gathered.values()].map(({ deed, starts }) => {
-    const kind = { need: deed.need, write: deed.write, starts, from };
+  return [...gathered.values()].map(({ access, starts }) => {
+    const kind = { need: access.need, write: access.write, starts, from };
     from += starts.length;
     return kind;
   });
@@ -110,7 +110,7 @@ class Values {
   }
 
   /** What the operation does; null where it can be left out. */
-  deedOf({ input, output, outcome }: Operation): Deed | null {
+  accessOf({ input, output, outcome }: Operation): RegisterAccess | null {
     if (outcome === "fail") {
       return null;
     }
@@ -125,7 +125,7 @@ class Values {
         }
         return output.deleted ? { need: NONE, avoid: ABSENT, write: ABSENT, isMaybe: false } : reads(ABSENT);
       case "cas":
-        return casDeed({ expected: this.of(input.expected), value: this.of(input.value), swapped: output?.swapped, outcome });
+        return casAccess({ expected: this.of(input.expected), value: this.of(input.value), swapped: output?.swapped, outcome });
       default:
         return unreachable(input);
     }
@@ -142,7 +142,7 @@ class Values {
   }
 }
 
-const reads = (need: number): Deed => ({ need, avoid: NONE, write: NONE, isMaybe: false });
+const reads = (need: number): RegisterAccess => ({ need, avoid: NONE, write: NONE, isMaybe: false });
 
 type Cas = {
   readonly expected: number;
@@ -151,7 +151,7 @@ type Cas = {
   readonly outcome: Operation["outcome"];
 };
 
-function casDeed({ expected, value, swapped, outcome }: Cas): Deed | null {
+function casAccess({ expected, value, swapped, outcome }: Cas): RegisterAccess | null {
   const isTold = outcome === "ok" && swapped !== undefined;
   if (isTold && !swapped) {
     return { need: NONE, avoid: expected, write: NONE, isMaybe: false };

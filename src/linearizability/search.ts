@@ -21,7 +21,7 @@ import { EventList } from "./event-list.js";
 import { hasLostRead } from "./lost-read.js";
 import { HashedSet, Memo, mixWord } from "./memo.js";
 import type { Operation } from "./operation.js";
-import { ABSENT, type Deed, NONE, prepareRegister, type Register, type UnknownKind } from "./register.js";
+import { ABSENT, NONE, prepareRegister, type Register, type RegisterAccess, type UnknownKind } from "./register.js";
 import { rankByUrgency } from "./urgency.js";
 
 /** Bounds of one search; reaching one is a verdict of its own. */
@@ -89,7 +89,7 @@ class Search {
   constructor(register: Register, limits: SearchLimits) {
     this.register = register;
     this.limits = limits;
-    this.count = register.deeds.length;
+    this.count = register.accesses.length;
     this.events = new EventList(register.starts, register.ends);
     this.ranks = rankByUrgency(register);
     this.memo = new Memo(limits.memoWordsMax);
@@ -100,8 +100,8 @@ class Search {
     this.lookersLeft = new Int32Array(register.valueCount);
     this.opponentsLeft = new Int32Array(register.valueCount);
     this.writersLeft = new Int32Array(register.valueCount);
-    for (const deed of register.deeds) {
-      this.countDeed(deed, 1);
+    for (const access of register.accesses) {
+      this.countAccess(access, 1);
     }
     for (const { need, write, starts } of register.unknownKinds) {
       this.countUnknown(need, write, starts.length);
@@ -189,7 +189,7 @@ class Search {
 
   /** Whether the answered operation fits the value now. Reads that do were taken already; those that do not never do here. */
   private canCome(operation: number): boolean {
-    const { need, avoid, write, isMaybe } = this.register.deeds[operation] as Deed;
+    const { need, avoid, write, isMaybe } = this.register.accesses[operation] as RegisterAccess;
     return write !== NONE && avoid !== this.value && (need === NONE || need === this.value || isMaybe);
   }
 
@@ -210,7 +210,7 @@ class Search {
     this.valuesBefore.push(this.value);
     const before = this.value;
     if (move < this.count) {
-      const { need, write, isMaybe } = this.register.deeds[move] as Deed;
+      const { need, write, isMaybe } = this.register.accesses[move] as RegisterAccess;
       this.order(move);
       this.value = isMaybe && need !== before ? before : write;
     } else {
@@ -234,7 +234,7 @@ class Search {
       if (last >= 0) {
         this.events.unlift(last);
         this.ordered.remove(last);
-        this.countDeed(this.register.deeds[last] as Deed, 1);
+        this.countAccess(this.register.accesses[last] as RegisterAccess, 1);
       } else {
         this.use(-1 - last, -1);
       }
@@ -247,7 +247,7 @@ class Search {
   private takeReads(): void {
     let entry = this.events.first;
     while (entry < this.count) {
-      const { need, avoid, write } = this.register.deeds[entry] as Deed;
+      const { need, avoid, write } = this.register.accesses[entry] as RegisterAccess;
       let next = this.events.after(entry);
       if (write === NONE && (need === NONE ? avoid !== this.value : need === this.value)) {
         if (next === this.count + entry) {
@@ -263,7 +263,7 @@ class Search {
     this.steps++;
     this.events.lift(operation);
     this.ordered.add(operation);
-    this.countDeed(this.register.deeds[operation] as Deed, -1);
+    this.countAccess(this.register.accesses[operation] as RegisterAccess, -1);
     this.trail.push(operation);
   }
 
@@ -281,7 +281,7 @@ class Search {
     this.countUnknown(need, write, -sign);
   }
 
-  private countDeed({ need, avoid, write, isMaybe }: Deed, by: number): void {
+  private countAccess({ need, avoid, write, isMaybe }: RegisterAccess, by: number): void {
     if (isMaybe) {
       add(this.lookersLeft, need, by);
       add(this.opponentsLeft, need, by);

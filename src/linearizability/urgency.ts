@@ -9,10 +9,10 @@ import { NONE, type Register, UNSEEN } from "./register.js";
  * the way. Then by the time by which the write must have come: its own end, or that of the first read of it if no other write can
  * serve that read.
  */
-export function rankByUrgency({ deeds, ends, unknownKinds, valueCount }: Register): Int32Array {
+export function rankByUrgency({ accesses, ends, unknownKinds, valueCount }: Register): Int32Array {
   const writers = new Int32Array(valueCount);
   const firstReadEnds = new Float64Array(valueCount).fill(Number.POSITIVE_INFINITY);
-  deeds.forEach(({ need, write, isMaybe }, i) => {
+  accesses.forEach(({ need, write, isMaybe }, i) => {
     if (write !== NONE) {
       writers[write] = (writers[write] as number) + 1;
     }
@@ -23,15 +23,15 @@ export function rankByUrgency({ deeds, ends, unknownKinds, valueCount }: Registe
   for (const { write, starts } of unknownKinds) {
     writers[write] = (writers[write] as number) + starts.length;
   }
-  const urgencies = deeds.map(({ write }, i) => {
+  const urgencies = accesses.map(({ write }, i) => {
     if (write === UNSEEN) {
       return Number.NEGATIVE_INFINITY;
     }
     const end = ends[i] as number;
     return write !== NONE && writers[write] === 1 ? Math.min(end, firstReadEnds[write] as number) : end;
   });
-  const order = Array.from(deeds.keys()).sort((a, b) => byUrgency(urgencies[a] as number, urgencies[b] as number) || a - b);
-  const ranks = new Int32Array(deeds.length);
+  const order = Array.from(accesses.keys()).sort((a, b) => byUrgency(urgencies[a] as number, urgencies[b] as number) || a - b);
+  const ranks = new Int32Array(accesses.length);
   order.forEach((operation, rank) => {
     ranks[operation] = rank;
   });

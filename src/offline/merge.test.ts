@@ -12,7 +12,7 @@ import { type Batch, commandsBatch, configurationBatch, NOOP_BATCH } from "../pa
 import { type Configuration, genesisConfiguration, isVoter } from "../paxos/terms/configuration.js";
 import { address, clusterId, diskId, type Lineage, replicaId, slot } from "../paxos/terms/ids.js";
 import { kinshipOf, kinshipText } from "../paxos/terms/kinship.js";
-import { applyRecord, durableDecided, virginDurable, type WalRecord } from "../paxos/terms/record.js";
+import { applyRecord, durableDecided, emptyDurable, type WalRecord } from "../paxos/terms/record.js";
 import { type MergeResult, mergeSurvivors, type Survivor } from "./merge.js";
 import { onlyVoter, recordsOfNewLife } from "./new-life.js";
 
@@ -31,7 +31,7 @@ type Disk = {
 };
 
 function disk({ replica = 1, cluster = 5n, lineage = LINEAGE, configuration = GENESIS, boot = 1, records }: Disk): Survivor {
-  const durable = virginDurable(diskOf(replica));
+  const durable = emptyDurable(diskOf(replica));
   applyRecord(durable, { kind: "boot", diskId: diskOf(replica), boot, start: 0 });
   applyRecord(durable, { kind: "identity", clusterId: clusterId(cluster), lineage, replica: replicaId(replica), configuration });
   for (const record of records) {
@@ -189,7 +189,7 @@ describe("what survivors know together", () => {
   }
 
   test("an empty disk belongs to no cluster", () => {
-    const text = told(mergeSurvivors([{ name: "empty", durable: virginDurable(diskOf(1)) }]));
+    const text = told(mergeSurvivors([{ name: "empty", durable: emptyDurable(diskOf(1)) }]));
     assert.equal(text, "empty holds nothing: its server never belonged to a cluster. Leave it out.");
   });
 });
@@ -253,7 +253,7 @@ describe("the members", () => {
       entries: [...result.entries, y, configurationBatch(onlyVoter(result.configuration, address("s2:1"), diskOf("e")))],
       round: result.promised.round,
     });
-    const durable = virginDurable(diskOf("e"));
+    const durable = emptyDurable(diskOf("e"));
     for (const record of records) {
       applyRecord(durable, record);
     }

@@ -8,7 +8,7 @@ import { chainHash, type Hash64 } from "../base/hash64.js";
 import { BALLOT_ZERO, type Ballot, compareBallots } from "../paxos/terms/ballot.js";
 import type { Batch } from "../paxos/terms/batch.js";
 import { type Configuration, FOUNDING_EPOCH, isQuorum, type RosterEntry } from "../paxos/terms/configuration.js";
-import { type ReplicaId, SLOT_ZERO, type Slot, slotAfter, VIRGIN } from "../paxos/terms/ids.js";
+import { type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../paxos/terms/ids.js";
 import { kinshipOf } from "../paxos/terms/kinship.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
 import { type Durable, durableDecided } from "../paxos/terms/record.js";
@@ -92,7 +92,7 @@ function refused(text: string): MergeResult {
 function refuseStrangers(survivors: readonly Survivor[]): string | null {
   const own = present(survivors[0], "there is a survivor");
   for (const { name, durable } of survivors) {
-    if (durable.replica === VIRGIN) {
+    if (durable.replica === UNASSIGNED) {
       return `${name} holds nothing: its server never belonged to a cluster. Leave it out.`;
     }
     const kinship = kinshipOf(own.durable, durable);

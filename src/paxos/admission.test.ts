@@ -8,13 +8,13 @@ import { isKnownPeer, maySay } from "./admission.js";
 import { nominationDue } from "./liveness/election.js";
 import { renewGrant } from "./liveness/grant.js";
 import { takeIdentity } from "./membership/founding.js";
-import { heirOfTieBreak, type ReplicaState, step } from "./replica.js";
+import { nextTieBreak, type ReplicaState, step } from "./replica.js";
 import { isCounted, isKin } from "./safety/peers.js";
 import { ballot } from "./terms/ballot.js";
 import { NOOP_BATCH } from "./terms/batch.js";
 import { clusterId, type Lineage, NO_LINEAGE, replicaId, SLOT_ZERO, slot } from "./terms/ids.js";
 import type { Message } from "./terms/message.js";
-import { acquainted, headerOf, hearHello, hearPing, IDENTITY, LINEAGE, N2, virgin } from "./testing/two-members.js";
+import { acquainted, headerOf, hearHello, hearPing, IDENTITY, LINEAGE, N2, newServer } from "./testing/two-members.js";
 
 const OTHER_LINEAGES: ReadonlyArray<readonly [string, Lineage]> = [
   ["the one before", { number: 1, random: 5n }],
@@ -58,7 +58,7 @@ const KINDS: Readonly<Record<Message["kind"], boolean>> = {
 
 /** How much longer n1 waits until it stands: it heard, while its disk was empty, how far n2 of `lineage` knows its log, and was given its identity then. */
 function waitsFor(lineage: Lineage): number {
-  const { state, durable } = virgin();
+  const { state, durable } = newServer();
   step(state, { kind: "start", durable, now: 0 });
   hearHello(state, lineage, slot(1_000_000));
   takeIdentity(state, [], IDENTITY);
@@ -138,9 +138,9 @@ test("nobody owes an answer to a coordinator that stepped down: it can leave the
   step(state, { kind: "propose", batch: NOOP_BATCH, now: 1 });
   const second = 1_000_000;
   hearPing(state, null, second);
-  assert.equal(heirOfTieBreak(state), null, "n2 answers Pings, and accepts nothing");
+  assert.equal(nextTieBreak(state), null, "n2 answers Pings, and accepts nothing");
   hearPing(state, ballot(9, replicaId(2)), second);
-  assert.equal(heirOfTieBreak(state), replicaId(2));
+  assert.equal(nextTieBreak(state), replicaId(2));
 });
 
 test("what a counted member says under another cluster is not handled", () => {

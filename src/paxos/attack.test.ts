@@ -10,7 +10,7 @@ import { decodeEnvelope, type Envelope, encodeEnvelope, MESSAGE_KIND } from "./c
 import { genesisConfiguration } from "./terms/configuration.js";
 import { type Address, address, clusterId, diskId, replicaId, SLOT_ZERO } from "./terms/ids.js";
 import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "./terms/message.js";
-import { applyRecord, virginDurable } from "./terms/record.js";
+import { applyRecord, emptyDurable } from "./terms/record.js";
 import { lie, pick } from "./testing/liar.js";
 import { randomHeader, randomMessage } from "./testing/random-message.js";
 import { Victim } from "./testing/victim.js";
@@ -25,7 +25,7 @@ const KINDS = Object.keys(MESSAGE_KIND) as Message["kind"][];
 
 /** n1 of three, as a member of a cluster or on an empty disk. */
 function victimOf(prng: Prng, isMember: boolean): Victim {
-  const disk = virginDurable(diskId("1".repeat(32)));
+  const disk = emptyDurable(diskId("1".repeat(32)));
   if (isMember) {
     applyRecord(disk, { kind: "identity", ...HOME, replica: replicaId(1), configuration: genesisConfiguration(MEMBERS) });
   }

@@ -15,14 +15,14 @@ import { HELLO_MS, sayHello, tryFound } from "./membership/founding.js";
 import { askToJoin } from "./membership/joining.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
 import { forgetStrangers } from "./membership/strangers.js";
-import { answerVirgin, resendGenesis } from "./membership/welcome.js";
+import { answerNewServer, resendGenesis } from "./membership/welcome.js";
 import { remindPeers } from "./safety/disk-memory.js";
 import { recoverLog } from "./safety/log.js";
 import { allPeers, hasIdentity } from "./safety/peers.js";
 import { canPropose, propose } from "./safety/proposer.js";
 import { tellQuarantine } from "./safety/quarantine.js";
 import type { Event } from "./terms/effect.js";
-import { type Address, VIRGIN } from "./terms/ids.js";
+import { type Address, UNASSIGNED } from "./terms/ids.js";
 import { notice, type Outbox } from "./terms/outbox.js";
 import { durableDecided, highestHeld } from "./terms/record.js";
 import { micros, NEVER, NOT_DUE, type ReplicaState } from "./terms/state.js";
@@ -63,7 +63,7 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
     case "clockGap":
       return voidRounds(state);
     case "handover":
-      return beginHandover(state, out, { heir: event.heir, asked: true });
+      return beginHandover(state, out, { successor: event.successor, asked: true });
     case "nominate":
       return onNominate(state, out);
     case "change":
@@ -167,8 +167,8 @@ function onConnected(state: ReplicaState, out: Outbox, address: Address): void {
     sayHello(state, out, [address]);
     hastenResend(state, peer); // what was asked while there was no stream is lost
     forgetQuestion(state, address);
-    if (hasIdentity(state) && peer.replica === VIRGIN && peer.hello !== null) {
-      answerVirgin(state, out, peer, peer.hello); // its Hello came before there was a stream to answer on
+    if (hasIdentity(state) && peer.replica === UNASSIGNED && peer.hello !== null) {
+      answerNewServer(state, out, peer, peer.hello); // its Hello came before there was a stream to answer on
     }
   }
 }

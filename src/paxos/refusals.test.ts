@@ -16,7 +16,7 @@ import { replicaId, SLOT_ZERO, slot } from "./terms/ids.js";
 import type { Message, PromiseEntry, PromiseReply } from "./terms/message.js";
 import { applyRecord } from "./terms/record.js";
 import { loneReplica } from "./testing/lone-replica.js";
-import { acquainted, DISK1, HELLO, hear, IDENTITY, LINEAGE, N1, N2, virgin } from "./testing/two-members.js";
+import { acquainted, DISK1, HELLO, hear, IDENTITY, LINEAGE, N1, N2, newServer } from "./testing/two-members.js";
 
 /** Everything that n2 can say with a ballot or a round in it. */
 function sayings(bears: Ballot): readonly Message[] {
@@ -166,7 +166,7 @@ test("a Promise that contradicts this server's log, itself, or what it promises 
 });
 
 test("a server whose disk promised the last round there is starts, says what helps, and never stands", () => {
-  const { durable } = virgin();
+  const { durable } = newServer();
   const configuration = genesisConfiguration([{ address: N1, diskId: DISK1 }]);
   applyRecord(durable, { kind: "identity", ...IDENTITY, configuration });
   applyRecord(durable, { kind: "promise", ballot: ballot(Number.MAX_SAFE_INTEGER, 2) });

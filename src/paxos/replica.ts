@@ -12,7 +12,7 @@ import { passBallotOn } from "./liveness/handover.js";
 import { followProposals, leaveOffice, takeOffice } from "./liveness/office.js";
 import { redispatchReads, releaseReads } from "./liveness/read-index.js";
 import { resendDue } from "./liveness/resend.js";
-import { watchAnew } from "./membership/autopilot.js";
+import { restartWatching } from "./membership/autopilot.js";
 import { returnChanges } from "./membership/change-requests.js";
 import { noteConfiguration } from "./membership/reconfiguration.js";
 import { beginSettling } from "./membership/settling.js";
@@ -31,7 +31,7 @@ import { type Facts, NOT_DUE, type ReplicaState } from "./terms/state.js";
 export { isKnownPeer } from "./admission.js";
 export { CHECKPOINT_SLOTS } from "./liveness/checkpoint.js";
 export { owesInform } from "./liveness/office.js";
-export { heirOfTieBreak } from "./membership/change-requests.js";
+export { nextTieBreak } from "./membership/change-requests.js";
 export { snapshotBase } from "./safety/log.js";
 export { canPropose } from "./safety/proposer.js";
 export { ownDisk, unsyncedFor } from "./safety/suspicion.js";
@@ -89,7 +89,7 @@ function follow(state: ReplicaState, out: Outbox, before: Facts): void {
   const hasDecided = state.decided !== before.decided;
   noteConfiguration(state, out);
   if (state.coordinator !== null && state.coordinator !== before.coordinator) {
-    watchAnew(state, before.candidate);
+    restartWatching(state, before.candidate);
     beginSettling(state, out); // before any Ping could say that the newest entry is settled
     takeOffice(state, out);
   }

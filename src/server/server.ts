@@ -305,14 +305,14 @@ export class Server {
     return this.replicaStatus().coordinator;
   }
 
-  /** Asks for `heir` (or this server) to coordinate: by hand-over where this one does, by nomination where none does. */
-  elect(heir: Address): void {
+  /** Asks for `successor` (or this server) to coordinate: by hand-over where this one does, by nomination where none does. */
+  elect(successor: Address): void {
     if (!this.life.serves) {
       return;
     }
     if (this.proposals.coordinates) {
-      this.life.guard(() => this.driver.deliver({ kind: "handover", heir }));
-    } else if (heir === this.driver.replica.options.address) {
+      this.life.guard(() => this.driver.deliver({ kind: "handover", successor }));
+    } else if (successor === this.driver.replica.options.address) {
       this.life.guard(() => this.driver.deliver({ kind: "nominate" }));
     }
   }

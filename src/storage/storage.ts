@@ -7,7 +7,7 @@ import { assert } from "../base/assert.js";
 import { toHex } from "../base/bytes.js";
 import { diskId } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
-import { applyRecord, type Durable, virginDurable, type WalRecord } from "../paxos/terms/record.js";
+import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../paxos/terms/record.js";
 import type { Clock } from "../ports/clock.js";
 import type { DirectoryLock, FileSystem } from "../ports/file.js";
 import type { Random } from "../ports/random.js";
@@ -143,7 +143,7 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
   );
   parts.stopWith(() => wal.stop());
   await wal.begin(inBatches([first, ...liveTail(found.state)], Math.min(TAIL_BATCH_BYTES, settings.segmentBytes / 4)), start);
-  if (inventory.kind === "virgin") {
+  if (inventory.kind === "empty") {
     await writeFormat(fileSystem, directory);
   }
   wal.ready();
@@ -151,7 +151,7 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
   space.start();
   return {
     durable: found.state,
-    isNew: inventory.kind === "virgin",
+    isNew: inventory.kind === "empty",
     warnings: found.warnings,
     wal,
     snapshots,
@@ -168,7 +168,7 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
 }
 
 /** An empty directory, or one whose creation was interrupted before the format file: nothing was ever said of it. */
-async function clearLeftovers(settings: Settings, inventory: Extract<Inventory, { kind: "virgin" }>): Promise<Beginning> {
+async function clearLeftovers(settings: Settings, inventory: Extract<Inventory, { kind: "empty" }>): Promise<Beginning> {
   const { fileSystem, directory, random } = settings;
   const log = await recoverLog(fileSystem, directory, inventory.segments);
   if (log !== null && log.lastLsn > 1) {
@@ -177,7 +177,7 @@ async function clearLeftovers(settings: Settings, inventory: Extract<Inventory, 
   for (const name of inventory.leftovers) {
     await fileSystem.remove(pathIn(directory, name));
   }
-  return { state: virginDurable(diskId(toHex(random.bytes(16)))), log: null, snapshot: null, warnings: [] };
+  return { state: emptyDurable(diskId(toHex(random.bytes(16)))), log: null, snapshot: null, warnings: [] };
 }
 
 async function recover(settings: Settings, inventory: Extract<Inventory, { kind: "ours" }>): Promise<Beginning> {
@@ -235,8 +235,8 @@ async function makeParts(settings: Settings, { log, snapshot }: Beginning, inven
     }
   };
   const hasBallast = inventory.kind === "ours" && inventory.ballast;
-  const onLook = (): void => pool.prepare();
-  const space = new SpaceKeeper({ ...settings, onFailure: fail, onLook }, await fileSystem.freeBytes(directory), hasBallast);
+  const onCheck = (): void => pool.prepare();
+  const space = new SpaceKeeper({ ...settings, onFailure: fail, onCheck }, await fileSystem.freeBytes(directory), hasBallast);
   // A creation that was interrupted has been cleared away: its numbers are free.
   const lastNumber = inventory.kind === "ours" ? Math.max(0, ...inventory.segments) : 0;
   const pool: SegmentPool = new SegmentPool({ ...settings, space, onFailure: fail }, lastNumber);

@@ -64,7 +64,7 @@ test("an interrupted campaign removes what it made", async (t) => {
   const { child, output } = start(scratch, "--minutes", "10", "--servers", "3", "--seed", "1");
   await until("the campaign to do something", () => {
     const [folder] = readdirSync(scratch);
-    return folder !== undefined && existsSync(join(scratch, folder, "deeds.log")) ? true : null;
+    return folder !== undefined && existsSync(join(scratch, folder, "actions.log")) ? true : null;
   });
   child.kill("SIGINT");
   const timer = setTimeout(() => child.kill("SIGKILL"), INTERRUPTED_MS);

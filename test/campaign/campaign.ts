@@ -97,7 +97,7 @@ type Parts = {
   readonly disks: ReadonlyMap<number, SmallDisk>;
 };
 
-/** Where words go: `log` each deed, `say` what whoever waits wants to see. */
+/** Where words go: `log` each action, `say` what whoever waits wants to see. */
 export type Teller = { readonly log: (text: string) => void; readonly say: (text: string) => void };
 
 /** Runs to its end whatever happens and leaves no process; its files stay where something is wrong. */

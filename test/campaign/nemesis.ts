@@ -23,7 +23,7 @@ export type NemesisOptions = {
   readonly cluster: Cluster;
   readonly network: CutNetwork | null;
   readonly disks: ReadonlyMap<number, SmallDisk>;
-  /** Told each deed as it happens. */
+  /** Told each action as it happens. */
   readonly tell: (text: string) => void;
 };
 

@@ -9,7 +9,7 @@ import { nextChance, seedPrng } from "../../src/base/prng.js";
 import { EventSchema } from "../../src/gen/etcd/data_pb.js";
 import { KV, WatchCreateRequest_FilterType, type WatchCreateRequestSchema, type WatchResponse } from "../../src/gen/etcd/rpc_pb.js";
 import { ApiClient, type WatchStream } from "./api-client.js";
-import { RandomRequests, type Request, type Sight } from "./random-requests.js";
+import { RandomRequests, type Request, type Revisions } from "./random-requests.js";
 
 export type DifferentialOptions = {
   /** Client ports: Synod's, then etcd's. Both stores are new. */
@@ -50,7 +50,7 @@ class Contest {
   readonly tally: Tally = new Map();
   private readonly clients: readonly ApiClient[];
   private readonly requests: RandomRequests;
-  private sight: Sight = { revision: 1, compacted: 0 };
+  private revisions: Revisions = { revision: 1, compacted: 0 };
   private watcher: Watcher | undefined;
 
   constructor(ports: readonly number[], requests: RandomRequests) {
@@ -65,7 +65,7 @@ class Contest {
     if (this.watcher !== undefined && closesWatcher) {
       return await this.unwatch();
     }
-    const next = this.requests.next(this.sight);
+    const next = this.requests.next(this.revisions);
     // A compaction may overtake a watcher that etcd has not brought up to date yet.
     if (this.watcher === undefined || next.method.name !== KV.method.compact.name) {
       await this.ask(next);
@@ -74,7 +74,7 @@ class Contest {
 
   /** Opens the same watcher on both; it listens to what follows. */
   private async watch(): Promise<void> {
-    const request = this.requests.watch(this.sight);
+    const request = this.requests.watch(this.revisions);
     const streams = this.clients.map((client) => client.watch());
     for (const stream of streams) {
       stream.send({ requestUnion: { case: "createRequest", value: request } });
@@ -106,7 +106,7 @@ class Contest {
       await this.ask({ method: KV.method.put, request: { key } });
       await this.ask({ method: KV.method.deleteRange, request: { key } });
     }
-    const last = BigInt(this.sight.revision - (seesPuts ? 1 : 0));
+    const last = BigInt(this.revisions.revision - (seesPuts ? 1 : 0));
     const isOver = ({ canceled, events }: WatchResponse): boolean => canceled || events.some(({ kv }) => (kv?.modRevision ?? 0n) >= last);
     await Promise.all(streams.map((stream) => stream.until("the last event of a watcher", isOver)));
     compare(
@@ -139,9 +139,9 @@ class Contest {
     compare(method.name, create(method.input, request), answers);
     const revision = Number((ours["header"] as JsonObject | undefined)?.["revision"] ?? 0);
     const isCompaction = method.name === KV.method.compact.name && !("code" in ours);
-    this.sight = {
-      revision: Math.max(this.sight.revision, revision),
-      compacted: isCompaction ? Number((request as { revision: bigint }).revision) : this.sight.compacted,
+    this.revisions = {
+      revision: Math.max(this.revisions.revision, revision),
+      compacted: isCompaction ? Number((request as { revision: bigint }).revision) : this.revisions.compacted,
     };
   }
 }

@@ -23,7 +23,7 @@ import {
 import { prefixEnd } from "../../src/kv/model.js";
 
 /** The revisions that the store is known to have: others are drawn around these. */
-export type Sight = { readonly revision: number; readonly compacted: number };
+export type Revisions = { readonly revision: number; readonly compacted: number };
 
 type Of<T extends DescMessage> = MessageInitShape<T>;
 
@@ -48,24 +48,24 @@ export class RandomRequests {
     this.prng = prng;
   }
 
-  next(sight: Sight): Request {
+  next(revisions: Revisions): Request {
     const dice = nextInt(this.prng, 0, 100);
     if (dice < 30) {
       return call(KV.method.put, this.put());
     }
     if (dice < 55) {
-      return call(KV.method.range, this.range(sight));
+      return call(KV.method.range, this.range(revisions));
     }
     if (dice < 63) {
       return call(KV.method.deleteRange, this.deleteRange());
     }
     if (dice < 88) {
-      return call(KV.method.txn, this.txn(sight, 0));
+      return call(KV.method.txn, this.txn(revisions, 0));
     }
-    return dice < 90 ? call(KV.method.compact, this.compact(sight)) : this.lease();
+    return dice < 90 ? call(KV.method.compact, this.compact(revisions)) : this.lease();
   }
 
-  watch({ revision }: Sight): Of<typeof WatchCreateRequestSchema> {
+  watch({ revision }: Revisions): Of<typeof WatchCreateRequestSchema> {
     const { NOPUT, NODELETE } = WatchCreateRequest_FilterType;
     return {
       key: this.chance(0.05) ? text("") : this.key(),
@@ -93,23 +93,23 @@ export class RandomRequests {
   }
 
   /** Around now, around the compaction, now by other names, or far in the future. */
-  private revision({ revision, compacted }: Sight): bigint {
+  private revision({ revision, compacted }: Revisions): bigint {
     const around = (at: number): number => Math.max(0, at + nextInt(this.prng, -2, 3));
     return BigInt(
       pick(this.prng, [0, 0, 0, 0, -1, around(revision), around(compacted), nextInt(this.prng, compacted, revision + 1), 2 ** 40]),
     );
   }
 
-  private bound({ revision }: Sight): bigint {
+  private bound({ revision }: Revisions): bigint {
     return this.chance(0.85) ? 0n : BigInt(nextInt(this.prng, Math.max(0, revision - 30), revision + 1));
   }
 
   /** In a transaction etcd takes a negative revision for a compacted one, elsewhere for the newest; here it is the newest everywhere. */
-  private range(sight: Sight, isInTxn = false): Of<typeof RangeRequestSchema> {
+  private range(revisions: Revisions, isInTxn = false): Of<typeof RangeRequestSchema> {
     const { NONE, ASCEND, DESCEND } = RangeRequest_SortOrder;
     const { KEY, VERSION, CREATE, MOD, VALUE } = RangeRequest_SortTarget;
     const sortTarget = this.chance(0.6) ? KEY : pick(this.prng, [KEY, VERSION, CREATE, MOD, VALUE]);
-    const revision = this.revision(sight);
+    const revision = this.revision(revisions);
     return {
       key: this.key(),
       rangeEnd: this.end(),
@@ -121,10 +121,10 @@ export class RandomRequests {
       serializable: this.chance(0.1),
       keysOnly: this.chance(0.1),
       countOnly: this.chance(0.1),
-      minModRevision: this.bound(sight),
-      maxModRevision: this.bound(sight),
-      minCreateRevision: this.bound(sight),
-      maxCreateRevision: this.bound(sight),
+      minModRevision: this.bound(revisions),
+      maxModRevision: this.bound(revisions),
+      minCreateRevision: this.bound(revisions),
+      maxCreateRevision: this.bound(revisions),
     };
   }
 
@@ -146,7 +146,7 @@ export class RandomRequests {
     return { key: this.key(), rangeEnd: this.chance(0.6) ? text("") : this.end(), prevKv: this.chance(0.4) };
   }
 
-  private compare({ revision }: Sight): Of<typeof CompareSchema> {
+  private compare({ revision }: Revisions): Of<typeof CompareSchema> {
     const { EQUAL, GREATER, LESS, NOT_EQUAL } = Compare_CompareResult;
     const { VERSION, CREATE, MOD, VALUE, LEASE } = Compare_CompareTarget;
     const at = BigInt(this.chance(0.3) ? 0 : nextInt(this.prng, Math.max(0, revision - 10), revision + 2));
@@ -166,18 +166,18 @@ export class RandomRequests {
     };
   }
 
-  private operation(sight: Sight, depth: number): Of<typeof RequestOpSchema> {
+  private operation(revisions: Revisions, depth: number): Of<typeof RequestOpSchema> {
     const dice = nextInt(this.prng, 0, 100);
     if (dice < 40) {
       return { request: { case: "requestPut", value: this.put(true) } };
     }
     if (dice < 70) {
-      return { request: { case: "requestRange", value: this.range(sight, true) } };
+      return { request: { case: "requestRange", value: this.range(revisions, true) } };
     }
     if (dice < 88 || depth > 2) {
       return { request: { case: "requestDeleteRange", value: this.deleteRange() } };
     }
-    return dice < 98 ? { request: { case: "requestTxn", value: this.txn(sight, depth + 1) } } : {};
+    return dice < 98 ? { request: { case: "requestTxn", value: this.txn(revisions, depth + 1) } } : {};
   }
 
   private list<T>(make: () => T): T[] {
@@ -185,16 +185,16 @@ export class RandomRequests {
     return Array.from({ length }, make);
   }
 
-  private txn(sight: Sight, depth: number): Of<typeof TxnRequestSchema> {
+  private txn(revisions: Revisions, depth: number): Of<typeof TxnRequestSchema> {
     return {
-      compare: this.chance(0.3) ? [] : this.list(() => this.compare(sight)).slice(0, 2),
-      success: this.list(() => this.operation(sight, depth)),
-      failure: this.list(() => this.operation(sight, depth)),
+      compare: this.chance(0.3) ? [] : this.list(() => this.compare(revisions)).slice(0, 2),
+      success: this.list(() => this.operation(revisions, depth)),
+      failure: this.list(() => this.operation(revisions, depth)),
     };
   }
 
   /** Not to revision 0 or 1, before which there is nothing: etcd refuses the second one, Synod none of them. */
-  private compact({ revision, compacted }: Sight): { revision: bigint; physical: boolean } {
+  private compact({ revision, compacted }: Revisions): { revision: bigint; physical: boolean } {
     const at = this.chance(0.2) ? pick(this.prng, [compacted, revision, revision + 1]) : nextInt(this.prng, compacted, revision + 1);
     return { revision: BigInt(Math.max(2, at)), physical: this.chance(0.3) };
   }

@@ -27,10 +27,10 @@ class Kit extends StoreBackend {
     this.apply({ kind: "put", key: bytes(key), value: bytes(value), lease: leaseId(lease) });
   }
 
-  watch(key: string, stand: Watcher["stand"], next: number): void {
+  watch(key: string, state: Watcher["state"], next: number): void {
     const client = { address: `client of ${key}`, onEvents: () => true, onCompacted: () => {}, onEnd: () => {} };
     const interest = { key: bytes(key), puts: true, deletes: true, withPrevious: false };
-    this.watches.all.add(Object.assign(new Watcher(interest, client, { owner: client, since: revision(1), next }), { stand }));
+    this.watches.all.add(Object.assign(new Watcher(interest, client, { owner: client, since: revision(1), next }), { state }));
   }
 
   async ask(request: MessageInitShape<typeof list.input> = {}): Promise<MessageShape<typeof list.output>> {

@@ -13,7 +13,7 @@ import { cut } from "./cut.js";
 
 const LEASES_MAX = 100;
 /** Looked through for locks. */
-const LOOKED_AT_MAX = 1000;
+const SCANNED_MAX = 1000;
 /** Places in the order of the grants that are looked at: ended leases may stand there still. */
 const PLACES_MAX = 10_000;
 const KEYS_A_LEASE_MAX = 20;
@@ -144,7 +144,7 @@ export class LeaseList {
 function oldest({ leases }: LeaseBackend["store"]): Lease[] {
   const found: Lease[] = [];
   const image = leases.openImage();
-  for (let left = PLACES_MAX; left > 0 && found.length < LOOKED_AT_MAX && !image.done; left--) {
+  for (let left = PLACES_MAX; left > 0 && found.length < SCANNED_MAX && !image.done; left--) {
     const lease = image.next();
     if (lease !== undefined) {
       found.push(lease);

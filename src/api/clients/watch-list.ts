@@ -7,16 +7,16 @@ import { cut } from "./cut.js";
 
 const WATCHES_MAX = 100;
 /** Looked at in search of those that lag: about a millisecond of work. */
-const LOOKED_AT_MAX = 10_000;
+const SCANNED_MAX = 10_000;
 
 export type WatchBackend = { readonly watches: Pick<Server["watches"], "all" | "missingOf"> };
 
 export function watchList({ watches }: WatchBackend): Pick<MessageInitShape<typeof ListClientsResponseSchema>, "watches" | "watchCount"> {
   const slow: Watcher[] = [];
   const live: Watcher[] = [];
-  let left = LOOKED_AT_MAX;
+  let left = SCANNED_MAX;
   for (const watcher of watches.all) {
-    const list = watcher.stand === "live" ? live : slow;
+    const list = watcher.state === "live" ? live : slow;
     if (list.length < WATCHES_MAX) {
       list.push(watcher);
     }
@@ -28,13 +28,13 @@ export function watchList({ watches }: WatchBackend): Pick<MessageInitShape<type
   return { watches: listed.map((watcher) => entryOf(watcher, watches.missingOf(watcher))), watchCount: BigInt(watches.all.size) };
 }
 
-function entryOf({ interest, client, stand }: Watcher, behind: number): MessageInitShape<typeof WatchEntrySchema> {
+function entryOf({ interest, client, state }: Watcher, behind: number): MessageInitShape<typeof WatchEntrySchema> {
   const { key, rangeEnd } = interest;
   return {
     key: cut(key),
     ...(rangeEnd === undefined ? {} : { rangeEnd: cut(rangeEnd) }),
     client: client.address ?? "",
     behind: BigInt(behind),
-    state: stand,
+    state,
   };
 }

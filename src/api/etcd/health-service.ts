@@ -16,7 +16,7 @@ import { Refusal } from "./errors.js";
 import { decode, encode } from "./messages.js";
 
 /** How often it is looked for those who watch. Milliseconds. */
-const LOOK_EVERY_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 
 type HealthBackend = Pick<Server, "serves" | "coordinator" | "nowMicros">;
 
@@ -47,7 +47,7 @@ function watchHandler(server: HealthBackend, statusOf: (service: string) => Stat
   return serverStream((message, stream) => {
     const { service } = decode(HealthCheckRequestSchema, message);
     let told: Status | null = null;
-    const look = (): void => {
+    const check = (): void => {
       const status = statusOf(service);
       if (status !== told && stream.send(encode(HealthCheckResponseSchema, { status }))) {
         told = status;
@@ -59,7 +59,7 @@ function watchHandler(server: HealthBackend, statusOf: (service: string) => Stat
         clearInterval(timer);
       }
     };
-    const timer = setInterval(look, LOOK_EVERY_MS);
-    look();
+    const timer = setInterval(check, CHECK_INTERVAL_MS);
+    check();
   });
 }

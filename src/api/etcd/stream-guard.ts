@@ -33,7 +33,7 @@ export class StreamGuard {
       return false;
     }
     this.guarded.push({ stream, end, misses: 0 });
-    this.timer ??= setInterval(() => this.look(), this.electionMs).unref();
+    this.timer ??= setInterval(() => this.check(), this.electionMs).unref();
     return true;
   }
 
@@ -49,7 +49,7 @@ export class StreamGuard {
     return { unary, streaming: new Map([...streaming].map(([path, handler]) => [path, guard(handler)])) };
   }
 
-  private look(): void {
+  private check(): void {
     const { coordinator, takesStreams } = this.server;
     this.guarded = this.guarded.filter(({ stream }) => !stream.closed);
     for (const call of this.guarded) {

@@ -28,7 +28,7 @@ import { authorizationOf, WebSockets, withoutUpgrade } from "./web-socket.js";
 /** A request must be whole after this. Milliseconds. */
 const REQUEST_MS_MAX = 60_000;
 /** How often Node looks for requests that are late. */
-const LOOK_EVERY_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 /** Bytes are a third longer in base64; the rest is for names. */
 const JSON_SHARE = 2;
 
@@ -65,7 +65,7 @@ export class Gateway {
       maxHeaderSize: this.limits.headerListBytesMax,
       headersTimeout: this.limits.firstBytesMsMax,
       requestTimeout: REQUEST_MS_MAX,
-      connectionsCheckingInterval: LOOK_EVERY_MS,
+      connectionsCheckingInterval: CHECK_INTERVAL_MS,
       keepAliveTimeout: 0, // idle connections have a bound for all of a port
     };
     this.http = createServer(limits, (request, response) => this.onRequest(request, response));

@@ -105,8 +105,8 @@ export async function runMemberReplace(oldName: string, newText: string, flags: 
 /** Lets another voter coordinate. */
 export async function runHandover(name: string | undefined, flags: Flags): Promise<number> {
   using operator = operatorOf(flags);
-  const heir = name === undefined ? undefined : await addressOf(operator, name);
-  const coordinator = await operator.handover(heir);
+  const successor = name === undefined ? undefined : await addressOf(operator, name);
+  const coordinator = await operator.handover(successor);
   process.stdout.write(formatOf(flags) === "json" ? `${JSON.stringify({ result: "OK", coordinator })}\n` : `${coordinator} coordinates\n`);
   return EXIT.ok;
 }

@@ -51,9 +51,9 @@ export class Operator {
     return await client.changeMembers(change, this.basis);
   }
 
-  async handover(heir: string | undefined): Promise<string> {
+  async handover(successor: string | undefined): Promise<string> {
     using client = this.clientOfAll();
-    return await client.handover(heir, this.basis);
+    return await client.handover(successor, this.basis);
   }
 
   /** Until the coordinator says that the configuration of `slot`, or a newer one, is settled. `isSettled` false: time was up. */

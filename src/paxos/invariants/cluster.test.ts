@@ -12,7 +12,7 @@ import { type Configuration, genesisConfiguration } from "../terms/configuration
 import type { PledgeSend } from "../terms/effect.js";
 import { address, clusterId, diskId, replicaId, slot } from "../terms/ids.js";
 import type { Pledge, PromiseEntry, PromiseReply } from "../terms/message.js";
-import { type Durable, virginDurable } from "../terms/record.js";
+import { type Durable, emptyDurable } from "../terms/record.js";
 import {
   checkActivation,
   checkApply,
@@ -55,7 +55,7 @@ function violates(invariant: number, action: () => void): void {
 }
 
 function synced(promised: Ballot): Durable {
-  return { ...virginDurable(disk(1)), promised };
+  return { ...emptyDurable(disk(1)), promised };
 }
 
 function pledge(from: number, message: Pledge, epoch = 1): PledgeSend {

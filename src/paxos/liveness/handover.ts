@@ -1,5 +1,5 @@
 /**
- * How a ballot passes to the next one without an election's wait (PROTOCOL §2.5, §4.3): to the heir that was asked for, to the most
+ * How a ballot passes to the next one without an election's wait (PROTOCOL §2.5, §4.3): to the successor that was asked for, to the most
  * advanced voter, or to a new ballot of our own behind a change of the voters. Nothing of the old ballot is open any more by then.
  */
 
@@ -16,17 +16,17 @@ import { sendInform, sendPing } from "./ping.js";
 /** How long a handover waits for the window to be decided, ms (PROTOCOL §2.5). */
 const HANDOVER_WAIT_MS = 1000;
 
-/** Takes no more proposals; when the window is decided, or after HANDOVER_WAIT_MS, the ballot is retired and an heir named. */
+/** Takes no more proposals; when the window is decided, or after HANDOVER_WAIT_MS, the ballot is retired and a successor named. */
 export function beginHandover(
   { coordinator, options, now }: ReplicaState,
   out: Outbox,
-  { heir, asked }: { readonly heir: Address | null; readonly asked: boolean },
+  { successor, asked }: { readonly successor: Address | null; readonly asked: boolean },
 ): void {
-  if (coordinator === null || heir === options.address) {
-    out.push({ kind: "handoverDone", heir: coordinator === null ? null : heir });
+  if (coordinator === null || successor === options.address) {
+    out.push({ kind: "handoverDone", successor: coordinator === null ? null : successor });
     return;
   }
-  coordinator.handover = { heir, deadline: now + micros(HANDOVER_WAIT_MS), asked: asked || coordinator.handover?.asked === true };
+  coordinator.handover = { successor, deadline: now + micros(HANDOVER_WAIT_MS), asked: asked || coordinator.handover?.asked === true };
 }
 
 /** After each step: ends a ballot whose configuration entry is decided, and concludes a handover that need not wait any longer. */
@@ -59,33 +59,33 @@ function succeedMyself(state: ReplicaState, out: Outbox, { ballot }: Coordinator
   }
 }
 
-/** Names an heir and steps down; false if no voter can take over. No proposal, read or grant request leaves under this ballot ever again. */
+/** Names a successor and steps down; false if no voter can take over. No proposal, read or grant request leaves under this ballot ever again. */
 function retire(state: ReplicaState, out: Outbox, coordinator: Coordinator): boolean {
   const { handover, ballot } = coordinator;
-  const heir = chooseHeir(state, handover?.heir ?? null);
+  const successor = chooseSuccessor(state, handover?.successor ?? null);
   coordinator.handover = null;
   if (handover?.asked === true) {
-    out.push({ kind: "handoverDone", heir: heir?.address ?? null });
+    out.push({ kind: "handoverDone", successor: successor?.address ?? null });
   }
-  if (heir === null) {
+  if (successor === null) {
     return false;
   }
   if (coordinator.informDue !== NOT_DUE) {
-    sendInform(state, out); // the heir must not have to fetch what was decided last
+    sendInform(state, out); // the successor must not have to fetch what was decided last
   }
-  send(state, out, [heir.address], { kind: "handover", ballot });
-  stepDown(state, out, `handed over to ${heir.address}`);
+  send(state, out, [successor.address], { kind: "handover", ballot });
+  stepDown(state, out, `handed over to ${successor.address}`);
   waitAtLeast(state, micros(state.options.grantMs));
   return true;
 }
 
 /** Whether another voter could take over now. */
-export function hasHeir(state: ReplicaState): boolean {
-  return chooseHeir(state, null) !== null;
+export function hasSuccessor(state: ReplicaState): boolean {
+  return chooseSuccessor(state, null) !== null;
 }
 
 /** The voter asked for, if it can; else the most advanced voter that is live and whose disk answers. */
-function chooseHeir(state: ReplicaState, wanted: Address | null): Peer | null {
+function chooseSuccessor(state: ReplicaState, wanted: Address | null): Peer | null {
   let best: Peer | null = null;
   for (const peer of otherVoters(state)) {
     if (!isCounted(state, peer) || !isHeard(state, peer) || peer.disk !== "ok") {

@@ -12,7 +12,7 @@ import type { Outbox } from "../terms/outbox.js";
 import { type Coordinator, type Facts, micros, NOT_DUE, type ReplicaState } from "../terms/state.js";
 import { letOthersTry, RETRY_GONE_MS_END, waitAtLeast } from "./election.js";
 import { endOwnGrant } from "./grant.js";
-import { beginHandover, hasHeir } from "./handover.js";
+import { beginHandover, hasSuccessor } from "./handover.js";
 import { sendInform, sendPing } from "./ping.js";
 import { returnReads } from "./read-index.js";
 import { expectAcceptances, forgetResends, settleResend } from "./resend.js";
@@ -40,7 +40,7 @@ export function leaveOffice(state: ReplicaState, out: Outbox, { handover }: Coor
   endOwnGrant(state);
   returnReads(state);
   if (handover?.asked === true) {
-    out.push({ kind: "handoverDone", heir: null });
+    out.push({ kind: "handoverDone", successor: null });
   }
   // A stray higher promise, or a quorum that was lost for a moment, costs round trips, not an election's wait.
   waitAtLeast(state, micros(nextInt(state.prng, 0, RETRY_GONE_MS_END)));
@@ -101,15 +101,15 @@ export function tickCoordinator(state: ReplicaState, out: Outbox): void {
   } else if (unsyncedFor(state) > stuckAfter(state)) {
     letOthersTry(state);
     stepDown(state, out, "this server's disk does not answer");
-  } else if (isHampered && coordinator.handover === null && quorumWithMe(state, (peer) => peer.disk === "ok") && hasHeir(state)) {
-    beginHandover(state, out, { heir: null, asked: false }); // without an heir it would only hold up reads, at every tick
+  } else if (isHampered && coordinator.handover === null && quorumWithMe(state, (peer) => peer.disk === "ok") && hasSuccessor(state)) {
+    beginHandover(state, out, { successor: null, asked: false }); // without a successor it would only hold up reads, at every tick
   }
   if (state.coordinator !== null && state.now >= coordinator.informDue) {
     sendInform(state, out);
   }
 }
 
-/** A voter that does not answer counts as lame first, which lets the tie-break half decide; a hung disk leads to a handover first. */
+/** A voter that does not answer counts as unresponsive first, which lets the tie-break half decide; a hung disk leads to a handover first. */
 function stuckAfter({ options }: ReplicaState): Micros {
   return micros(Math.max(STUCK_MS, options.suspectMs + options.pingMs));
 }

@@ -95,7 +95,7 @@ function oldestOpen(state: ReplicaState, peer: Peer): Micros | null {
 
 /**
  * The last proposal, if it is decided and this voter never answered it. What was decided without it needs no answer of its own, but until
- * one comes the voter counts as mute: one whose answer was lost would for ever, and would lose its vote.
+ * one comes the voter counts as unresponsive: one whose answer was lost would for ever, and would lose its vote.
  */
 function owedNewest({ coordinator }: ReplicaState, peer: Peer): Proposal | null {
   const newest = coordinator?.newest ?? null;

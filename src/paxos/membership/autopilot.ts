@@ -32,7 +32,7 @@ function watchedOf({ membership }: ReplicaState, replica: ReplicaId): Watched {
 }
 
 /** A new coordinator watches everybody from the beginning; one that only took a new ballot of its own goes on. */
-export function watchAnew({ durable, membership }: ReplicaState, candidate: Candidate | null): void {
+export function restartWatching({ durable, membership }: ReplicaState, candidate: Candidate | null): void {
   if (candidate?.handoverOf?.replica !== durable.replica) {
     membership.watched.clear();
   }
@@ -42,7 +42,7 @@ export function tickAutopilot(state: ReplicaState, out: Outbox): void {
   if (state.coordinator === null) {
     return;
   }
-  concludeSettling(state); // our own sync, and voters that became lame meanwhile, count without a change that waits
+  concludeSettling(state); // our own sync, and voters that became unresponsive meanwhile, count without a change that waits
   watchVoters(state);
   watchObservers(state);
   pumpChanges(state, out);

@@ -4,9 +4,9 @@ import { test } from "node:test";
 import { type ReplicaState, step } from "../replica.js";
 import { genesisConfiguration } from "../terms/configuration.js";
 import type { Effect } from "../terms/effect.js";
-import { address, clusterId, diskId, replicaId, SLOT_ZERO, VIRGIN } from "../terms/ids.js";
+import { address, clusterId, diskId, replicaId, SLOT_ZERO, UNASSIGNED } from "../terms/ids.js";
 import { EMPTY_BEGINNING, PEER_VERSION } from "../terms/message.js";
-import { applyRecord, virginDurable } from "../terms/record.js";
+import { applyRecord, emptyDurable } from "../terms/record.js";
 import { loneReplica } from "../testing/lone-replica.js";
 import { CHANGES_WAITING_MAX } from "./change-requests.js";
 import { PEERS_MAX } from "./strangers.js";
@@ -20,7 +20,7 @@ function lonely(): ReplicaState {
   const state = loneReplica(address("n1:1"), LIST);
   const [own] = DISKS;
   assert.ok(own !== undefined);
-  const durable = virginDurable(own);
+  const durable = emptyDurable(own);
   durable.boot = 1;
   const configuration = genesisConfiguration(LIST.map((listed, i) => ({ address: listed, diskId: DISKS[i] ?? own })));
   applyRecord(durable, { kind: "identity", clusterId: clusterId(1n), lineage: LINEAGE, replica: replicaId(1), configuration });
@@ -76,7 +76,7 @@ test("strangers are known up to PEERS_MAX, and forgotten when they are silent; m
       decided: SLOT_ZERO,
       highestRound: 0,
     } as const;
-    const header = { clusterId: clusterId(0n), lineage: { number: 0, random: 0n }, from: VIRGIN, epoch: 0 };
+    const header = { clusterId: clusterId(0n), lineage: { number: 0, random: 0n }, from: UNASSIGNED, epoch: 0 };
     return step(state, { kind: "receive", address: from, header, message: hello, now: 1 });
   };
   const members = LIST.length - 1;

@@ -9,7 +9,7 @@ import { followedCoordinator } from "../liveness/grant.js";
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity, lifeOf, peerOf } from "../safety/peers.js";
 import { propose } from "../safety/proposer.js";
-import { isHeard, isLame } from "../safety/suspicion.js";
+import { isHeard, isUnresponsive } from "../safety/suspicion.js";
 import { configurationBatch } from "../terms/batch.js";
 import { type Configuration, rosterEntry } from "../terms/configuration.js";
 import { address, type ReplicaId, SLOT_ZERO, type Slot } from "../terms/ids.js";
@@ -73,7 +73,7 @@ export function onChange(state: ReplicaState, out: Outbox, peer: Peer, { life, i
   });
 }
 
-/** A virgin asks to be a member, or a member asks for one. */
+/** A new server asks to be a member, or a member asks for one. */
 export function queueJoin(state: ReplicaState, out: Outbox, { address, diskId, electable }: Join): void {
   const change = { kind: "join", address, diskId, electable } as const;
   queueAtCoordinator(state, out, {
@@ -233,13 +233,13 @@ function objection(state: ReplicaState, change: MembershipChange, next: Configur
       return lag;
     }
   }
-  if (change.kind === "moveTieBreak" && isLame(state, change.replica)) {
+  if (change.kind === "moveTieBreak" && isUnresponsive(state, change.replica)) {
     return `Replica ${change.replica} does not answer, or its disk does not: it cannot break ties. Start it first.`;
   }
   if (hasLiveQuorum(state, next)) {
     return null;
   }
-  const silent = next.voters.filter((voter) => voter !== state.durable.replica && isLame(state, voter));
+  const silent = next.voters.filter((voter) => voter !== state.durable.replica && isUnresponsive(state, voter));
   return `The voters would be ${names(state, next.voters)}, of which ${names(state, silent)} ${silent.length === 1 ? "does" : "do"} not answer: no quorum would be left. Start ${silent.length === 1 ? "it" : "them"}, or remove ${silent.length === 1 ? "it" : "them"} first.`;
 }
 
@@ -249,7 +249,7 @@ function promotionLag(state: ReplicaState, replica: ReplicaId): string | null {
     return null;
   }
   const address = rosterEntry(currentConfiguration(state), replica)?.address ?? "";
-  if (peer === undefined || isLame(state, replica)) {
+  if (peer === undefined || isUnresponsive(state, replica)) {
     return `Replica ${replica} (${address}) does not answer, or its disk does not: it cannot vote. Start it first.`;
   }
   return Number.isFinite(peer.lag) && peer.lag > state.options.windowSlots
@@ -283,7 +283,7 @@ function answer(state: ReplicaState, out: Outbox, { from, id, change }: ChangeRe
     if (text !== null) {
       notice(state, out, "warn", "join-refused", `${change.address} cannot join: ${text}`);
     }
-    return; // the virgin asks again, and is answered by the configuration that lists it
+    return; // the new server asks again, and is answered by the configuration that lists it
   }
   if (from === null) {
     out.push({ kind: "changeDone", id, slot, refusal: text, isOpen: "refusal" in outcome && outcome.isOpen === true });
@@ -296,7 +296,7 @@ function answer(state: ReplicaState, out: Outbox, { from, id, change }: ChangeRe
  * To whom this replica should leave the tie-break before it stops: the most advanced voter that answers. Null where it does not break
  * ties, or their number is odd, so that its stop does not depend on it (PROTOCOL §2.5).
  */
-export function heirOfTieBreak(state: ReplicaState): ReplicaId | null {
+export function nextTieBreak(state: ReplicaState): ReplicaId | null {
   if (!hasIdentity(state)) {
     return null;
   }
@@ -306,7 +306,7 @@ export function heirOfTieBreak(state: ReplicaState): ReplicaId | null {
   }
   let best: Peer | null = null;
   for (const voter of voters) {
-    const peer = voter === state.durable.replica || isLame(state, voter) ? undefined : peerOf(state, voter);
+    const peer = voter === state.durable.replica || isUnresponsive(state, voter) ? undefined : peerOf(state, voter);
     if (peer !== undefined && (best === null || peer.decided > best.decided)) {
       best = peer;
     }

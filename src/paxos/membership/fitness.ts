@@ -5,7 +5,7 @@
 
 import { isCounted, peerOf } from "../safety/peers.js";
 import { canPropose } from "../safety/proposer.js";
-import { isLive, isMute } from "../safety/suspicion.js";
+import { hasStoppedAccepting, isLive } from "../safety/suspicion.js";
 import { type Configuration, isQuorum } from "../terms/configuration.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 import { isSettled } from "./settling.js";
@@ -17,7 +17,7 @@ export function isBehind({ decided, coordinator }: ReplicaState, peer: Peer): bo
 
 /** It answers our Pings, but its disk does not answer, or it accepts nothing of what it is asked. */
 export function isUnfit(state: ReplicaState, peer: Peer): boolean {
-  return peer.disk !== "ok" || (isMute(state, peer) && isBehind(state, peer));
+  return peer.disk !== "ok" || (hasStoppedAccepting(state, peer) && isBehind(state, peer));
 }
 
 /** It is heard, its disk answers, and it knows all but a window of what is decided. */

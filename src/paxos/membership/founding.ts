@@ -1,6 +1,6 @@
 /**
- * Founding, and who says hello (PROTOCOL §4.8). A virgin becomes a replica only by a Genesis that lists its own disk, once in
- * its life; only the lowest listed address founds, and only when every listed server has said hello as a virgin with the same
+ * Founding, and who says hello (PROTOCOL §4.8). A new server becomes a replica only by a Genesis that lists its own disk, once in
+ * its life; only the lowest listed address founds, and only when every listed server has said hello as a new server with the same
  * list. An empty disk at a known address is a stranger: it never votes under the identity that was lost.
  */
 import { assert } from "../../base/assert.js";
@@ -12,14 +12,14 @@ import { hasForgotten, isContinued, isFormerLife, noteDisk, remind } from "../sa
 import { currentConfiguration, resetLog } from "../safety/log.js";
 import { allPeers, hasIdentity, isCounted, sameCluster } from "../safety/peers.js";
 import { type Configuration, FOUNDING_EPOCH, genesisConfiguration, rosterEntry } from "../terms/configuration.js";
-import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, VIRGIN } from "../terms/ids.js";
+import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
 import { type DiskMemory, type Genesis, type Header, type Hello, PEER_VERSION } from "../terms/message.js";
 import { notice, type Outbox, persist } from "../terms/outbox.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { listDifference, peerWarnings, sorted } from "../views/explain.js";
 import { noteConfiguration } from "./reconfiguration.js";
-import { answerVirgin } from "./welcome.js";
+import { answerNewServer } from "./welcome.js";
 
 /** Hello is said again in this rhythm, so that one that was late, or lost with its stream, leaves no wrong idea of us for long. Milliseconds. */
 export const HELLO_MS = 1000;
@@ -55,7 +55,7 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
     return;
   }
   const wentBack = memory !== undefined && hasForgotten(hello.boot, hello.beginning, memory) && !isContinued(peer, hello, memory);
-  if (isSameDisk && !wentBack && hello.boot === before.boot && header.from === VIRGIN && peer.replica !== VIRGIN) {
+  if (isSameDisk && !wentBack && hello.boot === before.boot && header.from === UNASSIGNED && peer.replica !== UNASSIGNED) {
     return; // a late word from before this life had its identity
   }
   const isNews = !isSameDisk || hello.boot !== before.boot || peer.replica !== header.from;
@@ -67,7 +67,7 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
   peer.replica = header.from;
   peer.clusterId = header.clusterId;
   peer.lineage = header.lineage;
-  peer.foreign = wentBack || (hasIdentity(state) && header.from !== VIRGIN && !sameCluster(state, header));
+  peer.foreign = wentBack || (hasIdentity(state) && header.from !== UNASSIGNED && !sameCluster(state, header));
   if (!peer.foreign && (restarted || hello.decided > peer.decided)) {
     peer.decided = hello.decided; // a restarted peer may know less than it said in its former life
   }
@@ -78,14 +78,14 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
     voidGrantOfGone(state, peer);
   }
   if (!hasIdentity(state)) {
-    if (header.from === VIRGIN && state.founding.joining?.via === peer.address) {
+    if (header.from === UNASSIGNED && state.founding.joining?.via === peer.address) {
       state.founding.joining = null; // whoever knew a cluster has an empty disk now
     }
     tryFound(state, out);
     return;
   }
-  if (header.from === VIRGIN) {
-    answerVirgin(state, out, peer, hello);
+  if (header.from === UNASSIGNED) {
+    answerNewServer(state, out, peer, hello);
   } else if (!peer.foreign) {
     state.highestRound = Math.max(state.highestRound, hello.highestRound);
     state.founding.holders.add(header.from);
@@ -120,7 +120,7 @@ function explainPeer(state: ReplicaState, out: Outbox, peer: Peer): void {
   }
 }
 
-/** Founds the cluster if this is the lowest address and all listed servers are virgins with the same list that said hello in this life. */
+/** Founds the cluster if this is the lowest address and all listed servers are new servers with the same list that said hello in this life. */
 export function tryFound(state: ReplicaState, out: Outbox): void {
   const list = sorted(state.options.list);
   if (hasIdentity(state) || list[0] !== state.options.address || state.options.join.length > 0 || state.founding.joining !== null) {
@@ -129,8 +129,8 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
   const members: { address: Address; diskId: DiskId }[] = [];
   for (const listed of list) {
     const hello = listed === state.options.address ? ownHello(state) : state.peers.get(listed)?.hello;
-    const isVirgin = listed === state.options.address || state.peers.get(listed)?.replica === VIRGIN;
-    if (hello == null || !isVirgin || listDifference(state, hello) !== null) {
+    const isNew = listed === state.options.address || state.peers.get(listed)?.replica === UNASSIGNED;
+    if (hello == null || !isNew || listDifference(state, hello) !== null) {
       return;
     }
     members.push({ address: listed, diskId: hello.diskId });
@@ -148,7 +148,7 @@ export function takeIdentity(
   given: Pick<Genesis, "clusterId" | "lineage" | "configuration"> & { readonly replica: ReplicaId },
 ): void {
   const { clusterId: cluster, lineage, configuration, replica } = given;
-  assert(!hasIdentity(state), "a virgin takes one identity in its life");
+  assert(!hasIdentity(state), "a new server takes one identity in its life");
   assertListed(state, configuration, replica);
   const to = allPeers(state);
   state.founding.identityLsn = persist(
@@ -164,7 +164,7 @@ export function takeIdentity(
   noteConfiguration(state, out);
   for (const peer of state.peers.values()) {
     // Hellos under an identity that came before ours: they could not be understood then.
-    if (peer.replica !== VIRGIN && kinshipOf({ clusterId: cluster, lineage }, peer) !== "same") {
+    if (peer.replica !== UNASSIGNED && kinshipOf({ clusterId: cluster, lineage }, peer) !== "same") {
       peer.foreign = true;
       peer.decided = SLOT_ZERO; // decided elsewhere: we do not lag behind it
     }
@@ -207,6 +207,6 @@ export function assertListed(state: ReplicaState, configuration: Configuration, 
   const entry = rosterEntry(configuration, replica);
   assert(
     entry?.diskId === state.durable.diskId && entry.address === state.options.address,
-    "a virgin takes only an id given to its own disk",
+    "a new server takes only an id given to its own disk",
   );
 }

@@ -8,16 +8,16 @@ import { followedCoordinator } from "../liveness/grant.js";
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
 import type { Configuration } from "../terms/configuration.js";
-import { type Address, VIRGIN } from "../terms/ids.js";
+import { type Address, UNASSIGNED } from "../terms/ids.js";
 import type { Join, JoinReply } from "../terms/message.js";
 import { notice, type Outbox, send } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 import { joiningText } from "../views/explain.js";
 import { queueJoin } from "./change-requests.js";
 import { takeIdentity } from "./founding.js";
-import { answerVirgin } from "./welcome.js";
+import { answerNewServer } from "./welcome.js";
 
-/** A cluster exists; where its configuration lists this disk, the virgin takes its identity from it. */
+/** A cluster exists; where its configuration lists this disk, the new server takes its identity from it. */
 export function onJoinReply(state: ReplicaState, out: Outbox, peer: Peer, reply: JoinReply): void {
   if (hasIdentity(state)) {
     return;
@@ -49,7 +49,7 @@ function ownEntry(state: ReplicaState, configuration: Configuration): Configurat
   return own?.address === state.options.address ? own : undefined;
 }
 
-/** The virgin's request, to be said again with each Hello until it is answered. */
+/** The new server's request, to be said again with each Hello until it is answered. */
 export function askToJoin(state: ReplicaState, out: Outbox, to: readonly Address[]): void {
   if (!hasIdentity(state) && state.founding.joining !== null) {
     const { address, electable } = state.options;
@@ -57,15 +57,15 @@ export function askToJoin(state: ReplicaState, out: Outbox, to: readonly Address
   }
 }
 
-/** Answers a virgin that is listed by now; else the coordinator hears of it, from the member that was asked. */
+/** Answers a new server that is listed by now; else the coordinator hears of it, from the member that was asked. */
 export function onJoin(state: ReplicaState, out: Outbox, peer: Peer, join: Join): void {
   if (!hasIdentity(state)) {
     return;
   }
   const isDirect = peer.address === join.address;
-  const isAsker = isDirect && peer.replica === VIRGIN && peer.hello?.diskId === join.diskId;
+  const isAsker = isDirect && peer.replica === UNASSIGNED && peer.hello?.diskId === join.diskId;
   if (isAsker && peer.hello !== null && currentConfiguration(state).roster.some((entry) => entry.diskId === join.diskId)) {
-    answerVirgin(state, out, peer, peer.hello);
+    answerNewServer(state, out, peer, peer.hello);
     return;
   }
   if (isDirect && !isAsker) {

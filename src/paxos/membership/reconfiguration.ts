@@ -9,7 +9,7 @@ import { askEverythingAgain, expectAnswer } from "../liveness/resend.js";
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity, isKin, otherVoters, votes } from "../safety/peers.js";
 import { type Configuration, isVoter, rosterEntry } from "../terms/configuration.js";
-import { type Micros, VIRGIN } from "../terms/ids.js";
+import { type Micros, UNASSIGNED } from "../terms/ids.js";
 import type { Header, Ping } from "../terms/message.js";
 import { notice, type Outbox } from "../terms/outbox.js";
 import { micros, NOT_DUE, type Peer, type ReplicaState } from "../terms/state.js";
@@ -17,7 +17,7 @@ import { removalText } from "../views/explain.js";
 import { answerProposed } from "./change-requests.js";
 import { acknowledgeNewest, beginSettling, newestEntrySlot } from "./settling.js";
 import { admitRosterPeers, isRemoved } from "./strangers.js";
-import { answerVirgin } from "./welcome.js";
+import { answerNewServer } from "./welcome.js";
 
 /** How long a replica that was removed goes on, so that answers under way arrive, ms. */
 const FAREWELL_MS = 2000;
@@ -45,7 +45,7 @@ export function noteConfiguration(state: ReplicaState, out: Outbox): void {
     beginSettling(state, out);
   }
   answerProposed(state, out, newestEntrySlot(state));
-  welcomeVirgins(state, out);
+  welcomeNewServers(state, out);
   turnCandidate(state, out);
   if (state.election.waitUntil === NOT_DUE) {
     scheduleFirstNomination(state); // it came to vote without a coordinator that it ever heard of
@@ -54,14 +54,14 @@ export function noteConfiguration(state: ReplicaState, out: Outbox): void {
 }
 
 /** Servers that asked to join hear at once that they are listed. */
-function welcomeVirgins(state: ReplicaState, out: Outbox): void {
+function welcomeNewServers(state: ReplicaState, out: Outbox): void {
   for (const peer of state.peers.values()) {
     if (
-      peer.replica === VIRGIN &&
+      peer.replica === UNASSIGNED &&
       peer.hello !== null &&
       currentConfiguration(state).roster.some((entry) => entry.diskId === peer.hello?.diskId)
     ) {
-      answerVirgin(state, out, peer, peer.hello);
+      answerNewServer(state, out, peer, peer.hello);
     }
   }
 }

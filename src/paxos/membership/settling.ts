@@ -1,12 +1,12 @@
 /**
- * When a change of the configuration is settled (PROTOCOL §4.2): every voter of it that is neither unheard nor lame, and a quorum at
+ * When a change of the configuration is settled (PROTOCOL §4.2): every voter of it that is neither unheard nor unresponsive, and a quorum at
  * least, has the entry in its durable decided prefix. Until then no other change begins: after a power loss of all, the new voters
  * must know that they are the voters. Counts SettleAcks, never what somebody knows but has not on disk.
  */
 
 import { followedCoordinator } from "../liveness/grant.js";
 import { currentConfiguration } from "../safety/log.js";
-import { isLame } from "../safety/suspicion.js";
+import { isUnresponsive } from "../safety/suspicion.js";
 import { FOUNDING_EPOCH, isQuorum } from "../terms/configuration.js";
 import { type ReplicaId, SLOT_ZERO, type Slot, slot } from "../terms/ids.js";
 import { type Outbox, persist } from "../terms/outbox.js";
@@ -58,7 +58,7 @@ export function onSettleAck(state: ReplicaState, peer: Peer): void {
   concludeSettling(state);
 }
 
-/** Counts anew: after a SettleAck, a sync of our own, or time, which makes voters lame. */
+/** Counts anew: after a SettleAck, a sync of our own, or time, which makes voters unresponsive. */
 export function concludeSettling(state: ReplicaState): void {
   const { settling } = state.membership;
   if (settling === null || settling.isDone) {
@@ -78,11 +78,11 @@ export function unsettledVoters(state: ReplicaState): readonly ReplicaId[] {
   return settling === null || settling.isDone ? [] : currentConfiguration(state).voters.filter((voter) => isAwaited(state, voter));
 }
 
-/** Whether settling waits for this voter: not for one that is lame, and for none longer than suspectMs, which makes it lame here. */
+/** Whether settling waits for this voter: not for one that is unresponsive, and for none longer than suspectMs, which makes it unresponsive here. */
 function isAwaited(state: ReplicaState, voter: ReplicaId): boolean {
   const { settling } = state.membership;
   const isPatient = settling !== null && state.now - settling.since <= micros(state.options.suspectMs);
-  return isPatient && !settling.acks.has(voter) && !isLame(state, voter);
+  return isPatient && !settling.acks.has(voter) && !isUnresponsive(state, voter);
 }
 
 /** What the coordinator's Ping asks for: null once the newest entry is settled. */

@@ -5,7 +5,7 @@
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
 import { MEMBERS_MAX, rosterEntry } from "../terms/configuration.js";
-import { type Address, VIRGIN } from "../terms/ids.js";
+import { type Address, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
 import type { Header } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
@@ -39,7 +39,7 @@ function addPeer(state: ReplicaState, out: Outbox, address: Address): Peer {
  * Undefined for all others, and beyond PEERS_MAX.
  */
 export function admitStranger(state: ReplicaState, out: Outbox, address: Address, header: Header): Peer | undefined {
-  const isWelcome = hasIdentity(state) && (header.from === VIRGIN || kinshipOf(state.durable, header) !== "otherCluster");
+  const isWelcome = hasIdentity(state) && (header.from === UNASSIGNED || kinshipOf(state.durable, header) !== "otherCluster");
   return isWelcome && state.peers.size < PEERS_MAX && address !== state.options.address ? addPeer(state, out, address) : undefined;
 }
 

@@ -6,12 +6,12 @@
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
 import { FOUNDING_EPOCH } from "../terms/configuration.js";
-import { SLOT_ZERO, VIRGIN } from "../terms/ids.js";
+import { SLOT_ZERO, UNASSIGNED } from "../terms/ids.js";
 import type { Hello } from "../terms/message.js";
 import { type Outbox, send } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 
-/** Sends the first configuration to a virgin that it lists; false where this replica does not hold it any more, it lists another disk, or that one went back in time. */
+/** Sends the first configuration to a new server that it lists; false where this replica does not hold it any more, it lists another disk, or that one went back in time. */
 export function sendGenesis(state: ReplicaState, out: Outbox, peer: Peer): boolean {
   const { durable } = state;
   const { clusterId: cluster, lineage, trimmedConfiguration: configuration } = durable;
@@ -32,14 +32,14 @@ export function resendGenesis(state: ReplicaState, out: Outbox): void {
   }
   for (const entry of currentConfiguration(state).roster) {
     const peer = state.peers.get(entry.address);
-    if (peer?.hello != null && peer.replica === VIRGIN && peer.hello.diskId === entry.diskId) {
+    if (peer?.hello != null && peer.replica === UNASSIGNED && peer.hello.diskId === entry.diskId) {
       sendGenesis(state, out, peer);
     }
   }
 }
 
-/** A virgin at this replica's door: its identity if its disk is listed, else the word that the cluster exists without it. */
-export function answerVirgin(state: ReplicaState, out: Outbox, peer: Peer, hello: Hello): void {
+/** A new server at this replica's door: its identity if its disk is listed, else the word that the cluster exists without it. */
+export function answerNewServer(state: ReplicaState, out: Outbox, peer: Peer, hello: Hello): void {
   if (peer.foreign) {
     return; // a copy from before it had its identity
   }

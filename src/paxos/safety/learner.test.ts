@@ -12,7 +12,7 @@ import { genesisConfiguration } from "../terms/configuration.js";
 import type { Effect, Event } from "../terms/effect.js";
 import { type Address, address, clusterId, diskId, replicaId, slot } from "../terms/ids.js";
 import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../terms/message.js";
-import { applyRecord, virginDurable } from "../terms/record.js";
+import { applyRecord, emptyDurable } from "../terms/record.js";
 import { loneReplica } from "../testing/lone-replica.js";
 
 const LIST: readonly Address[] = ["n1:1", "n2:1", "n3:1"].map(address);
@@ -26,7 +26,7 @@ const DECIDED = commandsBatch(Uint8Array.of(2));
 /** n3, which accepted `HELD` in ballot 1.1, is told by the coordinator of 1.1 that slot 1 is decided with this chain. */
 function inform(chain: string): readonly Effect[] {
   const state = loneReplica(address("n3:1"), LIST);
-  const durable = virginDurable(DISKS[2] ?? diskId("0".repeat(32)));
+  const durable = emptyDurable(DISKS[2] ?? diskId("0".repeat(32)));
   applyRecord(durable, { kind: "boot", diskId: durable.diskId, boot: 1, start: 1 });
   applyRecord(durable, {
     kind: "identity",

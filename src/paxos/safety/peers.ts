@@ -4,14 +4,14 @@
  */
 import { assert } from "../../base/assert.js";
 import { isQuorum, isVoter, rosterEntry } from "../terms/configuration.js";
-import { type Address, BOOTS_END, type ReplicaId, VIRGIN } from "../terms/ids.js";
+import { type Address, BOOTS_END, type ReplicaId, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf, type Origin } from "../terms/kinship.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 import { currentConfiguration } from "./log.js";
 
 /** True once this disk has an identity in a cluster. */
 export function hasIdentity(state: ReplicaState): boolean {
-  return state.durable.replica !== VIRGIN;
+  return state.durable.replica !== UNASSIGNED;
 }
 
 /**
@@ -24,12 +24,12 @@ export function peerOf(state: ReplicaState, replica: ReplicaId): Peer | undefine
   }
   const entry = rosterEntry(currentConfiguration(state), replica);
   const peer = entry === undefined ? undefined : state.peers.get(entry.address);
-  return peer === undefined || peer.replica === replica || peer.replica === VIRGIN ? peer : undefined;
+  return peer === undefined || peer.replica === replica || peer.replica === UNASSIGNED ? peer : undefined;
 }
 
 /** Whether what this peer knows to be decided is decided for us: it is of our cluster and lineage, a member or not (PROTOCOL §1.3). */
 export function isKin(state: ReplicaState, peer: Peer): boolean {
-  return hasIdentity(state) && peer.hello !== null && !peer.foreign && !peer.contradicts && peer.replica !== VIRGIN;
+  return hasIdentity(state) && peer.hello !== null && !peer.foreign && !peer.contradicts && peer.replica !== UNASSIGNED;
 }
 
 /** Whether what this peer says counts: it is a member, and its log is not known to contradict ours. */
@@ -39,7 +39,7 @@ export function isCounted(state: ReplicaState, peer: Peer): boolean {
 
 /** Whether the roster lists its id with this address and disk, and that disk is the one we know. */
 export function isListed(state: ReplicaState, peer: Peer): boolean {
-  if (!hasIdentity(state) || peer.hello === null || peer.foreign || peer.replica === VIRGIN) {
+  if (!hasIdentity(state) || peer.hello === null || peer.foreign || peer.replica === UNASSIGNED) {
     return false;
   }
   const entry = rosterEntry(currentConfiguration(state), peer.replica);

@@ -9,16 +9,16 @@ import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { isCounted, peerOf } from "./peers.js";
 
 /** Unheard, or without an answer to what it was asked to accept, for longer than suspectMs, or with a disk that does not answer (PROTOCOL §0). */
-export function isLame(state: ReplicaState, voter: ReplicaId): boolean {
+export function isUnresponsive(state: ReplicaState, voter: ReplicaId): boolean {
   if (voter === state.durable.replica) {
     return !isDiskOk(state);
   }
   const peer = peerOf(state, voter);
-  return peer === undefined || !isCounted(state, peer) || !isHeard(state, peer) || peer.disk !== "ok" || isMute(state, peer);
+  return peer === undefined || !isCounted(state, peer) || !isHeard(state, peer) || peer.disk !== "ok" || hasStoppedAccepting(state, peer);
 }
 
 /** This coordinator asked it to accept something for longer than suspectMs, and got no answer. What a former ballot asked is not owed any more. */
-export function isMute({ coordinator, now, options }: ReplicaState, { owesSince }: Peer): boolean {
+export function hasStoppedAccepting({ coordinator, now, options }: ReplicaState, { owesSince }: Peer): boolean {
   return coordinator !== null && owesSince !== null && now - owesSince > micros(options.suspectMs);
 }
 

@@ -11,7 +11,7 @@ import { type Coordinator, type Peer, type Proposal, type ReplicaState, smoothed
 import { remember } from "./disk-memory.js";
 import { advance, valueAt } from "./log.js";
 import { pumpAdopted, stepDown } from "./proposer.js";
-import { isLame } from "./suspicion.js";
+import { isUnresponsive } from "./suspicion.js";
 
 /** Counts what a peer accepted (phase 2b); `decideAccepted` looks at the whole when the step ends. Acceptances of another ballot say nothing, nor do those of decided slots; a late one of the newest shows that the voter answers. */
 export function onAccepted(state: ReplicaState, peer: Peer, accepted: Accepted): void {
@@ -57,13 +57,15 @@ export function decideAccepted(state: ReplicaState, out: Outbox): void {
 
 /**
  * A quorum of the ballot's configuration accepted it: Lamport calls that chosen. For durability we wait longer than safety needs: exactly
- * half with the tie-break counts only while every voter outside it is unheard or lame, so that two healthy voters both hold each write (PROTOCOL §1.5).
+ * half with the tie-break counts only while every voter outside it is unheard or unresponsive, so that two healthy voters both hold each write (PROTOCOL §1.5).
  */
 function mayDecide(state: ReplicaState, { configuration }: Coordinator, { acks }: Proposal): boolean {
   if (!isQuorum(configuration, (replica) => acks.has(replica))) {
     return false;
   }
-  return acks.size * 2 > configuration.voters.length || configuration.voters.every((voter) => acks.has(voter) || isLame(state, voter));
+  return (
+    acks.size * 2 > configuration.voters.length || configuration.voters.every((voter) => acks.has(voter) || isUnresponsive(state, voter))
+  );
 }
 
 function close(coordinator: Coordinator, proposal: Proposal): void {

@@ -1,12 +1,12 @@
 /** Ballots: totally ordered attempts to coordinate. Unique, because a ReplicaId is never reused and a round never drawn twice by one. */
 import { assert } from "../../base/assert.js";
-import { type ReplicaId, replicaId, VIRGIN } from "./ids.js";
+import { type ReplicaId, replicaId, UNASSIGNED } from "./ids.js";
 
 /** Compared by round, then by replica. Lamport, Paxos Made Simple, §2.4: different proposers draw from disjoint sets. */
 export type Ballot = { readonly round: number; readonly replica: ReplicaId };
 
 /** Below every ballot that can be drawn. */
-export const BALLOT_ZERO: Ballot = { round: 0, replica: VIRGIN };
+export const BALLOT_ZERO: Ballot = { round: 0, replica: UNASSIGNED };
 
 export function ballot(round: number, replica: number): Ballot {
   assert(Number.isSafeInteger(round) && round >= 0, "a round is a non-negative safe integer");

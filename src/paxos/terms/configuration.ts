@@ -15,7 +15,7 @@ import {
   REPLICA_IDS_END,
   type ReplicaId,
   replicaId,
-  VIRGIN,
+  UNASSIGNED,
 } from "./ids.js";
 
 /** A member: `electable` ones may be made voters without an operator. */
@@ -131,8 +131,8 @@ function isSound({ epoch, prevEpoch, voters, tieBreak, roster, nextReplicaId }: 
   return (
     epoch === prevEpoch + 1 &&
     ids.size === roster.length &&
-    roster.every(({ replica }) => replica !== VIRGIN && replica < nextReplicaId) &&
-    voters.every((voter, i) => ids.has(voter) && voter > (voters[i - 1] ?? VIRGIN)) &&
+    roster.every(({ replica }) => replica !== UNASSIGNED && replica < nextReplicaId) &&
+    voters.every((voter, i) => ids.has(voter) && voter > (voters[i - 1] ?? UNASSIGNED)) &&
     voters.includes(tieBreak)
   );
 }

@@ -8,7 +8,7 @@ import type { Address, Micros, Slot } from "./ids.js";
 import type { Header, MembershipChange, Message, Notice, Pledge, SnapshotMeta } from "./message.js";
 import type { Durable, WalRecord } from "./record.js";
 
-/** Where a message goes: the address a replica is listed under, so that a virgin can be reached as well. */
+/** Where a message goes: the address a replica is listed under, so that a new server can be reached as well. */
 export type Destination = Address;
 
 export type Event =
@@ -38,8 +38,8 @@ export type Event =
   | { readonly kind: "inform"; readonly now: Micros }
   /** The clocks disagree about the time that passed: the machine was suspended. */
   | { readonly kind: "clockGap"; readonly now: Micros }
-  /** Give coordination up in favour of `heir` (an address), or of the best voter. No effect where this is not the coordinator. */
-  | { readonly kind: "handover"; readonly heir: Address | null; readonly now: Micros }
+  /** Give coordination up in favour of `successor` (an address), or of the best voter. No effect where this is not the coordinator. */
+  | { readonly kind: "handover"; readonly successor: Address | null; readonly now: Micros }
   /** Stand for election at once (an operator's wish), unless a coordinator holds our grant. */
   | { readonly kind: "nominate"; readonly now: Micros }
   /** Change who is a member (PROTOCOL §4.7); `changeDone` tells what came of it, at `deadline` at the latest. Ids are never reused in a life. */
@@ -70,7 +70,7 @@ export type Effect =
   /** Who coordinates, as far as this replica knows; `active` when it is this one and proposals are welcome. */
   | { readonly kind: "coordination"; readonly coordinator: Address | null; readonly ballot: Ballot; readonly active: boolean }
   /** Give way is done (or was given up): the ballot is retired, or another coordinates. */
-  | { readonly kind: "handoverDone"; readonly heir: Address | null }
+  | { readonly kind: "handoverDone"; readonly successor: Address | null }
   /** What came of a change: decided at `slot` (0: nothing had to be changed), or not, for a reason that a person can act upon. `isOpen`: it may have been made, or may be yet. */
   | { readonly kind: "changeDone"; readonly id: number; readonly slot: Slot; readonly refusal: string | null; readonly isOpen: boolean }
   /** A server not known before: open a stream to it. The peers that are known at the start are dialled anyway. */

@@ -30,7 +30,7 @@ export const BOOTS_END = 2 ** 32;
 export const EPOCHS_END = 2 ** 32;
 
 /** Sender of a message that has no ReplicaId yet. */
-export const VIRGIN = 0 as ReplicaId;
+export const UNASSIGNED = 0 as ReplicaId;
 export const SLOT_ZERO = 0 as Slot;
 export const NO_CLUSTER = 0n as ClusterId;
 export const NO_LINEAGE: Lineage = { number: 0, random: 0n };

@@ -15,7 +15,7 @@ export const PEER_VERSION = 8;
 export type Header = {
   readonly clusterId: ClusterId;
   readonly lineage: Lineage;
-  /** The sender; VIRGIN while it has no identity. */
+  /** The sender; UNASSIGNED while it has no identity. */
   readonly from: ReplicaId;
   /** The newest configuration's epoch at the sender. */
   readonly epoch: number;
@@ -242,7 +242,7 @@ export type ReadIndexReply = {
 /** The sender has retired `ballot`; the receiver may take over at once, naming it. */
 export type Handover = { readonly kind: "handover"; readonly ballot: Ballot };
 
-/** Names the first configuration to a virgin that it lists. */
+/** Names the first configuration to a new server that it lists. */
 export type Genesis = {
   readonly kind: "genesis";
   readonly clusterId: ClusterId;
@@ -251,11 +251,11 @@ export type Genesis = {
 };
 export type GenesisAck = { readonly kind: "genesisAck"; readonly clusterId: ClusterId };
 
-/** From a virgin that was told that the cluster exists without it, or passed on to the coordinator by the member that it asked. */
+/** From a new server that was told that the cluster exists without it, or passed on to the coordinator by the member that it asked. */
 export type Join = { readonly kind: "join"; readonly address: Address; readonly diskId: DiskId; readonly electable: boolean };
 
 /**
- * To a virgin: a cluster exists. `configuration`, where there is one, is decided and lists its disk: the virgin takes its ReplicaId
+ * To a new server: a cluster exists. `configuration`, where there is one, is decided and lists its disk: the new server takes its ReplicaId
  * from it. `listed` says whether its address is in the roster, with this disk or another.
  */
 export type JoinReply = {

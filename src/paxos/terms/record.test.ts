@@ -12,7 +12,7 @@ import { commandsBatch } from "./batch.js";
 import { genesisConfiguration } from "./configuration.js";
 import { address, clusterId, diskId, replicaId, slot } from "./ids.js";
 import type { SnapshotMeta } from "./message.js";
-import { applyRecord, type Durable, durableDecided, virginDurable, type WalRecord } from "./record.js";
+import { applyRecord, type Durable, durableDecided, emptyDurable, type WalRecord } from "./record.js";
 
 const DISK = diskId("1".repeat(32));
 const CONFIGURATION = genesisConfiguration([{ address: address("a:1"), diskId: DISK }]);
@@ -40,7 +40,7 @@ function meta(index: number): SnapshotMeta {
 }
 
 function durable(...records: readonly WalRecord[]): Durable {
-  const made = virginDurable(DISK);
+  const made = emptyDurable(DISK);
   for (const record of [IDENTITY, ...records]) {
     applyRecord(made, record);
   }

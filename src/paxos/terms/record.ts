@@ -8,7 +8,17 @@ import { type Hash64, ZERO_HASH } from "../../base/hash64.js";
 import { BALLOT_ZERO, type Ballot, compareBallots } from "./ballot.js";
 import type { Batch } from "./batch.js";
 import type { Configuration } from "./configuration.js";
-import { type ClusterId, type DiskId, type Lineage, NO_CLUSTER, NO_LINEAGE, type ReplicaId, SLOT_ZERO, type Slot, VIRGIN } from "./ids.js";
+import {
+  type ClusterId,
+  type DiskId,
+  type Lineage,
+  NO_CLUSTER,
+  NO_LINEAGE,
+  type ReplicaId,
+  SLOT_ZERO,
+  type Slot,
+  UNASSIGNED,
+} from "./ids.js";
 import type { SnapshotMeta } from "./message.js";
 
 export type WalRecord =
@@ -53,7 +63,7 @@ export type Durable = {
   startBefore: number;
   clusterId: ClusterId;
   lineage: Lineage;
-  /** VIRGIN until founded or joined. */
+  /** UNASSIGNED until founded or joined. */
   replica: ReplicaId;
   promised: Ballot;
   readonly accepted: Map<Slot, AcceptedEntry>;
@@ -75,7 +85,7 @@ export type Durable = {
 };
 
 /** The state of an empty disk. */
-export function virginDurable(diskId: DiskId): Durable {
+export function emptyDurable(diskId: DiskId): Durable {
   return {
     diskId,
     boot: 0,
@@ -83,7 +93,7 @@ export function virginDurable(diskId: DiskId): Durable {
     startBefore: 0,
     clusterId: NO_CLUSTER,
     lineage: NO_LINEAGE,
-    replica: VIRGIN,
+    replica: UNASSIGNED,
     promised: BALLOT_ZERO,
     accepted: new Map(),
     learned: new Map(),
@@ -129,7 +139,7 @@ export function applyRecord(durable: Durable, record: WalRecord): void {
       durable.start = record.start;
       return;
     case "identity":
-      assert(durable.replica === VIRGIN || durable.replica === record.replica, "a disk takes one identity in its life");
+      assert(durable.replica === UNASSIGNED || durable.replica === record.replica, "a disk takes one identity in its life");
       durable.clusterId = record.clusterId;
       durable.lineage = record.lineage;
       durable.replica = record.replica;

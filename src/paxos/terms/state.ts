@@ -20,7 +20,7 @@ import {
   type ReplicaId,
   SLOT_ZERO,
   type Slot,
-  VIRGIN,
+  UNASSIGNED,
 } from "./ids.js";
 import {
   type Beginning,
@@ -33,7 +33,7 @@ import {
   type PromiseReply,
   type SnapshotMeta,
 } from "./message.js";
-import { type Durable, virginDurable } from "./record.js";
+import { type Durable, emptyDurable } from "./record.js";
 
 /** How a replica is told to behave. Times in milliseconds, sizes in bytes. */
 export type ReplicaOptions = {
@@ -187,7 +187,7 @@ export type Coordinator = {
   informDue: Micros;
   lastProgress: Micros;
   /** asked: somebody waits to hear that it is done. */
-  handover: { readonly heir: Address | null; readonly deadline: Micros; readonly asked: boolean } | null;
+  handover: { readonly successor: Address | null; readonly deadline: Micros; readonly asked: boolean } | null;
 };
 
 /** A wish to change the configuration that waits for its turn, or for the coordinator's answer. Idempotent: asking twice changes nothing twice. */
@@ -332,7 +332,7 @@ export type ReplicaState = {
     readonly holders: Set<ReplicaId>;
     /** Our own identity record; Genesis is sent once it is synced. */
     identityLsn: number | null;
-    /** A cluster exists that does not know this disk yet, as `via` said: this virgin asks to join it. */
+    /** A cluster exists that does not know this disk yet, as `via` said: this new server asks to join it. */
     joining: { readonly via: Address; readonly listed: boolean } | null;
   };
   readonly membership: Membership;
@@ -361,7 +361,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
   return {
     address,
     hello: null,
-    replica: VIRGIN,
+    replica: UNASSIGNED,
     clusterId: NO_CLUSTER,
     lineage: NO_LINEAGE,
     foreign: false,
@@ -411,7 +411,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     prng: seedPrng(options.seed),
     now: 0,
     started: false,
-    durable: virginDurable(diskId("0".repeat(32))),
+    durable: emptyDurable(diskId("0".repeat(32))),
     beginning: EMPTY_BEGINNING,
     lsn: 0,
     persistedLsn: 0,

@@ -183,8 +183,8 @@ class Explorer {
       case "handover": {
         const coordinator = this.coordinator();
         if (coordinator !== undefined) {
-          const heir = nextChance(this.world.work, 0.5) ? null : other.server.address;
-          this.world.deliver(coordinator, { kind: "handover", heir, now: this.world.now(coordinator) });
+          const successor = nextChance(this.world.work, 0.5) ? null : other.server.address;
+          this.world.deliver(coordinator, { kind: "handover", successor, now: this.world.now(coordinator) });
         }
         return;
       }

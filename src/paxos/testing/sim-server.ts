@@ -34,7 +34,7 @@ import type { Batch } from "../terms/batch.js";
 import type { Effect, Event } from "../terms/effect.js";
 import { type Address, type DiskId, type Micros, SLOT_ZERO, type Slot, slot } from "../terms/ids.js";
 import type { Header, Message, PromiseReply, SnapshotMeta } from "../terms/message.js";
-import { applyRecord, type Durable, durableDecided, virginDurable } from "../terms/record.js";
+import { applyRecord, type Durable, durableDecided, emptyDurable } from "../terms/record.js";
 
 export type PersistEffect = Extract<Effect, { kind: "persist" }>;
 export type SnapshotFile = { readonly meta: SnapshotMeta; readonly chunks: Map<number, Uint8Array> };
@@ -81,7 +81,7 @@ export class SimServer {
     this.options = parts.options;
     this.hooks = parts.hooks;
     this.history = parts.history;
-    this.disk = { durable: virginDurable(parts.disk), queue: [], snapshots: new Map(), incoming: null };
+    this.disk = { durable: emptyDurable(parts.disk), queue: [], snapshots: new Map(), incoming: null };
     this.machine = { index: SLOT_ZERO, hash: ZERO_HASH };
   }
 

@@ -104,7 +104,7 @@ export class SimWorld {
       ran: (server, effect) => this.ran(this.hostOf(server), effect),
     };
     const hosts = named.map((own, index) => this.createHost(index, this.optionsOf(own, list), hooks));
-    if (!this.swarm.virgin) {
+    if (!this.swarm.startsEmpty) {
       foundQuickly(this.history, hosts.slice(0, servers));
     }
     return hosts;
@@ -325,7 +325,7 @@ export class SimWorld {
         this.count(effect.active ? "elected" : "followed");
         return;
       case "handoverDone":
-        this.count(effect.heir === null ? "handoverFailed" : "handover");
+        this.count(effect.successor === null ? "handoverFailed" : "handover");
         return;
       case "notice":
         this.count(effect.code);

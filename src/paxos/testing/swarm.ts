@@ -8,7 +8,7 @@ import { nextChance, nextInt, type Prng } from "../../base/prng.js";
 export type Swarm = {
   readonly servers: number;
   /** Empty disks that must found a cluster, or a cluster that exists. */
-  readonly virgin: boolean;
+  readonly startsEmpty: boolean;
   readonly pingMs: number;
   readonly grantMs: number;
   readonly windowSlots: number;
@@ -83,7 +83,7 @@ export function drawSwarm(prng: Prng): Swarm {
   const isBig = nextChance(prng, 0.05);
   const still: Swarm = {
     servers,
-    virgin: nextChance(prng, 0.2),
+    startsEmpty: nextChance(prng, 0.2),
     pingMs,
     grantMs: pingMs * pick(prng, [4, 6]),
     windowSlots: isBig ? pick(prng, [1, 2]) : pick(prng, [1, 2, 4, 16]),

@@ -103,7 +103,7 @@ class Runner {
       join: words.named.get("join")?.split(",") ?? [],
       electable: words.named.get("electable") !== "no",
     };
-    if (verb === "cluster" || verb === "virgins") {
+    if (verb === "cluster" || verb === "new-servers") {
       this.limits = limits;
     }
     switch (verb) {
@@ -112,7 +112,7 @@ class Runner {
         this.found(names);
         this.waiting = [...names];
         return true;
-      case "virgins":
+      case "new-servers":
         this.cluster.create(names, limits, words.named.get("list")?.split(",") ?? names);
         return true;
       case "joiner":
@@ -201,7 +201,7 @@ class Runner {
         }
         return true;
       case "handover":
-        cluster.step(name, { kind: "handover", heir: rest[0] === undefined ? null : addressOf(rest[0]), now });
+        cluster.step(name, { kind: "handover", successor: rest[0] === undefined ? null : addressOf(rest[0]), now });
         return true;
       case "change":
         cluster.step(name, { kind: "change", id: ++this.changes, change: changeOf(rest), deadline: now + CHANGE_MICROS, now });

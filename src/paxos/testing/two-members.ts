@@ -5,7 +5,7 @@ import { genesisConfiguration } from "../terms/configuration.js";
 import type { Effect } from "../terms/effect.js";
 import { address, clusterId, diskId, type Lineage, replicaId, SLOT_ZERO, type Slot } from "../terms/ids.js";
 import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../terms/message.js";
-import { applyRecord, type Durable, virginDurable } from "../terms/record.js";
+import { applyRecord, type Durable, emptyDurable } from "../terms/record.js";
 import { loneReplica } from "./lone-replica.js";
 
 export const LIST = ["n1:1", "n2:1"].map(address);
@@ -26,8 +26,8 @@ export const IDENTITY = {
 } as const;
 
 /** n1 of two, on a disk that holds nothing yet. */
-export function virgin(): { readonly state: ReplicaState; readonly durable: Durable } {
-  const durable = virginDurable(DISK1);
+export function newServer(): { readonly state: ReplicaState; readonly durable: Durable } {
+  const durable = emptyDurable(DISK1);
   durable.boot = 1;
   return { state: loneReplica(N1, LIST), durable };
 }
@@ -62,7 +62,7 @@ export function hearPing(state: ReplicaState, coordinates: Ballot | null, now: n
 
 /** n1 of two, which has heard n2's Hello under this lineage. */
 export function acquainted(lineage: Lineage): ReplicaState {
-  const { state, durable } = virgin();
+  const { state, durable } = newServer();
   applyRecord(durable, { kind: "identity", ...IDENTITY });
   step(state, { kind: "start", durable, now: 0 });
   hearHello(state, lineage, SLOT_ZERO);

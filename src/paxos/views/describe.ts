@@ -63,7 +63,7 @@ export function describeEvent(event: Event, naming: Naming): string {
     case "clockGap":
       return "finds a gap between its clocks";
     case "handover":
-      return event.heir === null ? "is asked to hand over" : `is asked to hand over to ${naming.address(event.heir)}`;
+      return event.successor === null ? "is asked to hand over" : `is asked to hand over to ${naming.address(event.successor)}`;
     case "nominate":
       return "is asked to nominate itself";
     case "change":
@@ -97,7 +97,7 @@ export function describeEffect(effect: Effect, naming: Naming): string {
     case "coordination":
       return describeCoordination(effect, naming);
     case "handoverDone":
-      return effect.heir === null ? "has no heir to hand over to" : `has handed over to ${naming.address(effect.heir)}`;
+      return effect.successor === null ? "has no successor to hand over to" : `has handed over to ${naming.address(effect.successor)}`;
     case "changeDone":
       return effect.refusal === null
         ? `has changed the members, at slot ${effect.slot}`

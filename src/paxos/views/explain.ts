@@ -3,7 +3,7 @@
 import { currentConfiguration } from "../safety/log.js";
 import { allPeers, hasIdentity } from "../safety/peers.js";
 import { ROUND_ELECTED_MAX } from "../terms/ballot.js";
-import { type Address, VIRGIN } from "../terms/ids.js";
+import { type Address, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf, kinshipText } from "../terms/kinship.js";
 import type { Hello } from "../terms/message.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
@@ -33,17 +33,17 @@ export function differenceText(peer: Peer, difference: string): string {
   return `The list of replicas of ${peer.address} differs from this server's: ${difference}.`;
 }
 
-/** The servers that this virgin still waits for before the cluster can be founded. */
+/** The servers that this new server still waits for before the cluster can be founded. */
 export function awaitedForFounding(state: ReplicaState): Address[] {
   return allPeers(state).filter((listed) => {
     const peer = state.peers.get(listed);
-    return peer?.hello == null || (!hasIdentity(state) && peer.replica === VIRGIN && listDifference(state, peer.hello) !== null);
+    return peer?.hello == null || (!hasIdentity(state) && peer.replica === UNASSIGNED && listDifference(state, peer.hello) !== null);
   });
 }
 
 /** Why this peer and this server do not belong together, in a sentence; null where they do, or nothing is known of it. */
 export function turnedAwayText(state: ReplicaState, peer: Peer): string | null {
-  return hasIdentity(state) && peer.hello !== null && peer.replica !== VIRGIN
+  return hasIdentity(state) && peer.hello !== null && peer.replica !== UNASSIGNED
     ? kinshipText(kinshipOf(state.durable, peer), state.options.address, peer.address)
     : null;
 }
@@ -69,7 +69,7 @@ export function peerWarnings(state: ReplicaState, peer: Peer): string[] {
     warnings.push(differenceText(peer, difference));
   }
   const entry = hasIdentity(state) ? currentConfiguration(state).roster.find((listed) => listed.address === address) : undefined;
-  if (hasIdentity(state) && peer.replica === VIRGIN && entry?.diskId !== hello.diskId) {
+  if (hasIdentity(state) && peer.replica === UNASSIGNED && entry?.diskId !== hello.diskId) {
     const what = entry === undefined ? "is not a member of this cluster" : "has an empty disk in place of the one the cluster knows";
     warnings.push(`${address} ${what}: it does not vote.`);
   }

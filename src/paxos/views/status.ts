@@ -312,10 +312,10 @@ function missingSentence(state: ReplicaState): string {
     return `${head}.${lost} If the data is lost for good, stop all servers and use \`synod recover\`.`;
   }
   const alone = missing.filter((voter) => isEnough([voter]));
-  return `${head}: ${whomToStart(missing, alone)}.${lost}`;
+  return `${head}: ${serversToStart(missing, alone)}.${lost}`;
 }
 
-function whomToStart(missing: readonly Voter[], alone: readonly Voter[]): string {
+function serversToStart(missing: readonly Voter[], alone: readonly Voter[]): string {
   if (missing.length === 1 || alone.length === 1) {
     return `start ${addresses(alone.length === 1 ? alone : missing)}`;
   }

@@ -22,7 +22,7 @@ export interface LeaseWaiter {
 /** The most calls that wait at a time; further ones are refused. */
 export const LEASE_CALLS_MAX = 65_536;
 /** The time between two looks for calls that are over, and for questions to ask again. */
-const LOOK_MS = 100;
+const CHECK_INTERVAL_MS = 100;
 const MICROS_A_MILLI = 1000;
 
 /** `sentAt`: null while it waits to be sent. */
@@ -44,7 +44,7 @@ export class LeaseCalls {
   /** Undefined while none is known. */
   private coordinator: Address | null | undefined;
   private nextNumber: number;
-  private nextLook: Micros = 0;
+  private nextCheck: Micros = 0;
 
   constructor(options: LeaseCallsOptions) {
     this.options = options;
@@ -103,10 +103,10 @@ export class LeaseCalls {
 
   /** Fails calls that are past their deadline; `reason` says what is missing. */
   tick(now: Micros, reason: () => string): void {
-    if (now < this.nextLook || this.calls.size === 0) {
+    if (now < this.nextCheck || this.calls.size === 0) {
       return;
     }
-    this.nextLook = now + LOOK_MS * MICROS_A_MILLI;
+    this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
     const late = [...this.calls.values()].filter(({ waiter }) => waiter.deadline <= now);
     if (late.length > 0) {
       this.fail(late, new StoreError("unavailable", "not-applied", reason()));

@@ -2,7 +2,7 @@
  * How a server goes in order: asked to stop, it hands over and ends the requests under way; removed from its cluster, it ends them as
  * well and is gone with a status of its own. Every wait has a bound: a cluster that does not answer keeps no process alive.
  */
-import { heirOfTieBreak } from "../../paxos/replica.js";
+import { nextTieBreak } from "../../paxos/replica.js";
 import type { Clock } from "../../ports/clock.js";
 import type { ServerConfig } from "../config.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
@@ -45,7 +45,7 @@ export class Departure {
     await this.yieldTieBreak();
     if (proposals.coordinates) {
       this.isHandedOver = false;
-      life.guard(() => driver.deliver({ kind: "handover", heir: null }));
+      life.guard(() => driver.deliver({ kind: "handover", successor: null }));
       await this.until(() => this.isHandedOver || !proposals.coordinates, HANDOVER_MS);
     }
     await this.drain();
@@ -65,9 +65,9 @@ export class Departure {
   /** The server that breaks ties in an even set of voters must not take the quorum with it (PROTOCOL §2.5); given up after TIE_BREAK_MS. */
   private async yieldTieBreak(): Promise<void> {
     const { driver, changes } = this.options;
-    const heir = heirOfTieBreak(driver.replica);
-    if (heir !== null) {
-      await changes.request({ kind: "moveTieBreak", replica: heir }, TIE_BREAK_MS);
+    const successor = nextTieBreak(driver.replica);
+    if (successor !== null) {
+      await changes.request({ kind: "moveTieBreak", replica: successor }, TIE_BREAK_MS);
     }
   }
 

@@ -2,7 +2,7 @@
 import type { Clock } from "../../ports/clock.js";
 
 /** How often the condition is looked at. */
-const LOOK_MS = 5;
+const CHECK_INTERVAL_MS = 5;
 const MICROS_A_MILLI = 1000;
 
 /** Resolves once `reached` holds, after `withinMs` at the latest. */
@@ -10,7 +10,7 @@ export async function until(clock: Clock, reached: () => boolean, withinMs: numb
   const end = clock.nowMicros() + withinMs * MICROS_A_MILLI;
   while (!reached() && clock.nowMicros() < end) {
     await new Promise<void>((resolve) => {
-      clock.after(LOOK_MS, resolve);
+      clock.after(CHECK_INTERVAL_MS, resolve);
     });
   }
 }

@@ -5,7 +5,7 @@
 import { type Ballot, equalBallots, formatBallot } from "../../paxos/terms/ballot.js";
 import type { Batch } from "../../paxos/terms/batch.js";
 import type { Effect, Event } from "../../paxos/terms/effect.js";
-import { type Address, type Micros, type ReplicaId, SLOT_ZERO, type Slot, VIRGIN } from "../../paxos/terms/ids.js";
+import { type Address, type Micros, type ReplicaId, SLOT_ZERO, type Slot, UNASSIGNED } from "../../paxos/terms/ids.js";
 import type { Message, Prepare, Propose } from "../../paxos/terms/message.js";
 import type { ReplicaState } from "../../paxos/terms/state.js";
 import type { ElectionTrace, Moment, SlotTrace } from "./moment.js";
@@ -132,7 +132,7 @@ export class Elections {
         if (former !== null) {
           note(election, { at: former.missedAt, step: "missed", message: "", peer: former.replica });
         }
-        this.addBehind(lsn, election, "prepare", VIRGIN);
+        this.addBehind(lsn, election, "prepare", UNASSIGNED);
       } else if (message.kind === "promise" && message.part === 0) {
         this.addBehind(lsn, this.openAt(message.ballot), "promise", message.ballot.replica);
       }
@@ -143,7 +143,7 @@ export class Elections {
   private addBehind(lsn: number, election: Election | undefined, message: "prepare" | "promise", peer: ReplicaId): void {
     this.unsynced = [
       ...this.unsynced,
-      { lsn, election, moment: { step: "stored", message: "", peer: VIRGIN } },
+      { lsn, election, moment: { step: "stored", message: "", peer: UNASSIGNED } },
       { lsn, election, moment: { step: "sent", message, peer } },
     ];
   }
@@ -169,7 +169,7 @@ export class Elections {
     if (election?.wonAt === null) {
       election.wonAt = now;
       if (active) {
-        note(election, { at: now, step: "coordinates", message: "", peer: VIRGIN });
+        note(election, { at: now, step: "coordinates", message: "", peer: UNASSIGNED });
       }
     }
   }

@@ -1,7 +1,7 @@
 /** Which lines of the log are kept for people, and how they name their server. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { replicaId, VIRGIN } from "../../paxos/terms/ids.js";
+import { replicaId, UNASSIGNED } from "../../paxos/terms/ids.js";
 import { HAPPENINGS_MAX, Happenings } from "./happenings.js";
 
 function harness() {
@@ -15,7 +15,7 @@ test("all lines reach the log, those about the cluster are kept, and name their 
   const { state, lines, happenings } = harness();
   happenings.log("info", "listening", "Clients connect to a:1.");
   happenings.log("info", "disk", "This server accepts no new values. Free space on this server's disk.");
-  state.self = VIRGIN;
+  state.self = UNASSIGNED;
   happenings.log("error", "whatever", "This server is new.");
   deepEqual(lines, ["listening", "disk", "whatever"]);
   deepEqual(

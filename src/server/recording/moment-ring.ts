@@ -2,7 +2,7 @@
  * The last moments of all slots in arrays that are made once: to add one makes no object. The oldest makes room for the newest. What
  * waits for the disk is entered at once, and gets its time with the sync.
  */
-import { type Micros, replicaId, type Slot, slot as slotOf, VIRGIN } from "../../paxos/terms/ids.js";
+import { type Micros, replicaId, type Slot, slot as slotOf, UNASSIGNED } from "../../paxos/terms/ids.js";
 import type { Moment, SlotTrace } from "./moment.js";
 
 /**
@@ -90,7 +90,7 @@ export class MomentRing {
       if (kind.step === "request") {
         writes = detail;
       }
-      moments.push({ ...kind, at, peer: kind.step === "request" ? VIRGIN : replicaId(detail) });
+      moments.push({ ...kind, at, peer: kind.step === "request" ? UNASSIGNED : replicaId(detail) });
     });
     return { slot, moments: moments.sort((a, b) => a.at - b.at), writes };
   }

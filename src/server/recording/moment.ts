@@ -7,7 +7,7 @@ export type Moment = {
   readonly step: "request" | "sent" | "received" | "stored" | "decided" | "answered" | "missed" | "coordinates";
   /** What was sent or received; empty with the other steps. */
   readonly message: "" | "propose" | "accepted" | "inform" | "prepare" | "promise" | "nack";
-  /** The other end of the message, or the coordinator that was missed; VIRGIN stands for all voters. */
+  /** The other end of the message, or the coordinator that was missed; UNASSIGNED stands for all voters. */
   readonly peer: ReplicaId;
 };
 

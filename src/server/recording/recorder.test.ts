@@ -73,11 +73,11 @@ test("a server that takes over has the election, the first write after it, and t
   await cluster.run(5);
   cluster.kill(0);
   await cluster.until(() => cluster.coordinator() !== undefined);
-  const heir = coordinatorOf(cluster);
-  const other = 3 - heir;
-  await cluster.outcomeOf(cluster.put(heir, "apple", "blue"));
+  const successor = coordinatorOf(cluster);
+  const other = 3 - successor;
+  await cluster.outcomeOf(cluster.put(successor, "apple", "blue"));
   await cluster.run(SETTLED_MS);
-  const { recorder, happenings } = cluster.server(heir);
+  const { recorder, happenings } = cluster.server(successor);
   const trace = present(recorder.trace(LAST_ELECTION), "an election is recorded");
   deepEqual(steps(trace), [
     "missed 1",
@@ -95,17 +95,17 @@ test("a server that takes over has the election, the first write after it, and t
   ]);
   ok("ballot" in trace && trace.gap > 0);
   deepEqual(steps(cluster.server(other).recorder.trace({ kind: "election", ballot: trace.ballot })), [
-    `received prepare ${heir + 1}`,
+    `received prepare ${successor + 1}`,
     "stored",
-    `sent promise ${heir + 1}`,
-    `received propose ${heir + 1}`,
+    `sent promise ${successor + 1}`,
+    `received propose ${successor + 1}`,
     "stored",
-    `sent accepted ${heir + 1}`,
-    `received inform ${heir + 1}`,
+    `sent accepted ${successor + 1}`,
+    `received inform ${successor + 1}`,
     "decided",
   ]);
   const told = happenings.after(0).at(-1)?.text ?? "";
-  match(told, new RegExp(`^Server ${heir + 1} took over from server 1, whose process had ended\\. No write for \\d+ ms\\.$`));
+  match(told, new RegExp(`^Server ${successor + 1} took over from server 1, whose process had ended\\. No write for \\d+ ms\\.$`));
 });
 
 test("an election without writes has no gap, and elections are kept although nobody looks", async () => {
@@ -114,10 +114,10 @@ test("an election without writes has no gap, and elections are kept although nob
   cluster.kill(coordinatorOf(cluster));
   await cluster.until(() => cluster.coordinator() !== undefined);
   await cluster.run(SETTLED_MS);
-  const heir = cluster.server(coordinatorOf(cluster));
-  const trace = present(heir.recorder.trace(LAST_ELECTION), "an election is recorded");
+  const successor = cluster.server(coordinatorOf(cluster));
+  const trace = present(successor.recorder.trace(LAST_ELECTION), "an election is recorded");
   equal("ballot" in trace && trace.gap, 0);
-  match(heir.happenings.after(0).at(-1)?.text ?? "", /^Server \d took over from server 1, whose process had ended\.$/);
+  match(successor.happenings.after(0).at(-1)?.text ?? "", /^Server \d took over from server 1, whose process had ended\.$/);
 });
 
 test("to be recorded changes nothing of what servers do", async () => {

@@ -3,7 +3,7 @@
  * anyway, and makes no object. It must never change what it is given.
  */
 import type { Effect, Event } from "../../paxos/terms/effect.js";
-import { type Micros, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, VIRGIN } from "../../paxos/terms/ids.js";
+import { type Micros, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../paxos/terms/ids.js";
 import type { InformPart, Message } from "../../paxos/terms/message.js";
 import { LIMITS } from "../config.js";
 import type { SlotTrace } from "./moment.js";
@@ -125,12 +125,12 @@ export class Slots {
   private onSend(message: Message, now: Micros): void {
     if (message.kind === "propose" && message.slot > this.proposed) {
       this.proposed = message.slot;
-      this.ring.add(message.slot, SENT_PROPOSE, now, VIRGIN);
+      this.ring.add(message.slot, SENT_PROPOSE, now, UNASSIGNED);
     }
     const decided = informOf(message)?.decided;
     if (decided !== undefined) {
       for (let slot = slotAfter(this.informed ?? decided); slot <= decided; slot = slotAfter(slot)) {
-        this.ring.add(slot, SENT_INFORM, now, VIRGIN);
+        this.ring.add(slot, SENT_INFORM, now, UNASSIGNED);
       }
       this.informed = decided;
     }

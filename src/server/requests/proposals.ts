@@ -24,7 +24,7 @@ export const FORWARD_RETRY_MS = 1000;
 /** A server asks for a write again as long as its client waits. A write that it did not ask for in so long is not proposed any more. */
 const ABANDONED_MS = 3 * FORWARD_RETRY_MS;
 /** The time between two looks for either. */
-const RETRY_LOOK_MS = 100;
+const RETRY_CHECK_MS = 100;
 /** After a refusal nothing is forwarded for so long, unless another coordinator is named meanwhile. */
 export const REFUSED_PAUSE_MS = 20;
 
@@ -53,7 +53,7 @@ export class Proposals {
   private coordinator: Address | null = null;
   private active = false;
   private pauseUntil: Micros = 0;
-  private nextLook: Micros = 0;
+  private nextCheck: Micros = 0;
   /**
    * Begins at a random number: a reply to a former life of this server, whose disk may have been lost since, names none of
    * this one's Forwards.
@@ -145,8 +145,8 @@ export class Proposals {
 
   /** Sends Forwards again that were not answered in time, drops those that nobody asks for any more, and ends a pause that is over. Called several times a second. */
   tick(now: Micros): void {
-    if (now >= this.nextLook) {
-      this.nextLook = now + RETRY_LOOK_MS * MICROS_A_MILLI;
+    if (now >= this.nextCheck) {
+      this.nextCheck = now + RETRY_CHECK_MS * MICROS_A_MILLI;
       if (this.active) {
         this.writes.dropAbandoned(now - ABANDONED_MS * MICROS_A_MILLI);
       } else {

@@ -3,7 +3,7 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { slot } from "../../paxos/terms/ids.js";
 import type { TimelessEvent } from "../loop/replica-driver.js";
-import { GONE_LOOK_MS, GONE_WAITING_MIN } from "./gone-look.js";
+import { SCAN_INTERVAL_MS, SCAN_WAITING_MIN } from "./abandoned-scan.js";
 import { ANSWER_BYTES_A_TURN, Reads } from "./reads.js";
 
 const late = (): string => "The read was not answered in time: no server coordinates.";
@@ -115,22 +115,22 @@ test("a read past its deadline fails with the reason, wherever it waits, and the
 
 test("where many wait, reads that nobody waits for lose their places long before their deadlines", () => {
   const { gone, reads, read } = harness();
-  for (let i = 1; i < GONE_WAITING_MIN; i++) {
+  for (let i = 1; i < SCAN_WAITING_MIN; i++) {
     read(`r${i}`, 1e12);
     gone.add(`r${i}`);
   }
   reads.flush();
   reads.expire(1, late);
-  equal(reads.count, GONE_WAITING_MIN - 1); // few: not worth a look
+  equal(reads.count, SCAN_WAITING_MIN - 1); // few: not worth a look
   read("kept", 1e12);
   reads.expire(2, late);
   equal(reads.count, 1);
   gone.add("kept");
-  for (let i = 1; i < GONE_WAITING_MIN; i++) {
+  for (let i = 1; i < SCAN_WAITING_MIN; i++) {
     read(`r${i}`, 1e12);
   }
   reads.expire(3, late);
-  equal(reads.count, GONE_WAITING_MIN); // looked at a moment ago
-  reads.expire(2 + GONE_LOOK_MS * 1000, late);
+  equal(reads.count, SCAN_WAITING_MIN); // looked at a moment ago
+  reads.expire(2 + SCAN_INTERVAL_MS * 1000, late);
   equal(reads.count, 0);
 });

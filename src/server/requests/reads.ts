@@ -7,7 +7,7 @@ import type { Micros, Slot } from "../../paxos/terms/ids.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { RequestMeter } from "../meters/request-meter.js";
-import { GoneLook } from "./gone-look.js";
+import { AbandonedRequestScan } from "./abandoned-scan.js";
 import { StoreError } from "./store-error.js";
 
 /** One request that waits to read. Exactly one of the two methods is called, once. */
@@ -28,7 +28,7 @@ export const READS_WAITING_MAX = 65_536;
 export const ANSWER_BYTES_A_TURN = 16 * 1024 * 1024;
 
 /** The end of a wait: reads past `now` fail with `error`, and if `looks`, those whose clients are gone. */
-type Ends = { readonly now: Micros; readonly looks: boolean; readonly error: StoreError };
+type Ends = { readonly now: Micros; readonly isScanDue: boolean; readonly error: StoreError };
 type Group = { readonly waiters: ReadWaiter[] };
 type Ready = { readonly index: Slot; readonly group: Group };
 
@@ -45,7 +45,7 @@ export class Reads {
   private waiting = 0;
   /** Since the start. */
   private answered = 0;
-  private readonly goneLook = new GoneLook();
+  private readonly abandonedScan = new AbandonedRequestScan();
   private earliest = Number.POSITIVE_INFINITY;
 
   constructor(driver: Reads["driver"], applier: Reads["applier"], meter: Reads["meter"]) {
@@ -125,11 +125,11 @@ export class Reads {
 
   /** Fails whatever is past its deadline, and now and then what nobody waits for; `reason` says what is missing. Costs nothing until one of the two is due. */
   expire(now: Micros, reason: () => string): void {
-    const looks = this.goneLook.due(now, this.waiting);
-    if (now < this.earliest && !looks) {
+    const isScanDue = this.abandonedScan.due(now, this.waiting);
+    if (now < this.earliest && !isScanDue) {
       return;
     }
-    const late: Ends = { now, looks, error: new StoreError("unavailable", "not-applied", reason()) };
+    const late: Ends = { now, isScanDue, error: new StoreError("unavailable", "not-applied", reason()) };
     this.earliest = Number.POSITIVE_INFINITY;
     this.open = this.open.filter((waiter) => !this.expireOne(waiter, late));
     for (const [id, group] of this.asked) {
@@ -168,7 +168,7 @@ export class Reads {
   }
 
   private expireOne(waiter: ReadWaiter, late: Ends): boolean {
-    if (waiter.deadline > late.now && !(late.looks && waiter.isGone?.() === true)) {
+    if (waiter.deadline > late.now && !(late.isScanDue && waiter.isGone?.() === true)) {
       this.earliest = Math.min(this.earliest, waiter.deadline);
       return false;
     }

@@ -15,8 +15,8 @@ import { address } from "../../paxos/terms/ids.js";
 import { RequestMeter } from "../meters/request-meter.js";
 import { isKept } from "../testing/is-kept.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
+import { SCAN_WAITING_MIN } from "./abandoned-scan.js";
 import { readForward } from "./forwards.js";
-import { GONE_WAITING_MIN } from "./gone-look.js";
 import { type BatchCaps, WRITES_WAITING_BYTES_MAX, WRITES_WAITING_MAX, WriteQueue } from "./write-queue.js";
 
 const CAPS = { bytes: 1 << 20, commands: 1000 };
@@ -278,7 +278,7 @@ test("where many wait, writes that were never sent and nobody waits for lose the
   const world = new World();
   world.ask("sent", { deadline: 1e12 });
   world.sent();
-  for (let i = 1; i < GONE_WAITING_MIN; i++) {
+  for (let i = 1; i < SCAN_WAITING_MIN; i++) {
     world.ask(`w${i}`, { deadline: 1e12 });
     world.gone.add(`w${i}`);
   }

@@ -12,8 +12,8 @@ import type { Reply, ReplySink } from "../../kv/operations/reply.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { RequestMeter } from "../meters/request-meter.js";
+import { AbandonedRequestScan } from "./abandoned-scan.js";
 import type { ForwardedCommand, ForwardedReply, ForwardReplies } from "./forwards.js";
-import { GoneLook } from "./gone-look.js";
 import { OwnSession } from "./own-session.js";
 import { isReplyTo, isSameSort } from "./reply-fit.js";
 import { numberTaken, StoreError, type StoreErrorCode } from "./store-error.js";
@@ -54,7 +54,7 @@ export class WriteQueue implements ReplySink {
   /** Writes for this server's clients and for other servers have separate limits, so that neither can keep the other out. */
   private readonly ofClients: Load = { writes: 0, bytes: 0 };
   private readonly ofServers: Load = { writes: 0, bytes: 0 };
-  private readonly goneLook = new GoneLook();
+  private readonly abandonedScan = new AbandonedRequestScan();
   private earliest = Number.POSITIVE_INFINITY;
   /** When the first request came of what the last `fill` took; infinite where no request asked for it. */
   filledSince: Micros = Number.POSITIVE_INFINITY;
@@ -225,14 +225,15 @@ export class WriteQueue implements ReplySink {
    * missing. Costs nothing until one of the two is due.
    */
   expire(now: Micros, reason: () => string): void {
-    const looks = this.goneLook.due(now, this.waiting);
-    if (now < this.earliest && !looks) {
+    const isScanDue = this.abandonedScan.due(now, this.waiting);
+    if (now < this.earliest && !isScanDue) {
       return;
     }
     const why = reason();
     this.earliest = Number.POSITIVE_INFINITY;
     for (const write of this.unanswered()) {
-      const isOver = (waiter: WriteWaiter): boolean => waiter.deadline <= now || (looks && !write.wasSent && waiter.isGone?.() === true);
+      const isOver = (waiter: WriteWaiter): boolean =>
+        waiter.deadline <= now || (isScanDue && !write.wasSent && waiter.isGone?.() === true);
       this.fail(write, write.waiters.filter(isOver), why);
       for (const { deadline } of write.waiters) {
         this.earliest = Math.min(this.earliest, deadline);

@@ -4,7 +4,7 @@ import { concatBytes } from "../../base/bytes.js";
 import { hashBytes } from "../../base/hash64.js";
 import { type DiskId, diskId } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import { applyRecord, type Durable, virginDurable, type WalRecord } from "../../paxos/terms/record.js";
+import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../../paxos/terms/record.js";
 import type { SnapshotBase, SnapshotReceiver, SnapshotStore, SnapshotWriter } from "../../ports/snapshot-store.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
 import type { ServerStorage } from "../storage-port.js";
@@ -43,7 +43,7 @@ export class MemoryDisk {
   /** Begins a life, with the state that recovery returns and the storage for it. */
   open(): { readonly durable: Durable; readonly storage: ServerStorage } {
     this.life++;
-    const durable = virginDurable(this.id);
+    const durable = emptyDurable(this.id);
     for (const record of this.records) {
       applyRecord(durable, record);
     }

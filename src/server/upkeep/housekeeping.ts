@@ -12,7 +12,7 @@ import type { Applier } from "../loop/applier.js";
 import type { WriteQueue } from "../requests/write-queue.js";
 
 /** How often the coordinator looks, and so how exact ages are. */
-export const LOOK_EVERY_MS = 1000;
+export const CHECK_INTERVAL_MS = 1000;
 /** Samples of (time, revision) kept; older ones are thinned out, so that they span any age. */
 export const SAMPLES_MAX = 1200;
 /** A session that was not used for so long expires: a server that stopped leaves one behind at each start. */
@@ -36,7 +36,7 @@ export class Housekeeping {
   private readonly options: HousekeepingOptions;
   private samples: Sample[] = [];
   private active = false;
-  private nextLook: Micros = 0;
+  private nextCheck: Micros = 0;
   private compactingTo = 0;
   private expiredBelow = 0;
   private repeatAt: Micros = 0;
@@ -51,14 +51,14 @@ export class Housekeeping {
     this.samples = [];
     this.compactingTo = 0;
     this.repeatAt = 0;
-    this.nextLook = 0;
+    this.nextCheck = 0;
   }
 
   tick(now: Micros): void {
-    if (!this.active || now < this.nextLook) {
+    if (!this.active || now < this.nextCheck) {
       return;
     }
-    this.nextLook = now + LOOK_EVERY_MS * MICROS_A_MILLI;
+    this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
     const store = this.options.applier.store;
     this.sample({ at: now, revision: store.revision, slot: store.appliedSlot });
     if (now >= this.repeatAt) {

@@ -8,7 +8,7 @@ export const WARNINGS_MAX = 16;
 /** Codes of what stays true until a person has acted. */
 const LASTING: ReadonlySet<string> = new Set(["state-differs", "chain-differs", "snapshot-damaged", "forged-round", ALARM]);
 /** How often it is looked whether something blocks, or is a risk. */
-const LOOK_EVERY_MS = 500;
+const CHECK_INTERVAL_MS = 500;
 /** A peer that refuses for one reason is dialled again all the time: this often it is told. */
 const REFUSAL_EVERY_MICROS = 60_000_000;
 /** So many different refusals are told in that time: strangers bring about as many as they like, and must not fill the disk of the log. */
@@ -28,28 +28,28 @@ export type NoticesOptions = {
 };
 
 /** Looks after which a reason is told though each look found another one: something stands in the way all the same. */
-const LOOKS_MAX = 4;
+const CHECKS_MAX = 4;
 
 /**
  * Logs a condition only if two checks in a row see it. Every start looks blocked at first, and a server that joins goes from one reason
  * to the next within a second.
  */
-class LastingSentence {
+class LastingCondition {
   private said: string | null = null;
   private last: string | null = null;
   /** Looks in a row that found a sentence, whichever. */
-  private looks = 0;
+  private checks = 0;
 
   /** The sentence that holds now; answers whether it is news, a null being the end of what was said. */
-  look(now: string | null): boolean {
-    this.looks = now === null ? 0 : this.looks + 1;
-    const lasts = now === this.last || now === null || this.looks > LOOKS_MAX;
+  check(now: string | null): boolean {
+    this.checks = now === null ? 0 : this.checks + 1;
+    const lasts = now === this.last || now === null || this.checks > CHECKS_MAX;
     this.last = now;
     if (now === this.said || !lasts) {
       return false;
     }
     this.said = now;
-    this.looks = 0;
+    this.checks = 0;
     return true;
   }
 }
@@ -57,14 +57,14 @@ class LastingSentence {
 export class Notices {
   private readonly options: NoticesOptions;
   private kept: readonly string[] = [];
-  private readonly block = new LastingSentence();
-  private readonly danger = new LastingSentence();
+  private readonly block = new LastingCondition();
+  private readonly danger = new LastingCondition();
   /** The refusals that were told since `toldSince`. */
   private readonly told = new Set<string>();
   private toldSince: Micros = 0;
   /** What each peer said last when it refused this server. */
   private readonly refusing = new Map<string, { readonly reason: string; readonly at: Micros }>();
-  private nextLook: Micros = 0;
+  private nextCheck: Micros = 0;
 
   constructor(options: NoticesOptions) {
     this.options = options;
@@ -124,13 +124,13 @@ export class Notices {
   }
 
   tick(now: Micros): void {
-    if (now < this.nextLook) {
+    if (now < this.nextCheck) {
       return;
     }
-    this.nextLook = now + LOOK_EVERY_MS * MICROS_A_MILLI;
+    this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
     const { log } = this.options;
     const blocked = this.options.blocked();
-    if (this.block.look(blocked)) {
+    if (this.block.check(blocked)) {
       if (blocked === null) {
         log.log("info", "unblocked", "A quorum answers: requests are served.");
       } else {
@@ -138,7 +138,7 @@ export class Notices {
       }
     }
     const risk = this.options.risk();
-    if (this.danger.look(risk) && risk !== null) {
+    if (this.danger.check(risk) && risk !== null) {
       log.log("warn", "risk", risk);
     }
   }

@@ -62,7 +62,7 @@ export class CatchUp {
 
   /** `watcher` goes on from its `next`. */
   add(watcher: Watcher): void {
-    watcher.stand = "behind";
+    watcher.state = "behind";
     this.waiting.add(watcher);
   }
 
@@ -86,13 +86,13 @@ export class CatchUp {
   private nextTurn(store: KvStore): Turn | null {
     for (const watcher of this.waiting) {
       this.waiting.delete(watcher);
-      if (watcher.stand !== "behind") {
+      if (watcher.state !== "behind") {
         continue;
       }
       if (watcher.next > store.compactedRevision) {
         return { watcher, store, reader: store.history(watcher.next), events: [], bytes: 0, read: 0, revision: 0 };
       }
-      watcher.stand = "over";
+      watcher.state = "over";
       watcher.client.onCompacted(revision(store.compactedRevision + 1));
     }
     return null;
@@ -103,7 +103,7 @@ export class CatchUp {
     const { watcher, reader } = turn;
     const horizon = this.options.horizon();
     let spent = 0;
-    while (spent < units && watcher.stand === "behind") {
+    while (spent < units && watcher.state === "behind") {
       if (!reader.next() || reader.revision > horizon) {
         this.turn = null;
         if (this.hand(turn, horizon)) {
@@ -121,7 +121,7 @@ export class CatchUp {
       turn.revision = reader.revision;
       spent += this.take(turn);
     }
-    if (watcher.stand !== "behind") {
+    if (watcher.state !== "behind") {
       this.turn = null;
     }
     return spent;
@@ -139,7 +139,7 @@ export class CatchUp {
     const bytes = bytesOf(event);
     turn.bytes += bytes;
     if (turn.bytes > REVISION_BYTES_MAX) {
-      turn.watcher.stand = "over";
+      turn.watcher.state = "over";
       turn.watcher.client.onCompacted(revision(turn.revision + 1));
     }
     return COPY_UNITS + bytes / UNIT_BYTES;
@@ -149,11 +149,11 @@ export class CatchUp {
   private hand({ watcher, events }: Turn, upTo: number): boolean {
     const isTaken = events.length === 0 || watcher.client.onEvents(events, upTo as Revision);
     this.handed += isTaken ? events.length : 0;
-    if (watcher.stand === "behind") {
+    if (watcher.state === "behind") {
       watcher.next = isTaken ? upTo + 1 : watcher.next;
-      watcher.stand = isTaken ? "behind" : "full";
+      watcher.state = isTaken ? "behind" : "full";
     }
-    return watcher.stand === "behind";
+    return watcher.state === "behind";
   }
 }
 

@@ -176,11 +176,11 @@ function runSeed(seed: number): { readonly events: number; readonly compacted: n
   world.settle();
   const history = model.eventsFrom(1);
   for (const { client, from } of clients) {
-    const { interest, next, stand } = client.watcher as Watcher;
+    const { interest, next, state } = client.watcher as Watcher;
     const end = client.lowest === undefined ? Number.POSITIVE_INFINITY : next;
     const due = history.filter((event) => revisionOf(event) >= from && revisionOf(event) < end);
     deepEqual(client.events, expected(interest, due), `seed ${seed}`);
-    ok(client.lowest === undefined ? stand === "live" : client.lowest > next && stand === "over", `seed ${seed}`);
+    ok(client.lowest === undefined ? state === "live" : client.lowest > next && state === "over", `seed ${seed}`);
   }
   return {
     events: clients.reduce((sum, { client }) => sum + client.events.length, 0),
@@ -412,7 +412,7 @@ test("a client may end its watcher while it is handed events", () => {
       world.put("c");
       world.hub.resume(client.watcher as Watcher);
       world.settle();
-      deepEqual([calls, client.watcher?.stand], [1, "over"]);
+      deepEqual([calls, client.watcher?.state], [1, "over"]);
     }
   }
 });

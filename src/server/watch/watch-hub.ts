@@ -125,7 +125,7 @@ export class WatchHub {
 
   /** The client of `watcher` takes events again. */
   resume(watcher: Watcher): void {
-    if (watcher.stand === "full") {
+    if (watcher.state === "full") {
       this.goBehind(watcher);
     }
   }
@@ -135,7 +135,7 @@ export class WatchHub {
     if (this.watchers.delete(watcher)) {
       this.count(watcher.owner, -weightOf(watcher.interest));
       this.leave(watcher);
-      watcher.stand = "over";
+      watcher.state = "over";
     }
   }
 
@@ -156,13 +156,13 @@ export class WatchHub {
       if (this.lags(watcher)) {
         return null;
       }
-      isEmpty &&= watcher.stand === "over";
+      isEmpty &&= watcher.state === "over";
     }
     return isEmpty ? null : revision(this.revision);
   }
 
-  private lags({ stand, next }: Watcher): boolean {
-    return stand !== "over" && (stand !== "live" || next > this.revision + 1);
+  private lags({ state, next }: Watcher): boolean {
+    return state !== "over" && (state !== "live" || next > this.revision + 1);
   }
 
   /** Tells the progress of `watchers` as soon as there is one, of those included that join them meanwhile. */
@@ -177,8 +177,8 @@ export class WatchHub {
   }
 
   /** How many revisions `watcher` has yet to be given. */
-  missingOf({ stand, next }: Watcher): number {
-    const from = stand === "live" ? Math.max(next, this.revision + 1) : next;
+  missingOf({ state, next }: Watcher): number {
+    const from = state === "live" ? Math.max(next, this.revision + 1) : next;
     return Math.max(0, this.options.applier.store.revision + 1 - from);
   }
 
@@ -186,7 +186,7 @@ export class WatchHub {
     let slow = 0;
     let missing = 0;
     for (const watcher of this.watchers) {
-      if (watcher.stand !== "live") {
+      if (watcher.state !== "live") {
         slow++;
         missing += this.missingOf(watcher);
       }
@@ -297,10 +297,10 @@ export class WatchHub {
     const isWhole = bytes <= REVISION_BYTES_MAX;
     const isTaken = isWhole && watcher.client.onEvents(events, horizon as Revision);
     this.handed += isTaken ? events.length : 0;
-    if (!isTaken && watcher.stand === "live") {
+    if (!isTaken && watcher.state === "live") {
       this.leave(watcher);
       watcher.next = horizon;
-      watcher.stand = "full";
+      watcher.state = "full";
       if (!isWhole) {
         this.goBehind(watcher); // where it meets its end
       }
@@ -317,13 +317,13 @@ export class WatchHub {
 
   /** `watcher` has every event up to the horizon that it wants, and gets the next ones as they are applied. */
   private join(watcher: Watcher): void {
-    watcher.stand = "live";
+    watcher.state = "live";
     this.index.open(watcher.interest).watchers.add(watcher);
   }
 
   /** `watcher` gets nothing from the walk any more. */
   private leave(watcher: Watcher): void {
-    if (watcher.stand === "live") {
+    if (watcher.state === "live") {
       const topic = this.index.open(watcher.interest);
       topic.watchers.delete(watcher);
       if (topic.watchers.size === 0) {
@@ -364,7 +364,7 @@ export class WatchHub {
     const { revision: last } = this;
     const { compactedRevision } = store;
     for (const watcher of compactedRevision > last ? this.watchers : []) {
-      if (watcher.stand === "live" && watcher.next <= compactedRevision) {
+      if (watcher.state === "live" && watcher.next <= compactedRevision) {
         this.leave(watcher);
         watcher.next = Math.max(watcher.next, last + 1);
         this.goBehind(watcher);

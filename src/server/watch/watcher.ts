@@ -22,7 +22,7 @@ export interface WatchClient {
  * live: it gets events as they are applied. behind: it catches up out of the history. full: its client takes nothing for now. over: it gets
  * nothing any more.
  */
-export type Stand = "live" | "behind" | "full" | "over";
+export type WatcherState = "live" | "behind" | "full" | "over";
 
 /** For monitoring. */
 export type WatchCounts = {
@@ -47,7 +47,7 @@ export class Watcher {
    * says the rest.
    */
   next: number;
-  stand: Stand = "behind";
+  state: WatcherState = "behind";
 
   constructor(interest: Interest, client: WatchClient, { owner, since, next }: Pick<Watcher, "owner" | "since" | "next">) {
     this.interest = interest;

@@ -27,9 +27,9 @@ export const segmentName = (number: number): string => `wal-${String(number).pad
 export const snapshotName = (index: number): string => `snapshot-${String(index).padStart(16, "0")}.snap`;
 export const pathIn = (directory: string, name: string): string => `${directory}/${name}`;
 
-/** virgin: nothing of worth is there; `leftovers` are of a creation that was interrupted. ours: a log must be there. */
+/** empty: nothing of worth is there; `leftovers` are of a creation that was interrupted. ours: a log must be there. */
 export type Inventory =
-  | { readonly kind: "virgin"; readonly leftovers: readonly string[]; readonly segments: readonly number[] }
+  | { readonly kind: "empty"; readonly leftovers: readonly string[]; readonly segments: readonly number[] }
   | {
       readonly kind: "ours";
       /** Numbers of the segment files. */
@@ -72,7 +72,7 @@ export async function takeInventory(fileSystem: FileSystem, directory: string): 
   if (snapshots.length > 0 || segments.some((number) => number > 1)) {
     throw missingFormat(directory);
   }
-  return { kind: "virgin", leftovers: names, segments };
+  return { kind: "empty", leftovers: names, segments };
 }
 
 export function missingFormat(directory: string): StorageFailure {

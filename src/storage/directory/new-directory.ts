@@ -4,7 +4,7 @@
  */
 import { toHex } from "../../base/bytes.js";
 import { type DiskId, diskId } from "../../paxos/terms/ids.js";
-import { virginDurable, type WalRecord } from "../../paxos/terms/record.js";
+import { emptyDurable, type WalRecord } from "../../paxos/terms/record.js";
 import type { Clock } from "../../ports/clock.js";
 import type { DirectoryLock, FileSystem } from "../../ports/file.js";
 import type { Random } from "../../ports/random.js";
@@ -107,10 +107,10 @@ async function writeLog(options: NewDirectoryOptions, id: DiskId, records: reado
     onFailure: (failure: StorageFailure) => failures.push(failure),
   };
   const free = await options.fileSystem.freeBytes(options.directory);
-  const space = new SpaceKeeper({ ...settings, ballastBytes: 0, reserveBytes: 0, onLook: () => {} }, free, false);
+  const space = new SpaceKeeper({ ...settings, ballastBytes: 0, reserveBytes: 0, onCheck: () => {} }, free, false);
   const pool = new SegmentPool({ ...settings, space }, 0);
   const wal = new SegmentedWal(
-    { ...settings, pool, state: virginDurable(id), onSnapshotNamed: () => {} },
+    { ...settings, pool, state: emptyDurable(id), onSnapshotNamed: () => {} },
     { generation: 0, lastLsn: 0, newest: null, oldestLive: 0, live: [] },
   );
   try {

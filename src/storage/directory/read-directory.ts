@@ -106,7 +106,7 @@ async function readState(fileSystem: FileSystem, directory: string): Promise<Pic
   const inventory = await takeInventory(fileSystem, directory).catch((error: unknown) => {
     throw leftOut(failureOf(error, directory, "read the data directory"));
   });
-  if (inventory.kind === "virgin") {
+  if (inventory.kind === "empty") {
     throw new StorageFailure("foreign", "empty: it is no data directory of Synod", { path: directory, remedy: "Leave it out." });
   }
   const log = await recoverLog(fileSystem, directory, inventory.segments);

@@ -18,7 +18,7 @@ export type SpaceOptions = {
   readonly reserveBytes: number;
   readonly onFailure: (failure: StorageFailure) => void;
   /** Called after each look at the disk. */
-  readonly onLook: () => void;
+  readonly onCheck: () => void;
 };
 
 export class SpaceKeeper {
@@ -121,7 +121,7 @@ export class SpaceKeeper {
       if (!this.low && !this.closed) {
         await this.keepBallast();
       }
-      this.options.onLook();
+      this.options.onCheck();
     } catch (error) {
       if (codeOf(error) !== "ENOENT") {
         this.options.onFailure(failureOf(error, directory, "look at the free space"));

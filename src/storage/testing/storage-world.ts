@@ -11,7 +11,7 @@ import { commandsBatch } from "../../paxos/terms/batch.js";
 import { type Configuration, genesisConfiguration } from "../../paxos/terms/configuration.js";
 import { address, clusterId, diskId, replicaId, slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import { applyRecord, type Durable, virginDurable, type WalRecord } from "../../paxos/terms/record.js";
+import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../../paxos/terms/record.js";
 import type { SnapshotStore } from "../../ports/snapshot-store.js";
 import { openStorage, type Storage, type StorageOptions } from "../storage.js";
 import type { StorageFailure } from "../storage-failure.js";
@@ -141,7 +141,7 @@ export function textOf(durable: Durable): string {
 
 /** The states a log goes through, one for each commit: what a recovery may return is one of them. */
 export class Model {
-  private state: Durable = virginDurable(diskId("0".repeat(32)));
+  private state: Durable = emptyDurable(diskId("0".repeat(32)));
   readonly texts: string[] = [textOf(this.state)];
 
   apply(records: readonly WalRecord[]): void {

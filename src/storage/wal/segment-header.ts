@@ -19,7 +19,7 @@ import { readCause, writeCause } from "../../paxos/codec/record-codec.js";
 import { ballot } from "../../paxos/terms/ballot.js";
 import { readConfiguration, writeConfiguration } from "../../paxos/terms/configuration.js";
 import { replicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.js";
-import { type Durable, virginDurable } from "../../paxos/terms/record.js";
+import { type Durable, emptyDurable } from "../../paxos/terms/record.js";
 import { FORMAT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
 import { alignUp, viewOf } from "./block.js";
 
@@ -121,7 +121,7 @@ function readBase(reader: ByteReader, version: number): Durable {
   const lineage = { number: reader.u64(), random: reader.big64() };
   const replica = replicaId(reader.u64());
   return {
-    ...virginDurable(readDiskId(reader)),
+    ...emptyDurable(readDiskId(reader)),
     clusterId,
     lineage,
     replica,

@@ -32,7 +32,7 @@ type Entry = Pick<Cost, "number" | "atMs" | "cause" | "commands"> & {
   isWatched: boolean;
   gap: Cost["gap"];
   slowestMs: number;
-  heir: string;
+  successor: string;
 };
 
 export class Costs {
@@ -53,7 +53,7 @@ export class Costs {
     const { coordinator, isWriting: isWatched } = this;
     const gap = { fromMs: atMs, ms: 0 };
     const nextMs = Number.POSITIVE_INFINITY;
-    this.entries.push({ number: ++this.count, atMs, cause, commands, coordinator, nextMs, isWatched, gap, slowestMs: 0, heir: "" });
+    this.entries.push({ number: ++this.count, atMs, cause, commands, coordinator, nextMs, isWatched, gap, slowestMs: 0, successor: "" });
     this.entries.splice(0, this.entries.length - COSTS_MAX);
   }
 
@@ -80,7 +80,7 @@ export class Costs {
   coordinates(name: string, atMs: number): void {
     const last = this.entries.at(-1);
     if (last !== undefined && last.coordinator !== "" && name !== last.coordinator && atMs < last.atMs + COST_MS) {
-      last.heir = name;
+      last.successor = name;
     }
     this.coordinator = name;
   }
@@ -117,18 +117,18 @@ function longer(a: Cost["gap"], b: Cost["gap"]): Cost["gap"] {
   return b.ms > a.ms ? b : a;
 }
 
-function resultOf({ heir, isWatched, slowestMs }: Entry, gap: Cost["gap"], isOpen: boolean): string {
+function resultOf({ successor, isWatched, slowestMs }: Entry, gap: Cost["gap"], isOpen: boolean): string {
   if (!isWatched) {
     return "Nobody wrote then.";
   }
-  const takeover = heir === "" ? "" : `${heir.charAt(0).toUpperCase()}${heir.slice(1)} took over. `;
+  const takeover = successor === "" ? "" : `${successor.charAt(0).toUpperCase()}${successor.slice(1)} took over. `;
   if (isOpen) {
     return `${takeover}No write for ${millisText(gap.ms)} so far.`;
   }
   if (gap.ms === 0) {
     return takeover.trimEnd(); // a moment ago
   }
-  const isTold = heir !== "" || gap.ms >= GAP_MS_MIN || slowestMs === 0;
+  const isTold = successor !== "" || gap.ms >= GAP_MS_MIN || slowestMs === 0;
   return `${takeover}${isTold ? `No write for ${millisText(gap.ms)}.` : `No write took longer than ${millisText(slowestMs)}.`}`;
 }
 

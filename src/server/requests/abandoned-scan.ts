@@ -5,21 +5,21 @@
 import type { Micros } from "../../paxos/terms/ids.js";
 
 /** A queue with fewer than this is not looked through. */
-export const GONE_WAITING_MIN = 1024;
+export const SCAN_WAITING_MIN = 1024;
 /** At most one look in so long. */
-export const GONE_LOOK_MS = 1000;
+export const SCAN_INTERVAL_MS = 1000;
 
 const MICROS_A_MILLI = 1000;
 
-export class GoneLook {
+export class AbandonedRequestScan {
   private next: Micros = 0;
 
   /** Whether to look now at a queue of `waiting`. */
   due(now: Micros, waiting: number): boolean {
-    if (waiting < GONE_WAITING_MIN || now < this.next) {
+    if (waiting < SCAN_WAITING_MIN || now < this.next) {
       return false;
     }
-    this.next = now + GONE_LOOK_MS * MICROS_A_MILLI;
+    this.next = now + SCAN_INTERVAL_MS * MICROS_A_MILLI;
     return true;
   }
 }
