@@ -1,6 +1,6 @@
 /**
- * The door for messages of other servers: for each kind, who may say it and what it must be like (PROTOCOL §1.10). The handlers
- * rely on it. It reads the state and changes nothing, and what it lets in is still only a claim: one member's word decides nothing.
+ * Checks each message from a peer before it is handled: is the sender allowed to send it, and is it well-formed (PROTOCOL §1.10)? The
+ * handlers rely on these checks. They must never change the state, and an admitted message is still only one member's claim.
  */
 import { hasIdentity, isCounted, isKin, lifeOf, sameCluster } from "./safety/peers.js";
 import type { Refusal } from "./safety/refusals.js";
@@ -11,12 +11,13 @@ import { isNamed } from "./terms/outbox.js";
 import type { Peer, Receiving, ReplicaState } from "./terms/state.js";
 
 /**
- * Who may say it.
- * - anyone: it founds, joins or introduces, so it crosses clusters.
- * - related: of our cluster and lineage, listed or not: so a server that was away finds its way back.
- * - kin: the same, but not on an older copy of its disk. A removed server may still ask for its clients' last requests: none of that is a vote.
+ * The senders allowed for a kind of message.
+ * - anyone: for founding, joining and introductions, which cross clusters.
+ * - related: any server of our cluster and lineage, listed or not, so that one that was away can find its way back.
+ * - kin: the same, but not on an older copy of its disk. A removed server may still pass on its clients' last requests, which are not
+ *   votes.
  * - member: the roster lists it with this address and disk.
- * - owner: a member, or the removed coordinator whose grant we hold: it hands over although the roster lacks it by then.
+ * - owner: a member, or the coordinator that holds our grant. A removed coordinator hands over after it has left the roster.
  */
 type Sender = "anyone" | "related" | "kin" | "member" | "owner";
 
@@ -53,16 +54,16 @@ const SENDERS: Readonly<Record<Message["kind"], Sender>> = {
   handover: "owner",
 };
 
-/** How far above its decided slot an acceptor may report a value: well above three times the largest window that a server may be told. */
+/** How far above its decided slot an acceptor may report a value: well over three times the largest configurable window. */
 const PROMISE_SPAN_MAX = 65_536;
 
-/** Whether this sender may say this kind of message at all (PROTOCOL §1.3; invariant 28). */
+/** Whether this sender may send this kind of message at all (PROTOCOL §1.3; invariant 28). */
 export function maySay(state: ReplicaState, header: Header, peer: Peer, kind: Message["kind"]): boolean {
   const sender = SENDERS[kind];
   if (sender === "anyone") {
     return true;
   }
-  // A server that acted on a message before its own identity is synced might speak under an id that it forgets.
+  // Until our identity is synced, a reply would carry an id that a crash could make us forget.
   if (!hasIdentity(state) || !isNamed(state) || !sameCluster(state, header) || peer.hello === null || header.from !== peer.replica) {
     return false;
   }
@@ -78,13 +79,13 @@ export function maySay(state: ReplicaState, header: Header, peer: Peer, kind: Me
   }
 }
 
-/** For the server layer: whether what it handles itself (Forward, LeaseAsk, and the answers to them) may come from there. */
+/** Whether this sender may send the messages that the server layer handles itself: Forward, LeaseAsk and their replies. */
 export function isKnownPeer(state: ReplicaState, header: Header, from: Address): boolean {
   const peer = state.peers.get(from);
   return peer !== undefined && maySay(state, header, peer, "forward");
 }
 
-/** Why this message of `peer` must not be handled; null if it may be. */
+/** The reason to refuse this message, or null if it may be handled. */
 export function refusalOf(state: ReplicaState, header: Header, peer: Peer, message: Message): Refusal | null {
   if (!maySay(state, header, peer, message.kind)) {
     return "sender";
@@ -92,7 +93,7 @@ export function refusalOf(state: ReplicaState, header: Header, peer: Peer, messa
   return isAsked(state, peer, message) ? faultOf(state, header, peer, message) : "unasked";
 }
 
-/** An answer counts only while the question is open, to this very peer. What is no answer needs no question. */
+/** Whether a reply matches a request that is still open with this peer. True for every message that is not a reply. */
 function isAsked(state: ReplicaState, peer: Peer, message: Message): boolean {
   const { durable, catchUp, reads, membership } = state;
   switch (message.kind) {
@@ -101,7 +102,7 @@ function isAsked(state: ReplicaState, peer: Peer, message: Message): boolean {
     case "promise":
     case "accepted":
     case "nack":
-      return message.ballot.replica === durable.replica; // to an earlier ballot of ours it is no vote, and still tells what its disk holds
+      return message.ballot.replica === durable.replica; // a reply to an earlier ballot is not a vote, but shows what the disk holds
     case "catchUpReply":
       return peer.asked === message.from;
     case "snapshotOffer":
@@ -125,7 +126,7 @@ function isNextChunk(receiving: Receiving | null, peer: Peer, { index, chunk }: 
   return receiving?.source === peer.address && receiving.meta.index === index && receiving.next === chunk && chunk < receiving.meta.chunks;
 }
 
-/** What no honest server says: another's ballot, a leap of rounds, a contradiction in itself. */
+/** Finds faults that no correct server makes: another replica's ballot, a huge jump in rounds, or a self-contradiction. */
 function faultOf(state: ReplicaState, header: Header, peer: Peer, message: Message): Refusal | null {
   switch (message.kind) {
     case "prepare":
@@ -156,23 +157,23 @@ function faultOf(state: ReplicaState, header: Header, peer: Peer, message: Messa
   }
 }
 
-/** An acceptor reports what lies above its decided slot, and has accepted at no ballot above the one that it promises (PROTOCOL §1.4). */
+/** A Promise may report only slots above its decided slot, accepted at no ballot above the promised one (PROTOCOL §1.4). */
 function isPossible({ slot, acceptedAt }: PromiseEntry, { ballot, decided }: PromiseReply): boolean {
   const isKept = acceptedAt === "decided" || compareBallots(acceptedAt, ballot) <= 0;
   return isKept && slot > decided && slot <= decided + PROMISE_SPAN_MAX;
 }
 
-/** The rounds of another cluster or lineage are not compared with ours, and its server must hear that it is turned away. */
+/** Rounds of another cluster or lineage are not compared with ours. Its Hello must pass, so that it learns why it is turned away. */
 function isOfOtherRounds(state: ReplicaState, header: Header): boolean {
   return hasIdentity(state) && !sameCluster(state, header);
 }
 
-/** A coordinator or candidate speaks under its own ballot alone (invariant 7). */
+/** A coordinator or candidate may use only its own ballot (invariant 7). */
 function faultOfBallot(state: ReplicaState, peer: Peer, ballot: Ballot): Refusal | null {
   return ballot.replica === peer.replica ? faultOfRound(state, ballot.round) : "ballot";
 }
 
-/** Elections draw the next round. A leap is the work of a fault, and would leave no round for later elections (PROTOCOL §1.10). */
+/** An election raises the round by one. A huge jump comes from a fault, and could use up the rounds of later elections (PROTOCOL §1.10). */
 function faultOfRound(state: ReplicaState, round: number): Refusal | null {
   return round > state.highestRound + ROUND_LEAP_MAX ? "round" : null;
 }

@@ -135,7 +135,7 @@ function onTick(state: ReplicaState, out: Outbox): void {
   leaveWhenDue(state, out);
 }
 
-/** While the cluster is being founded, the log names the servers that are awaited, each time that they change. */
+/** During founding, logs the servers that are still awaited whenever that list changes. */
 function tellFounding(state: ReplicaState, out: Outbox): void {
   const sentence = state.highestRound === 0 ? blockedSentence(state) : null;
   if (sentence !== null) {
@@ -165,7 +165,7 @@ function onConnected(state: ReplicaState, out: Outbox, address: Address): void {
   if (peer !== undefined) {
     peer.gone = false;
     sayHello(state, out, [address]);
-    hastenResend(state, peer); // what was asked while there was no stream is lost
+    hastenResend(state, peer); // requests sent while there was no stream are lost
     forgetQuestion(state, address);
     if (hasIdentity(state) && peer.replica === UNASSIGNED && peer.hello !== null) {
       answerNewServer(state, out, peer, peer.hello); // its Hello came before there was a stream to answer on

@@ -1,4 +1,4 @@
-/** One message of another server: the rules that answer to it, once admission.ts has let it in. */
+/** Routes a peer's message to its handler, once admission.ts has admitted it. */
 import { unreachable } from "../base/assert.js";
 import { refusalOf } from "./admission.js";
 import { onCatchUp, onCatchUpReply, onSnapshotChunk, onSnapshotOffer, onSnapshotRequest } from "./liveness/catch-up.js";
@@ -26,7 +26,7 @@ import type { Header, Message, Nack } from "./terms/message.js";
 import { notice, type Outbox } from "./terms/outbox.js";
 import type { Peer, ReplicaState } from "./terms/state.js";
 
-/** Handles a message; false where it is turned away, and so has no consequences. */
+/** Handles a message. Returns false if it is refused, in which case it has no consequences. */
 export function onReceive(
   state: ReplicaState,
   out: Outbox,
@@ -35,7 +35,7 @@ export function onReceive(
   const peer = state.peers.get(address) ?? (message.kind === "hello" ? admitStranger(state, out, address, header) : undefined);
   if (peer === undefined) {
     if (state.options.join.length > 0) {
-      return false; // a member of the cluster that this server joins: it will know them all when it has joined
+      return false; // a member of the cluster that we are joining; the roster will introduce it
     }
     notice(state, out, "warn", "unlisted-peer", `${address} speaks to this server, but is not in its list of replicas: check both lists.`);
     return false;
@@ -117,7 +117,7 @@ function dispatch(state: ReplicaState, out: Outbox, { peer, header, message }: {
   }
 }
 
-/** Refusals of what this replica asked in its present ballot (PROTOCOL §1.6). */
+/** Handles a Nack of a Prepare or Propose in our current ballot (PROTOCOL §1.6). */
 function onNack(state: ReplicaState, out: Outbox, peer: Peer, nack: Nack): void {
   const ballot = state.coordinator?.ballot ?? state.candidate?.ballot;
   state.highestRound = Math.max(state.highestRound, nack.promised.round);

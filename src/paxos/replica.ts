@@ -44,7 +44,7 @@ export { blockedSentence, lastVoterSentence, type ReplicaStatus, statusOf } from
 export function step(state: ReplicaState, event: Event): readonly Effect[] {
   const out: Outbox = [];
   if (isQuarantined(state)) {
-    return out; // nothing it could say is worth anything (PROTOCOL §6)
+    return out; // its data cannot be trusted (PROTOCOL §6)
   }
   assert(event.now >= state.now, "time does not go back within one life");
   assert(state.started === (event.kind !== "start"), "start is the first event, and comes once");
@@ -53,10 +53,10 @@ export function step(state: ReplicaState, event: Event): readonly Effect[] {
   if (event.kind !== "receive") {
     handle(state, out, event);
   } else if (!onReceive(state, out, event)) {
-    return out; // what is turned away has no effect (invariant 28), not even one that was due: the next event has it
+    return out; // a refused message has no effect (invariant 28); work that is due waits for the next event
   }
   if (isQuarantined(state)) {
-    announceCoordination(state, out); // found out just now: its last words, to its own server
+    announceCoordination(state, out); // quarantined in this step: tell our own server, and nobody else
     return out;
   }
   conclude(state, out);
@@ -72,7 +72,7 @@ export function isActiveCoordinator(state: ReplicaState): boolean {
   return state.coordinator !== null;
 }
 
-/** Safety: learns, activates and decides whatever the messages and syncs so far allow, whichever event completed it. */
+/** Safety: learns, completes phase 1 and decides, as far as the messages and syncs so far allow. */
 function conclude(state: ReplicaState, out: Outbox): void {
   followInform(state, out);
   concludePhase1(state, out);
@@ -94,7 +94,7 @@ function follow(state: ReplicaState, out: Outbox, before: Facts): void {
     takeOffice(state, out);
   }
   followProposals(state, before);
-  passBallotOn(state, out); // may end the ballot: before its end is followed
+  passBallotOn(state, out); // may end the ballot, so it must precede the check below
   if (before.coordinator !== null && state.coordinator !== before.coordinator) {
     leaveOffice(state, out, before.coordinator);
     returnChanges(state);
@@ -110,14 +110,14 @@ function follow(state: ReplicaState, out: Outbox, before: Facts): void {
   }
 }
 
-/** The durable decided slot lags the volatile one by less than the window, whichever way D moved (PROTOCOL §1.4, step 2). */
+/** Keeps the decided slot on disk less than one window behind the one in memory (PROTOCOL §1.4, step 2). */
 function keepHint(state: ReplicaState, out: Outbox): void {
   if (state.decided - durableDecided(state.durable) >= state.options.windowSlots) {
     persist(state, out, [{ kind: "decided", slot: state.decided }], []);
   }
 }
 
-/** Tells the server layer, once, whenever another replica coordinates than it was told of. */
+/** Tells the server layer whenever the coordinator changes. */
 function announceCoordination(state: ReplicaState, out: Outbox): void {
   const followed = followedCoordinator(state);
   const active = state.coordinator !== null;
@@ -132,7 +132,7 @@ function announceCoordination(state: ReplicaState, out: Outbox): void {
   redispatchReads(state, out);
 }
 
-/** Asks for a tick at the earliest moment at which something is due, if none was asked for by then. */
+/** Requests a tick for the earliest deadline, unless an earlier tick is already requested. */
 function requestWake(state: ReplicaState, out: Outbox): void {
   let due = Math.min(resendDue(state), state.coordinator?.informDue ?? NOT_DUE, state.election.preVote?.deadline ?? NOT_DUE);
   if (hasIdentity(state) && state.coordinator === null && state.candidate === null) {

@@ -1,7 +1,7 @@
 /**
- * Catching up with what others know to be decided: by log entries, which any replica serves from memory, or by a snapshot
- * where the log was trimmed (PROTOCOL §1.7). Checks the chain before D moves; one question is open at a time, so that
- * catching up never starves the quorum.
+ * Fetches slots that peers know to be decided (PROTOCOL §1.7): as log entries, which any replica serves from memory, or as a snapshot if
+ * the log was trimmed. The chain is checked before the decided slot advances. Only one request is open at a time, so that catching up never
+ * starves the quorum.
  */
 import { present } from "../../base/assert.js";
 import { crc32c } from "../../base/crc32c.js";
@@ -20,20 +20,20 @@ import { forgetComparisons } from "./log-comparison.js";
 export const CATCH_UP_BYTES = 1024 * 1024;
 export const CATCH_UP_ENTRIES = 1000;
 
-/** Without an answer for so long another peer is asked, ms; doubled with each failure up to ASK_TIMEOUT_MS_MAX, for links that are slow. */
+/** Timeout after which another peer is asked, ms. It doubles with each failure up to ASK_TIMEOUT_MS_MAX, for slow links. */
 const ASK_TIMEOUT_MS = 500;
 const ASK_TIMEOUT_MS_MAX = 8000;
 
-/** After this much waiting for a chunk an offer is asked for anew, ms. */
+/** How long to wait for a chunk before asking for a new offer, ms. */
 const OFFER_AGAIN_MS = 2000;
 
-/** A chunk that is not stored for so long was refused by our disk: receiving is given up, ms. */
+/** If a chunk is not stored within this time, our disk has refused it and the transfer is abandoned, ms. */
 const STORE_TIMEOUT_MS = 10_000;
 
-/** How long an inform may wait for Proposes that are still under way before the missing entries are asked for, ms. */
+/** How long to wait for Proposes still in flight before asking for the missing entries, ms. */
 const PATIENCE_MS = 20;
 
-/** A candidate must know what its voters know to be decided: it asks at once, and its attempt goes on while answers come. */
+/** A candidate must learn every slot that its voters know to be decided. It asks at once, and each answer extends its attempt. */
 export function catchUpAsCandidate(state: ReplicaState, out: Outbox, hasLearned: boolean): void {
   if (state.candidate !== null) {
     state.candidate.lastProgress = hasLearned ? state.now : state.candidate.lastProgress;
@@ -41,7 +41,7 @@ export function catchUpAsCandidate(state: ReplicaState, out: Outbox, hasLearned:
   }
 }
 
-/** Asks a peer that knows more for what is decided, at least up to `target`; quietly does nothing while a question is open. */
+/** Asks a peer that is ahead for decided entries, if we are behind `target`. Does nothing while a request is open. */
 function askForEntries(state: ReplicaState, out: Outbox, target: Slot): void {
   const { catchUp } = state;
   if (catchUp.asked !== null || catchUp.receiving !== null || target <= state.decided || isDiskFull(state)) {
@@ -56,7 +56,9 @@ function askForEntries(state: ReplicaState, out: Outbox, target: Slot): void {
   ask(state, out, peer);
 }
 
-/** An answer counts however late it comes, and whoever was asked meanwhile: over a slow link none may come in time (PROTOCOL §1.10). */
+/**
+ * The reply counts however late it comes, even if other peers were asked since: on a slow link every reply may be late (PROTOCOL §1.10).
+ */
 function ask(state: ReplicaState, out: Outbox, peer: Peer): void {
   peer.asked = firstMissing(state);
   send(state, out, [peer.address], { kind: "catchUp", from: peer.asked, maxBytes: CATCH_UP_BYTES });
@@ -68,8 +70,8 @@ function firstMissing(state: ReplicaState): Slot {
 }
 
 /**
- * The peer with the most to give. The coordinator, which has other work, and the peer that failed us last are asked only if no other is
- * ahead of us. A peer that is little ahead costs one question more at worst: it answers with all that it has by then.
+ * Picks the peer that is furthest ahead. The busy coordinator and the peer that failed us last are asked only if no other is ahead of us. A
+ * peer that is only slightly ahead costs one extra request at worst, since it replies with all that it has by then.
  */
 function choosePeer(state: ReplicaState): Peer | null {
   let best: Peer | null = null;
@@ -99,7 +101,7 @@ export function highestKnownDecided(state: ReplicaState): Slot {
   return asSlot(Math.max(highest, state.decided));
 }
 
-/** Whether entries are missing that no Propose under way will bring. */
+/** Times out open requests, and asks for missing entries that no Propose in flight will bring. */
 export function tickCatchUp(state: ReplicaState, out: Outbox): void {
   const { catchUp } = state;
   dropOvertaken(state);
@@ -126,25 +128,25 @@ export function tickCatchUp(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** A new stream to this peer: a question on the old one is lost with it, and may be asked again at once. */
+/** Called when the stream to a peer is replaced. A request on the old stream is lost, and may be repeated at once. */
 export function forgetQuestion({ catchUp }: ReplicaState, address: Peer["address"]): void {
   if (catchUp.asked?.peer === address) {
     catchUp.asked = null;
   }
 }
 
-/** More waits for our own disk than a window holds: catching up would only pile it higher. */
+/** Whether more than two windows of bytes are waiting for our disk. Catching up would only add to that backlog. */
 function isDiskFull(state: ReplicaState): boolean {
   return state.unsyncedBytes > 2 * state.options.windowBytes;
 }
 
-/** Nothing can be expected from there any more. */
+/** Whether the peer is unknown or silent, so that no reply can be expected. */
 function isLost(state: ReplicaState, from: Peer["address"]): boolean {
   const peer = state.peers.get(from);
   return peer === undefined || !isHeard(state, peer);
 }
 
-/** The log got to the snapshot's index before the snapshot was here. */
+/** Abandons a snapshot transfer if the log has reached the snapshot's slot first. */
 function dropOvertaken(state: ReplicaState): void {
   const { receiving } = state.catchUp;
   if (receiving !== null && !receiving.loading && receiving.meta.index <= state.decided) {
@@ -186,14 +188,14 @@ export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, 
   });
 }
 
-/** The entries that were asked for, or as many as fit; asks on while others know more. */
+/** Learns the entries of a reply, and asks for more while peers are still ahead. */
 export function onCatchUpReply(state: ReplicaState, out: Outbox, peer: Peer, reply: CatchUpReply): void {
   const { catchUp } = state;
   peer.asked = null;
   state.highestRound = Math.max(state.highestRound, reply.highestRound);
   const isAnswer = catchUp.asked?.peer === peer.address;
   if (isAnswer) {
-    peer.decided = reply.decided; // an answer to our question also tells when it knows less than it once said
+    peer.decided = reply.decided; // may be lower than the peer reported before
   }
   const known = state.decided - reply.from + 1;
   if (isLoading(state) || known < 0 || needsSnapshot(state)) {
@@ -201,7 +203,7 @@ export function onCatchUpReply(state: ReplicaState, out: Outbox, peer: Peer, rep
   }
   if (reply.entries.length <= known) {
     if (isAnswer && reply.decided <= state.decided) {
-      catchUp.asked = null; // else the question stays open until its time is over, which paces the next one
+      catchUp.asked = null; // otherwise the request stays open until its timeout, which paces the next one
     }
     return;
   }
@@ -216,7 +218,7 @@ export function onCatchUpReply(state: ReplicaState, out: Outbox, peer: Peer, rep
   askForEntries(state, out, highestKnownDecided(state));
 }
 
-/** A peer has trimmed what we miss: receive its snapshot, chunk by chunk. */
+/** The peer has trimmed the entries that we lack, so we fetch its snapshot chunk by chunk. */
 export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { meta }: SnapshotOffer): void {
   const { catchUp } = state;
   peer.asked = null;
@@ -229,7 +231,7 @@ export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { 
   const { receiving } = catchUp;
   const isSettled = receiving !== null && !receiving.stalled && receiving.source !== peer.address;
   if (isSettled && receiving.meta.index >= meta.index && receiving.meta.hash !== meta.hash) {
-    return; // what comes in is as good; only a source that failed us, or that has no longer what it offered, is given up
+    return; // keep the current transfer, unless its source fails or no longer has that snapshot
   }
   if (receiving !== null && isLateOffer(state, receiving, peer, meta)) {
     return;
@@ -255,9 +257,10 @@ export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { 
 }
 
 /**
- * What the source of the present transfer offered before, or offers again while it owes us a chunk. Each answered offer is a request, and a
- * request for what the source has no longer is an offer: copies of late ones would keep each other alive, and multiply. An older offer
- * is believed only as the answer to a question anew: the source may have lost its newer snapshot in a crash.
+ * Whether an offer from the current source is stale: an older one, or a repeat while a chunk is still expected.
+ *
+ * An offer triggers a request, and a request for a dropped snapshot triggers an offer, so stale copies would multiply. An older offer
+ * counts only after we asked again, because the source may have lost its newer snapshot in a crash.
  */
 function isLateOffer(state: ReplicaState, receiving: Receiving, peer: Peer, meta: SnapshotMeta): boolean {
   if (receiving.stalled || receiving.source !== peer.address) {
@@ -277,7 +280,7 @@ function requestChunk(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** The source is silent: it is asked again, and once it is lost another that is ahead, which offers the same snapshot or its own. */
+/** Asks a silent source again. If the source is lost, asks another peer, which offers the same snapshot or its own. */
 function retryReceiving(state: ReplicaState, out: Outbox): void {
   const { catchUp } = state;
   const { receiving } = catchUp;
@@ -296,7 +299,7 @@ function retryReceiving(state: ReplicaState, out: Outbox): void {
   if (receiving.stalled) {
     catchUp.avoid = receiving.source;
   }
-  // A source that answers but not this may have dropped that snapshot: asked anew, it offers what it has, and its own offer always counts.
+  // A live source that sends no chunk may have dropped the snapshot. Asked again, it offers its current one, and that offer counts.
   const another = receiving.stalled ? choosePeer(state) : state.peers.get(receiving.source);
   if (another != null && (isLost(state, receiving.source) || receiving.wait >= micros(OFFER_AGAIN_MS))) {
     receiving.isAskedAnew = true;
@@ -317,7 +320,7 @@ export function onSnapshotRequest(state: ReplicaState, out: Outbox, peer: Peer, 
   }
 }
 
-/** The chunk that the source was asked for. */
+/** Stores the requested chunk, or asks again if its checksum is wrong. */
 export function onSnapshotChunk(state: ReplicaState, out: Outbox, { index, chunk, bytes, crc }: SnapshotChunk): void {
   const receiving = present(state.catchUp.receiving, "a chunk is let in while its snapshot is being received");
   if (crc32c(bytes) !== crc) {
@@ -332,7 +335,7 @@ export function onSnapshotChunk(state: ReplicaState, out: Outbox, { index, chunk
   out.push({ kind: "storeChunk", index, chunk, bytes });
 }
 
-/** One more chunk is on our disk; behind the last one the state machine takes the snapshot over. */
+/** One more chunk is on our disk. After the last one, the state machine loads the snapshot. */
 export function onChunkStored(state: ReplicaState, out: Outbox, { index, chunk }: { readonly index: Slot; readonly chunk: number }): void {
   const { receiving } = state.catchUp;
   if (receiving === null || receiving.meta.index !== index || chunk >= receiving.next || receiving.loading) {

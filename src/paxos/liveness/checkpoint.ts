@@ -1,6 +1,6 @@
 /**
- * Comparison of states: every CHECKPOINT_SLOTS slots each replica notes chain and state hash, and Pings carry the newest.
- * Equal slots must show equal hashes (invariants 21 and 36); a replica that differs from a majority never says anything again (PROTOCOL §6).
+ * Comparison of states: every CHECKPOINT_SLOTS slots each replica notes chain and state hash, and Pings carry the newest. Equal slots must
+ * show equal hashes (invariants 21 and 36); a replica that differs from a majority goes into quarantine (PROTOCOL §6).
  */
 import type { Hash64 } from "../../base/hash64.js";
 import { chainAt, currentConfiguration } from "../safety/log.js";
@@ -22,7 +22,7 @@ export function onCheckpoint(state: ReplicaState, slot: Slot, stateHash: Hash64)
   }
 }
 
-/** A peer's checkpoint of the same slot must equal ours; at two voters both raise the alarm and neither is believed. */
+/** Compares a peer's checkpoint with ours at the same slot. With only two voters, both raise the alarm and neither is quarantined. */
 export function compareCheckpoint(state: ReplicaState, out: Outbox, peer: Peer, theirs: NonNullable<Ping["checkpoint"]>): void {
   const ours = state.checkpoint;
   if (ours === null || ours.slot !== theirs.slot || (ours.chain === theirs.chain && ours.stateHash === theirs.stateHash)) {
@@ -37,7 +37,7 @@ export function compareCheckpoint(state: ReplicaState, out: Outbox, peer: Peer, 
     `The state after slot ${ours.slot} differs between this server (${ours.stateHash}) and ${peer.address} (${theirs.stateHash}).`,
   );
   const configuration = currentConfiguration(state);
-  // Only a state that they share outvotes ours: where all differ from one another, every server would go into quarantine.
+  // Only peers that agree with each other outvote us. Otherwise, if all states differed, every server would go into quarantine.
   const agrees = (other: typeof theirs | undefined): boolean => other?.chain === theirs.chain && other.stateHash === theirs.stateHash;
   if (configuration.voters.length > 2 && isQuorum(configuration, (replica) => agrees(state.disagreeing.get(replica)))) {
     enterQuarantine(state, out, { slot: ours.slot, cause: "state" });

@@ -1,7 +1,6 @@
 /**
- * Election by self-nomination (PROTOCOL §2.2): who may stand, when, the pre-vote that keeps a returning or half-connected
- * server from disturbing a working coordinator, and the waits between attempts. Concerns liveness alone: a wrong decision
- * here costs time, never agreement.
+ * Election by self-nomination (PROTOCOL §2.2): which replicas may stand, and how long they wait between attempts. A pre-vote keeps a
+ * returning or half-connected server from disturbing a working coordinator. A wrong decision here costs time, never agreement.
  */
 import { nextInt } from "../../base/prng.js";
 import { nack, onPrepare } from "../safety/acceptor.js";
@@ -25,10 +24,10 @@ export const RETRY_GONE_MS_END = 50;
 const RETRY_MS_MAX = 2000;
 const RETRY_DOUBLINGS_MAX = 6;
 
-/** An attempt in which neither promises nor catch-up advance for so long has failed, ms. */
+/** An attempt fails if neither promises nor catch-up make progress for this long, ms. */
 const ATTEMPT_MS = 2000;
 
-/** After `start`: a restarted replica waits two Pings and its rank, unless a coordinator speaks first; a lone voter does not wait. */
+/** A restarted replica waits two Pings plus its ranked delay, so that a coordinator can reach it first. A lone voter does not wait. */
 export function scheduleFirstNomination(state: ReplicaState): void {
   if (!votes(state)) {
     return;
@@ -37,7 +36,7 @@ export function scheduleFirstNomination(state: ReplicaState): void {
   state.election.waitUntil = isAlone ? state.now : state.now + micros(2 * state.options.pingMs) + rankedDelay(state, null);
 }
 
-/** Whether this replica may stand for election now, its wait apart. */
+/** Whether this replica may stand for election once its wait is over. */
 function mayNominate(state: ReplicaState): boolean {
   if (!hasIdentity(state) || !votes(state) || !hasRoundLeft(state) || !isDiskOk(state) || isLoading(state)) {
     return false;
@@ -69,7 +68,7 @@ export function tickElection(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** When this replica may stand: one that lags by more than the window, or is short of space, waits half a grant longer, but is never vetoed. */
+/** When this replica may stand. One that lags by more than the window, or is short of space, waits half a grant longer. */
 export function nominationDue(state: ReplicaState): Micros {
   return state.election.waitUntil + (state.spaceLow || isLagging(state) ? micros(state.options.grantMs / 2) : 0);
 }
@@ -91,7 +90,7 @@ function startPreVote(state: ReplicaState, out: Outbox): void {
   concludePreVote(state, out);
 }
 
-/** A voter's answer to the pre-vote Ping: willing if it owes no other coordinator. */
+/** Counts a voter's reply to the pre-vote Ping. The voter is willing if no other coordinator holds its grant. */
 export function onPreVotePong(state: ReplicaState, out: Outbox, peer: Peer, pong: Pong): void {
   const { preVote } = state.election;
   if (preVote === null || pong.seq !== preVote.seq) {
@@ -114,7 +113,7 @@ function concludePreVote(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** After a step in which this replica began to stand: every voter owes a Promise. */
+/** Starts the resend timers after this replica became a candidate: every voter owes it a Promise. */
 export function expectPromises(state: ReplicaState): void {
   state.election.waitUntil = state.now;
   forgetResends(state);
@@ -123,7 +122,7 @@ export function expectPromises(state: ReplicaState): void {
   }
 }
 
-/** Refuses a candidate while we owe a grant to a coordinator that did not hand over to it. Else our acceptor answers (PROTOCOL §2.2). */
+/** Passes a Prepare to the acceptor, unless another coordinator holds our grant and has not handed over to the sender (PROTOCOL §2.2). */
 export function answerCandidate(state: ReplicaState, out: Outbox, peer: Peer, prepare: Prepare): void {
   const { ballot, handoverOf } = prepare;
   state.highestRound = Math.max(state.highestRound, ballot.round);
@@ -136,11 +135,11 @@ export function answerCandidate(state: ReplicaState, out: Outbox, peer: Peer, pr
   onPrepare(state, out, peer, prepare);
   if (equalBallots(state.durable.promised, ballot)) {
     state.election.preVote = null;
-    waitAtLeast(state, retryDelay(state) + 2 * state.syncTime); // it gets time to become active
+    waitAtLeast(state, retryDelay(state) + 2 * state.syncTime); // give the candidate time to finish phase 1
   }
 }
 
-/** A voter answers our Prepare, in parts: each is progress, and a reason to wait for the next. It is asked again until all are here. */
+/** Counts each part of a Promise as progress, and postpones the resend. The Prepare is repeated until all parts have arrived. */
 export function notePromise(state: ReplicaState, peer: Peer, { ballot, decided }: PromiseReply): void {
   const { candidate, now } = state;
   if (candidate === null || !equalBallots(ballot, candidate.ballot)) {
@@ -156,7 +155,7 @@ export function notePromise(state: ReplicaState, peer: Peer, { ballot, decided }
   settleResend(state, peer);
 }
 
-/** A voter refused our Prepare because it owes another coordinator, or its disk is unfit: enough of them and no quorum is left. */
+/** A voter refused our Prepare because of a grant or its disk. The attempt ends when the remaining voters are not a quorum. */
 export function onPrepareRefused(state: ReplicaState, peer: Peer, nack: Nack): void {
   const { candidate } = state;
   if (candidate === null || !equalBallots(nack.ballot, candidate.ballot)) {
@@ -174,7 +173,7 @@ export function scheduleRetry(state: ReplicaState): void {
   waitAtLeast(state, retryDelay(state) + state.syncTime);
 }
 
-/** This replica does not stand before so much time has passed. */
+/** Postpones this replica's next candidacy until at least `wait` from now. */
 export function waitAtLeast({ election, now }: ReplicaState, wait: Micros): void {
   election.waitUntil = Math.max(election.waitUntil, now + wait);
 }
@@ -202,7 +201,7 @@ export function onHandover(state: ReplicaState, out: Outbox, handover: Handover)
   }
 }
 
-/** An operator asks this replica to stand; a grant still stands against it. */
+/** An operator asks this replica to stand now. A grant to another coordinator still prevents it. */
 export function onNominate(state: ReplicaState, out: Outbox): void {
   state.election.waitUntil = state.now;
   tickElection(state, out);

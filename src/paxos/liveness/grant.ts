@@ -1,6 +1,6 @@
 /**
- * Grants: what an acceptor owes a working coordinator for a while, so that nobody deposes it (PROTOCOL §2.2). Here they are
- * soft: safety never rests on them. Created and renewed by a Propose or Ping of an active coordinator, by nothing else (invariant 38).
+ * A grant is an acceptor's commitment to refuse other candidates for a while, so that a working coordinator is not deposed (PROTOCOL §2.2).
+ * Grants are soft: safety never depends on them. Only a Propose or Ping of an active coordinator creates or renews one (invariant 38).
  */
 import { assert } from "../../base/assert.js";
 import { nextInt } from "../../base/prng.js";
@@ -12,16 +12,16 @@ import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 
 /** Bounds of the wait beyond the grant before nominating against a silent coordinator, ms. */
 const SILENT_WAIT_MS = { from: 50, end: 350 } as const;
-/** Span in which the voters left share the first try against a coordinator that is gone, ms. */
+/** When the coordinator is gone, the remaining voters spread their first attempts over this span, ms. */
 const RANKED_SPAN_MS = 50;
 
-/** The grant that is in force now, ours to ourselves included. */
+/** The grant in force, which may be to this replica itself. */
 export function currentGrant(state: ReplicaState): NonNullable<ReplicaState["grant"]> | null {
   const { grant } = state;
   return grant !== null && grant.until > state.now ? grant : null;
 }
 
-/** The replica this one follows: itself while it coordinates, else whoever holds its grant. */
+/** The coordinator that this replica follows: itself, or the holder of its grant. */
 export function followedCoordinator(
   state: ReplicaState,
 ): { readonly replica: ReplicaId; readonly address: Address; readonly ballot: Ballot } | null {
@@ -36,7 +36,7 @@ export function followedCoordinator(
   return peer === undefined ? null : { replica: grant.owner, address: peer.address, ballot: grant.ballot };
 }
 
-/** A Propose or a Ping that asks for it came from the active coordinator of `ballot`, which is not below our promise. */
+/** Gives or renews the grant to the coordinator of `ballot`, after its Propose or Ping. The ballot must not be below our promise. */
 export function renewGrant(state: ReplicaState, ballot: Ballot): void {
   assert(compareBallots(ballot, state.durable.promised) >= 0, "no grant for a ballot below our promise");
   const held = state.grant;
@@ -55,10 +55,10 @@ export function renewGrant(state: ReplicaState, ballot: Ballot): void {
   }
 }
 
-/** The coordinator's process is gone: a soft grant ends at once, and the voters left try in turn (PROTOCOL §2.2). */
+/** The coordinator's process is gone: a soft grant ends at once, and the remaining voters try in turn (PROTOCOL §2.2). */
 export function voidGrantOfGone(state: ReplicaState, peer: Peer): void {
   const { grant, election } = state;
-  // A server of another recovery may bear the coordinator's id; a word from an earlier life of the coordinator, come late, says nothing of it.
+  // A server of another lineage may have the coordinator's id. A late message from before a recovery says nothing about the coordinator.
   if (grant === null || grant.owner !== peer.replica || peer.replica === state.durable.replica || !sameCluster(state, peer)) {
     return;
   }
@@ -67,14 +67,14 @@ export function voidGrantOfGone(state: ReplicaState, peer: Peer): void {
   election.waitUntil = Math.max(state.now, grant.hardUntil) + rankedDelay(state, peer.replica);
 }
 
-/** Our own ballot is retired: what we owed ourselves is over. */
+/** Ends the grant to ourselves when our ballot is retired. */
 export function endOwnGrant(state: ReplicaState): void {
   if (state.grant?.owner === state.durable.replica) {
     state.grant = null;
   }
 }
 
-/** Shares RANKED_SPAN_MS among the voters in order of their ids, without `gone`: uniform inside one's own share. Microseconds. */
+/** Divides RANKED_SPAN_MS among the voters except `gone`, in id order. Returns a random delay within our own share, in microseconds. */
 export function rankedDelay(state: ReplicaState, gone: ReplicaId | null): number {
   const left = currentConfiguration(state).voters.filter((voter) => voter !== gone);
   const rank = left.indexOf(state.durable.replica);

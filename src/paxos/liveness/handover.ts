@@ -1,6 +1,6 @@
 /**
- * How a ballot passes to the next one without an election's wait (PROTOCOL §2.5, §4.3): to the successor that was asked for, to the most
- * advanced voter, or to a new ballot of our own behind a change of the voters. Nothing of the old ballot is open any more by then.
+ * Moves from one ballot to the next without an election's wait (PROTOCOL §2.5, §4.3). The next ballot belongs to the requested successor,
+ * to the most advanced voter, or, after a change of the voters, to this replica. The old ballot's proposals are decided first.
  */
 
 import { hasRoundLeft, startCandidacy } from "../safety/candidate.js";
@@ -16,7 +16,7 @@ import { sendInform, sendPing } from "./ping.js";
 /** How long a handover waits for the window to be decided, ms (PROTOCOL §2.5). */
 const HANDOVER_WAIT_MS = 1000;
 
-/** Takes no more proposals; when the window is decided, or after HANDOVER_WAIT_MS, the ballot is retired and a successor named. */
+/** Stops taking proposals. When the window is decided, or after HANDOVER_WAIT_MS, the ballot is retired and a successor is named. */
 export function beginHandover(
   { coordinator, options, now }: ReplicaState,
   out: Outbox,
@@ -37,7 +37,7 @@ export function passBallotOn(state: ReplicaState, out: Outbox): void {
   }
   const { handover, isClosed, proposals, adopted } = coordinator;
   if (isClosed && proposals.size === 0) {
-    sendPing(state, out, false); // all learn at once that the entry is decided, also the one that it removed
+    sendPing(state, out, false); // tell everybody at once that the entry is decided, including a removed member
     if ((handover === null && votes(state)) || !retire(state, out, coordinator)) {
       succeedMyself(state, out, coordinator);
     }
@@ -47,8 +47,8 @@ export function passBallotOn(state: ReplicaState, out: Outbox): void {
 }
 
 /**
- * One ballot, one configuration: after a decided entry, in effect or not, this replica takes a new ballot at once, without wait or
- * pre-vote. If it does not vote any more, it steps down.
+ * Starts a new ballot, without wait or pre-vote, after a configuration entry is decided, whether or not it took effect. Each ballot thus
+ * has one configuration. A replica that no longer votes steps down instead.
  */
 function succeedMyself(state: ReplicaState, out: Outbox, { ballot }: Coordinator): void {
   if (votes(state) && hasRoundLeft(state)) {
@@ -71,7 +71,7 @@ function retire(state: ReplicaState, out: Outbox, coordinator: Coordinator): boo
     return false;
   }
   if (coordinator.informDue !== NOT_DUE) {
-    sendInform(state, out); // the successor must not have to fetch what was decided last
+    sendInform(state, out); // saves the successor from fetching the last decided slots
   }
   send(state, out, [successor.address], { kind: "handover", ballot });
   stepDown(state, out, `handed over to ${successor.address}`);
@@ -84,7 +84,7 @@ export function hasSuccessor(state: ReplicaState): boolean {
   return chooseSuccessor(state, null) !== null;
 }
 
-/** The voter asked for, if it can; else the most advanced voter that is live and whose disk answers. */
+/** The requested voter if it is fit, otherwise the most advanced voter that is live and has a working disk. */
 function chooseSuccessor(state: ReplicaState, wanted: Address | null): Peer | null {
   let best: Peer | null = null;
   for (const peer of otherVoters(state)) {

@@ -1,7 +1,7 @@
 /**
- * Comparison of logs (PROTOCOL §6): a Ping asks for the chain at one slot, and Pongs tell it. The chain of a decided slot never changes, so two
- * that differ mean two histories: some disk forgot what it had accepted. Their servers do not count each other. One that learns that more than
- * half of the voters share another chain goes into quarantine. It must never judge by one answer alone.
+ * Compares logs (PROTOCOL §6): a Ping names a slot, and each Pong returns the chain at that slot. The chain of a decided slot never
+ * changes, so a difference means that some disk forgot an acceptance. Two servers that differ stop counting each other. A server goes into
+ * quarantine only if more than half of the voters share a different chain, never because of one dissenter.
  */
 import type { Hash64 } from "../../base/hash64.js";
 import { chainAt, currentConfiguration } from "../safety/log.js";
@@ -14,8 +14,8 @@ import { notice, type Outbox } from "../terms/outbox.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 
 /**
- * The slot that the next Ping asks about; 0 where the last question is not a Ping's rhythm old, or there is nothing to compare. One that asks
- * for a pre-vote always compares: the answers to the question before may be lost.
+ * The slot that the next Ping asks about; 0 if the last comparison is less than pingMs old, or there is nothing to compare. A pre-vote Ping
+ * always compares, because the previous replies may have been lost.
  */
 export function askForChains(state: ReplicaState, preVote: boolean): Slot {
   const { now, options, comparison } = state;
@@ -30,7 +30,7 @@ export function askForChains(state: ReplicaState, preVote: boolean): Slot {
   return slot;
 }
 
-/** The highest slot that this replica knows to be decided, and so many others that they would be a majority, or all who are heard. */
+/** The highest slot known to be decided both here and at a majority of the voters, or at all that are heard if those are fewer. */
 function comparableSlot(state: ReplicaState): Slot {
   const known = otherVoters(state)
     .filter((peer) => isListed(state, peer) && isHeard(state, peer))
@@ -41,13 +41,13 @@ function comparableSlot(state: ReplicaState): Slot {
   return others < state.decided ? others : state.decided;
 }
 
-/** This replica's chain at a slot that it was asked about; null where it does not know that. */
+/** Our chain at the slot that a Ping asked about; null if that slot is trimmed or undecided here. */
 export function tellChain(state: ReplicaState, slot: Slot): Pong["compared"] {
   const isKnown = slot !== SLOT_ZERO && slot >= state.durable.trimmed && slot <= state.decided;
   return isKnown ? { slot, chain: chainAt(state, slot) } : null;
 }
 
-/** One more answer to the newest question. A peer whose log went another way is not counted, until it tells the same chain as we do. */
+/** Handles one reply to the newest comparison. A peer whose log has diverged is not counted until it reports our chain again. */
 export function compareLogs(state: ReplicaState, out: Outbox, peer: Peer, { compared }: Pong): void {
   const { comparison } = state;
   if (comparison === null || compared?.slot !== comparison.slot || !isListed(state, peer)) {
@@ -66,7 +66,7 @@ export function compareLogs(state: ReplicaState, out: Outbox, peer: Peer, { comp
   }
 }
 
-/** A snapshot of the others took the place of this log: what was found out about the one before says nothing of it. */
+/** Discards all comparison results after a peer's snapshot has replaced our log. */
 export function forgetComparisons(state: ReplicaState): void {
   state.comparison = null;
   for (const peer of state.peers.values()) {
@@ -74,7 +74,7 @@ export function forgetComparisons(state: ReplicaState): void {
   }
 }
 
-/** Whether more than half of the voters told this chain, which is not ours. */
+/** Whether more than half of the voters reported this chain, which is not ours. */
 function isOutvoted(state: ReplicaState, others: ReadonlyMap<ReplicaId, Hash64>, chain: Hash64): boolean {
   const { voters } = currentConfiguration(state);
   return 2 * voters.filter((voter) => others.get(voter) === chain).length > voters.length;

@@ -1,6 +1,6 @@
 /**
- * The coordinator's duties beside proposing and counting: it pings everybody as soon as it has its ballot, tells what is decided, and
- * gives the ballot up when it makes no progress (PROTOCOL §1.5, §1.6). A wrong guess here costs an election, never agreement.
+ * The coordinator's duties besides proposing and counting (PROTOCOL §1.5, §1.6). It announces its new ballot and its decisions, and steps
+ * down when it makes no progress. A wrong guess here costs an election, never agreement.
  */
 import { nextInt } from "../../base/prng.js";
 import { otherVoters, quorumWithMe } from "../safety/peers.js";
@@ -17,10 +17,10 @@ import { sendInform, sendPing } from "./ping.js";
 import { returnReads } from "./read-index.js";
 import { expectAcceptances, forgetResends, settleResend } from "./resend.js";
 
-/** Without progress of the oldest proposal for so long, or with a sync of our own outstanding for so long: step down. Milliseconds, at least. */
+/** The coordinator steps down if its oldest proposal or its own sync is stuck for at least this long, ms. */
 const STUCK_MS = 2000;
 
-/** How long an Inform waits for a Propose or Ping to ride on, ms: with writes under way one always comes. */
+/** How long an Inform waits for a Propose or Ping to carry it, ms. Under write load one always comes. */
 const INFORM_PATIENCE_MS = 1;
 
 /** This replica begins to coordinate: answers owed to an earlier ballot are forgotten, and everybody hears of the new one. */
@@ -42,11 +42,11 @@ export function leaveOffice(state: ReplicaState, out: Outbox, { handover }: Coor
   if (handover?.asked === true) {
     out.push({ kind: "handoverDone", successor: null });
   }
-  // A stray higher promise, or a quorum that was lost for a moment, costs round trips, not an election's wait.
+  // Wait only briefly: a stray higher promise or a briefly lost quorum should not cost a full election timeout.
   waitAtLeast(state, micros(nextInt(state.prng, 0, RETRY_GONE_MS_END)));
 }
 
-/** After a step: the voters owe an answer to what was proposed in it, and hear soon of what was decided. */
+/** After a step: starts the resend timers for new proposals, and schedules an Inform for new decisions. */
 export function followProposals(state: ReplicaState, before: Facts): void {
   const { coordinator } = state;
   if (coordinator === null) {
@@ -60,12 +60,12 @@ export function followProposals(state: ReplicaState, before: Facts): void {
     }
   }
   if (coordinator.newest !== null && coordinator.newest !== before.newest) {
-    coordinator.informDue = NOT_DUE; // the Propose said what is decided
+    coordinator.informDue = NOT_DUE; // the Propose carried the Inform
     expectAcceptances(state);
   }
 }
 
-/** Whether a voter whose clients watch has yet to hear of what is decided. Asked at the end of each turn of the event loop. */
+/** Whether a voter with watching clients has not been told the latest decision. Checked at the end of each turn of the event loop. */
 export function owesInform({ coordinator, peers }: ReplicaState): boolean {
   if (coordinator !== null && coordinator.informDue !== NOT_DUE) {
     for (const peer of peers.values()) {
@@ -77,14 +77,14 @@ export function owesInform({ coordinator, peers }: ReplicaState): boolean {
   return false;
 }
 
-/** Sends the Inform that would wait for a Propose, if anybody wants it now. */
+/** Sends the pending Inform at once if a voter has watching clients. */
 export function informEager(state: ReplicaState, out: Outbox): void {
   if (owesInform(state)) {
     sendInform(state, out);
   }
 }
 
-/** Steps down after a lost quorum, a stuck proposal or a hung disk (PROTOCOL §1.6). Sends an Inform that found nothing to ride on. */
+/** Steps down after a lost quorum, a stuck proposal or a hung disk (PROTOCOL §1.6). Sends an Inform that no other message carried. */
 export function tickCoordinator(state: ReplicaState, out: Outbox): void {
   const { coordinator, options } = state;
   if (coordinator === null) {
@@ -109,7 +109,7 @@ export function tickCoordinator(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** A voter that does not answer counts as unresponsive first, which lets the tie-break half decide; a hung disk leads to a handover first. */
+/** Longer than suspectMs, so that gentler remedies come first: deciding without an unresponsive voter, or handing over from a hung disk. */
 function stuckAfter({ options }: ReplicaState): Micros {
   return micros(Math.max(STUCK_MS, options.suspectMs + options.pingMs));
 }

@@ -1,6 +1,6 @@
 /**
- * The arrival of a Ping and of a Pong (PROTOCOL §2.1): notes what the sender knows, follows a coordinator, and counts answers for reads and
- * pre-votes. Neither message is ever a vote.
+ * Handles Ping and Pong (PROTOCOL §2.1): notes what the sender knows, follows a coordinator, and counts answers for reads and pre-votes.
+ * Neither message is ever a vote.
  */
 import { present } from "../../base/assert.js";
 import { acknowledgeEntry } from "../membership/settling.js";
@@ -66,7 +66,7 @@ export function onPong(state: ReplicaState, out: Outbox, peer: Peer, pong: Pong)
   peer.roundTrip = smoothed(peer.roundTrip, state.now - sentAt);
   peer.lastPong = state.now;
   if (pong.seq >= peer.pongSeq) {
-    peer.pongSeq = pong.seq; // a late one tells how it was
+    peer.pongSeq = pong.seq; // an older Pong would bring stale values
     peer.disk = pong.disk;
     peer.isEager = pong.isEager;
     peer.hears = pong.hears;
@@ -82,7 +82,7 @@ export function onPong(state: ReplicaState, out: Outbox, peer: Peer, pong: Pong)
   state.highestRound = Math.max(state.highestRound, pong.highestRound, pong.promised.round);
   const { coordinator } = state;
   if (coordinator !== null && pong.okFor && equalBallots(pong.ballot, coordinator.ballot)) {
-    // A Pong speaks from the moment its Ping was sent, never from receipt (PROTOCOL §1.9).
+    // A Pong counts from the time its Ping was sent, never from its arrival (PROTOCOL §1.9).
     peer.okSentAt = Math.max(peer.okSentAt, sentAt);
     onReadPong(state, out, peer, pong);
   }

@@ -1,6 +1,6 @@
 /**
- * The all-to-all Ping that every replica sends: liveness, the coordinator's renewal of grants, its word on what is decided, read rounds and
- * pre-votes (PROTOCOL §2.1). It holds no quorum: an answer shows that a replica is live, and is never a vote.
+ * The Ping that every replica sends to every other (PROTOCOL §2.1). It detects failures, renews grants, announces decisions, and carries
+ * read rounds and pre-votes. A Pong shows that a replica is live, and is never a vote.
  */
 import { present } from "../../base/assert.js";
 import { settlingSlot } from "../membership/settling.js";
@@ -48,7 +48,7 @@ export function sendInform(state: ReplicaState, out: Outbox): void {
   send(state, out, to, { kind: "inform", inform: informPart(state) });
 }
 
-/** A Pong to a Ping of longer ago than this says nothing that still counts. */
+/** Forgets Pings so old that their Pongs no longer matter. */
 function forgetOldPings(state: ReplicaState): void {
   const { grantMs, pingMs, suspectMs } = state.options;
   const oldest = state.now - micros(grantMs + pingMs + suspectMs);

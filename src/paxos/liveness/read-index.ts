@@ -1,7 +1,7 @@
 /**
- * Linearizable reads without a slot and without a disk (PROTOCOL §3.1, §3.3): the coordinator notes its decided slot, then
- * one Ping round shows that no higher ballot was promised by a quorum when the round began; whoever has applied that slot may
- * answer. A read joins only a round that starts after it arrived. Other servers ask the coordinator for the slot.
+ * Linearizable reads that use no slot and no disk (PROTOCOL §3.1, §3.3). The coordinator notes its decided slot, then one round of Pings
+ * confirms that no quorum had promised a higher ballot. Any server that has applied that slot may answer, and other servers ask the
+ * coordinator for it. A read must never join a round that started before the read arrived.
  */
 import { assert } from "../../base/assert.js";
 import { currentConfiguration } from "../safety/log.js";
@@ -16,7 +16,7 @@ import { sendPing } from "./ping.js";
 
 /** Rounds whose late Pongs may still answer their reads. */
 const ROUNDS_MAX = 8;
-/** Reads of other servers that may wait at the coordinator; beyond it they are asked again later. The server layer bounds its own. */
+/** Limit on other servers' reads that wait at the coordinator; those servers retry the rest. The server layer limits local reads. */
 export const READS_MAX = 100_000;
 /** A ReadIndex without an answer is asked again after this, ms. */
 const ASK_AGAIN_MS = 100;
@@ -51,7 +51,7 @@ function enqueue(state: ReplicaState, request: ReadRequest): void {
   }
 }
 
-/** A read of a peer that takes this replica for the coordinator; if it is not, the peer asks again when it knows better. */
+/** Queues a peer's read. If we are not the coordinator it is dropped, and the peer asks again. */
 export function onReadIndex(state: ReplicaState, out: Outbox, peer: Peer, { life, id }: ReadIndex): void {
   if (state.coordinator !== null) {
     enqueue(state, { life, id, from: peer.address, done: false });
@@ -68,12 +68,12 @@ export function onReadIndexReply(state: ReplicaState, out: Outbox, { id, index }
   }
 }
 
-/** Nobody waits for it any more. */
+/** Drops a read that nobody waits for any more. */
 export function onReadCancel(state: ReplicaState, id: number): void {
   state.reads.local.delete(id);
 }
 
-/** Starts a round for what is queued, unless one is under way or phase 1's slots are still open (reads wait for D >= M). */
+/** Starts a round for the queued reads, unless one is running or the slots found in phase 1 are not all decided yet. */
 export function pumpReads(state: ReplicaState, out: Outbox): void {
   const { coordinator, reads } = state;
   if (coordinator === null || reads.current !== null || reads.queue.length === 0 || state.decided < coordinator.recovered) {
@@ -98,7 +98,7 @@ export function pumpReads(state: ReplicaState, out: Outbox): void {
   concludeRound(state, out, round);
 }
 
-/** A voter answered okFor our ballot: it had promised nothing higher when it answered that Ping. */
+/** Counts a Pong that supports our ballot: the voter had promised nothing higher when it answered. */
 export function onReadPong(state: ReplicaState, out: Outbox, peer: Peer, pong: Pong): void {
   const round = state.reads.rounds.get(pong.seq);
   if (round !== undefined) {
@@ -140,7 +140,7 @@ function concludeRound(state: ReplicaState, out: Outbox, round: ReadRound): void
   pumpReads(state, out);
 }
 
-/** Reads of this server whose slot is decided here by now. */
+/** Releases the local reads whose slot is now decided here. */
 export function releaseReads(state: ReplicaState, out: Outbox): void {
   const ready = new Map<Slot, number[]>();
   for (const [id, { index }] of state.reads.local) {
@@ -155,14 +155,14 @@ export function releaseReads(state: ReplicaState, out: Outbox): void {
   pumpReads(state, out);
 }
 
-/** This replica stopped coordinating: rounds are void, its own reads look for the next coordinator, peers ask again by themselves. */
+/** Cancels all rounds when this replica stops coordinating. Local reads go to the next coordinator, and peers retry theirs. */
 export function returnReads(state: ReplicaState): void {
   state.reads.queue = [];
   state.reads.rounds.clear();
   state.reads.current = null;
 }
 
-/** The coordinator changed: whatever has no slot yet is asked anew. */
+/** After a change of coordinator, asks again for every read that has no slot yet. */
 export function redispatchReads(state: ReplicaState, out: Outbox): void {
   const queued = new Set(state.reads.queue.filter((request) => request.from === null).map((request) => request.id));
   for (const [id, { index }] of state.reads.local) {
@@ -172,7 +172,7 @@ export function redispatchReads(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** Overdue rounds let the next one start and hand it their reads; lost questions are asked again. */
+/** Moves the reads of an overdue round to the next round, and repeats unanswered ReadIndex requests. */
 export function tickReads(state: ReplicaState, out: Outbox): void {
   const { reads } = state;
   const current = reads.current === null ? undefined : reads.rounds.get(reads.current);
@@ -191,7 +191,7 @@ export function tickReads(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** The machine was suspended: rounds from before say nothing any more. */
+/** Restarts all rounds after the machine was suspended, because their results can no longer be trusted. */
 export function voidRounds(state: ReplicaState): void {
   const { reads } = state;
   const open: ReadRequest[] = [...reads.rounds.values()].flatMap((round) => round.requests).filter((request) => !request.done);

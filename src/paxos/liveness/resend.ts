@@ -1,6 +1,6 @@
 /**
- * Asking again: a voter that owes a Promise or an Accepted is asked after max(20 ms, 4 round trips), doubling to a second;
- * one that answered "failing" after 2 ms, doubling to 50. All messages are idempotent, so asking too often is only waste.
+ * Resends Prepare and Propose to voters that have not replied: after max(20 ms, 4 round trips), doubling up to a second. After
+ * Nack(failing) the wait is 2 ms, doubling up to 50. All messages are idempotent, so a needless resend does no harm.
  */
 
 import { currentConfiguration, informPart } from "../safety/log.js";
@@ -18,13 +18,13 @@ const RESEND_ROUND_TRIPS = 4;
 const FAILING_MS_MIN = 2;
 const FAILING_MS_MAX = 50;
 
-/** Bounded like the doubling: an answer that came only after an outage was a long time in coming, and says nothing of the next. */
+/** The first wait before a resend. It is capped, because a reply delayed by an outage says nothing about the next one. */
 function baseWait(peer: Peer): Micros {
   const trips = RESEND_ROUND_TRIPS * Math.max(peer.acceptTime, peer.roundTrip);
   return Math.min(Math.max(micros(RESEND_MS_MIN), trips), micros(RESEND_MS_MAX));
 }
 
-/** Something was just asked of this voter. */
+/** Starts the resend timer for a voter that was just sent a request. */
 export function expectAnswer(state: ReplicaState, peer: Peer): void {
   if (peer.resendAt === NOT_DUE) {
     peer.resendWait = baseWait(peer);
@@ -37,7 +37,7 @@ export function expectAcceptances(state: ReplicaState): void {
   const oldest = state.coordinator?.proposals.values().next().value;
   for (const peer of otherVoters(state)) {
     if (oldest?.sentAt === state.now) {
-      peer.resendAt = NOT_DUE; // what is decided is asked about less eagerly
+      peer.resendAt = NOT_DUE; // drop the slower timer of an already decided proposal
     }
     expectAnswer(state, peer);
     peer.owesSince ??= state.now;
@@ -52,7 +52,7 @@ export function noteAccepted(state: ReplicaState, peer: Peer, { ballot }: Accept
   }
 }
 
-/** The wait starts anew from the oldest question that is still open. */
+/** Restarts the resend timer from the oldest request that is still unanswered. */
 export function settleResend(state: ReplicaState, peer: Peer): void {
   peer.resendWait = baseWait(peer);
   const open = oldestOpen(state, peer);
@@ -71,7 +71,7 @@ export function settleResend(state: ReplicaState, peer: Peer): void {
   }
 }
 
-/** Its stream was lost and is open again: what it owes is asked for soon, whatever the wait had grown to. */
+/** Resends soon after the peer's stream has reopened, however long the wait had grown. */
 export function hastenResend(state: ReplicaState, peer: Peer): void {
   if (peer.resendAt !== NOT_DUE) {
     peer.resendWait = baseWait(peer);
@@ -79,7 +79,7 @@ export function hastenResend(state: ReplicaState, peer: Peer): void {
   }
 }
 
-/** When the oldest question this voter owes an answer to was sent; null if it owes none. */
+/** When the oldest request that this voter has not answered was sent; null if it has answered all. */
 function oldestOpen(state: ReplicaState, peer: Peer): Micros | null {
   if (state.candidate !== null) {
     const { promises, lastProgress } = state.candidate;
@@ -94,8 +94,8 @@ function oldestOpen(state: ReplicaState, peer: Peer): Micros | null {
 }
 
 /**
- * The last proposal, if it is decided and this voter never answered it. What was decided without it needs no answer of its own, but until
- * one comes the voter counts as unresponsive: one whose answer was lost would for ever, and would lose its vote.
+ * The newest proposal, if it was decided without this voter's reply. We still ask for that reply: otherwise one lost message would make the
+ * voter look unresponsive for ever, and cost it its vote.
  */
 function owedNewest({ coordinator }: ReplicaState, peer: Peer): Proposal | null {
   const newest = coordinator?.newest ?? null;
@@ -103,7 +103,7 @@ function owedNewest({ coordinator }: ReplicaState, peer: Peer): Proposal | null 
   return isOpen || peer.owesSince === null || newest.acks.has(peer.replica) ? null : newest;
 }
 
-/** Nothing is asked any more: the ballot ended. */
+/** Cancels the resends of a ballot that has ended. */
 export function forgetResends(state: ReplicaState): void {
   for (const peer of state.peers.values()) {
     peer.resendAt = NOT_DUE;
@@ -113,7 +113,7 @@ export function forgetResends(state: ReplicaState): void {
   }
 }
 
-/** Nack(failing) for `slot` (SLOT_ZERO: the Prepare): means nothing about the voter's state, so it is asked again at once. */
+/** Handles Nack(failing) for `slot` (SLOT_ZERO: the Prepare). It says nothing about the voter's state, so the resend follows quickly. */
 export function onFailing(state: ReplicaState, peer: Peer, slot: Slot): void {
   peer.failing.add(slot);
   if (peer.failingAt === NOT_DUE) {
@@ -142,7 +142,7 @@ export function tickResend(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** Everything a voter owes is asked again now: its stream was lost, or it came back. */
+/** Resends every unanswered request to a voter that lost its stream or came back. */
 export function askEverythingAgain(state: ReplicaState, out: Outbox, peer: Peer): void {
   if (otherVoters(state).includes(peer)) {
     askAgain(state, out, peer, () => true);
@@ -172,7 +172,7 @@ function askAgain(state: ReplicaState, out: Outbox, peer: Peer, isDue: (slot: Sl
   }
 }
 
-/** When the next of these is due. */
+/** When the next resend is due. */
 export function resendDue(state: ReplicaState): Micros {
   let due = NOT_DUE;
   if (state.candidate !== null || state.coordinator !== null) {

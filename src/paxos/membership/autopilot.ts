@@ -1,7 +1,8 @@
 /**
- * The coordinator's watch over who votes (PROTOCOL §4.1, §4.2): a voter that is unheard by a whole quorum, or unfit, for
- * removeAfterMs is made an observer; one that came back and keeps up is made a voter again. Everything here is decided by the
- * voters of before, through the log; a wrong guess costs a change too many, never agreement. Operators' requests go first.
+ * Adjusts the voters automatically, at the coordinator (PROTOCOL §4.1, §4.2). A voter that is unfit, or unheard by a whole quorum, for
+ * removeAfterMs becomes an observer. It votes again once it is back and has caught up. Operators' requests go first.
+ *
+ * The previous voters decide each change through the log, so a wrong guess costs a needless change, never agreement.
  */
 import { present } from "../../base/assert.js";
 import { currentConfiguration } from "../safety/log.js";
@@ -31,7 +32,7 @@ function watchedOf({ membership }: ReplicaState, replica: ReplicaId): Watched {
   return watched;
 }
 
-/** A new coordinator watches everybody from the beginning; one that only took a new ballot of its own goes on. */
+/** A new coordinator discards its observations. One that only moved to a new ballot of its own keeps them. */
 export function restartWatching({ durable, membership }: ReplicaState, candidate: Candidate | null): void {
   if (candidate?.handoverOf?.replica !== durable.replica) {
     membership.watched.clear();
@@ -42,7 +43,7 @@ export function tickAutopilot(state: ReplicaState, out: Outbox): void {
   if (state.coordinator === null) {
     return;
   }
-  concludeSettling(state); // our own sync, and voters that became unresponsive meanwhile, count without a change that waits
+  concludeSettling(state); // our own sync or a newly unresponsive voter may have settled the last change
   watchVoters(state);
   watchObservers(state);
   pumpChanges(state, out);
@@ -73,7 +74,8 @@ function watchVoters(state: ReplicaState): void {
     const peer = peerOf(state, voter);
     const watched = watchedOf(state, voter);
     watched.fitSince = null;
-    // A voter that others hear is only cut off from us: in the set it can still save the cluster. One whose disk another took over is heard by nobody.
+    // A voter that others hear is only cut off from us, and may still be needed for a quorum. A voter whose disk was replaced is heard by
+    // nobody.
     const isHeardHere = peer !== undefined && isCounted(state, peer) && isHeard(state, peer);
     const isAbsent = !isHeardHere && !witnesses.some((witness) => witness.replica !== voter && witness.hears.includes(voter));
     watched.absentSince = isAbsent ? (watched.absentSince ?? state.now) : null;
@@ -83,8 +85,8 @@ function watchVoters(state: ReplicaState): void {
 }
 
 /**
- * A voter that catches up, however slowly, is not stuck: its time begins anew whenever its decided slot moved. One whose disk does not
- * answer may learn as much as it likes, it keeps nothing.
+ * Since when the voter has been unfit. The time restarts whenever its decided slot advances, because a slow voter is not stuck. That does
+ * not apply if its disk is not working, since it then stores nothing that it learns.
  */
 function unfitSince(state: ReplicaState, peer: Peer, watched: Watched): Micros {
   const goesOn = peer.disk !== "ok" || peer.decided === watched.unfitDecided;

@@ -1,7 +1,7 @@
 /**
- * Operators' changes and joins, from the request to its answer (PROTOCOL §4.7): one at a time, each behind the settled one before.
- * A server that does not coordinate passes a request on and asks again until it is answered; the coordinator refuses what would lose
- * the quorum, and says why. Requests are idempotent: what is already so is answered as done.
+ * Membership changes and joins, from request to reply (PROTOCOL §4.7). They run one at a time, each after the previous one is settled.
+ * Other servers forward a request to the coordinator and retry until it replies. The coordinator refuses, with a reason, any change that
+ * would lose the quorum. Requests are idempotent: a change that is already in effect is reported as done.
  */
 
 import { REFUSAL_TEXT_MAX } from "../codec/membership-bodies.js";
@@ -61,7 +61,7 @@ export function onChangeRequest(
   pumpChanges(state, out);
 }
 
-/** Another server's request: it is answered here or, where this replica does not coordinate, asked again by the asker. */
+/** Queues another server's request. If we are not the coordinator it is dropped, and the sender retries. */
 export function onChange(state: ReplicaState, out: Outbox, peer: Peer, { life, id, change }: Change): void {
   queueAtCoordinator(state, out, {
     from: { address: peer.address, life },
@@ -73,7 +73,7 @@ export function onChange(state: ReplicaState, out: Outbox, peer: Peer, { life, i
   });
 }
 
-/** A new server asks to be a member, or a member asks for one. */
+/** Queues a Join, sent by the new server itself or forwarded by a member. */
 export function queueJoin(state: ReplicaState, out: Outbox, { address, diskId, electable }: Join): void {
   const change = { kind: "join", address, diskId, electable } as const;
   queueAtCoordinator(state, out, {
@@ -106,7 +106,7 @@ export function onChangeReply({ membership }: ReplicaState, out: Outbox, { id, s
   out.push({ kind: "changeDone", id, slot, refusal, isOpen: false });
 }
 
-/** Takes the next request whose turn it is; elsewhere asks the coordinator. Overdue ones are answered with the reason of their wait. */
+/** Proposes the next request, or forwards requests to the coordinator. An overdue request is answered with the reason for its wait. */
 export function pumpChanges(state: ReplicaState, out: Outbox): void {
   const { membership } = state;
   expireProposed(state, out);
@@ -152,7 +152,7 @@ function expireRequests(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** The asker waits no longer; the entry stays proposed, and nothing else is until its fate is known. */
+/** Answers a proposed change whose deadline has passed. Its entry stays proposed, and blocks other changes until the outcome is known. */
 function expireProposed(state: ReplicaState, out: Outbox): void {
   const { membership } = state;
   if (membership.proposed?.from === null && state.now >= membership.proposed.deadline) {
@@ -161,10 +161,10 @@ function expireProposed(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** Stands for an asker that was answered before the fate of its change was known. */
+/** Placeholder for a requester that was answered before the outcome of its change was known. */
 const NOBODY = { address: address("nobody:0"), life: 0 } as const;
 
-/** What is said of a change that was asked for and may be made yet. */
+/** The error text for a change whose outcome is unknown. */
 function openText(state: ReplicaState): string {
   const reason = blockedSentence(state) ?? "It was not decided in time.";
   return `Whether the members were changed is not known. ${reason} Look at \`synod member list\`; asking again does no harm.`;
@@ -193,8 +193,8 @@ function names(state: ReplicaState, replicas: readonly ReplicaId[]): string {
 }
 
 /**
- * A Join that was long on its way: a server with another disk speaks from that address by now, and would lose its place to one that is
- * gone. Nobody waits for the answer; and should the disk be the newer one, which has not said Hello here yet, it asks again.
+ * Whether a Join is stale: the server at its address now has another disk, and must not be displaced by one that is gone. Dropping the Join
+ * is safe. If its disk is in fact the newer one, whose Hello has not arrived yet, the server asks again.
  */
 function isOutdated(state: ReplicaState, { change }: ChangeRequest): boolean {
   const peer = change.kind === "join" ? state.peers.get(change.address) : undefined;
@@ -267,7 +267,7 @@ export function answerProposed(state: ReplicaState, out: Outbox, slot: Slot): vo
   }
 }
 
-/** The ballot ended, perhaps with an entry whose fate is open: our own request waits again, those of others are asked again by them. */
+/** When the ballot ends, requeues our own requests, including one whose outcome is unknown. Other servers retry theirs. */
 export function returnChanges({ membership }: ReplicaState): void {
   const held = membership.proposed === null ? membership.requests : [membership.proposed, ...membership.requests];
   membership.proposed = null;
@@ -293,8 +293,8 @@ function answer(state: ReplicaState, out: Outbox, { from, id, change }: ChangeRe
 }
 
 /**
- * To whom this replica should leave the tie-break before it stops: the most advanced voter that answers. Null where it does not break
- * ties, or their number is odd, so that its stop does not depend on it (PROTOCOL §2.5).
+ * The voter that should get the tie-break before this replica stops: the most advanced responsive one (PROTOCOL §2.5). Null if we do not
+ * hold the tie-break, or if it does not matter because the number of voters is odd.
  */
 export function nextTieBreak(state: ReplicaState): ReplicaId | null {
   if (!hasIdentity(state)) {

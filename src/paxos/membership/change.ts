@@ -1,7 +1,6 @@
 /**
- * Changes of the configuration as pure functions: from the current one and what is wanted to the next one, or to the reason why
- * not (PROTOCOL §4.1, §4.2, §4.7). Every step changes at most one voter. Whether enough voters live to take the step is not
- * judged here: that is the coordinator's part.
+ * Pure functions that compute the next configuration from a requested change, or the reason to refuse it (PROTOCOL §4.1, §4.2, §4.7). Each
+ * change affects at most one voter. Checking that enough voters are alive is left to the coordinator.
  */
 import { assert } from "../../base/assert.js";
 import { type Configuration, isVoter, MEMBERS_MAX, type RosterEntry, rosterEntry } from "../terms/configuration.js";
@@ -16,7 +15,7 @@ export type ChangeResult =
 
 const DONE: ChangeResult = { kind: "done" };
 
-/** The configuration after `change`, proposed by the voter `by`, who breaks ties from then on where it still votes. */
+/** The configuration after `change`. Its proposer `by` gets the tie-break if it is still a voter. */
 export function applyChange(current: Configuration, change: MembershipChange, by: ReplicaId): ChangeResult {
   switch (change.kind) {
     case "join":
@@ -40,7 +39,7 @@ function join(
   if (current.roster.some((entry) => entry.diskId === diskId)) {
     return DONE;
   }
-  // Whoever was an observer at that address has another disk now, and can never speak again; a voter keeps its place until its vote is taken.
+  // An observer at this address has lost its disk and cannot return, so it is dropped. A voter stays until its vote is taken.
   const kept = current.roster.filter((entry) => entry.address !== address || isVoter(current, entry.replica));
   if (kept.length >= MEMBERS_MAX) {
     return {

@@ -1,6 +1,6 @@
 /**
- * Whether a member is fit to vote, and whether the coordinator may change the voters now (PROTOCOL §4.1, §4.2). Judges what is known; it
- * must change nothing.
+ * Whether a member is fit to vote, and whether the coordinator may change the voters now (PROTOCOL §4.1, §4.2). It must never change the
+ * state.
  */
 
 import { isCounted, peerOf } from "../safety/peers.js";
@@ -10,22 +10,22 @@ import { type Configuration, isQuorum } from "../terms/configuration.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 import { isSettled } from "./settling.js";
 
-/** Something is open, or decided without its knowing: else an acknowledgement that was lost, or is not needed any more, says nothing. */
+/** Whether a proposal is undecided or the peer lacks a decided slot. Otherwise a missing acknowledgement means nothing. */
 export function isBehind({ decided, coordinator }: ReplicaState, peer: Peer): boolean {
   return peer.decided < decided || (coordinator !== null && coordinator.proposals.size > 0);
 }
 
-/** It answers our Pings, but its disk does not answer, or it accepts nothing of what it is asked. */
+/** Whether a peer that answers Pings has a disk that is not working, or has stopped accepting proposals. */
 export function isUnfit(state: ReplicaState, peer: Peer): boolean {
   return peer.disk !== "ok" || (hasStoppedAccepting(state, peer) && isBehind(state, peer));
 }
 
-/** It is heard, its disk answers, and it knows all but a window of what is decided. */
+/** Whether the peer is live, has a working disk, and lags by at most one window. */
 export function isCaughtUp(state: ReplicaState, peer: Peer): boolean {
   return isCounted(state, peer) && isLive(state, peer) && peer.disk === "ok" && peer.lag <= state.options.windowSlots;
 }
 
-/** Whether the voters of `next` that answer, and are fit, make a quorum of it: else the change would block the cluster. */
+/** Whether the live and fit voters of `next` are a quorum of it. Otherwise the change would block the cluster. */
 export function hasLiveQuorum(state: ReplicaState, next: Configuration): boolean {
   return isQuorum(next, (replica) => {
     const peer = peerOf(state, replica);

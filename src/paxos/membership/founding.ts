@@ -1,7 +1,7 @@
 /**
- * Founding, and who says hello (PROTOCOL §4.8). A new server becomes a replica only by a Genesis that lists its own disk, once in
- * its life; only the lowest listed address founds, and only when every listed server has said hello as a new server with the same
- * list. An empty disk at a known address is a stranger: it never votes under the identity that was lost.
+ * Hello, and the founding of a cluster (PROTOCOL §4.8). The server with the lowest listed address founds it, once every listed server has
+ * sent a Hello as a new server with the same list. A new server takes an identity once, and only from a Genesis that lists its disk. An
+ * empty disk at a known address must never vote under the identity that was lost.
  */
 import { assert } from "../../base/assert.js";
 import { nextU32 } from "../../base/prng.js";
@@ -21,7 +21,7 @@ import { listDifference, peerWarnings, sorted } from "../views/explain.js";
 import { noteConfiguration } from "./reconfiguration.js";
 import { answerNewServer } from "./welcome.js";
 
-/** Hello is said again in this rhythm, so that one that was late, or lost with its stream, leaves no wrong idea of us for long. Milliseconds. */
+/** Interval at which Hello is repeated, so that a late or lost one does not mislead a peer for long, ms. */
 export const HELLO_MS = 1000;
 
 function ownHello(state: ReplicaState): Hello {
@@ -40,7 +40,7 @@ function ownHello(state: ReplicaState): Hello {
   };
 }
 
-/** Hello is a pledge: it names an identity, so it leaves behind whatever is still on its way to the disk. */
+/** Hello names an identity, so it is a pledge: it is sent only after all pending records are synced. */
 export function sayHello(state: ReplicaState, out: Outbox, to: readonly Address[]): void {
   persist(state, out, [], [{ to, message: ownHello(state) }]);
 }
@@ -56,7 +56,7 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
   }
   const wentBack = memory !== undefined && hasForgotten(hello.boot, hello.beginning, memory) && !isContinued(peer, hello, memory);
   if (isSameDisk && !wentBack && hello.boot === before.boot && header.from === UNASSIGNED && peer.replica !== UNASSIGNED) {
-    return; // a late word from before this life had its identity
+    return; // stale Hello, sent before the server had its identity
   }
   const isNews = !isSameDisk || hello.boot !== before.boot || peer.replica !== header.from;
   if (!wentBack) {
@@ -69,7 +69,7 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
   peer.lineage = header.lineage;
   peer.foreign = wentBack || (hasIdentity(state) && header.from !== UNASSIGNED && !sameCluster(state, header));
   if (!peer.foreign && (restarted || hello.decided > peer.decided)) {
-    peer.decided = hello.decided; // a restarted peer may know less than it said in its former life
+    peer.decided = hello.decided; // a peer may know less after a restart
   }
   noteAge(state, peer, { hello, forgotten: wentBack ? memory : null });
   explainPeer(state, out, peer);
@@ -79,7 +79,7 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
   }
   if (!hasIdentity(state)) {
     if (header.from === UNASSIGNED && state.founding.joining?.via === peer.address) {
-      state.founding.joining = null; // whoever knew a cluster has an empty disk now
+      state.founding.joining = null; // the server that told us of a cluster now has an empty disk
     }
     tryFound(state, out);
     return;
@@ -92,12 +92,15 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
     if (isNews) {
       askEverythingAgain(state, out, peer);
     } else {
-      hastenResend(state, peer); // perhaps a new stream of the same life: what it owes is due again
+      hastenResend(state, peer); // the stream may be new, so resend unanswered requests soon
     }
   }
 }
 
-/** A Hello of an older life may be late, until it was said for longer than a newer one takes to come: people are told then, lest they throw a good disk away. */
+/**
+ * Notes whether the peer's disk was rolled back. A Hello of an earlier life may just be late, so we are sure only if no newer one follows
+ * within HELLO_MS. A false warning could make an operator discard a good disk.
+ */
 function noteAge(state: ReplicaState, peer: Peer, { hello, forgotten }: { hello: Hello; forgotten: DiskMemory | null }): void {
   const since = peer.wentBack?.since ?? state.now;
   const mayBeLate = forgotten !== null && hello.boot < forgotten.boot && state.now - since <= micros(HELLO_MS);
@@ -141,7 +144,7 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
   notice(state, out, "info", "founded", `Founding a cluster of ${members.length}: ${list.join(", ")}.`);
 }
 
-/** Writes the identity to our disk, once in its life; a new Hello leaves behind it, and of a founding its acknowledgement. */
+/** Writes the identity to our disk, which happens only once. After the sync a new Hello is sent, and a founder also sends GenesisAck. */
 export function takeIdentity(
   state: ReplicaState,
   out: Outbox,
@@ -163,10 +166,10 @@ export function takeIdentity(
   resetLog(state);
   noteConfiguration(state, out);
   for (const peer of state.peers.values()) {
-    // Hellos under an identity that came before ours: they could not be understood then.
+    // Hellos that arrived before we had an identity can only now be checked against it.
     if (peer.replica !== UNASSIGNED && kinshipOf({ clusterId: cluster, lineage }, peer) !== "same") {
       peer.foreign = true;
-      peer.decided = SLOT_ZERO; // decided elsewhere: we do not lag behind it
+      peer.decided = SLOT_ZERO; // its slots belong to another history, so we do not lag behind it
     }
     if (isCounted(state, peer)) {
       state.founding.holders.add(peer.replica);
@@ -202,7 +205,7 @@ export function onGenesisAck(state: ReplicaState, peer: Peer, header: Header): v
   }
 }
 
-/** The entry of this replica in its configuration: its address and disk are ours. Checked where an identity is taken. */
+/** Asserts that the configuration lists `replica` with our address and our disk. */
 export function assertListed(state: ReplicaState, configuration: Configuration, replica: Peer["replica"]): void {
   const entry = rosterEntry(configuration, replica);
   assert(

@@ -1,7 +1,7 @@
 /**
- * Joining a cluster that exists (PROTOCOL §4.7, §4.8): an empty disk asks the members it knows until the log lists it, and takes its
- * ReplicaId from a decided configuration only, once in its life. It begins with a snapshot: it has no log to fold a configuration
- * from. It must never speak under the identity of a disk that was lost.
+ * Joining an existing cluster (PROTOCOL §4.7, §4.8). A new server keeps asking the members that it knows until the log lists its disk. It
+ * takes its ReplicaId once, and only from a decided configuration. It starts from a snapshot, because it has no log to derive a
+ * configuration from. It must never use the identity of a lost disk.
  */
 
 import { followedCoordinator } from "../liveness/grant.js";
@@ -17,7 +17,7 @@ import { queueJoin } from "./change-requests.js";
 import { takeIdentity } from "./founding.js";
 import { answerNewServer } from "./welcome.js";
 
-/** A cluster exists; where its configuration lists this disk, the new server takes its identity from it. */
+/** A member reports that a cluster exists. If its configuration lists our disk, we take our identity from it. */
 export function onJoinReply(state: ReplicaState, out: Outbox, peer: Peer, reply: JoinReply): void {
   if (hasIdentity(state)) {
     return;
@@ -49,7 +49,7 @@ function ownEntry(state: ReplicaState, configuration: Configuration): Configurat
   return own?.address === state.options.address ? own : undefined;
 }
 
-/** The new server's request, to be said again with each Hello until it is answered. */
+/** Sends the new server's Join. It is repeated with each Hello until it is answered. */
 export function askToJoin(state: ReplicaState, out: Outbox, to: readonly Address[]): void {
   if (!hasIdentity(state) && state.founding.joining !== null) {
     const { address, electable } = state.options;
@@ -57,7 +57,7 @@ export function askToJoin(state: ReplicaState, out: Outbox, to: readonly Address
   }
 }
 
-/** Answers a new server that is listed by now; else the coordinator hears of it, from the member that was asked. */
+/** Answers a new server that is already listed. Otherwise passes its Join to the coordinator. */
 export function onJoin(state: ReplicaState, out: Outbox, peer: Peer, join: Join): void {
   if (!hasIdentity(state)) {
     return;
@@ -69,7 +69,7 @@ export function onJoin(state: ReplicaState, out: Outbox, peer: Peer, join: Join)
     return;
   }
   if (isDirect && !isAsker) {
-    return; // of another disk than the one that speaks from there now: a late word
+    return; // stale Join: the server at that address now has another disk
   }
   if (state.coordinator !== null) {
     queueJoin(state, out, join);

@@ -1,7 +1,6 @@
 /**
- * What follows when a configuration entry takes effect here, however it came: new peers are dialled, the entry is made durable and
- * acknowledged, a candidate turns to the voters of now, and a replica that was removed for good leaves. Called wherever the decided
- * slot moved; does nothing while the configuration stands still.
+ * Reacts when a configuration entry takes effect on this replica. New peers are dialled, the entry is made durable and acknowledged, a
+ * candidate turns to the new voters, and a removed replica leaves. It does nothing while the configuration is unchanged.
  */
 
 import { scheduleFirstNomination } from "../liveness/election.js";
@@ -19,7 +18,7 @@ import { acknowledgeNewest, beginSettling, newestEntrySlot } from "./settling.js
 import { admitRosterPeers, isRemoved } from "./strangers.js";
 import { answerNewServer } from "./welcome.js";
 
-/** How long a replica that was removed goes on, so that answers under way arrive, ms. */
+/** How long a removed replica keeps running, so that replies in flight arrive, ms. */
 const FAREWELL_MS = 2000;
 
 export function noteConfiguration(state: ReplicaState, out: Outbox): void {
@@ -48,12 +47,12 @@ export function noteConfiguration(state: ReplicaState, out: Outbox): void {
   welcomeNewServers(state, out);
   turnCandidate(state, out);
   if (state.election.waitUntil === NOT_DUE) {
-    scheduleFirstNomination(state); // it came to vote without a coordinator that it ever heard of
+    scheduleFirstNomination(state); // it became a voter before it heard of any coordinator
   }
   takeLeave(state, out, state.now);
 }
 
-/** Servers that asked to join hear at once that they are listed. */
+/** Tells servers that asked to join that they are now listed. */
 function welcomeNewServers(state: ReplicaState, out: Outbox): void {
   for (const peer of state.peers.values()) {
     if (
@@ -84,10 +83,10 @@ function countFlaps({ membership, now }: ReplicaState, before: Configuration, af
   }
 }
 
-/** A voter that kept its vote for so long does not flap, ms. */
+/** A voter that keeps its vote for this long no longer counts as flapping, ms. */
 export const FLAP_FORGOTTEN_MS = 300_000;
 
-/** A candidate that caught up over a change needs the voters of now: those it never asked are asked. */
+/** A candidate that learns of a new configuration needs a quorum of the new voters, so it sends them its Prepare. */
 function turnCandidate(state: ReplicaState, out: Outbox): void {
   if (state.candidate === null) {
     return;
@@ -102,7 +101,7 @@ function turnCandidate(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** "A removed id never returns": the server says so, and ends when what it owes is said and the others can do without it. */
+/** Starts the departure of a removed replica. It stops later, once it has sent its replies and the others no longer need it. */
 export function takeLeave(state: ReplicaState, out: Outbox, since: Micros): void {
   if (state.membership.removal === null && isRemoved(state)) {
     state.membership.removal = { since, isSettled: false };
@@ -112,8 +111,8 @@ export function takeLeave(state: ReplicaState, out: Outbox, since: Micros): void
 }
 
 /**
- * A coordinator's Ping without a question for SettleAcks: the entry that removed this replica is settled. Until then the voters left may
- * not know that they are enough, and may need what this one has on its disk to learn of it, or its vote to decide it again.
+ * Notes that our removal is settled, which shows in a coordinator's Ping that asks for no SettleAck. Until then the remaining voters may
+ * not know of the change. They may need our log to learn it, or our vote to decide it again.
  */
 export function hearSettled(state: ReplicaState, peer: Peer, header: Header, { coordinator }: Ping): void {
   const { removal } = state.membership;
@@ -122,11 +121,11 @@ export function hearSettled(state: ReplicaState, peer: Peer, header: Header, { c
   }
 }
 
-/** Ends the server once nobody needs it any more; what it owes is said by then. */
+/** Stops a removed server once its removal is settled and its last replies have had time to arrive. */
 export function leaveWhenDue(state: ReplicaState, out: Outbox): void {
   const { removal } = state.membership;
   if (removal?.isSettled === true && state.now - removal.since >= micros(FAREWELL_MS)) {
-    removal.since = NOT_DUE; // it is said once
+    removal.since = NOT_DUE; // halt only once
     out.push({ kind: "halt", text: removalText(state) });
   }
 }

@@ -1,7 +1,7 @@
 /**
- * When a change of the configuration is settled (PROTOCOL §4.2): every voter of it that is neither unheard nor unresponsive, and a quorum at
- * least, has the entry in its durable decided prefix. Until then no other change begins: after a power loss of all, the new voters
- * must know that they are the voters. Counts SettleAcks, never what somebody knows but has not on disk.
+ * Tracks when a configuration change is settled (PROTOCOL §4.2): a quorum of the new voters, and every responsive one, has recorded on disk
+ * that the entry is decided. No other change starts before that, because the new voters must still know their role after a cluster-wide
+ * power loss. Only SettleAcks count, never knowledge that is not on disk.
  */
 
 import { followedCoordinator } from "../liveness/grant.js";
@@ -19,12 +19,12 @@ export function newestEntrySlot(state: ReplicaState): Slot {
   return from === undefined ? SLOT_ZERO : slot(from - 1);
 }
 
-/** This replica coordinates, or goes on to coordinate: it asks for the newest entry that it knows. */
+/** At the coordinator: starts collecting SettleAcks for the newest configuration entry. */
 export function beginSettling(state: ReplicaState, out: Outbox): void {
   const entry = newestEntrySlot(state);
   const { membership } = state;
   if (currentConfiguration(state).epoch === FOUNDING_EPOCH) {
-    membership.settling = null; // all held it before the first ballot
+    membership.settling = null; // every founder had it on disk before the first ballot
   } else if (membership.settling?.slot !== entry) {
     const lsn = persist(state, out, hintRecords(state, entry), []);
     membership.settling = { slot: entry, lsn, since: state.now, acks: new Set(), isDone: false };
@@ -32,12 +32,12 @@ export function beginSettling(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** What makes our durable decided slot cover `entry`, which is decided here. */
+/** The records needed for our durable decided slot to cover `entry`, which is already decided here. */
 function hintRecords(state: ReplicaState, entry: Slot): WalRecord[] {
   return state.durable.hint >= entry ? [] : [{ kind: "decided", slot: state.decided }];
 }
 
-/** "My durable decided slot covers `entry`", behind the record that makes it true. */
+/** Sends a SettleAck once our durable decided slot covers `entry`. */
 export function acknowledgeEntry(state: ReplicaState, out: Outbox, entry: Slot, to: Peer["address"] | null): void {
   if (entry > state.decided) {
     return;
@@ -46,7 +46,7 @@ export function acknowledgeEntry(state: ReplicaState, out: Outbox, entry: Slot, 
   persist(state, out, hintRecords(state, entry), to === null ? [] : [{ to: [to], message }]);
 }
 
-/** The entry has just become known here: it is made durable at once, and the coordinator hears of it. */
+/** Makes a newly learned configuration entry durable at once, and acknowledges it to the coordinator. */
 export function acknowledgeNewest(state: ReplicaState, out: Outbox): void {
   const coordinator = followedCoordinator(state);
   const isOther = coordinator !== null && coordinator.replica !== state.durable.replica;
@@ -58,7 +58,7 @@ export function onSettleAck(state: ReplicaState, peer: Peer): void {
   concludeSettling(state);
 }
 
-/** Counts anew: after a SettleAck, a sync of our own, or time, which makes voters unresponsive. */
+/** Checks whether the change is now settled. A SettleAck, our own sync or a voter's timeout can each complete it. */
 export function concludeSettling(state: ReplicaState): void {
   const { settling } = state.membership;
   if (settling === null || settling.isDone) {
@@ -78,14 +78,14 @@ export function unsettledVoters(state: ReplicaState): readonly ReplicaId[] {
   return settling === null || settling.isDone ? [] : currentConfiguration(state).voters.filter((voter) => isAwaited(state, voter));
 }
 
-/** Whether settling waits for this voter: not for one that is unresponsive, and for none longer than suspectMs, which makes it unresponsive here. */
+/** Whether settling still waits for this voter. It skips unresponsive voters, and waits at most suspectMs for the others. */
 function isAwaited(state: ReplicaState, voter: ReplicaId): boolean {
   const { settling } = state.membership;
   const isPatient = settling !== null && state.now - settling.since <= micros(state.options.suspectMs);
   return isPatient && !settling.acks.has(voter) && !isUnresponsive(state, voter);
 }
 
-/** What the coordinator's Ping asks for: null once the newest entry is settled. */
+/** The slot for which the coordinator's Ping requests SettleAcks; null once the newest entry is settled. */
 export function settlingSlot(state: ReplicaState): Slot | null {
   const { settling } = state.membership;
   return settling === null || settling.isDone ? null : settling.slot;

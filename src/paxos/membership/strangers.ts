@@ -20,10 +20,10 @@ export function admitRosterPeers(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** The most servers that this one knows: all that a roster may name, and as many that ask to join or were removed. */
+/** Limit on known peers: a full roster, plus as many servers again that ask to join or were removed. */
 export const PEERS_MAX = 2 * MEMBERS_MAX;
 
-/** A server that is not a member and was silent for so long is forgotten, ms. */
+/** A server that is not a member and was silent for this long is forgotten, ms. */
 const STRANGER_MS = 60_000;
 
 function addPeer(state: ReplicaState, out: Outbox, address: Address): Peer {
@@ -34,9 +34,12 @@ function addPeer(state: ReplicaState, out: Outbox, address: Address): Peer {
 }
 
 /**
- * A Hello from a server this one has not known: of our cluster, which was away while its peers were replaced or was removed, or
- * an empty disk that wants to join, or a server of another lineage, which must hear that. It is answered, on a stream of our own.
- * Undefined for all others, and beyond PEERS_MAX.
+ * Adds the unknown sender of a Hello as a peer and dials it, if it is one of these:
+ * - a server of our cluster that was removed, or was away while its peers were replaced;
+ * - a new server that wants to join;
+ * - a server of another lineage, which must be told so.
+ *
+ * Returns undefined for any other sender, and beyond PEERS_MAX.
  */
 export function admitStranger(state: ReplicaState, out: Outbox, address: Address, header: Header): Peer | undefined {
   const isWelcome = hasIdentity(state) && (header.from === UNASSIGNED || kinshipOf(state.durable, header) !== "otherCluster");
@@ -59,8 +62,8 @@ export function forgetStrangers(state: ReplicaState, out: Outbox): void {
 }
 
 /**
- * Whether this replica was removed for good: its id was given, and the roster lacks it. A configuration from before it joined, which
- * its first snapshot may bring, lacks it as well, but has not given its id yet.
+ * Whether this replica was removed: its id has been assigned, but is not in the roster. Its first snapshot may bring a configuration that
+ * predates its join, but there the id is not assigned yet.
  */
 export function isRemoved(state: ReplicaState): boolean {
   if (!hasIdentity(state)) {

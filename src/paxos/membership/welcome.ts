@@ -1,7 +1,4 @@
-/**
- * How a member answers a new server at its door (PROTOCOL §4.8): with the identity that the log gave its disk, or with the word that the
- * cluster exists without it.
- */
+/** A member's reply to a new server (PROTOCOL §4.8): the identity that the log gave its disk, or the news that a cluster already exists. */
 
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
@@ -11,7 +8,10 @@ import type { Hello } from "../terms/message.js";
 import { type Outbox, send } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 
-/** Sends the first configuration to a new server that it lists; false where this replica does not hold it any more, it lists another disk, or that one went back in time. */
+/**
+ * Sends the first configuration to a new server that it lists. Returns false if we no longer hold that configuration, if it lists another
+ * disk, or if the peer's disk was rolled back.
+ */
 export function sendGenesis(state: ReplicaState, out: Outbox, peer: Peer): boolean {
   const { durable } = state;
   const { clusterId: cluster, lineage, trimmedConfiguration: configuration } = durable;
@@ -25,7 +25,7 @@ export function sendGenesis(state: ReplicaState, out: Outbox, peer: Peer): boole
   return true;
 }
 
-/** Genesis goes out again and again, until every listed replica holds it; the founder's own copy is synced first. */
+/** Repeats Genesis until every listed replica holds it. The founder's own copy is synced first. */
 export function resendGenesis(state: ReplicaState, out: Outbox): void {
   if (!hasIdentity(state)) {
     return;
@@ -38,10 +38,10 @@ export function resendGenesis(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** A new server at this replica's door: its identity if its disk is listed, else the word that the cluster exists without it. */
+/** Sends a new server its identity if its disk is listed. Otherwise tells it that the cluster exists. */
 export function answerNewServer(state: ReplicaState, out: Outbox, peer: Peer, hello: Hello): void {
   if (peer.foreign) {
-    return; // a copy from before it had its identity
+    return; // its disk is an old copy, made before it had its identity
   }
   const configuration = currentConfiguration(state);
   const isMember = configuration.roster.some((entry) => entry.diskId === hello.diskId && entry.address === hello.address);

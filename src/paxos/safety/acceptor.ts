@@ -1,7 +1,8 @@
 /**
- * The acceptor: promises and accepts, each written before it is said (PROTOCOL §1.4, §1.5; Lamport, Paxos Made Simple, §2.2).
- * It never looks into a batch, never counts votes, and never answers what its disk does not hold. This replica's own promise and own
- * acceptances are written where it asks for those of others: in candidate.ts and proposer.ts.
+ * The acceptor (PROTOCOL §1.4, §1.5; Lamport, Paxos Made Simple, §2.2). It writes each promise and acceptance to disk before it replies. It
+ * never looks into a batch and never counts votes.
+ *
+ * This file handles the ballots of other replicas. A replica promises its own ballot in candidate.ts and accepts it in proposer.ts.
  */
 import { assert } from "../../base/assert.js";
 import { compareBallots, equalBallots } from "../terms/ballot.js";
@@ -14,11 +15,14 @@ import { differsAt, knownEntries, valueAt } from "./log.js";
 import { stepDownIfBelow } from "./proposer.js";
 import { refuse } from "./refusals.js";
 
-/** Bounds of one part of a Promise. */
+/** Size limits for one part of a Promise. */
 export const PROMISE_PART_BYTES = 1024 * 1024;
 export const PROMISE_PART_ENTRIES = 256;
 
-/** Phase 1b: promises, unless a higher ballot holds our promise. Tells all that was accepted or learned above the decided slot. */
+/**
+ * Phase 1b: promises the ballot, unless a higher one is already promised. The reply lists every value accepted or learned above our decided
+ * slot.
+ */
 export function onPrepare(state: ReplicaState, out: Outbox, peer: Peer, prepare: Prepare): void {
   const { ballot } = prepare;
   const order = compareBallots(ballot, state.durable.promised);
@@ -36,7 +40,7 @@ export function onPrepare(state: ReplicaState, out: Outbox, peer: Peer, prepare:
   );
 }
 
-/** One reply, in parts that all carry one replyId: a repeated Prepare gets a reply of its own (PROTOCOL §1.4, step 2). */
+/** Splits one Promise into parts that share a replyId. A repeated Prepare gets a new replyId (PROTOCOL §1.4, step 2). */
 function promiseParts(state: ReplicaState, ballot: Prepare["ballot"]): PromiseReply[] {
   const groups: PromiseEntry[][] = [[]];
   let bytes = 0;
@@ -63,7 +67,10 @@ function promiseParts(state: ReplicaState, ballot: Prepare["ballot"]): PromiseRe
   }));
 }
 
-/** Phase 2b: accepts, unless a higher ballot holds our promise. Accepting at a higher ballot also promises it. Returns whether it accepted. */
+/**
+ * Phase 2b: accepts the proposal, unless a higher ballot is already promised. Accepting a ballot also promises it. Returns whether the
+ * proposal was accepted.
+ */
 export function onPropose(state: ReplicaState, out: Outbox, peer: Peer, propose: Propose): boolean {
   const { ballot, slot } = propose;
   state.highestRound = Math.max(state.highestRound, ballot.round);
@@ -91,9 +98,10 @@ export function onPropose(state: ReplicaState, out: Outbox, peer: Peer, propose:
 }
 
 /**
- * The slot was decided with another batch in a higher ballot that this acceptor learned of without promising it: the sender
- * is a deposed coordinator that does not know it yet. Or its log went another way than ours (PROTOCOL §6). There is nothing to promise,
- * accept or follow, and no refusal fits.
+ * Whether the Propose conflicts with our decided log. No Nack fits such a Propose, so it is ignored. There are two cases:
+ * - The sender's log has diverged from ours (PROTOCOL §6).
+ * - The sender is deposed and does not know it yet. A higher ballot decided another batch for the slot, and we learned that batch without
+ *   promising the ballot.
  */
 function isOverruled(state: ReplicaState, { slot, batch, inform }: Propose): boolean {
   if (differsAt(state, inform.decided, inform.chain)) {
@@ -103,15 +111,20 @@ function isOverruled(state: ReplicaState, { slot, batch, inform }: Propose): boo
   return held !== undefined && held.digest !== batch.digest;
 }
 
-/** One ballot and slot never carry two batches (invariant 6). What a decided slot holds may be from elsewhere: see isOverruled. */
+/**
+ * Whether this ballot already proposed a different batch for the slot, which invariant 6 forbids. Decided slots are left to `isOverruled`,
+ * because their value may come from another ballot.
+ */
 function contradictsItself(state: ReplicaState, { ballot, slot, batch }: Propose): boolean {
   const held = state.durable.accepted.get(slot);
   return held !== undefined && slot > state.decided && equalBallots(held.ballot, ballot) && held.batch.digest !== batch.digest;
 }
 
 /**
- * Why this acceptor cannot take the batch at present, although it might promise the ballot. Where it accepted something before, it does so
- * again on a full disk too: refused, the slot would stay open, reads would wait, and each new coordinator would write it once more.
+ * The reason why this acceptor has no room for the batch right now, or null.
+ *
+ * A slot that we accepted before is accepted again even on a full disk. Otherwise it would stay undecided, reads would wait for it, and
+ * every new coordinator would write it once more.
  */
 function lackOfRoom(state: ReplicaState, { slot }: Propose): NackReason | null {
   const isDiskFarBehind = slot > state.decided && state.unsyncedBytes > 2 * state.options.windowBytes;
@@ -125,7 +138,7 @@ function accept(state: ReplicaState, out: Outbox, peer: Peer, { ballot, slot, ba
   const { accepted, promised } = state.durable;
   const acknowledge = [{ to: [peer.address], message: { kind: "accepted", ballot, slots: [slot], boot: state.durable.boot } as const }];
   if (slot <= state.decided) {
-    // This very batch is decided there (see isOverruled), and held or in a snapshot: that is as good as an acceptance.
+    // The slot is already decided with this batch (see isOverruled). Our log or snapshot holds it, which is as good as an acceptance.
     persist(state, out, compareBallots(ballot, promised) > 0 ? [{ kind: "promise", ballot }] : [], acknowledge);
     return;
   }
@@ -135,7 +148,7 @@ function accept(state: ReplicaState, out: Outbox, peer: Peer, { ballot, slot, ba
   assert(compareBallots(state.durable.promised, ballot) >= 0, "invariant 5: accepting a ballot promises it");
 }
 
-/** Refuses a Prepare or a Propose, and says what this acceptor has promised. */
+/** Refuses a Prepare or a Propose, and reports the ballot that this acceptor has promised. */
 export function nack(
   state: ReplicaState,
   out: Outbox,

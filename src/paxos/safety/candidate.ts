@@ -1,6 +1,6 @@
 /**
- * Phase 1 for all slots at once: prepares a new ballot, collects promises, and finds for every open slot the only value that may be
- * proposed there (PROTOCOL §1.4). It never counts part of a reply, or parts of two replies.
+ * Phase 1, for all slots at once (PROTOCOL §1.4). The candidate prepares a new ballot, collects promises, and picks the value that is safe
+ * to propose in each undecided slot. It never counts an incomplete Promise, and never mixes the parts of two.
  */
 import { assert } from "../../base/assert.js";
 import type { Hash64 } from "../../base/hash64.js";
@@ -17,14 +17,16 @@ import { isCounted, otherVoters, peerOf, votes } from "./peers.js";
 import { activate } from "./proposer.js";
 import { refuse } from "./refusals.js";
 
-/** Whether a round is left to draw. It is, unless the disk promised the very last one: its replica never stands again (PROTOCOL §1.10). */
+/** Whether a higher round exists. A replica that promised the largest possible round can never be a candidate again (PROTOCOL §1.10). */
 export function hasRoundLeft(state: ReplicaState): boolean {
   return state.highestRound < Number.MAX_SAFE_INTEGER;
 }
 
 /**
- * Phase 1a: draws a ballot above every round seen and asks for promises. The Prepare leaves only when our own promise is synced: a ballot
- * that a restart used again could carry two values. `handoverOf`: the ballot that was retired in favour of this one.
+ * Phase 1a: picks a ballot above every round seen and asks for promises. The Prepare is sent only after our own promise is synced, because
+ * a ballot reused after a restart could propose two values.
+ *
+ * `handoverOf` is the ballot whose coordinator handed over to us, if any.
  */
 export function startCandidacy(state: ReplicaState, out: Outbox, handoverOf: Ballot | null): void {
   const { durable, now } = state;
@@ -36,7 +38,7 @@ export function startCandidacy(state: ReplicaState, out: Outbox, handoverOf: Bal
   state.candidate = { ballot, handoverOf, lsn, promises: new Map(), refusedBy: new Set(), lastProgress: now };
 }
 
-/** Collects one part of an acceptor's promise. `concludePhase1` looks at the whole when the step ends. */
+/** Collects one part of an acceptor's Promise. `concludePhase1` checks for a quorum at the end of the step. */
 export function onPromise(state: ReplicaState, out: Outbox, peer: Peer, reply: PromiseReply): void {
   const { candidate } = state;
   remember(peer, reply.replyId.boot, reply.entries.at(-1)?.slot ?? reply.decided, reply.ballot);
@@ -61,7 +63,10 @@ export function onPromise(state: ReplicaState, out: Outbox, peer: Peer, reply: P
   }
 }
 
-/** Adds one part; returns all of them with the last one. A newer reply starts over, an older one is ignored (invariant 32). */
+/**
+ * Adds one part, and returns all parts once the reply is complete. A part of a newer reply restarts the collection, and a part of an older
+ * one is ignored (invariant 32).
+ */
 function collect(collection: PromiseCollection, part: PromiseReply): readonly PromiseReply[] | null {
   const held = collection.incomingId;
   const order = held === null ? 1 : part.replyId.boot - held.boot || part.replyId.counter - held.counter;
@@ -76,7 +81,10 @@ function collect(collection: PromiseCollection, part: PromiseReply): readonly Pr
   return collection.incoming.size < part.parts ? null : [...collection.incoming.values()];
 }
 
-/** Whether a Promise gives a slot another value than this replica or another voter does, decided or at the same ballot (invariants 1 and 6). */
+/**
+ * Whether a Promise conflicts with our own log or with another voter's Promise. A conflict is two different values for one slot, both
+ * decided or both accepted at the same ballot (invariants 1 and 6).
+ */
 function contradicts(state: ReplicaState, { promises }: Candidate, parts: readonly PromiseReply[]): boolean {
   const known = new Map<string, Hash64>();
   const told = [...promises.values()].flatMap(({ complete }) => complete ?? []);
@@ -91,8 +99,10 @@ function contradicts(state: ReplicaState, { promises }: Candidate, parts: readon
 }
 
 /**
- * Phase 1 ends, and phase 2 begins, once a quorum of the present voters has promised. Promises do not repeat what is decided: this replica
- * must know all of it first, or it could propose a no-op where another value was chosen.
+ * Ends phase 1 and starts phase 2 once a quorum of the current voters has promised.
+ *
+ * A Promise omits its sender's decided prefix, so the candidate must catch up on those slots first. Otherwise it could propose a no-op in a
+ * slot where a value was already chosen.
  */
 export function concludePhase1(state: ReplicaState, out: Outbox): void {
   const { candidate } = state;
@@ -123,8 +133,12 @@ function countedReplies(state: ReplicaState, candidate: Candidate): Array<readon
 }
 
 /**
- * The batches to propose from D + 1 on, and M, the highest slot reported. For each slot: a value reported as decided, else
- * the one accepted at the highest ballot (P2c), else a no-op. The first configuration entry ends the list: it ends the ballot.
+ * Picks the batch for each slot from our first undecided one up to `recovered`, the highest slot reported:
+ * 1. a value reported as decided, if there is one;
+ * 2. otherwise the value accepted at the highest ballot (Lamport's P2c);
+ * 3. otherwise a no-op.
+ *
+ * The list stops after the first configuration entry, because that entry ends the ballot.
  */
 export function valuesToPropose(state: ReplicaState, entries: readonly PromiseEntry[]): { adopted: Batch[]; recovered: Slot } {
   const best = new Map<Slot, PromiseEntry>();

@@ -1,6 +1,9 @@
 /**
- * What each peer's disk said that it holds, to tell an older copy that was put in its place: it has forgotten promises, and may help to
- * decide a second value (PROTOCOL §6). Only pledges are remembered: what else a server says may not have reached its disk.
+ * Detects a peer that was restarted on an older copy of its disk (PROTOCOL §6). Such an acceptor has forgotten promises, and could help to
+ * decide a second value. We therefore remember how much each peer's disk has held. Only pledges, the messages sent after a sync, may be
+ * used for this: other messages can be ahead of the disk.
+ *
+ * A "life" is one run of a server process. It has a boot count and a random start number.
  */
 import { BALLOT_ZERO, type Ballot, compareBallots } from "../terms/ballot.js";
 import { SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
@@ -10,25 +13,28 @@ import type { Peer, ReplicaState } from "../terms/state.js";
 import { hasIdentity, sameCluster } from "./peers.js";
 import { enterQuarantine } from "./quarantine.js";
 
-/** Disks that are remembered of one address, the newest: an older one may be put back in the place of its successor. */
+/** How many disks are remembered per address. Earlier disks matter because one may be put back in place of its successor. */
 const DISKS_MAX = 8;
-/** Numbers of lives that are remembered of one address. */
+/** How many start numbers are remembered per address. */
 const STARTS_MAX = 16;
 
 /**
- * Whether another life than the newest one that we know, but a known one, speaks. Its word is late; or its server still runs, while another
- * one was started by mistake on a copy of its disk. Neither is an older copy that was put back: that begins a life with a new number.
+ * Whether the Hello comes from a known life other than the newest. Either it was delayed, or that process still runs while a second one was
+ * started by mistake on a copy of its disk. A restored old copy is different: it has a new start number.
  */
 export function isFormerLife({ hello, starts }: Peer, { diskId, boot, beginning }: Hello): boolean {
   return hello?.diskId === diskId && boot <= hello.boot && beginning.start !== hello.beginning.start && starts.has(beginning.start);
 }
 
-/** Whether this is the next life of a server that went on while one ran on a copy of its disk; that one left nothing behind. */
+/**
+ * Whether the Hello comes from the original server, restarted after a second process ran on a copy of its disk. This is harmless as long as
+ * the copy promised and accepted nothing that the original lacks.
+ */
 export function isContinued({ goesOn }: Peer, { boot, beginning }: Hello, before: DiskMemory): boolean {
   return goesOn !== 0 && beginning.startBefore === goesOn && boot === before.boot && !lacks(beginning, before);
 }
 
-/** The disk that said `hello` speaks for `peer` from now on. */
+/** Records that `peer` now runs on the disk that this Hello names. */
 export function noteDisk(peer: Peer, { diskId, boot, beginning, decided }: Hello): void {
   noteLives(peer, beginning);
   const known = peer.disks.get(diskId) ?? { diskId, boot, start: 0, held: SLOT_ZERO, promised: BALLOT_ZERO };
@@ -55,7 +61,10 @@ function noteLives({ starts }: Peer, { start, startBefore }: Beginning): void {
   }
 }
 
-/** The disk of `peer` holds `slot` and has promised `ballot`, said its life `boot`. The word of a life before its Hello would count against that. */
+/**
+ * Records that the peer's disk holds `slot` and has promised `ballot`, as reported in life `boot`. A report that overtook the Hello of its
+ * life is ignored, because that Hello would then seem to have forgotten it.
+ */
 export function remember({ said }: Peer, boot: number, slot: Slot, ballot: Ballot): void {
   if (said === null || boot > said.boot) {
     return;
@@ -65,8 +74,8 @@ export function remember({ said }: Peer, boot: number, slot: Slot, ballot: Ballo
 }
 
 /**
- * Whether the life that began like this lacks what the same disk said before. A start that nobody heard of is no sign of it, nor is a number
- * that is not known. Nothing of a life counts against itself.
+ * Whether the disk, at the beginning of this life, lacked something that it had reported in an earlier life. A restart that we missed, or
+ * an unknown start number, does not count as evidence.
  */
 export function hasForgotten(boot: number, beginning: Beginning, before: DiskMemory): boolean {
   const { start, startBefore } = beginning;
@@ -81,7 +90,7 @@ function lacks({ held, promised }: Beginning, before: DiskMemory): boolean {
   return held < before.held || compareBallots(promised, before.promised) < 0;
 }
 
-/** Tells servers whose disks went back in time what they forgot, until they know. */
+/** Sends a Reminder to each peer whose disk was rolled back. It is repeated until the peer has noticed. */
 export function remindPeers(state: ReplicaState, out: Outbox): void {
   for (const peer of state.peers.values()) {
     remind(state, out, peer);
@@ -95,8 +104,10 @@ export function remind(state: ReplicaState, out: Outbox, { address, wentBack }: 
 }
 
 /**
- * This server judges itself: a reminder that is late, or meant for a former life, finds nothing missing. It may come from a peer that is not
- * counted: a log that contradicts ours is a sign that one of the two disks forgot something.
+ * Compares a Reminder with our own disk, and enters quarantine if the disk has forgotten something. A delayed Reminder, or one meant for an
+ * earlier life, finds nothing missing.
+ *
+ * The sender does not have to be counted: if its log contradicts ours, one of the two disks has probably forgotten something.
  */
 export function onReminder(state: ReplicaState, out: Outbox, peer: Peer, reminder: Reminder): void {
   const { durable, beginning } = state;

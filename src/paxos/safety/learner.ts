@@ -1,7 +1,9 @@
 /**
- * Learning what is decided. Acceptances are counted by the coordinator alone. Its word suffices, since one ballot never carries two batches
- * for a slot (invariant 6). It binds only to what this acceptor accepted at the very ballot it names, and only if the
- * chain of hashes agrees (PROTOCOL §1.5); everything else comes from others as log entries or as a snapshot (PROTOCOL §1.7).
+ * The learner. Only the coordinator counts acceptances; it then announces its ballot and its decided slot in an Inform. That identifies the
+ * values, because a ballot proposes only one batch per slot (invariant 6).
+ *
+ * An Inform must be applied only to batches that we accepted at that same ballot, and only if the hash chains agree (PROTOCOL §1.5). All
+ * other decided values are fetched from peers, as log entries or as a snapshot (PROTOCOL §1.7).
  */
 import { chainHash } from "../../base/hash64.js";
 import { compareBallots, equalBallots } from "../terms/ballot.js";
@@ -26,7 +28,9 @@ export function onInform(state: ReplicaState, out: Outbox, inform: InformPart): 
   followInform(state, out);
 }
 
-/** Tries the remembered inform: at once, and again whenever a batch was accepted or learned. */
+/**
+ * Applies the remembered Inform if we now hold all its batches. An Inform can overtake its Propose, so this is retried after each event.
+ */
 export function followInform(state: ReplicaState, out: Outbox): void {
   const inform = state.remembered;
   if (inform === null || isLoading(state)) {
@@ -46,7 +50,10 @@ export function followInform(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** The batches of D + 1..decided, if all were accepted at the inform's ballot and their chain is the one it names; else null. */
+/**
+ * The batches from our first undecided slot through `decided`. Returns null unless we accepted all of them at the Inform's ballot and they
+ * hash to its chain.
+ */
 function acceptedThrough(state: ReplicaState, { ballot, decided, chain }: InformPart): Batch[] | null {
   const batches: Batch[] = [];
   let computed = state.chain;
@@ -57,7 +64,7 @@ function acceptedThrough(state: ReplicaState, { ballot, decided, chain }: Inform
     }
     const learned = state.durable.learned.get(next);
     if (learned !== undefined && learned.digest !== held.batch.digest) {
-      return null; // decided otherwise, as we know: this Inform lies
+      return null; // we know that another value was decided, so the Inform is wrong
     }
     computed = chainHash(computed, held.batch.digest);
     batches.push(held.batch);
@@ -66,8 +73,8 @@ function acceptedThrough(state: ReplicaState, { ballot, decided, chain }: Inform
 }
 
 /**
- * Another replica says which batches are decided from `from` on, and what chain they end in. Takes those that are new. Returns whether
- * they continue this log: else one of the two is damaged, and nothing was taken.
+ * Learns the decided batches of a CatchUpReply that are new to us. Returns false and learns nothing if they do not continue our hash chain,
+ * which means that one of the two logs is damaged.
  */
 export function learnEntries(state: ReplicaState, out: Outbox, { from, entries, chain }: CatchUpReply): boolean {
   const fresh = entries.slice(state.decided - from + 1);
@@ -91,7 +98,10 @@ export function learnEntries(state: ReplicaState, out: Outbox, { from, entries, 
   return true;
 }
 
-/** The snapshot from `source` is the state machine's state now: the log begins behind it. promised never falls, accepted slots above stay. */
+/**
+ * Restarts the log after a peer's snapshot, which the state machine has already loaded. Our promise, and the slots accepted above the
+ * snapshot, are kept.
+ */
 export function installSnapshot(state: ReplicaState, out: Outbox, meta: SnapshotMeta, source: Address): void {
   persist(state, out, [{ kind: "snapshotInstalled", meta }], [{ to: [source], message: { kind: "snapshotAck", index: meta.index } }]);
   resetLog(state);

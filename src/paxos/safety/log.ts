@@ -1,6 +1,9 @@
 /**
- * The log as this replica knows it: values, the contiguous decided prefix, the chain of hashes over it, the configuration
- * of each slot, and what may be dropped. Decides nothing itself: callers bring slots that are decided.
+ * This replica's view of the log: the values, the decided prefix, the configuration of each slot, and trimming. It never decides a slot
+ * itself: callers pass in slots that are already decided.
+ *
+ * Two terms are used throughout `safety/`. The "decided slot" (D in PROTOCOL) is the last slot of the gapless decided prefix. The "chain"
+ * is a running hash over the decided batches, so equal chains mean equal logs.
  */
 import { assert, present } from "../../base/assert.js";
 import { chainHash, type Hash64 } from "../../base/hash64.js";
@@ -12,22 +15,22 @@ import { type Outbox, persist } from "../terms/outbox.js";
 import { durableDecided } from "../terms/record.js";
 import type { ReplicaState } from "../terms/state.js";
 
-/** The value held for a slot: what was learned decided, else what was accepted. */
+/** The value held for a slot: the learned one if there is one, otherwise the accepted one. */
 export function valueAt(state: ReplicaState, slot: Slot): Batch | undefined {
   return state.durable.learned.get(slot) ?? state.durable.accepted.get(slot)?.batch;
 }
 
-/** chain(slot), for trimmed <= slot <= decided. */
+/** The hash chain up to `slot`, for trimmed <= slot <= decided. */
 export function chainAt(state: ReplicaState, slot: Slot): Hash64 {
   return slot === state.durable.trimmed ? state.durable.trimmedChain : present(state.chains.get(slot), `chain(${slot}) is held`);
 }
 
-/** Whether a log with this chain at `slot` went another way than ours; false where ours does not reach there, or not any more. */
+/** Whether a log with this chain at `slot` has diverged from ours. False if the slot is trimmed or not yet decided here. */
 export function differsAt(state: ReplicaState, slot: Slot, chain: Hash64): boolean {
   return slot > state.durable.trimmed && slot <= state.decided && chainAt(state, slot) !== chain;
 }
 
-/** C(slot): what the decided prefix below `slot` says; for slots above decided + 1 it is a belief that may still change. */
+/** The configuration that governs `slot`, as set by the decided entries below it. Above decided + 1 the answer may still change. */
 export function configurationAt(state: ReplicaState, slot: Slot): Configuration {
   for (let i = state.configurations.length - 1; i >= 0; i--) {
     const entry = state.configurations[i];
@@ -38,23 +41,23 @@ export function configurationAt(state: ReplicaState, slot: Slot): Configuration 
   assert(false, `a configuration governs slot ${slot}`);
 }
 
-/** The configuration that governs the next undecided slot: C(D + 1). */
+/** The configuration that governs the first undecided slot. */
 export function currentConfiguration(state: ReplicaState): Configuration {
   return present(state.configurations.at(-1), "a replica with an identity has a configuration").configuration;
 }
 
-/** What a snapshot of the state after `slot` must say of the log. `slot` lies in trimmed..decided. */
+/** The chain and configuration to store in a snapshot taken after `slot`, for trimmed <= slot <= decided. */
 export function snapshotBase(state: ReplicaState, slot: Slot): Pick<SnapshotMeta, "chain" | "configuration"> {
   return { chain: chainAt(state, slot), configuration: configurationAt(state, slotAfter(slot)) };
 }
 
-/** The next slot is decided with `batch`, which this log holds; hands it out for applying. */
+/** Marks the next slot as decided and passes its batch to the state machine. The log must already hold the batch. */
 export function advance(state: ReplicaState, out: Outbox, batch: Batch): void {
   const slot = extend(state, batch);
   out.push({ kind: "apply", slot, batch });
 }
 
-/** Moves D over one slot without handing it out: for what a snapshot covers at a restart. */
+/** Marks the next slot as decided without applying it. A restart uses this alone for the slots that the snapshot covers. */
 function extend(state: ReplicaState, batch: Batch): Slot {
   const slot = slotAfter(state.decided);
   assert(valueAt(state, slot)?.digest === batch.digest, "invariant 12: the decided value of a slot is held before D covers it");
@@ -68,7 +71,7 @@ function extend(state: ReplicaState, batch: Batch): Slot {
   return slot;
 }
 
-/** A configuration entry takes effect at the next slot, unless it was made from another epoch than the current one (PROTOCOL §1.2). */
+/** A configuration entry takes effect at the next slot, but only if it was derived from the current configuration (PROTOCOL §1.2). */
 function adoptConfiguration(state: ReplicaState, slot: Slot, configuration: Configuration): void {
   const current = currentConfiguration(state);
   if (configuration.prevEpoch === current.epoch) {
@@ -77,7 +80,10 @@ function adoptConfiguration(state: ReplicaState, slot: Slot, configuration: Conf
   }
 }
 
-/** Rebuilds the volatile log from the durable one: D = max(hint, snapshot index), and on through learned slots (PROTOCOL §1.8). */
+/**
+ * Rebuilds the in-memory log after a restart (PROTOCOL §1.8). The decided prefix reaches the decided slot recorded on disk or the snapshot,
+ * whichever is higher, and continues through any learned slots that follow.
+ */
 export function recoverLog(state: ReplicaState, out: Outbox): void {
   const { durable } = state;
   resetLog(state);
@@ -96,7 +102,7 @@ export function recoverLog(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** The log is what lies above the trim point: after recovery began, or a snapshot from a peer replaced everything below. */
+/** Resets the in-memory log to the trim point: at the start of recovery, or after a peer's snapshot was installed. */
 export function resetLog(state: ReplicaState): void {
   const { durable } = state;
   state.decided = durable.trimmed;
@@ -108,8 +114,8 @@ export function resetLog(state: ReplicaState): void {
 }
 
 /**
- * Drops what a durable snapshot covers, keeping keepSlots or keepBytes, whichever is less, for replicas that lag. Never
- * waits for a dead voter: whoever falls further behind gets the snapshot.
+ * Drops entries that a durable snapshot covers, but keeps keepSlots or keepBytes, whichever is less, for lagging replicas. It never waits
+ * for a dead voter: a replica that falls further behind gets the snapshot.
  */
 export function trimLog(state: ReplicaState, out: Outbox): void {
   const { durable, options } = state;
@@ -133,17 +139,17 @@ export function trimLog(state: ReplicaState, out: Outbox): void {
   out.push({ kind: "trim", slot: last });
 }
 
-/** A snapshot is being loaded into the state machine: D stands still until that is done. */
+/** Whether the state machine is loading a snapshot. The decided slot does not advance meanwhile. */
 export function isLoading(state: ReplicaState): boolean {
   return state.catchUp.receiving?.loading === true;
 }
 
-/** Whether this replica has nothing to build on yet: its first snapshot brings the log's beginning. */
+/** Whether this replica joined after the founding and has no log yet. Its log will start from a peer's snapshot. */
 export function needsSnapshot({ durable }: ReplicaState): boolean {
   return durable.trimmed === 0 && durable.trimmedConfiguration !== null && durable.trimmedConfiguration.epoch > FOUNDING_EPOCH;
 }
 
-/** What this acceptor knows above its decided slot, in slot order: all that a candidate must respect (invariant 34). */
+/** Every value accepted or learned above our decided slot, in slot order. A Promise must report all of them (invariant 34). */
 export function knownEntries(state: ReplicaState): PromiseEntry[] {
   const { accepted, learned } = state.durable;
   const slots = new Set<Slot>();
@@ -165,7 +171,7 @@ export function knownEntries(state: ReplicaState): PromiseEntry[] {
     });
 }
 
-/** What the coordinator says of its decided prefix. */
+/** The coordinator's announcement of its decided prefix. */
 export function informPart(state: ReplicaState): InformPart {
   const coordinator = present(state.coordinator, "only a coordinator informs");
   return { ballot: coordinator.ballot, decided: state.decided, chain: state.chain };

@@ -1,6 +1,6 @@
 /**
- * Resolves senders against the roster, and names the sets that messages go to. A sender that the roster does not
- * know under this id and disk is never counted, whatever it says (PROTOCOL §1.3, invariant 19). Founding is in membership/founding.ts.
+ * Checks senders against the roster (the list of members), and selects the recipients of messages. A sender never counts towards a quorum
+ * unless the roster lists its id with its disk (PROTOCOL §1.3, invariant 19).
  */
 import { assert } from "../../base/assert.js";
 import { isQuorum, isVoter, rosterEntry } from "../terms/configuration.js";
@@ -15,8 +15,10 @@ export function hasIdentity(state: ReplicaState): boolean {
 }
 
 /**
- * The peer this roster lists under `replica`, if it is another server. Two members may have one address: a voter that lost its disk,
- * and the replica that the new disk became. A message from there counts for its sender's id alone.
+ * The peer with the id `replica`, if the roster lists it and it is not this server.
+ *
+ * Two members can share an address: a voter that lost its disk, and the replica on the new disk. A message from that address counts only
+ * for the id that sent it.
  */
 export function peerOf(state: ReplicaState, replica: ReplicaId): Peer | undefined {
   if (!hasIdentity(state)) {
@@ -27,17 +29,17 @@ export function peerOf(state: ReplicaState, replica: ReplicaId): Peer | undefine
   return peer === undefined || peer.replica === replica || peer.replica === UNASSIGNED ? peer : undefined;
 }
 
-/** Whether what this peer knows to be decided is decided for us: it is of our cluster and lineage, a member or not (PROTOCOL §1.3). */
+/** Whether the peer shares our history, so that we may learn decided values from it. It need not be a member (PROTOCOL §1.3). */
 export function isKin(state: ReplicaState, peer: Peer): boolean {
   return hasIdentity(state) && peer.hello !== null && !peer.foreign && !peer.contradicts && peer.replica !== UNASSIGNED;
 }
 
-/** Whether what this peer says counts: it is a member, and its log is not known to contradict ours. */
+/** Whether the peer's messages count: it is a member, and its log is not known to contradict ours. */
 export function isCounted(state: ReplicaState, peer: Peer): boolean {
   return !peer.contradicts && isListed(state, peer);
 }
 
-/** Whether the roster lists its id with this address and disk, and that disk is the one we know. */
+/** Whether the roster lists the peer's id with its current address and disk, and that disk is not an older copy. */
 export function isListed(state: ReplicaState, peer: Peer): boolean {
   if (!hasIdentity(state) || peer.hello === null || peer.foreign || peer.replica === UNASSIGNED) {
     return false;
@@ -46,7 +48,7 @@ export function isListed(state: ReplicaState, peer: Peer): boolean {
   return entry !== undefined && entry.address === peer.address && entry.diskId === peer.hello.diskId;
 }
 
-/** Whether a message, or a peer as its Hello introduced it, is of our cluster and lineage. */
+/** Whether a message or a peer belongs to our cluster and lineage. A forced recovery starts a new lineage. */
 export function sameCluster(state: ReplicaState, origin: Origin): boolean {
   return kinshipOf(state.durable, origin) === "same";
 }
@@ -56,7 +58,7 @@ export function allPeers(state: ReplicaState): Address[] {
   return [...state.peers.keys()];
 }
 
-/** The other voters of the newest configuration that may be counted. */
+/** The other voters of the current configuration, as far as `peerOf` knows them. */
 export function otherVoters(state: ReplicaState): Peer[] {
   const peers: Peer[] = [];
   for (const voter of currentConfiguration(state).voters) {
@@ -69,8 +71,8 @@ export function otherVoters(state: ReplicaState): Peer[] {
 }
 
 /**
- * A number that no other life has, neither of this disk nor of another one of this machine, which counts its boots anew: answers that
- * are late by a restart, or by a disk, must settle nothing else.
+ * A number that identifies this run of the process, so that a late reply to an earlier run is not mistaken for a current one. It includes
+ * the ReplicaId because a replacement disk counts its boots from the start again.
  */
 export function lifeOf({ durable }: ReplicaState): number {
   assert(durable.boot < BOOTS_END, "a server starts less often than that");
@@ -93,7 +95,10 @@ export function quorumWithMe(state: ReplicaState, isIn: (peer: Peer) => boolean)
   });
 }
 
-/** Every listed replica holds Genesis, or a ballot was drawn since: before, a wiped founder could decide alone (PROTOCOL §4.8, invariant 39). */
+/**
+ * Whether elections may begin: every founder has Genesis on disk, or a ballot already exists. Any earlier, a founder could decide alone,
+ * lose its disk and found the cluster again (PROTOCOL §4.8, invariant 39).
+ */
 export function isFounded(state: ReplicaState): boolean {
   if (state.highestRound > 0) {
     return true;

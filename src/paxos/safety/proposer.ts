@@ -1,6 +1,7 @@
 /**
- * A coordinator's ballot from its beginning to its end. Phase 2a: proposes batches in slot order, inside its window (PROTOCOL §1.5). One
- * ballot and slot never carry two batches (invariant 6). It counts no acceptance: that is the tally's.
+ * The proposer: starts and ends a coordinator's ballot, and runs phase 2a (PROTOCOL §1.5). It proposes batches in slot order, and the
+ * "window" limits how many may be undecided at once. It must never propose two batches for one slot in one ballot (invariant 6).
+ * Acceptances are counted in tally.ts.
  */
 import { assert, present } from "../../base/assert.js";
 import { type Ballot, compareBallots, equalBallots } from "../terms/ballot.js";
@@ -13,7 +14,10 @@ import { currentConfiguration, informPart, isLoading } from "./log.js";
 import { hasIdentity, otherVoters } from "./peers.js";
 import { isDiskOk, isShortOfRoom } from "./suspicion.js";
 
-/** Whether a `propose` event will be taken: phase 1 is proposed, the window has room, the ballot goes on, and disks have space for it. */
+/**
+ * Whether a new batch can be proposed now. The values from phase 1 must all be proposed, the ballot must not be ending, and the window and
+ * the disks must have room.
+ */
 export function canPropose(state: ReplicaState): boolean {
   const { coordinator, options } = state;
   return (
@@ -29,7 +33,7 @@ export function canPropose(state: ReplicaState): boolean {
   );
 }
 
-/** Phase 2a for the next slot. The message leaves at once; our own acceptance counts when our disk has it. */
+/** Phase 2a for the next slot. The Propose is sent at once, and our own acceptance counts once it is synced. */
 export function propose(state: ReplicaState, out: Outbox, batch: Batch): void {
   const coordinator = present(state.coordinator, "only a coordinator proposes");
   const { ballot } = coordinator;
@@ -52,7 +56,7 @@ export function propose(state: ReplicaState, out: Outbox, batch: Batch): void {
   coordinator.isClosed = batch.kind === "configuration";
 }
 
-/** Proposes what phase 1 found, as far as the window allows. */
+/** Proposes the values picked in phase 1, as far as the window allows. */
 export function pumpAdopted(state: ReplicaState, out: Outbox): void {
   const { coordinator, options } = state;
   while (coordinator !== null && coordinator.adopted.length > 0 && coordinator.proposals.size < options.windowSlots) {
@@ -60,7 +64,7 @@ export function pumpAdopted(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** Phase 1 is complete: `adopted` are the values of D + 1 onwards that must be proposed before any other. */
+/** Makes this replica the coordinator once phase 1 is complete. The `adopted` values are proposed before any new batch. */
 export function activate(
   state: ReplicaState,
   out: Outbox,
@@ -86,8 +90,8 @@ export function activate(
 }
 
 /**
- * Nothing is proposed or counted any more under the present ballot. What was proposed may still be decided by others. The consequences
- * for reads, changes and the next election follow at the end of the step (replica.ts).
+ * Abandons our ballot: nothing more is proposed or counted in it. A later coordinator may still decide its proposals. replica.ts handles
+ * the consequences for reads, membership changes and the next election at the end of the step.
  */
 export function stepDown(state: ReplicaState, out: Outbox, reason: string): void {
   if (state.coordinator !== null) {
@@ -97,7 +101,10 @@ export function stepDown(state: ReplicaState, out: Outbox, reason: string): void
   state.candidate = null;
 }
 
-/** Steps down, or gives up an attempt, if `ballot` is above ours. `voter`: the peer that names it, which counts only if it votes (PROTOCOL §1.6). */
+/**
+ * Abandons our ballot, as coordinator or candidate, if `ballot` is higher. If a peer only reports the ballot, pass it as `voter`: the
+ * report is ignored unless that peer votes (PROTOCOL §1.6).
+ */
 export function stepDownIfBelow(state: ReplicaState, out: Outbox, ballot: Ballot, reason: string, voter?: Peer): void {
   const own = state.coordinator?.ballot ?? state.candidate?.ballot;
   const mayDepose = voter === undefined || (hasIdentity(state) && isVoter(currentConfiguration(state), voter.replica));

@@ -1,6 +1,6 @@
 /**
- * Quarantine (PROTOCOL §6): the replica of a disk that nobody may rely on marks that disk, for ever, and takes part in nothing any more.
- * Its server stays up to say so. Must never end a quarantine: an empty disk does that.
+ * Quarantine (PROTOCOL §6). A replica whose data cannot be trusted marks its disk permanently and leaves the protocol. Its server stays up
+ * to report the reason. No code may lift a quarantine: the only way back is an empty disk.
  */
 import { SLOT_ZERO, type Slot } from "../terms/ids.js";
 import { type Outbox, persist } from "../terms/outbox.js";
@@ -8,27 +8,27 @@ import type { QuarantineCause } from "../terms/record.js";
 import type { ReplicaState } from "../terms/state.js";
 import { stepDown } from "./proposer.js";
 
-/** Marks the disk; after this step the replica has no effect any more. `slot`: after it the data is wrong. */
+/** Marks the disk as untrustworthy after `slot`. From the next step on, the replica ignores every event. */
 export function enterQuarantine(state: ReplicaState, out: Outbox, why: { readonly slot: Slot; readonly cause: QuarantineCause }): void {
   stepDown(state, out, "nobody may rely on this server's data any more");
   persist(state, out, [{ kind: "quarantine", ...why }], []);
   tellQuarantine(state, out);
 }
 
-/** Whether this disk is marked: its replica then does nothing any more, in this life and in every later one. */
+/** Whether the disk is marked. The mark survives restarts. */
 export function isQuarantined({ durable }: ReplicaState): boolean {
   return durable.quarantinedAt !== SLOT_ZERO;
 }
 
-/** Tells the server where its disk is marked: as soon as that is found out, and at every start after it. */
+/** Tells the server layer if the disk is marked: when the mark is set, and at every later start. */
 export function tellQuarantine(state: ReplicaState, out: Outbox): void {
   if (isQuarantined(state)) {
-    state.grant = null; // it follows nobody
+    state.grant = null; // stop following the coordinator
     out.push({ kind: "quarantined", text: quarantineText(state) });
   }
 }
 
-/** What is wrong, and what a person does about it. */
+/** The problem and its remedy, for the operator. */
 export function quarantineText({ durable }: ReplicaState): string {
   return (
     `${WRONG[durable.quarantineCause](durable.quarantinedAt)}: it neither votes nor serves. ` +

@@ -1,18 +1,21 @@
 /**
- * What is wrong with a message that a replica refuses, and who hears of it. Servers that follow the protocol never raise an alarm with
- * one another, so the simulators take one for a violation. Nothing here may end the server: assertions speak of our own state alone.
+ * The reasons for refusing a message, and the alarm that most of them raise. Correct servers never cause that alarm, so the simulator
+ * treats it as a violation. A bad message must never stop the server: assertions are only for our own state.
  */
 import { notice, type Outbox } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 
-/** The notice of a message that no honest server sends. */
+/** The code of the notice that reports a message which no correct server sends. */
 export const ALARM = "refused-message";
 
-/** Each reason, as people read it behind "ADDRESS sent a message that"; null: it comes between honest servers too, and is only counted. */
+/**
+ * The log text for each reason, which completes "ADDRESS sent a message that". A reason with null also occurs between correct servers, and
+ * is only counted.
+ */
 const REFUSALS = {
-  /** The sender may not say this: it is of another cluster, not introduced, or not a member. */
+  /** The sender belongs to another cluster, has not sent a Hello, or is not a member. */
   sender: null,
-  /** It answers nothing that is still open with this sender. */
+  /** The message is a reply, but we have no matching request open with its sender. */
   unasked: null,
   ballot: "bears the ballot of another replica",
   round:
@@ -26,7 +29,7 @@ const REFUSALS = {
 
 export type Refusal = keyof typeof REFUSALS;
 
-/** Counts the message and, if no honest server sends it, tells people: once per sender and reason. It changes nothing else. */
+/** Counts a refused message. If no correct server would send it, also logs an error, once per sender and reason. */
 export function refuse(state: ReplicaState, out: Outbox, peer: Peer, refusal: Refusal): void {
   state.refused.set(refusal, (state.refused.get(refusal) ?? 0) + 1);
   const text = REFUSALS[refusal];

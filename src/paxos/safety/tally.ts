@@ -1,6 +1,6 @@
 /**
- * Phase 2 at the coordinator: counts acceptances and decides the contiguous prefix (PROTOCOL §1.5). Its own acceptance counts only
- * behind its own sync; it never counts a voter that the configuration of its ballot does not list.
+ * The coordinator's half of phase 2b: counts acceptances and decides slots in order (PROTOCOL §1.5). It counts its own acceptance only
+ * after its own sync, and never counts a replica that is not a voter in the ballot's configuration.
  */
 import { equalBallots } from "../terms/ballot.js";
 import { isQuorum, isVoter } from "../terms/configuration.js";
@@ -13,7 +13,11 @@ import { advance, valueAt } from "./log.js";
 import { pumpAdopted, stepDown } from "./proposer.js";
 import { isUnresponsive } from "./suspicion.js";
 
-/** Counts what a peer accepted (phase 2b); `decideAccepted` looks at the whole when the step ends. Acceptances of another ballot say nothing, nor do those of decided slots; a late one of the newest shows that the voter answers. */
+/**
+ * Records a voter's acceptances in our ballot. `decideAccepted` checks for a quorum at the end of the step.
+ *
+ * Acceptances of decided slots are ignored, except for the newest proposal: that one shows that the voter still responds.
+ */
 export function onAccepted(state: ReplicaState, peer: Peer, accepted: Accepted): void {
   for (const slot of accepted.slots) {
     remember(peer, accepted.boot, slot, accepted.ballot);
@@ -31,7 +35,9 @@ export function onAccepted(state: ReplicaState, peer: Peer, accepted: Accepted):
   }
 }
 
-/** Decides, in slot order, whatever a quorum has accepted in this ballot: here a value is chosen. Then proposes what waits for room. */
+/**
+ * Decides, in slot order, each proposal that a quorum has accepted in this ballot. Then fills the freed window with values from phase 1.
+ */
 export function decideAccepted(state: ReplicaState, out: Outbox): void {
   adoptLearned(state, out);
   const { coordinator } = state;
@@ -44,7 +50,7 @@ export function decideAccepted(state: ReplicaState, out: Outbox): void {
       break;
     }
     if (proposal.lsn <= state.persistedLsn) {
-      proposal.acks.add(state.durable.replica); // our own acceptance counts behind its own sync (invariant 15)
+      proposal.acks.add(state.durable.replica); // our own acceptance counts only after our sync (invariant 15)
     }
     if (!mayDecide(state, coordinator, proposal)) {
       break;
@@ -56,8 +62,10 @@ export function decideAccepted(state: ReplicaState, out: Outbox): void {
 }
 
 /**
- * A quorum of the ballot's configuration accepted it: Lamport calls that chosen. For durability we wait longer than safety needs: exactly
- * half with the tie-break counts only while every voter outside it is unheard or unresponsive, so that two healthy voters both hold each write (PROTOCOL §1.5).
+ * Whether a quorum has accepted the proposal, which Lamport calls "chosen".
+ *
+ * Exactly half of the voters are a quorum if they include the tie-break voter. For durability we settle for such a half only while all
+ * other voters are unresponsive. Two healthy voters therefore both hold every write (PROTOCOL §1.5).
  */
 function mayDecide(state: ReplicaState, { configuration }: Coordinator, { acks }: Proposal): boolean {
   if (!isQuorum(configuration, (replica) => acks.has(replica))) {
@@ -74,8 +82,8 @@ function close(coordinator: Coordinator, proposal: Proposal): void {
 }
 
 /**
- * Slots up to D were learned from others, not by our own tally. If they are what we proposed we adopt the decision and go
- * on; anything else means that another replica coordinates (PROTOCOL §1.6).
+ * Handles slots that we learned from peers before our own tally decided them. If they hold our proposals, the ballot continues. Otherwise
+ * another replica is coordinating, and we step down (PROTOCOL §1.6).
  */
 function adoptLearned(state: ReplicaState, out: Outbox): void {
   const { coordinator } = state;

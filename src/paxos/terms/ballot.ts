@@ -1,4 +1,4 @@
-/** Ballots: totally ordered attempts to coordinate. Unique, because a ReplicaId is never reused and a round never drawn twice by one. */
+/** Ballots: totally ordered attempts to coordinate. Each is unique, because ReplicaIds are never reused and no replica reuses a round. */
 import { assert } from "../../base/assert.js";
 import { type ReplicaId, replicaId, UNASSIGNED } from "./ids.js";
 
@@ -14,12 +14,12 @@ export function ballot(round: number, replica: number): Ballot {
 }
 
 /**
- * A message may name a round so far above the highest known one, and no further. Each election draws the next round, so that an honest
- * server stays below it for ever; and rounds are safe integers, of which one message could else use up all (PROTOCOL §1.10).
+ * How far a message's round may exceed the highest known round (PROTOCOL §1.10). Each election adds one, so correct servers never come
+ * close. Without this limit, a single message could use up all safe integers.
  */
 export const ROUND_LEAP_MAX = 2 ** 32;
 
-/** No cluster holds so many elections in its life: a disk that promised a higher round got it from a faulty or forged message. */
+/** No cluster holds this many elections: a disk that promised a higher round got it from a faulty or forged message. */
 export const ROUND_ELECTED_MAX = 2 ** 31;
 
 /** Negative, zero or positive as `a` is below, equal to or above `b`. */

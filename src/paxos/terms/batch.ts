@@ -1,5 +1,5 @@
 /**
- * What one slot decides. The commands in a batch are bytes that this layer never looks into. A batch is immutable, and its
+ * A batch is the value of one slot. The commands in a batch are bytes that this layer never looks into. A batch is immutable, and its
  * payload must not be written to again: log, peers and state machine share the one buffer.
  */
 import { ByteReader, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
@@ -30,7 +30,9 @@ export function configurationBatch(configuration: Configuration): Batch {
   return { kind: "configuration", payload, digest: hashBytes(payload, BATCH_KIND.configuration), configuration };
 }
 
-/** The batch of kind byte and payload; throws MalformedBytes on an unknown kind or a bad configuration. The payload is shared. */
+/**
+ * Builds a batch from its kind byte and payload; throws MalformedBytes on an unknown kind or a bad configuration. The payload is shared.
+ */
 export function decodeBatch(kind: number, payload: Uint8Array): Batch {
   if (payload.length > BATCH_PAYLOAD_MAX) {
     throw new MalformedBytes(`batch of ${payload.length} bytes, at most ${BATCH_PAYLOAD_MAX} are allowed`);

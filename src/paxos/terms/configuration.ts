@@ -1,7 +1,7 @@
 /**
- * Configurations: who votes on a slot, and the roster of all members. They are log entries; the configuration of a slot
- * is the fold of the decided prefix below it. Quorums are counted here and nowhere else, and only over the logged voters:
- * never over whoever happens to answer.
+ * A configuration names the voters of a slot and the roster of all members. Configurations are log entries, so the decided prefix below a
+ * slot determines its configuration. Quorums are counted only here, and always over the logged voters, never over the servers that happen
+ * to answer.
  */
 import { assert } from "../../base/assert.js";
 import { type ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
@@ -65,7 +65,7 @@ export function isVoter(configuration: Configuration, replica: ReplicaId): boole
 }
 
 export function rosterEntry(configuration: Configuration, replica: ReplicaId): RosterEntry | undefined {
-  // The hot one of this file: asked several times per message.
+  // Hot path: called several times per message.
   for (const entry of configuration.roster) {
     if (entry.replica === replica) {
       return entry;
@@ -125,7 +125,7 @@ export function readConfiguration(reader: ByteReader): Configuration {
   return configuration;
 }
 
-/** What every configuration is, whoever made it: the next one of its epoch, with voters among its members, each under an id of its own. */
+/** Whether a configuration is consistent: its epoch follows prevEpoch, its ids are unique, and its voters are members. */
 function isSound({ epoch, prevEpoch, voters, tieBreak, roster, nextReplicaId }: Configuration): boolean {
   const ids = new Set(roster.map(({ replica }) => replica));
   return (

@@ -1,6 +1,6 @@
 /**
- * What goes into a replica and what comes out of it. `step(state, event)` returns effects as plain values; whoever runs
- * them must run them in order. The types hold the rule of durability: a pledge outside `thenSend` does not compile.
+ * The inputs and outputs of a replica. `step(state, event)` returns effects as plain values, and the caller must run them in order. The
+ * types enforce the rule of durability: a pledge outside `thenSend` does not compile.
  */
 import type { Ballot } from "./ballot.js";
 import type { Batch } from "./batch.js";
@@ -12,11 +12,11 @@ import type { Durable, WalRecord } from "./record.js";
 export type Destination = Address;
 
 export type Event =
-  /** First of all events; `durable` is what recovery made of the log, its boot raised and synced. */
+  /** The first event. `durable` is the state recovered from the log, with the boot count already raised and synced. */
   | { readonly kind: "start"; readonly durable: Durable; readonly now: Micros }
   /** `address` is the one the connection's Hello named. */
   | { readonly kind: "receive"; readonly address: Address; readonly header: Header; readonly message: Message; readonly now: Micros }
-  /** A few times per pingMs; the replica does everything that waits for time here. */
+  /** Comes a few times per pingMs, and drives all the replica's timeouts. */
   | { readonly kind: "tick"; readonly now: Micros }
   /** Everything persisted up to `lsn` is synced. Its thenSend was sent just before this event. */
   | { readonly kind: "persisted"; readonly lsn: number; readonly now: Micros }
@@ -32,17 +32,17 @@ export type Event =
   | { readonly kind: "peerGone"; readonly address: Address; readonly now: Micros }
   /** Free space on disk fell below the reserve (low), or is back: while low, Proposes are refused and promises still kept. */
   | { readonly kind: "space"; readonly low: boolean; readonly now: Micros }
-  /** Clients watch this server from now on, or none does any more. */
+  /** This server got its first watching client, or lost its last. */
   | { readonly kind: "eager"; readonly isEager: boolean; readonly now: Micros }
-  /** Nothing more is proposed for now: servers whose clients watch are told what is decided, if no Propose told them. */
+  /** No more proposals follow for now, so send any pending Inform to servers with watching clients. */
   | { readonly kind: "inform"; readonly now: Micros }
   /** The clocks disagree about the time that passed: the machine was suspended. */
   | { readonly kind: "clockGap"; readonly now: Micros }
   /** Give coordination up in favour of `successor` (an address), or of the best voter. No effect where this is not the coordinator. */
   | { readonly kind: "handover"; readonly successor: Address | null; readonly now: Micros }
-  /** Stand for election at once (an operator's wish), unless a coordinator holds our grant. */
+  /** Stand for election at once (at an operator's request), unless a coordinator holds our grant. */
   | { readonly kind: "nominate"; readonly now: Micros }
-  /** Change who is a member (PROTOCOL §4.7); `changeDone` tells what came of it, at `deadline` at the latest. Ids are never reused in a life. */
+  /** Change the membership (PROTOCOL §4.7). `changeDone` reports the outcome by `deadline`. Ids are never reused in a life. */
   | { readonly kind: "change"; readonly id: number; readonly change: MembershipChange; readonly deadline: Micros; readonly now: Micros }
   /** A snapshot of our own state is on disk and verified. */
   | { readonly kind: "snapshotTaken"; readonly meta: SnapshotMeta; readonly now: Micros }
@@ -53,7 +53,7 @@ export type Event =
   /** The state machine's hash after `slot`, a multiple of CHECKPOINT_SLOTS, for comparison with the others. */
   | { readonly kind: "checkpoint"; readonly slot: Slot; readonly stateHash: SnapshotMeta["stateHash"]; readonly now: Micros };
 
-/** A pledge on its way, whole: header and destinations are fixed in the step that emitted it. */
+/** A pledge that waits for a sync. Its header and destinations are fixed in the step that emitted it. */
 export type PledgeSend = { readonly to: readonly Destination[]; readonly header: Header; readonly message: Pledge };
 
 export type Effect =
@@ -67,21 +67,24 @@ export type Effect =
   | { readonly kind: "readReady"; readonly ids: readonly number[]; readonly index: Slot }
   /** The batch was not and will not be proposed by this replica. */
   | { readonly kind: "refused"; readonly batch: Batch }
-  /** Who coordinates, as far as this replica knows; `active` when it is this one and proposals are welcome. */
+  /** The coordinator, as far as this replica knows. `active`: it is this replica, and it takes proposals. */
   | { readonly kind: "coordination"; readonly coordinator: Address | null; readonly ballot: Ballot; readonly active: boolean }
-  /** Give way is done (or was given up): the ballot is retired, or another coordinates. */
+  /** The handover has finished or was abandoned. */
   | { readonly kind: "handoverDone"; readonly successor: Address | null }
-  /** What came of a change: decided at `slot` (0: nothing had to be changed), or not, for a reason that a person can act upon. `isOpen`: it may have been made, or may be yet. */
+  /**
+   * The outcome of a change: decided at `slot` (0: nothing had to change), or refused with a reason for the operator. `isOpen`: the outcome
+   * is unknown, so the change may have been made or may still be.
+   */
   | { readonly kind: "changeDone"; readonly id: number; readonly slot: Slot; readonly refusal: string | null; readonly isOpen: boolean }
   /** A server not known before: open a stream to it. The peers that are known at the start are dialled anyway. */
   | { readonly kind: "dial"; readonly address: Address }
-  /** It is no member and has not been heard for long: close the stream to it, and dial it no more. */
+  /** Close the stream to a long-silent server that is not a member, and stop dialling it. */
   | { readonly kind: "forget"; readonly address: Address }
   /** A server that joins needs a snapshot, and this one has none yet: take one now. */
   | { readonly kind: "takeSnapshot" }
   /** Send chunk `chunk` of our snapshot at `index` to `to` as a SnapshotChunk with this header. */
   | { readonly kind: "sendChunk"; readonly to: Destination; readonly header: Header; readonly index: Slot; readonly chunk: number }
-  /** Begin to receive a snapshot: what was received of any other is discarded. */
+  /** Start receiving a snapshot, and discard any other that is partly received. */
   | { readonly kind: "receiveSnapshot"; readonly meta: SnapshotMeta }
   /** Store this chunk and sync it, then report `chunkStored`. */
   | { readonly kind: "storeChunk"; readonly index: Slot; readonly chunk: number; readonly bytes: Uint8Array }
@@ -89,13 +92,13 @@ export type Effect =
   | { readonly kind: "loadSnapshot"; readonly meta: SnapshotMeta }
   /** Log entries up to `slot` are not needed any more (a trim record was persisted before). */
   | { readonly kind: "trim"; readonly slot: Slot }
-  /** Deliver a tick at `at` (or soon after): something is due before the next regular one. A later wake replaces no earlier one. */
+  /** Deliver a tick at `at` (or soon after): something is due before the next regular one. It does not cancel earlier wakes. */
   | { readonly kind: "wake"; readonly at: Micros }
   /** Something a person should read, once: founding progress, a refused peer, a wiped disk. `code` is stable, `text` a sentence. */
   | { readonly kind: "notice"; readonly level: "info" | "warn" | "error"; readonly code: string; readonly text: string }
-  /** This replica was removed for good: its clients should turn to others. A `halt` follows, once what it owes is said. */
+  /** This replica was removed for good: its clients should turn to others. A `halt` follows, once its last replies are sent. */
   | { readonly kind: "leaving" }
-  /** Nobody may rely on this replica's disk (PROTOCOL §6): it has no effect any more, and no client may be answered from its state. */
+  /** This replica's disk cannot be trusted (PROTOCOL §6). The replica stops, and no client may be answered from its state. */
   | { readonly kind: "quarantined"; readonly text: string }
   /** This replica was removed for good: its server ends when the requests under way are answered. */
   | { readonly kind: "halt"; readonly text: string };

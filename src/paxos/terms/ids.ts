@@ -1,4 +1,4 @@
-/** The names of things in the protocol, branded so that none is taken for another. Only the constructors here may use `as`. */
+/** The protocol's identifiers, branded so that they cannot be confused. Only the constructors here may use `as`. */
 import { parseAddress } from "../../base/address.js";
 import { assert } from "../../base/assert.js";
 import type { Brand } from "../../base/brand.js";
@@ -12,7 +12,7 @@ export type Slot = Brand<number, "Slot">;
 export type Address = Brand<string, "Address">;
 /** 64 random bits drawn at founding. */
 export type ClusterId = Brand<bigint, "ClusterId">;
-/** 128 random bits drawn with the empty disk, in hexadecimal: which disk life this is. */
+/** 128 random bits, in hexadecimal, drawn when an empty disk is first used. */
 export type DiskId = Brand<string, "DiskId">;
 /** Microseconds of the server's own monotonic clock, an integer; comparable only within one process life. */
 export type Micros = number;
@@ -21,15 +21,15 @@ export type Micros = number;
 export type Lineage = { readonly number: number; readonly random: bigint };
 
 /**
- * Above every number of its kind that a cluster comes to. A message that names a higher one is malformed: what follows from it, such as
- * the next slot, must be a safe integer too. Ids and boot counts share one number in `lifeOf`.
+ * Upper bounds that no real cluster reaches. A message that exceeds one is malformed, because derived numbers, such as the next slot, must
+ * be safe integers too. `lifeOf` packs an id and a boot count into one number.
  */
 export const SLOTS_END = 2 ** 52;
 export const REPLICA_IDS_END = 2 ** 21;
 export const BOOTS_END = 2 ** 32;
 export const EPOCHS_END = 2 ** 32;
 
-/** Sender of a message that has no ReplicaId yet. */
+/** The id of a new server, which has not been assigned a ReplicaId yet. */
 export const UNASSIGNED = 0 as ReplicaId;
 export const SLOT_ZERO = 0 as Slot;
 export const NO_CLUSTER = 0n as ClusterId;
@@ -55,7 +55,7 @@ export function address(value: string): Address {
   return value as Address;
 }
 
-/** An address that another server names: it is dialled, so it must be one. Throws MalformedBytes. */
+/** Validates an address received from a peer, because we will dial it. Throws MalformedBytes. */
 export function dialledAddress(text: string): Address {
   const parsed = parseAddress(text);
   if ("problem" in parsed) {

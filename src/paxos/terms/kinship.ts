@@ -1,14 +1,14 @@
 /**
- * Whether two belong together: of one cluster, and of one lineage of it. A forced recovery begins a new lineage (PROTOCOL §4.7); two
- * recoveries made apart have the same number, and only their random parts tell them apart. This is the one place that compares:
- * what is not `same` is never counted, and is told why.
+ * Decides whether two servers belong to the same cluster and lineage; no other code compares these. A forced recovery starts a new lineage
+ * (PROTOCOL §4.7). Two independent recoveries get the same number and differ only in their random parts. A server that is not `same` is
+ * never counted, and is told why.
  */
 import type { ClusterId, Lineage } from "./ids.js";
 
-/** What a message, a peer's Hello or a data directory says of where it belongs. */
+/** The cluster and lineage that a message, a Hello or a data directory belongs to. */
 export type Origin = { readonly clusterId: ClusterId; readonly lineage: Lineage };
 
-/** How the other one is related to us. older: of a lineage that a recovery left behind. newer: a recovery left ours behind. rival: recovered apart from ours. */
+/** How another server relates to us. older: it predates our recovery. newer: we predate its recovery. rival: recovered independently. */
 export type Kinship = "same" | "otherCluster" | "older" | "newer" | "rival";
 
 export function kinshipOf(own: Origin, other: Origin): Kinship {
@@ -25,7 +25,7 @@ const WIPE =
   "Stop it, set its data directory aside, and start it again with an empty one: it joins by itself. " +
   "Only if recoveries were made apart from each other it may be the branch that is to go on: choose before you do.";
 
-/** Why the server at `address` is turned away, and what to do, for people; null for one that is not. `self`: the server that says so. */
+/** Explains why the server at `address` is turned away, and the remedy; null if it is not. `self` is our own address. */
 export function kinshipText(kinship: Kinship, self: string, address: string): string | null {
   switch (kinship) {
     case "same":

@@ -1,6 +1,6 @@
 /**
- * Every message between replicas, with a sentence for each field (PROTOCOL §1.3). The split into pledges and notices at
- * the end is the rule of durability made a type: a pledge speaks of our own disk and can leave only behind its record.
+ * Every message between replicas, with a sentence for each field (PROTOCOL §1.3). The split into pledges and notices, at the end, enforces
+ * the rule of durability: a pledge makes a claim about our disk, and is sent only after its record is synced.
  */
 import type { Hash64 } from "../../base/hash64.js";
 import { BALLOT_ZERO, type Ballot } from "./ballot.js";
@@ -22,23 +22,23 @@ export type Header = {
 };
 
 /**
- * How a disk was when a life on it began. A peer that heard the lives before can tell by it whether the disk went back in time
- * (PROTOCOL §6).
+ * The state of a disk at the start of a life (one run of the process). A peer that knew earlier lives uses it to detect a disk that was
+ * rolled back (PROTOCOL §6).
  */
 export type Beginning = {
   /** The random number that names this start. */
   readonly start: number;
-  /** That of the start before; 0 where it is not known. */
+  /** The number of the previous start; 0 if unknown. */
   readonly startBefore: number;
   /** The highest slot that the disk held a value for. */
   readonly held: Slot;
   readonly promised: Ballot;
 };
 
-/** Of a disk that holds nothing, in a life without a number. */
+/** The Beginning of an empty disk, without a start number. */
 export const EMPTY_BEGINNING: Beginning = { start: 0, startBefore: 0, held: SLOT_ZERO, promised: BALLOT_ZERO };
 
-/** What a disk said of itself: how often it was started, the number of the last start, the highest slot that it held, and its promise. */
+/** A peer's record of a disk: its boot count, its last start number, the highest slot that it held, and its promise. */
 export type DiskMemory = Omit<Beginning, "startBefore"> & { readonly diskId: DiskId; readonly boot: number };
 
 /** First on every connection, and again when the sender gets an identity. */
@@ -59,7 +59,7 @@ export type Hello = {
   readonly highestRound: number;
 };
 
-/** "`decided` is decided, and chain(decided) = chain, says the coordinator of `ballot`." */
+/** The coordinator of `ballot` announces that all slots up to `decided` are decided, and hash to `chain`. */
 export type InformPart = { readonly ballot: Ballot; readonly decided: Slot; readonly chain: Hash64 };
 
 /** All-to-all liveness; from a coordinator also the read-index round and the renewal of grants. */
@@ -104,11 +104,11 @@ export type Pong = {
   readonly decided: Slot;
   readonly hears: readonly ReplicaId[];
   readonly highestRound: number;
-  /** The sender's own. */
+  /** The state of the sender's disk. */
   readonly disk: DiskState;
-  /** Clients watch the sender: it wants to hear at once what is decided. */
+  /** The sender has watching clients, so it wants to be told of decisions at once. */
   readonly isEager: boolean;
-  /** The slot that the Ping named, and the sender's chain there; null where it named none, or one that the sender does not know. */
+  /** The slot that the Ping named, and the sender's chain there; null if it named no slot, or one that the sender does not hold. */
   readonly compared: { readonly slot: Slot; readonly chain: Hash64 } | null;
 };
 
@@ -146,13 +146,17 @@ export type Accepted = {
   readonly kind: "accepted";
   readonly ballot: Ballot;
   readonly slots: readonly Slot[];
-  /** As in the sender's Hello: says in which life its disk had them. */
+  /** The sender's boot count, as in its Hello. It identifies the life in which the disk held these slots. */
   readonly boot: number;
 };
 
 /**
- * Refusal of a Prepare or Propose of `ballot`. ballot: a higher promise; granted: another coordinator holds the grant; noSpace: the disk
- * is full; behind: the slot is too far above our decided slot; failing: the fail_rate option, means nothing about our state.
+ * Why a Prepare or Propose was refused.
+ * - ballot: a higher ballot is promised.
+ * - granted: another coordinator holds the grant.
+ * - noSpace: the disk is full.
+ * - behind: the slot is too far above our decided slot.
+ * - failing: the fail_rate option refused it, which says nothing about our state.
  */
 export type NackReason = "ballot" | "granted" | "noSpace" | "behind" | "failing";
 export type Nack = {
@@ -180,7 +184,7 @@ export type CatchUpReply = {
   readonly highestRound: number;
 };
 
-/** What a snapshot is: the state after `index`. The same record describes it on disk, on the wire and in the core. */
+/** Describes a snapshot of the state after `index`. The same record is used on disk, on the wire and in the core. */
 export type SnapshotMeta = {
   readonly index: Slot;
   /** chain(index). */
@@ -242,7 +246,7 @@ export type ReadIndexReply = {
 /** The sender has retired `ballot`; the receiver may take over at once, naming it. */
 export type Handover = { readonly kind: "handover"; readonly ballot: Ballot };
 
-/** Names the first configuration to a new server that it lists. */
+/** Gives the first configuration to a new server that is listed in it. */
 export type Genesis = {
   readonly kind: "genesis";
   readonly clusterId: ClusterId;
@@ -251,7 +255,7 @@ export type Genesis = {
 };
 export type GenesisAck = { readonly kind: "genesisAck"; readonly clusterId: ClusterId };
 
-/** From a new server that was told that the cluster exists without it, or passed on to the coordinator by the member that it asked. */
+/** A new server asks to join an existing cluster. A member that receives it forwards it to the coordinator. */
 export type Join = { readonly kind: "join"; readonly address: Address; readonly diskId: DiskId; readonly electable: boolean };
 
 /**
@@ -266,7 +270,10 @@ export type JoinReply = {
   readonly listed: boolean;
 };
 
-/** An operator's wish, passed on to the coordinator. `life` and `id` name the request in the life of the sender, and come back with the answer. */
+/**
+ * An operator's request, passed on to the coordinator. `life` and `id` name the request in the life of the sender, and come back with the
+ * answer.
+ */
 export type Change = { readonly kind: "change"; readonly life: number; readonly id: number; readonly change: MembershipChange };
 
 /** slot: where the change was decided, 0 where nothing had to be changed. refusal: why it was not, in a sentence. */
@@ -278,7 +285,7 @@ export type ChangeReply = {
   readonly refusal: string | null;
 };
 
-/** What the sender remembers of the receiver's disk, of which the receiver's Hello lacks something. */
+/** The sender's record of the receiver's disk. It is sent when the receiver's Hello shows that the disk has lost some of it. */
 export type Reminder = { readonly kind: "reminder" } & DiskMemory;
 
 /** "My durable decided slot covers the configuration entry at `slot`" (PROTOCOL §4.2). */
@@ -320,6 +327,6 @@ export type MembershipChange =
   | { readonly kind: "promote"; readonly replica: ReplicaId }
   /** A member leaves for good: its vote, if it has one, and its place in the roster. */
   | { readonly kind: "remove"; readonly replica: ReplicaId }
-  /** A voter becomes an observer, and stays electable: what the autopilot does with one that is unheard or unfit. */
+  /** A voter becomes an observer and stays electable. The autopilot does this to a silent or unfit voter. */
   | { readonly kind: "suspend"; readonly replica: ReplicaId }
   | { readonly kind: "moveTieBreak"; readonly replica: ReplicaId };

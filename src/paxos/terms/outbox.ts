@@ -1,6 +1,6 @@
 /**
- * Collects the effects of one step in the order in which they must run. The only place that hands out an lsn, fixes a
- * header, or applies a record: a pledge can be put nowhere but behind the records it speaks of.
+ * Collects the effects of one step in the order in which they must run. Only this file assigns an lsn (log sequence number), fixes a header
+ * or applies a record, so a pledge always follows the records that it depends on.
  */
 import type { Effect, PledgeSend } from "./effect.js";
 import type { Address } from "./ids.js";
@@ -16,14 +16,14 @@ export function headerOf(state: ReplicaState): Header {
   return { clusterId, lineage, from: replica, epoch: state.configurations.at(-1)?.configuration.epoch ?? 0 };
 }
 
-/** Whether the identity that a message would leave under is on disk. */
+/** Whether the identity that our messages carry is on disk. */
 export function isNamed({ founding, persistedLsn }: ReplicaState): boolean {
   return founding.identityLsn === null || founding.identityLsn <= persistedLsn;
 }
 
 /**
- * Sends a notice, unless the identity it would speak under is not synced yet: the first message under a ReplicaId comes after
- * its record (PROTOCOL §1.8), and every notice is said again or asked for again.
+ * Sends a notice, or drops it if our identity is not synced yet: no message may use a ReplicaId before its record is on disk
+ * (PROTOCOL §1.8). Dropping is safe, because every notice is repeated or requested again.
  */
 export function send(state: ReplicaState, out: Outbox, to: readonly Address[], message: Notice): void {
   if (to.length > 0 && isNamed(state)) {
@@ -47,7 +47,7 @@ export function persist(
   for (const record of all) {
     applyRecord(state.durable, record);
   }
-  // The header is made after the records: a pledge behind an identity record speaks under that identity.
+  // Build the header after applying the records, so that a pledge that follows an identity record carries that identity.
   const header = headerOf(state);
   const thenSend: PledgeSend[] = pledges.filter(({ to }) => to.length > 0).map(({ to, message }) => ({ to, header, message }));
   state.lsn++;
@@ -66,7 +66,7 @@ function payloadBytes(records: readonly WalRecord[]): number {
   return bytes;
 }
 
-/** Tells a person, once per code and subject. */
+/** Emits a log line for the operator, once per code and text. */
 export function notice(state: ReplicaState, out: Outbox, level: "info" | "warn" | "error", code: string, text: string): void {
   const key = `${code} ${text}`;
   if (!state.noticed.has(key)) {

@@ -1,7 +1,7 @@
 /**
- * What a replica writes to its log, and the one function that changes durable state. Running applies a record when it is
- * handed to the disk, recovery applies what it reads back: the same function, so that a restart cannot differ from a life
- * without one. Nothing else may write to `Durable`.
+ * The records of a replica's log, and the one function that changes durable state. A running replica applies each record when it hands it
+ * to the disk, and recovery applies the records that it reads back. Both use `applyRecord`, so a restart reaches the same state. Nothing
+ * else may write to `Durable`.
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { type Hash64, ZERO_HASH } from "../../base/hash64.js";
@@ -45,13 +45,13 @@ export type WalRecord =
   | { readonly kind: "snapshotInstalled"; readonly meta: SnapshotMeta }
   /** Entries up to `slot` are dropped; chain(slot) = chain, configuration governs slot + 1. */
   | { readonly kind: "trim"; readonly slot: Slot; readonly chain: Hash64; readonly configuration: Configuration }
-  /** What this disk holds after `slot` is wrong: nobody may rely on it any more (PROTOCOL §6). */
+  /** The data on this disk after `slot` is wrong, and the disk must not be trusted again (PROTOCOL §6). */
   | { readonly kind: "quarantine"; readonly slot: Slot; readonly cause: QuarantineCause };
 
-/** state, log: it differs from a majority's. past: the disk went back in time, and lacks what it promised or accepted. */
+/** state, log: the state or the log differs from a majority's. past: the disk was rolled back, and lacks what it promised or accepted. */
 export type QuarantineCause = "state" | "log" | "past";
 
-/** What an acceptor holds for a slot. */
+/** The proposal that an acceptor has accepted for a slot. */
 export type AcceptedEntry = { readonly ballot: Ballot; readonly batch: Batch };
 
 /** Everything that survives a crash (PROTOCOL §1.2). Read it anywhere; change it through `applyRecord` alone. */
@@ -79,7 +79,7 @@ export type Durable = {
   trimmedChain: Hash64;
   /** Null until there is an identity. */
   trimmedConfiguration: Configuration | null;
-  /** The slot after which this disk was found to be wrong, for ever, and how; 0: it never was. */
+  /** The slot after which this disk was found to be wrong, and the cause; 0 if it is not quarantined. Never reset. */
   quarantinedAt: Slot;
   quarantineCause: QuarantineCause;
 };

@@ -1,6 +1,6 @@
 /**
- * Everything one replica knows, as one value: what is on its disk (`durable`, changed by `applyRecord` alone) and what a
- * crash forgets. The modules beside this one are functions over it; none of them keeps anything of its own.
+ * The whole state of one replica as one value: the durable part, which only `applyRecord` changes, and the part that a crash loses. The
+ * other modules are functions over this value and keep no state of their own.
  */
 import { assert } from "../../base/assert.js";
 import { type Hash64, ZERO_HASH } from "../../base/hash64.js";
@@ -35,7 +35,7 @@ import {
 } from "./message.js";
 import { type Durable, emptyDurable } from "./record.js";
 
-/** How a replica is told to behave. Times in milliseconds, sizes in bytes. */
+/** A replica's settings. Times in milliseconds, sizes in bytes. */
 export type ReplicaOptions = {
   /** Our Paxos address, as the lists name it. */
   readonly address: Address;
@@ -45,33 +45,33 @@ export type ReplicaOptions = {
   readonly list: readonly Address[];
   /** Seeds the replica's generator; from true randomness outside tests. */
   readonly seed: number;
-  /** h: rhythm of the all-to-all Ping. Default 100. */
+  /** h: interval of the all-to-all Ping. Default 100. */
   readonly pingMs: number;
   /** L: how long a grant lasts. Default 600. */
   readonly grantMs: number;
-  /** S: a peer silent for so long is suspected. Default 600. */
+  /** S: a peer silent for this long is suspected. Default 600. */
   readonly suspectMs: number;
   /** W: undecided proposals at most, slots and bytes. Defaults 64 and 8 MiB. */
   readonly windowSlots: number;
   readonly windowBytes: number;
-  /** What the log keeps below the snapshot for replicas that lag. Defaults 10,000 slots and 64 MiB. */
+  /** How much log is kept below the snapshot for replicas that lag. Defaults 10,000 slots and 64 MiB. */
   readonly keepSlots: number;
   readonly keepBytes: number;
-  /** T: a voter unheard or unfit for so long is made an observer; 0 leaves that to the operator. Default 5,000. */
+  /** T: a voter unheard or unfit for this long is made an observer; 0 leaves that to the operator. Default 5,000. */
   readonly removeAfterMs: number;
-  /** An electable observer that was fit for so long is made a voter again; doubles with each time it lost its vote. Default 3,000. */
+  /** An electable observer that was fit for this long is made a voter again; doubles with each time it lost its vote. Default 3,000. */
   readonly stableMs: number;
-  /** The autopilot leaves at least so many voters. Default 1. */
+  /** The autopilot never reduces the voters below this number. Default 1. */
   readonly minVoters: number;
-  /** Members of a cluster that this server joins where its disk is empty; then it founds none. `list` is this server alone. */
+  /** Members of the cluster to join if our disk is empty. A server that joins never founds a cluster, and its `list` holds only itself. */
   readonly join: readonly Address[];
-  /** Whether, joining, it asks to be made a voter when it has caught up. */
+  /** Whether a joining server asks to become a voter once it has caught up. */
   readonly electable: boolean;
 };
 
 type Changing<T> = { -readonly [K in keyof T]: T[K] };
 
-/** What is known of another server. Durations and times are microseconds of our clock; NEVER where it did not happen. */
+/** Our knowledge of another server. Durations and times are microseconds of our clock, or NEVER if the event has not happened. */
 export type Peer = {
   readonly address: Address;
   /** The Hello of its newest life that reached us, and the identity that Hello came under. */
@@ -79,17 +79,17 @@ export type Peer = {
   replica: ReplicaId;
   clusterId: ClusterId;
   lineage: Lineage;
-  /** Its disk is not the one this identity belongs to, or it went back in time: it is never counted. */
+  /** It belongs to another cluster or lineage, or its disk was rolled back. It is never counted. */
   foreign: boolean;
-  /** Its log went another way than ours, as the last comparison said: it is not counted. */
+  /** The last comparison showed that its log has diverged from ours. It is not counted. */
   contradicts: boolean;
-  /** What the disks at this address said of themselves; `said` is that of the disk of `hello`. */
+  /** Our records of the disks seen at this address. `said` is the record of the disk that `hello` names. */
   readonly disks: Map<DiskId, Changing<DiskMemory>>;
   said: Changing<DiskMemory> | null;
-  /** The numbers of the lives that spoke from there, the newest last, and that of a former one that was heard again; 0 without one. */
+  /** The start numbers seen at this address, newest last. `goesOn` is that of an earlier life that was heard again, or 0. */
   readonly starts: Set<number>;
   goesOn: number;
-  /** Its last Hello lacks something of `memory`, or is of an older life: since when, and whether it cannot just be late. */
+  /** Set if its last Hello lacks part of `memory` or comes from an earlier life. `isSure`: the Hello cannot merely be late. */
   wentBack: { readonly since: Micros; readonly isSure: boolean; readonly memory: DiskMemory } | null;
   /** Its process is gone: the connection closed and a new one was refused. */
   gone: boolean;
@@ -98,36 +98,36 @@ export type Peer = {
   lastHeard: Micros;
   lastPong: Micros;
   decided: Slot;
-  /** As it said last. */
+  /** As reported in its last Pong. */
   disk: DiskState;
-  /** It wants to hear at once what is decided, as it said last. */
+  /** Its last Pong asked to be told of decisions at once. */
   isEager: boolean;
   /** Smoothed time from a Ping to its Pong. */
   roundTrip: Micros;
   /** Smoothed time from a Propose to its Accepted, the peer's sync included. */
   acceptTime: Micros;
-  /** Sending time of our newest Ping that it answered okFor our ballot. */
+  /** When we sent the newest Ping whose Pong supported our ballot. */
   okSentAt: Micros;
-  /** When what it owes (Promise or Accepted) is asked for again, and the wait after that. */
+  /** When its unanswered Prepare or Proposes are resent, and the wait after that. */
   resendAt: Micros;
   resendWait: Micros;
   /** Slots it refused with Nack(failing) (slot 0: the Prepare), and when they are asked for again. */
   readonly failing: Set<Slot>;
   failingAt: Micros;
   failingWait: Micros;
-  /** Since when it was asked to accept something without any answer; null when it owes none. Kept when slots are decided without it. */
+  /** Since when it has left our Proposes unanswered, even if they were decided without it; null if it has answered. */
   owesSince: Micros | null;
   /** Our newest Ping that it answered. */
   pongSeq: number;
-  /** Whom it heard, as its answer to that said. */
+  /** The replicas that it hears, as reported in that Pong. */
   hears: readonly ReplicaId[];
-  /** From which slot on it was asked for decided entries, while it owes the answer. It may be asked anew, and others meanwhile. */
+  /** The first slot of our unanswered CatchUp to it. We may ask it again, or ask others, in the meantime. */
   asked: Slot | null;
-  /** Slots that it did not know at its last Pong although they were decided here a rhythm of Pings before. */
+  /** How many slots it lacked at its last Pong, of those decided here one Ping interval earlier. */
   lag: number;
 };
 
-/** What the coordinator's autopilot saw of one member, see autopilot.ts; null while it is not so. */
+/** The autopilot's observations of one member (autopilot.ts). Each time is null while its condition does not hold. */
 export type Watched = {
   absentSince: Micros | null;
   unfitSince: Micros | null;
@@ -138,7 +138,7 @@ export type Watched = {
 export const NEVER: Micros = Number.NEGATIVE_INFINITY;
 export const NOT_DUE: Micros = Number.POSITIVE_INFINITY;
 
-/** What an acceptor owes the owner of `ballot`: to refuse other replicas' Prepares for a while (PROTOCOL §2.2). */
+/** An acceptor's commitment to the owner of `ballot` to refuse other replicas' Prepares for a while (PROTOCOL §2.2). */
 export type Grant = { readonly owner: ReplicaId; readonly ballot: Ballot; until: Micros; hardUntil: Micros };
 
 /** One acceptor's answers to our Prepare: the newest complete one counts, a newer one may be coming in. */
@@ -174,39 +174,39 @@ export type Coordinator = {
   readonly configuration: Configuration;
   /** Values found in phase 1 that still wait for a place in the window, in slot order from nextSlot on. */
   readonly adopted: Batch[];
-  /** M: reads wait until this is decided (PROTOCOL §1.4, step 5). */
+  /** The highest slot reported in phase 1 (M). Reads wait until it is decided (PROTOCOL §1.4, step 5). */
   readonly recovered: Slot;
   nextSlot: Slot;
   readonly proposals: Map<Slot, Proposal>;
-  /** The last one proposed, decided or not: a voter that never answered it is asked again even when nothing is open any more. */
+  /** The latest proposal, decided or not. It is resent to a voter that never answered it, even when nothing is undecided. */
   newest: Proposal | null;
   proposedBytes: number;
   /** A configuration entry was proposed: nothing may follow it in this ballot. */
   isClosed: boolean;
-  /** The decided slot moved, and no Propose or Ping has said so yet: when an Inform goes by itself. */
+  /** When to send a separate Inform, if no Propose or Ping has announced the new decided slot by then. */
   informDue: Micros;
   lastProgress: Micros;
   /** asked: somebody waits to hear that it is done. */
   handover: { readonly successor: Address | null; readonly deadline: Micros; readonly asked: boolean } | null;
 };
 
-/** A wish to change the configuration that waits for its turn, or for the coordinator's answer. Idempotent: asking twice changes nothing twice. */
+/** A membership change that waits for its turn or for the coordinator's reply. Requests are idempotent. */
 export type ChangeRequest = {
-  /** Of the asker: this server (null), or another with the life that asked; a Join has none to answer. */
+  /** The requesting server and its life; null for this server. A Join has life 0 and gets no ChangeReply. */
   readonly from: { readonly address: Address; readonly life: number } | null;
   readonly id: number;
   readonly change: MembershipChange;
-  /** When it is given up with the reason why it had to wait. */
+  /** When the request fails, with the reason for its wait. */
   readonly deadline: Micros;
-  /** When a coordinator was asked last, or this one proposed it; NEVER: nothing can have come of it. */
+  /** When it was last forwarded or proposed. NEVER means that it cannot have taken effect. */
   askedAt: Micros;
   /** The coordinator that was asked, and owes the answer. */
   askedOf: Address | null;
 };
 
-/** What is known of the newest configuration beyond the log. */
+/** The membership state that is not in the log. */
 export type Membership = {
-  /** The configuration whose consequences were drawn, to see when it changes; null without an identity. */
+  /** The last configuration that we reacted to, kept to detect a change; null without an identity. */
   noted: Configuration | null;
   /** The replicas that said that their durable decided slot covers the newest entry. Ours does once `lsn` is synced. Coordinator only. */
   settling: { readonly slot: Slot; readonly lsn: number; readonly since: Micros; readonly acks: Set<ReplicaId>; isDone: boolean } | null;
@@ -214,12 +214,12 @@ export type Membership = {
   changedAt: Micros;
   /** How often each member lost its vote lately, and when it got it back: a flapping one waits longer each time. */
   readonly flaps: Map<ReplicaId, { times: number; votesSince: Micros | null }>;
-  /** By id, never by address: two members may have one, and only the newer of them speaks. Coordinator only. */
+  /** Keyed by id, because two members can share an address. Coordinator only. */
   readonly watched: Map<ReplicaId, Watched>;
   requests: ChangeRequest[];
   /** The request whose entry is proposed and not yet decided. */
   proposed: ChangeRequest | null;
-  /** This replica was removed for good: since when it knows, and whether the others can do without it: it stops then, not before. */
+  /** Set once this replica learns of its removal. It stops only when the removal is settled. */
   removal: { since: Micros; isSettled: boolean } | null;
 };
 
@@ -230,9 +230,9 @@ export type Receiving = {
   next: number;
   readonly stored: Set<number>;
   loading: boolean;
-  /** The source fell silent, any usable offer may take its place. */
+  /** The source has gone silent, so any usable offer may replace it. */
   stalled: boolean;
-  /** Since the last chunk the source was asked what it has now. */
+  /** The source was asked for a new offer since the last chunk. */
   isAskedAnew: boolean;
   at: Micros;
   /** How long the source may be silent before it is asked again. */
@@ -259,7 +259,7 @@ export type ReplicaState = {
   now: Micros;
   started: boolean;
   durable: Durable;
-  /** How our disk was when this life began. */
+  /** The state of our disk at the start of this life. */
   beginning: Beginning;
   /** The last lsn handed out, and the last one known to be synced. */
   lsn: number;
@@ -271,7 +271,7 @@ export type ReplicaState = {
   /** How long a sync takes lately: candidates on slow disks are given time for theirs. */
   syncTime: Micros;
   spaceLow: boolean;
-  /** Clients watch this server, and wait to hear what is decided. */
+  /** This server has watching clients, so it wants to learn of decisions at once. */
   isEager: boolean;
 
   /** D: everything up to here is decided, and was handed out for applying. */
@@ -291,7 +291,7 @@ export type ReplicaState = {
   nextHelloAt: Micros;
   /** Sending times of recent Pings, by seq. */
   readonly pingsSent: Map<number, Micros>;
-  /** The slots decided when the Ping of the present rhythm was sent, and one rhythm before: a peer that knows that much does not lag. */
+  /** The decided slot at the start of this Ping interval and of the previous one. A peer that has reached the latter does not lag. */
   rhythm: { at: Micros; decided: Slot; decidedBefore: Slot };
   replyCounter: number;
 
@@ -299,13 +299,13 @@ export type ReplicaState = {
   election: { waitUntil: Micros; attempts: number; coordinatorGone: boolean; preVote: PreVote | null };
   candidate: Candidate | null;
   coordinator: Coordinator | null;
-  /** What the last `coordination` effect said. */
+  /** The content of the last `coordination` effect. */
   announced: { coordinator: Address | null; ballot: Ballot; active: boolean };
   wakeAt: Micros;
 
   /** The newest inform that could not be followed yet. */
   remembered: InformPart | null;
-  /** Others know more than D is, since when D last moved. */
+  /** Set while peers are ahead: our decided slot, and since when it has not advanced. */
   lagging: { readonly decided: Slot; readonly since: Micros } | null;
   catchUp: {
     asked: { readonly peer: Address; readonly at: Micros } | null;
@@ -319,7 +319,7 @@ export type ReplicaState = {
   };
 
   readonly reads: {
-    /** Reads of this server: the slot they must see once known, and when the coordinator was asked, and which. */
+    /** Local reads: the slot that each must see, once known, and which coordinator was asked for it and when. */
     readonly local: Map<number, { index: Slot | null; askedAt: Micros; askedOf: Address | null }>;
     queue: ReadRequest[];
     readonly rounds: Map<number, ReadRound>;
@@ -332,7 +332,7 @@ export type ReplicaState = {
     readonly holders: Set<ReplicaId>;
     /** Our own identity record; Genesis is sent once it is synced. */
     identityLsn: number | null;
-    /** A cluster exists that does not know this disk yet, as `via` said: this new server asks to join it. */
+    /** Set when `via` has reported a cluster that does not list this disk. This new server then asks to join it. */
     joining: { readonly via: Address; readonly listed: boolean } | null;
   };
   readonly membership: Membership;
@@ -345,7 +345,7 @@ export type ReplicaState = {
   previousSnapshot: SnapshotMeta | null;
   /** Checkpoints of others at the same slot that differ from ours. */
   readonly disagreeing: Map<ReplicaId, NonNullable<ReplicaState["checkpoint"]>>;
-  /** The newest question for the others' chains, our own at that slot, and the answers (log-comparison.ts). */
+  /** The newest log comparison: its slot, our chain there, and the peers' replies (log-comparison.ts). */
   comparison: {
     readonly at: Micros;
     readonly slot: Slot;
@@ -463,7 +463,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
   };
 }
 
-/** Milliseconds as the core counts time. */
+/** Converts milliseconds to the core's unit of time. */
 export function micros(millis: number): Micros {
   return millis * 1000;
 }

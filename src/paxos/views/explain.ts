@@ -1,4 +1,6 @@
-/** Sentences for people about who founds, joins and was removed. Changes nothing, and no rule may ask it. */
+/**
+ * Explanations of founding, joining and removal, for operators. They must never change the state, and no rule may depend on their wording.
+ */
 
 import { currentConfiguration } from "../safety/log.js";
 import { allPeers, hasIdentity } from "../safety/peers.js";
@@ -17,7 +19,7 @@ export function sorted(list: readonly Address[]): Address[] {
 export function listDifference(state: ReplicaState, hello: Hello): string | null {
   const { list, join } = state.options;
   if (join.length > 0 || hello.list.length === 0) {
-    return null; // who joins has no list: the roster will be its truth
+    return null; // a joining server has no list: it will use the roster
   }
   const onlyOurs = sorted(list.filter((listed) => !hello.list.includes(listed)));
   const onlyTheirs = hello.list.filter((listed) => !list.includes(listed));
@@ -48,7 +50,7 @@ export function turnedAwayText(state: ReplicaState, peer: Peer): string | null {
     : null;
 }
 
-/** What is wrong with a peer as its last Hello shows it, in sentences: another list, another cluster, another disk. */
+/** Warnings about a peer whose last Hello shows another list, another cluster or another disk. */
 export function peerWarnings(state: ReplicaState, peer: Peer): string[] {
   const { hello, address } = peer;
   if (hello === null) {
@@ -76,7 +78,7 @@ export function peerWarnings(state: ReplicaState, peer: Peer): string[] {
   return warnings;
 }
 
-/** What an empty disk at the door of a cluster waits for, and what to do; null if it knows of none. */
+/** Explains what a joining server is waiting for, and what to do; null if it knows of no cluster. */
 export function joiningText(state: ReplicaState): string | null {
   const { joining } = state.founding;
   if (joining === null || hasIdentity(state)) {
