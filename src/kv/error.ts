@@ -1,6 +1,6 @@
 /**
- * What the state machine refuses, as values: a refusal is an ordinary, replicated result and never an exception. Each kind
- * has etcd's text where etcd has the case; kinds are numbered for the codec and never renumbered.
+ * The state machine's refusals. A refusal is an ordinary, replicated result and never an exception. Each kind has etcd's text where etcd
+ * has the case; kinds are numbered for the codec and never renumbered.
  */
 import { MalformedBytes } from "../base/bytes.js";
 
@@ -27,7 +27,7 @@ export type KvErrorKind =
   | "lease-ttl-too-large"
   | "too-many-leases";
 
-/** A refusal. `limit` and `size` say what was exceeded and by what, where that is the reason; else both are 0. */
+/** A refusal. If a limit was exceeded, `limit` and `size` give that limit and the actual size; otherwise both are 0. */
 export type KvError = { readonly kind: KvErrorKind; readonly limit: number; readonly size: number };
 
 /** Position is the number in the codec: only add at the end. */

@@ -1,6 +1,6 @@
 /**
- * The port of the state machine: what `server/` may ask of it, whatever engine is behind. `store.ts` has the one in memory.
- * Everything is synchronous and deterministic in the log; only where memory lies depends on when `maintain` is called.
+ * The interface that `server/` uses for the state machine; `store.ts` is the in-memory implementation. Everything is synchronous and
+ * determined by the log. Only the memory layout depends on when `maintain` is called.
  */
 import type { Hash64 } from "../base/hash64.js";
 import type { KvError } from "./error.js";
@@ -8,7 +8,7 @@ import type { Lease, LeaseTable } from "./leases/lease-table.js";
 import type { Found, HistoryEvent, Pair, RangeRequest, RangeResult, Revision, SessionId, TxnRequest, TxnResult } from "./model.js";
 import type { ReplySink } from "./operations/reply.js";
 
-/** A range read in slices, all of it at one revision. One whose revision is compacted meanwhile ends with that error. */
+/** A range read that runs in slices, all at one revision. It fails if that revision is compacted meanwhile. */
 export interface RangeScan {
   /** Works for about `units` microseconds; true when the result is ready. */
   step(units: number): boolean;
@@ -42,8 +42,7 @@ export interface Restore {
 }
 
 /**
- * The history in the order in which it was written. After `next` returned true the fields and `event` are of one event, until the store is
- * called again.
+ * Reads the history in write order. After `next` returns true, the fields and `event` describe one event until the store is called again.
  */
 export interface HistoryReader {
   /** Goes to the next event; false while no further one is visible. */
@@ -56,22 +55,25 @@ export interface HistoryReader {
   readonly bytes: Uint8Array;
   readonly keyFrom: number;
   readonly keyLength: number;
-  /** A copy of the event, and on demand of the pair before it. */
+  /** A copy of the event, with the previous pair if requested. */
   event(withPrevious: boolean): HistoryEvent;
   close(): void;
 }
 
 /**
- * The keys of a range in order, each as it is when the walk comes to it. After `next` returned true the fields are of one key, until the store
- * is called again: `park` the walk before that, and go on with `next`.
+ * Walks the keys of a range in order, showing each as it is when the walk reaches it. After `next` returns true, the fields describe one
+ * key. Call `park` before using the store again, then continue with `next`.
  */
 export interface KeyWalk {
   /** Goes to the next key; false at the end. */
   next(): boolean;
   park(): void;
-  /** "deleted": the history has it still. "none": nothing to be shown, and the rest says nothing; counted, since a million may follow each other. */
+  /**
+   * "deleted": the key is only in the history. "none": skip this entry, whose other fields are invalid. Such entries are returned so that
+   * the caller can bound its work: a million may come in a row.
+   */
   readonly state: "exists" | "deleted" | "none";
-  /** Of the last write to the key. */
+  /** The revision of the last write to the key. */
   readonly revision: number;
   /** Where the key lies: the store's own bytes, never to be written. */
   readonly bytes: Uint8Array;
@@ -81,10 +83,10 @@ export interface KeyWalk {
   readonly lease: bigint;
 }
 
-/** What a key was for a while. Key and value are the store's own bytes. */
+/** One version in a key's history. Key and value are the store's own bytes. */
 export type KeyVersion = { readonly kind: "put"; readonly pair: Pair } | { readonly kind: "delete"; readonly modRevision: Revision };
 
-/** The keys of a lease as they were when this was opened, in no order that means anything. While it is open, history is not reclaimed: close it. */
+/** The keys of a lease as they were when this was opened, in no particular order. While it is open, history is not reclaimed: close it. */
 export interface LeaseKeys {
   /** A copy of the next key; undefined after the last. */
   next(): Uint8Array | undefined;
@@ -101,7 +103,10 @@ export type KvStats = {
   readonly compactedRevision: Revision;
   /** Keys that exist now. */
   readonly keys: number;
-  /** Replicated bytes: every retained version's key, value and overhead, and the leases. What the quota bounds; the same on every replica. */
+  /**
+   * Replicated bytes: every retained version's key, value and overhead, and the leases. The quota limits this number, which is the same on
+   * every replica.
+   */
   readonly dataBytes: number;
   /** The part of `dataBytes` that compacting to the newest revision would free. */
   readonly historyBytes: number;
@@ -126,7 +131,7 @@ export interface KvStore {
    */
   startBatch(slot: number, payload: Uint8Array, sink: ReplySink): void;
   continueBatch(units: number): boolean;
-  /** After MalformedBytes of either: ends the batch where it cannot be read, which is the same command on every replica. */
+  /** Call after either method threw MalformedBytes. Ends the batch at the unreadable command, which is the same on every replica. */
   abandonBatch(slot: number): void;
   /** Whether a batch is under way. */
   readonly busy: boolean;
@@ -144,28 +149,32 @@ export interface KvStore {
     request: RangeRequest,
   ): { readonly revision: Revision; readonly pairs: readonly Pair[]; readonly more: boolean; readonly count: number } | KvError;
   /**
-   * `onPair` gets each pair from within `step`, always in the same object; none before the end where the request sorts. Without it the
-   * result has copies of all pairs.
+   * `onPair` receives each pair during `step`, in a reused object; a sorted request delivers them only at the end. Without `onPair` the
+   * result holds copies of all pairs.
    */
   openRange(request: RangeRequest, onPair?: (pair: Found) => void): RangeScan;
   /** A transaction that cannot write (txn.ts: `mayWrite`), answered from the visible state without a slot. */
   readTxn(txn: TxnRequest): TxnResult | KvError;
   /**
-   * The history from revision `from` on, which is above the compacted revision and at most one above the newest. The reader is void once a
-   * compaction passes what it has yet to read. One that `follows` is not: its events are kept until it has read them. One at a time may.
+   * The history from revision `from` on, which is above the compacted revision and at most one above the newest. The reader becomes invalid
+   * if a compaction overtakes it, unless it `follows`: then its events are kept until it has read them. Only one reader at a time may
+   * follow.
    */
   history(from: number, follows?: boolean): HistoryReader;
 
   /** The keys in [from, rangeEnd). */
   walkKeys(from: Uint8Array, rangeEnd: Uint8Array): KeyWalk;
-  /** What a key was after each revision below `before` that changed it, newest first. To be read before the store is called again. */
+  /** The versions of a key below revision `before`, newest first. Read them before the store is called again. */
   versionsOf(key: Uint8Array, before: number): Iterable<KeyVersion>;
 
   readonly leases: Leases;
-  /** The keys attached to a lease; `most`: no more of them than that. */
+  /** The keys attached to a lease, at most `most` of them. */
   openLeaseKeys(lease: Lease, most?: number): LeaseKeys;
 
-  /** What the client of a session must show. "unseen": no slot applied here has registered it, though one that is decided may have. */
+  /**
+   * The secret that the session's client must present. "unseen": no slot applied here has registered the session, but a decided one may
+   * have.
+   */
   sessionSecret(session: SessionId): Uint8Array | "gone" | "unseen";
 
   /** Reclaims history that was compacted and memory that lies idle, for about `units` microseconds; true when nothing is left to do. */

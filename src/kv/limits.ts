@@ -31,14 +31,14 @@ export const CACHED_REPLY_BYTES_MAX = 64 * MIB;
 
 /** The quota of a store whose quota was never set, in replicated bytes. */
 export const QUOTA_BYTES_DEFAULT = 2 * GIB;
-/** What one version of a key counts in replicated bytes beyond its key and value; about what it costs in memory. */
+/** The replicated bytes charged for one version beyond its key and value: roughly its cost in memory. */
 export const VERSION_OVERHEAD_BYTES = 96;
 
 /** The replicated bytes that a lease counts: about its cost in the coordinator's memory, so that the quota bounds grants as well. */
 export const LEASE_OVERHEAD_BYTES = 256;
 /**
- * The most leases. They are objects of JavaScript, whose heap has a limit of its own that does not grow with the quota: a store full of
- * leases would end every server, and again at each start.
+ * The most leases. They live on the JavaScript heap, whose limit does not grow with the quota. Without this cap, a store full of leases
+ * would crash every server, and again at each restart.
  */
 export const LEASES_MAX = 2_000_000;
 /** The longest time to live, in seconds (etcd's figure). */

@@ -1,6 +1,6 @@
 /**
- * The words of the store: pairs, requests and results as plain values. They follow etcd's data model, so that its API is a
- * conversion. Nothing here holds state, and nothing here is allocated per put on the hot path.
+ * The data model of the store: pairs, requests and results as plain values. They follow etcd's data model, so that its API is a conversion.
+ * Nothing here holds state, and nothing here is allocated per put on the hot path.
  */
 import { assert } from "../base/assert.js";
 import type { Brand } from "../base/brand.js";
@@ -9,7 +9,7 @@ import type { Brand } from "../base/brand.js";
 export type Revision = Brand<number, "Revision">;
 /** A client's session, given by the state machine, from 1 on and never twice. */
 export type SessionId = Brand<number, "SessionId">;
-/** 64 bits of a client's; a signed number as on the wire of etcd. 0 is no lease. */
+/** A lease id: any signed 64-bit number, as in etcd's API. 0 means no lease. */
 export type LeaseId = Brand<bigint, "LeaseId">;
 
 /** The revision of a store that was never written. */
@@ -45,7 +45,10 @@ export type Pair = {
   readonly lease: LeaseId;
 };
 
-/** Where a pair lies, its value behind its key. The bytes are the store's own: read them before the store is called again, and never write. */
+/**
+ * The location of a pair; the value follows the key. The bytes are the store's own: read them before the store is called again, and never
+ * write.
+ */
 export type Found = {
   bytes: Uint8Array;
   keyFrom: number;
@@ -62,8 +65,8 @@ export function newFound(): Found {
 }
 
 /**
- * Which keys: absent is the one key; a single zero byte is every key from `key` on; else all keys in [key, rangeEnd).
- * The key `\0` with the end `\0` is every key.
+ * The end of a key range. Absent: just `key`. A single zero byte: every key from `key` on. Otherwise: the keys in [key, rangeEnd). The key
+ * `\0` with the end `\0` selects every key.
  */
 export type RangeEnd = Uint8Array | undefined;
 
@@ -142,7 +145,7 @@ export type TxnRequest = {
   readonly failure: readonly Operation[];
 };
 
-/** `revision` is the store's newest as the range saw it; `count` is of all keys in the range, limit and filters aside. */
+/** `revision` is the store's newest when the range was read. `count` includes all keys in the range, regardless of limit and filters. */
 export type RangeResult = {
   readonly revision: Revision;
   readonly pairs: readonly Pair[];
@@ -161,7 +164,10 @@ export type OperationResult =
   | ({ readonly kind: "range" } & RangeResult)
   | ({ readonly kind: "txn" } & TxnResult);
 
-/** One event of the history: what a watch delivers. A delete carries only key and revision. `previous`: where it was asked for, and there was a pair. */
+/**
+ * One event of the history: what a watch delivers. A delete carries only key and revision. `previous` is set if it was requested and the
+ * key existed.
+ */
 export type HistoryEvent = { readonly previous?: Pair } & (
   | { readonly kind: "put"; readonly pair: Pair }
   | { readonly kind: "delete"; readonly key: Uint8Array; readonly modRevision: Revision }

@@ -1,6 +1,6 @@
 /**
- * The state machine in memory: applies decided batches, answers reads, streams snapshots. Pure and deterministic: equal batches
- * in equal order give equal replies, hashes and snapshots, on every machine; no clock, no randomness, no I/O, no promises.
+ * The state machine in memory: applies decided batches, answers reads, streams snapshots. Pure and deterministic: equal batches in equal
+ * order give equal replies, hashes and snapshots, on every machine; no clock, no randomness, no I/O, no promises.
  *
  * How it is built, from the bottom up:
  * - `slab.ts` holds keys and values in pages outside the V8 heap; `versions.ts` holds a row of 64 bytes per version (revisions,
@@ -10,10 +10,10 @@
  * - `event-log.ts` is the order of all writes since compaction: what watches read and compaction walks.
  * - `mvcc.ts` keeps those in step, with the totals that quota and state hash need. Compaction is accounted at once from these
  *   totals (so every replica agrees at the same slot) and reclaimed later, in slices, by `reclaim.ts`.
- * - `write.ts`, `txn.ts`, `compare.ts`, `range.ts` are the operations; `txn-check.ts` what is refused unseen. A command's writes
+ * - `write.ts`, `txn.ts`, `compare.ts`, `range.ts` are the operations; `txn-check.ts` has the stateless checks. A command's writes
  *   carry the next revision and become visible together; reads between slices see the state before.
  * - `session-table.ts` and `session.ts` make a repeated request happen once.
- * - `leases/` holds the leases and the keys attached to them; when one is over is the coordinator's to say.
+ * - `leases/` holds the leases and the keys attached to them; the coordinator decides when one expires.
  * - `snapshot-view.ts` and `snapshot-restore.ts` turn the state into chunks and back.
  * - `command.ts`, `operation-codec.ts`, `batch.ts`, `reply.ts` are the formats.
  */
@@ -58,11 +58,11 @@ import { Reclaimer } from "./versions/reclaim.js";
 import { HASH_SEED, hashText, ItemHasher } from "./versions/state-hash.js";
 import { NO_ROW } from "./versions/versions.js";
 
-/** What a command costs at least, and what is reclaimed for each, in units of work. */
+/** The minimum cost of a command, and the reclaiming done per command, in units of work. */
 const COMMAND_UNITS = 2;
 const RECLAIM_UNITS_PER_COMMAND = 4;
 
-/** What a request is told that its session does not admit. */
+/** The error for each way in which a session refuses a request. */
 const REFUSED_AS = { stale: "stale-sequence", "too-many": "too-many-outstanding", expired: "session-expired" } as const;
 
 /** The batch being applied. */
@@ -79,7 +79,7 @@ export class Store implements KvStore {
   private readonly kept: KeptReply = { state: 0, revision: 0, detail: 0, bytes: undefined };
   private applied: number;
   private batch: Batch | undefined;
-  /** The session of the group under way; undefined where it is unknown, or none. */
+  /** The session of the current group; undefined if it is unknown or the group has no session. */
   private session: Session | undefined;
   /** The command under way, where it does not end at once. */
   private work: Sliced<Reply> | undefined;
@@ -308,7 +308,7 @@ export class Store implements KvStore {
       this.plainPut(batch, commandFrom + 1);
     } else {
       this.work = applyCommand(this.context, decodeCommand(payload.subarray(commandFrom, commandEnd)));
-      // Rows freed meanwhile could be reused at the revision of this very command, and its own links into them would seem alive.
+      // Hold the rows: one freed now could be reused at this command's revision, and stale links to it would look valid.
       this.mvcc.holds++;
     }
   }

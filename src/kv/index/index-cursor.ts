@@ -1,6 +1,6 @@
 /**
- * A walk over the keys of a range in order, which can be parked between slices: what is remembered then is the last key, never a
- * position, so that anything may change meanwhile. Between `resume` and `park` no key may be added or removed.
+ * An ordered walk over a range of keys that can be parked between slices. A parked cursor remembers the last key, never a position, so the
+ * index may change meanwhile. Between `resume` and `park` no key may be added or removed.
  */
 import { compareBytes } from "../../base/bytes.js";
 import { isOpenEnd, type RangeEnd } from "../model.js";
@@ -14,7 +14,7 @@ export class IndexCursor {
   slot = 0;
   private readonly index: KeyIndex;
   private readonly rangeEnd: RangeEnd;
-  /** Where to go on: at this key, or behind it. */
+  /** Where to resume: at this key, or after it. */
   private from: Uint8Array;
   private behind = false;
   private nextLeaf: Leaf = NO_LEAF;

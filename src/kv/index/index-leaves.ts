@@ -7,7 +7,7 @@
 import type { Row, Versions } from "../versions/versions.js";
 import { headOf, lowerBound, sharedLength, upperBound } from "./key-head.js";
 
-/** A leaf's number; 0 is none. */
+/** A leaf's number; 0 means no leaf. */
 export type Leaf = number;
 export const NO_LEAF: Leaf = 0;
 
@@ -27,7 +27,7 @@ const CHUNK_BITS = 8;
 const CHUNK_LEAVES = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_LEAVES - 1;
 
-/** A key in somebody's bytes. Filled in by the caller, used over and over. */
+/** A search key, as a range of the caller's bytes. The caller fills it in and reuses it. */
 export type Probe = { bytes: Uint8Array; from: number; end: number };
 
 export class IndexLeaves {
@@ -63,7 +63,7 @@ export class IndexLeaves {
     return leaf;
   }
 
-  /** Unlinks a leaf from its neighbours and gives it up. */
+  /** Unlinks a leaf from its neighbours and frees it. */
   drop(leaf: Leaf): void {
     const before = this.before(leaf);
     const next = this.next(leaf);

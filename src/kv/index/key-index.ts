@@ -112,7 +112,7 @@ export class KeyIndex {
     this.root.leaves.push(this.leaf);
   }
 
-  /** Keys in the index; more than exist, by those whose newest version is a tombstone. */
+  /** Keys in the index, including those whose newest version is a tombstone. */
   get size(): number {
     return this.keys;
   }
@@ -142,7 +142,7 @@ export class KeyIndex {
     }
   }
 
-  /** `locate` for a key of its own array. */
+  /** `locate` for a key that fills a whole array. */
   locateKey(key: Uint8Array): boolean {
     this.setProbe(key, 0, key.length);
     return this.locate();
@@ -225,7 +225,7 @@ export class KeyIndex {
     return right !== undefined && this.leaves.count(parent.leaves[left] as Leaf) + this.leaves.count(right) <= MERGED_MAX;
   }
 
-  /** Takes an empty leaf out of its parent, and parents that are empty by that out of theirs. The last leaf stays. */
+  /** Removes an empty leaf from its parent, along with any ancestors that this leaves empty. The last leaf stays. */
   private dropEmptyLeaf(): void {
     let depth = this.pathNodes.length - 1;
     while (depth > 0 && (this.pathNodes[depth] as Inner).size === 1) {
@@ -260,7 +260,7 @@ export class KeyIndex {
     return above.slice(aboveFrom, aboveFrom + shared + 1);
   }
 
-  /** Hangs a new leaf behind the one that was split, splitting full nodes on the way up. */
+  /** Inserts a new leaf after the one that was split, splitting full nodes on the way up. */
   private addChild(separator: Uint8Array, leaf: Leaf): void {
     let carriedSeparator = separator;
     let carried: Inner | undefined;

@@ -1,6 +1,6 @@
 /**
- * The commands on leases. Revoke and End delete all keys of a lease in their order, at one revision and in slices. No time is
- * known here: when a lease is over is the coordinator's to say (PROTOCOL §5.3).
+ * The commands on leases. Revoke and End delete all keys of a lease in their order, at one revision and in slices. This code knows no time:
+ * the coordinator decides when a lease has expired (PROTOCOL §5.3).
  */
 import { compareBytes } from "../../base/bytes.js";
 import { type KvError, kvError } from "../error.js";
@@ -36,13 +36,13 @@ function checkGrant(existing: Lease | undefined, id: LeaseId, ttlSeconds: number
   return existing === undefined ? undefined : kvError("lease-exists");
 }
 
-/** A client's word: whatever lease has the id now ends. */
+/** A client's revoke: ends whichever lease has this id now. */
 export function* applyRevoke(context: ApplyContext, id: LeaseId): Sliced<Reply> {
   const lease = context.mvcc.leases.get(id);
   return lease === undefined ? refusal(context.mvcc, kvError("lease-not-found")) : yield* removeLease(context, lease);
 }
 
-/** A coordinator's word: it counts only while no other has taken over, and for the grant that it meant (PROTOCOL §5.3, rule L3). */
+/** A coordinator's End. It applies only to the grant that it names, and only if no other coordinator took over (PROTOCOL §5.3, rule L3). */
 export function* applyEnd(context: ApplyContext, { lease: id, grantSlot, takeOvers }: EndLease): Sliced<Reply> {
   const { leases } = context.mvcc;
   const lease = leases.get(id);

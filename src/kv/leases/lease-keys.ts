@@ -1,7 +1,4 @@
-/**
- * The keys of a lease, read little by little: anybody may ask for them, and there may be a million. It never shows a part of a command that
- * is under way.
- */
+/** Reads the keys of a lease in slices, because there may be a million. It never shows a partly applied command. */
 import type { LeaseKeys } from "../kv-store.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
@@ -32,7 +29,7 @@ export class LeaseKeyScan implements LeaseKeys {
   }
 }
 
-/** As readers see them: a command under way may have attached and detached some. */
+/** The lease's rows as readers see them, ignoring what a running command has attached or detached. */
 function visibleRows({ versions, log, leases, visibleRevision }: Mvcc, lease: Lease, most: number): Row[] {
   const rows: Row[] = [];
   for (const row of lease.rows()) {

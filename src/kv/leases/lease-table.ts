@@ -1,7 +1,7 @@
 /**
- * All leases: their time to live, the slot that granted them, and the keys attached to them. A lease may die only by a command; this
- * table knows no clock. It also counts the take-overs, by which an End of a deposed coordinator is told from one that counts
- * (PROTOCOL §5.3). Nothing here walks over all leases but an image, whose reader chooses how far it goes at a time.
+ * All leases, each with its time to live, the slot that granted it, and its keys. Only a command ends a lease: this table has no clock. It
+ * also counts take-overs, so that the End of a deposed coordinator can be recognised (PROTOCOL §5.3). Only an image walks over all leases,
+ * and its reader sets the pace.
  */
 import { assert } from "../../base/assert.js";
 import { Chain } from "../../base/chain.js";
@@ -10,7 +10,7 @@ import type { LeaseId } from "../model.js";
 import { HASH_SEED, HashSum, ItemHasher } from "../versions/state-hash.js";
 import { NO_ROW, type Row, type Versions } from "../versions/versions.js";
 
-/** Rows whose numbers begin alike share a Set: one alone holds 2^24 values at most, and a lease may have more keys. */
+/** Rows are spread over Sets by their high bits, because one Set holds at most 2^24 values and a lease may have more keys. */
 const ROWS_A_SET_BITS = 22;
 
 /** A lease from its grant to its end: another grant of the same id is another object. */
@@ -19,7 +19,7 @@ export class Lease {
   readonly ttlSeconds: number;
   /** The slot that granted it: an End names it, and does nothing to a later lease of the same id. */
   readonly grantSlot: number;
-  /** Moments of the table at which it came and went: whether an image has it. */
+  /** The table's change count at its grant and at its end. They determine which images include it. */
   readonly born: number;
   died = Number.POSITIVE_INFINITY;
   /** Neighbours in the order of the grants. */
@@ -67,7 +67,7 @@ export class Lease {
     return count;
   }
 
-  /** In no order that means anything; attach and detach nothing meanwhile. */
+  /** The rows, in no particular order. Do not attach or detach any while iterating. */
   *rows(): Generator<Row, void, undefined> {
     if (this.first !== NO_ROW) {
       yield this.first;
@@ -78,13 +78,13 @@ export class Lease {
   }
 }
 
-/** Hears at once of what becomes of leases. Must not call the store. */
+/** Called as soon as a lease is granted or ends. Must not call the store. */
 export interface LeaseListener {
   onGranted(lease: Lease): void;
   onEnded(lease: Lease): void;
 }
 
-/** The leases of one moment, in the order of their grants, while the table goes on. Close it. */
+/** A point-in-time view of the leases, in grant order, that stays valid while the table changes. Close it. */
 export class LeaseImage {
   readonly size: number;
   private readonly moment: number;
@@ -104,7 +104,9 @@ export class LeaseImage {
     return this.at === undefined || this.at.born > this.moment;
   }
 
-  /** The next lease. Undefined where one stood that had ended before: there may be a million in a row, and each call takes one step. */
+  /**
+   * The next lease, or undefined for one that had already ended. Each call takes one step, because a million ended ones may come in a row.
+   */
   next(): Lease | undefined {
     assert(!this.closed && !this.done, "an image is read to its end, while it is open");
     const lease = this.at;
@@ -134,7 +136,7 @@ export class LeaseTable {
   private readonly order = new Chain<Lease>();
   private moment = 0;
   private images = 0;
-  /** Ended leases that stand in the order, because there was an image that might have to show them. */
+  /** Ended leases that stay linked in `order`, because an open image may still need them. */
   private readonly buried: Lease[] = [];
 
   constructor(versions: Versions) {
@@ -199,13 +201,13 @@ export class LeaseTable {
       : this.leases.get(versions.leaseOf(row) as LeaseId);
   }
 
-  /** All leases as of now, for who reads them little by little. */
+  /** A view of all leases as of now, to be read in slices. */
   openImage(): LeaseImage {
     this.images++;
     return new LeaseImage(this.order.first, this.size, this.moment, () => this.images--);
   }
 
-  /** Takes an ended lease out of the order that no image has to show any more; false where there is none. */
+  /** Unlinks one ended lease that no image needs any more. Returns false if there is none. */
   unlinkEnded(): boolean {
     const lease = this.images === 0 ? this.buried.pop() : undefined;
     if (lease !== undefined) {

@@ -1,7 +1,4 @@
-/**
- * Running one command that is not a plain put: what it checks, what it changes, what it answers. Long ones run in slices.
- * Sessions of requests and the plain put are the store's (`store.ts`).
- */
+/** Applies every command except the plain put; long ones run in slices. `store.ts` handles the plain put and each request's session. */
 
 import { kvError } from "../error.js";
 import { applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.js";
@@ -112,8 +109,8 @@ function* applyExpire(context: ApplyContext, usedBelowSlot: number): Sliced<Repl
 }
 
 /**
- * The events up to `to` are history no more: they do not count, and the memory is reclaimed in the background. The first compaction may be
- * one to 0, of nothing: etcd's clients begin so.
+ * Drops the events up to `to` from the history and the quota; their memory is reclaimed in the background. The first compaction may be to
+ * revision 0 and do nothing, because etcd's clients start that way.
  */
 function applyCompact(mvcc: Mvcc, to: number): Reply {
   if (to <= mvcc.compactedRevision && mvcc.compactedRevision > 0) {

@@ -9,14 +9,14 @@ import { uncleared } from "../../base/native.js";
 import type { SessionId } from "../model.js";
 
 /**
- * First byte of every payload; another value is another format. A new one needs a new PEER_VERSION and format of the log as well: what
- * cannot be read does nothing, and would do something on servers that can.
+ * The format version, which is the first byte of every payload. A new one also needs a new PEER_VERSION and log format: older servers would
+ * skip the unreadable commands while newer ones apply them.
  */
 export const BATCH_VERSION = 1;
 /** The most bytes a varint of a safe integer takes. */
 const VARINT_BYTES_MAX = 8;
 const GROUP_BYTES_MAX = 4 * VARINT_BYTES_MAX;
-/** More bytes than a command and its length: lengths stay below 2^28. */
+/** The most bytes that a command's length prefix takes: lengths stay below 2^28. */
 const LENGTH_BYTES_MAX = 4;
 const COMMAND_BYTES_MAX = 0x0fff_ffff;
 
@@ -28,7 +28,7 @@ export class BatchBuilder {
   private commands: Uint8Array[] = [];
   private bytes = 1;
 
-  /** The most bytes that `finish` will return; exceeds them by less than 40 a group and 4 a command. */
+  /** An upper bound on the bytes that `finish` returns. It is too high by less than 40 per group and 4 per command. */
   get byteLength(): number {
     return this.bytes;
   }

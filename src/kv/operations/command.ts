@@ -1,7 +1,7 @@
 /**
- * Commands as bytes: what clients ask of the state machine and what servers ask on their own account. Written by hand because
- * every write passes here once on each replica. A plain put is read in place by the applier; this file must stay the only
- * other place that knows the layout. Decoding never trusts a length and throws MalformedBytes.
+ * The binary encoding of the state machine's commands, from clients and from servers. Written by hand because every write passes here once
+ * on each replica. A plain put is read in place by the applier; this file must stay the only other place that knows the layout. Decoding
+ * never trusts a length and throws MalformedBytes.
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { ByteReader, ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
@@ -19,10 +19,10 @@ import {
 import { BatchCursor } from "./batch.js";
 import { readDeleteRange, readInteger, readPut, readTxn, writeDeleteRange, writePut, writeTxn } from "./operation-codec.js";
 
-/** A new lease. `ttlSeconds` is what its holder is told: limits of one server are applied before. */
+/** A new lease. `ttlSeconds` is the value that its holder is told; the server has already applied its own limits. */
 export type GrantLease = { readonly lease: LeaseId; readonly ttlSeconds: number };
 
-/** The lease is over, says the coordinator whose take-over made it `takeOvers`; `grantSlot` tells it from another lease of the same id. */
+/** Ends an expired lease. `takeOvers` identifies the proposing coordinator, and `grantSlot` rules out another lease with the same id. */
 export type EndLease = { readonly lease: LeaseId; readonly grantSlot: number; readonly takeOvers: number };
 
 /** A command, decoded. `put` with no option has a shorter form of its own on the wire. */
@@ -32,16 +32,19 @@ export type Command =
   | ({ readonly kind: "txn" } & TxnRequest)
   | { readonly kind: "compact"; readonly revision: number }
   /**
-   * `nonce`: 64 bits by which the server that asks for itself knows its reply; 0n where the command has a number, which tells as much.
-   * `secret`: SESSION_SECRET_BYTES that the client of the session must show; empty where no client may use it, a server's own among them.
+   * `nonce`: 64 bits by which a server recognises the reply to its own registration; 0n if the command has a sequence number instead.
+   * `secret`: SESSION_SECRET_BYTES that the session's client must present; empty if no client may use it, as for a server's own.
    */
   | { readonly kind: "registerSession"; readonly nonce: bigint; readonly secret: Uint8Array }
   /** Expires every session that was last used in a slot below `usedBelowSlot`. */
   | { readonly kind: "expireSessions"; readonly usedBelowSlot: number }
-  /** Its client is done with the session: it expires now; nothing where it is gone already. */
+  /** Expires a session that its client has closed. Does nothing if the session is already gone. */
   | { readonly kind: "closeSession"; readonly session: SessionId }
   | { readonly kind: "setQuota"; readonly bytes: number }
-  /** The revision moves forward by `by` (1 to SKIP_REVISIONS_MAX) and all history is compacted: what a recovery or a restore begins with, so that nobody takes it for the state before. */
+  /**
+   * Advances the revision by `by` (1 to SKIP_REVISIONS_MAX) and compacts all history. A recovery or a restore starts with this, so that no
+   * client mistakes the new state for the old one.
+   */
   | { readonly kind: "skipRevisions"; readonly by: number }
   | ({ readonly kind: "grantLease" } & GrantLease)
   | { readonly kind: "revokeLease"; readonly lease: LeaseId }
@@ -49,7 +52,7 @@ export type Command =
   /** `office`: 64 bits drawn for the ballot, by which its coordinator knows its own take-over. */
   | { readonly kind: "takeOverLeases"; readonly office: bigint };
 
-/** First byte of a command: what follows. Only add. */
+/** The first byte of a command, which gives its kind. Never change an existing number. */
 export const COMMAND_TAG = {
   /** A put without options: varint key length, key, then the value to the end of the command. */
   plainPut: 1,
@@ -75,7 +78,7 @@ export const SKIP_REVISIONS_MAX = 2 ** 40;
 
 const newArray = (length: number): Uint8Array => new Uint8Array(length);
 
-/** The hot one: a put without options. Copies key and value once, into what `allocate` gives for the command's length. */
+/** The hot path: a put without options. Copies key and value once, into what `allocate` gives for the command's length. */
 export function encodePlainPut(key: Uint8Array, value: Uint8Array, allocate: (length: number) => Uint8Array = newArray): Uint8Array {
   const lengthBytes = key.length < 0x80 ? 1 : key.length < 0x4000 ? 2 : 3;
   assert(key.length < 0x20_0000, "a key length of at most three varint bytes");
@@ -97,7 +100,7 @@ function isPlainPut(put: PutRequest): boolean {
   return put.prevKv !== true && put.ignoreValue !== true && put.ignoreLease !== true && (put.lease ?? NO_LEASE) === NO_LEASE;
 }
 
-/** About what a command takes: to grow on the way costs more than all the rest. */
+/** Estimates the encoded size, because growing the buffer costs more than the encoding itself. */
 function roomFor(command: Command): number {
   if (command.kind === "put") {
     return 64 + command.key.length + command.value.length;
@@ -105,7 +108,7 @@ function roomFor(command: Command): number {
   return command.kind === "txn" ? 512 : 64;
 }
 
-/** The command as bytes for a BatchBuilder; `allocate` gives room for a plain put, the hot one. */
+/** The command as bytes for a BatchBuilder; `allocate` gives room for a plain put, the hot path. */
 export function encodeCommand(command: Command, allocate: (length: number) => Uint8Array = newArray): Uint8Array {
   if (command.kind === "put" && isPlainPut(command)) {
     return encodePlainPut(command.key, command.value, allocate);
@@ -223,8 +226,8 @@ export function decodeCommand(bytes: Uint8Array): Command {
 }
 
 /**
- * Throws MalformedBytes unless each command of a batch can be read. Servers ask before they accept or learn what another one sent: once a
- * batch is decided it must be applied, in this life and after every restart.
+ * Throws MalformedBytes unless each command of a batch can be read. Servers check this before they accept or learn a peer's batch: once
+ * decided, it must be applied now and after every restart.
  */
 export function checkBatch(payload: Uint8Array): void {
   const cursor = new BatchCursor(payload);

@@ -90,7 +90,7 @@ export function readDeleteRange(reader: ByteReader): DeleteRangeRequest {
   return (flags & DELETE_FLAG.rangeEnd) === 0 ? { key, prevKv } : { key, rangeEnd: reader.bytes(), prevKv };
 }
 
-/** A number that a writer of ours put there: an integer, whatever the bytes say. */
+/** Reads a number that was written as an integer, and checks that it is one. */
 export function readInteger(reader: ByteReader): number {
   const value = reader.f64();
   if (!Number.isSafeInteger(value)) {

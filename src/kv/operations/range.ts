@@ -21,7 +21,7 @@ export function checkRange(mvcc: Mvcc, request: RangeRequest, now: number): KvEr
   if (at > now) {
     return kvError("future-revision");
   }
-  // The state at the compacted revision is whole, but etcd names the next one as the lowest. Only where there is none yet, it is served.
+  // The state at the compacted revision is complete, but etcd serves only later ones. It is served only while it is the newest.
   const lowest = Math.min(mvcc.compactedRevision + 1, mvcc.visibleRevision);
   return at > 0 && at < lowest ? kvError("compacted") : undefined;
 }
@@ -113,7 +113,7 @@ export class RangeWork implements RangeScan {
     return this.finished;
   }
 
-  /** The same, driven by who holds the budget. */
+  /** Runs the read as sliced work, for a caller that owns the budget. */
   *drive(): Sliced<undefined> {
     while (!this.turn()) {
       yield;

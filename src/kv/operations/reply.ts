@@ -1,6 +1,6 @@
 /**
- * What applying a command answers. Most replies are a revision and a count and are kept as numbers; the others are kept in
- * their encoded form, so that a repeated request gets the very same reply. Never holds views into the store.
+ * The replies to commands. Most replies are a revision and a count and are kept as numbers; the others are kept in their encoded form, so
+ * that a repeated request gets the very same reply. Never holds views into the store.
  */
 import { unreachable } from "../../base/assert.js";
 import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
@@ -33,7 +33,7 @@ export type Reply =
   | { readonly kind: "leasesTakenOver"; readonly revision: Revision }
   | { readonly kind: "error"; readonly revision: Revision; readonly error: KvError };
 
-/** Hears of each reply in the order of application. The reply may be kept. Must not call the store. */
+/** Receives each reply in the order of application. The reply may be kept. Must not call the store. */
 export interface ReplySink {
   /** `seq` is the request's number in its session; under NO_SESSION, as the batch numbered it. */
   onReply(session: SessionId, seq: number, reply: Reply): void;
@@ -146,7 +146,7 @@ function readResult(reader: ByteReader): OperationResult {
   return write;
 }
 
-/** What a write came to, alone or in a transaction; undefined where the tag is no write's. */
+/** Reads the result of a write, alone or in a transaction; undefined if the tag is not that of a write. */
 function readWrite(reader: ByteReader, tag: number, at: Revision): Exclude<OperationResult, { readonly kind: "range" }> | undefined {
   switch (tag) {
     case TAG.put:

@@ -1,6 +1,6 @@
 /**
- * What can be said of a request without looking at the state: empty keys, sizes, too many operations, and a key that one
- * transaction would put twice. The rules and their order are etcd's (server/etcdserver/api/v3rpc/key.go). Never touches the store.
+ * The checks of a request that need no state: empty keys, sizes, too many operations, and a key that one transaction would put twice. The
+ * rules and their order are etcd's (server/etcdserver/api/v3rpc/key.go). Never touches the store.
  */
 import { compareBytes } from "../../base/bytes.js";
 import { type KvError, type KvErrorKind, kvError } from "../error.js";
@@ -32,11 +32,11 @@ export function checkDeleteRange({ key }: DeleteRangeRequest): KvError | undefin
   return checkKey(key);
 }
 
-/** Faults of operations that the model has no words for, as an API found them: each is told in its turn among the other refusals. */
+/** Errors that an API found in operations and that the model cannot express. Each is reported in its turn among the other refusals. */
 export type Flaws = ReadonlyMap<Operation, KvErrorKind>;
 const NO_FLAWS: Flaws = new Map();
 
-/** The rule of counts and keys, then the rule of duplicates. */
+/** Checks counts and keys, then duplicates. */
 export function checkTxn(txn: TxnRequest, flaws: Flaws = NO_FLAWS): KvError | undefined {
   return checkShape(txn, TXN_OPERATIONS_MAX, flaws) ?? checkBranches(txn);
 }
@@ -75,12 +75,12 @@ function checkOperation(operation: Operation, budget: number, flaws: Flaws): KvE
   }
 }
 
-/** The keys that a branch puts, under a text that names each. */
+/** The keys that a branch puts, indexed by their string form. */
 type Puts = ReadonlyMap<string, Uint8Array>;
-/** What one branch writes. */
+/** The writes of one branch. */
 type Writes = { readonly puts: Puts; readonly deletes: readonly DeleteRangeRequest[] };
 
-/** One code unit a byte: equal for equal keys only. */
+/** A string with one code unit per byte, so that only equal keys have equal names. */
 function nameOf(key: Uint8Array): string {
   let name = "";
   for (const byte of key) {
@@ -99,7 +99,7 @@ function checkBranches({ success, failure }: TxnRequest): KvError | undefined {
   return [success, failure].every((branch) => isAlone(branch) || new BranchWrites().collect(branch)) ? undefined : kvError("duplicate-key");
 }
 
-/** Whether a branch has no second write that its first could meet: nearly all have not. */
+/** Whether a branch has at most one plain operation, so that no writes can conflict. This is the common case. */
 function isAlone([first, second]: readonly Operation[]): boolean {
   return second === undefined && first?.kind !== "txn";
 }

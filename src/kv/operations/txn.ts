@@ -1,7 +1,7 @@
 /**
- * Transactions: all compares, those of nested transactions included, are answered on the state before; that fixes the way through
- * the branches, which is then a flat list of operations. They are checked against the state, and only then run in order, reads
- * seeing the writes before them. A refusal at any point leaves no trace.
+ * Transactions. All compares, including nested ones, are evaluated on the state before the transaction, which reduces the branches to a
+ * flat list of operations. These are checked against the state and then run in order; reads see the earlier writes. A refusal at any point
+ * leaves no trace.
  */
 import { assert } from "../../base/assert.js";
 import type { KvError } from "../error.js";
@@ -15,7 +15,7 @@ import { checkExisting, checkLease, checkQuota, putWeight, WriteSet } from "./wr
 /** The result of a transaction while it is being filled. */
 type OpenResult = { readonly kind: "txn"; revision: Revision; readonly succeeded: boolean; readonly results: OperationResult[] };
 type SimpleOperation = Exclude<Operation, { readonly kind: "txn" }>;
-/** What happens next: an operation runs and its result is appended to `results`, or a nested transaction's is, to be filled by what follows. */
+/** One step of a plan: run an operation, or open a nested transaction that later steps fill. Either result is appended to `results`. */
 type Step =
   | { readonly kind: "run"; readonly operation: SimpleOperation; readonly results: OperationResult[] }
   | { readonly kind: "open"; readonly nested: OpenResult; readonly results: OperationResult[] };
@@ -52,7 +52,7 @@ function* makePlan(mvcc: Mvcc, txn: TxnRequest, budget: Budget): Sliced<Plan> {
   return { top, steps };
 }
 
-/** Why the state does not allow the operations: puts first, then reads, as etcd has it; then the quota, for all puts together. */
+/** Checks the operations against the state: puts first, then reads, as in etcd; then the quota, for all puts together. */
 function checkSteps(mvcc: Mvcc, steps: readonly Step[], quotaBytes: number): KvError | undefined {
   let weight = 0;
   for (const step of steps) {

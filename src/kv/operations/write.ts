@@ -62,7 +62,9 @@ export class WriteSet {
     }
   }
 
-  /** A put whose options were checked against the state before the command (`checkExisting`); that may have deleted the key meanwhile. */
+  /**
+   * Runs a put that `checkExisting` has checked against the state before the command. The command itself may have deleted the key since.
+   */
   put(put: PutRequest): PutResult | KvError {
     const { mvcc } = this;
     const { versions } = mvcc;
@@ -151,12 +153,12 @@ function needsKey({ ignoreValue, ignoreLease }: PutRequest): boolean {
   return ignoreValue === true || ignoreLease === true;
 }
 
-/** Why the state does not allow a put: options that need a key to exist. */
+/** Refuses a put whose options need an existing key, if the key is missing. */
 export function checkExisting(mvcc: Mvcc, put: PutRequest): KvError | undefined {
   return needsKey(put) && mvcc.readKey(put.key, mvcc.visibleRevision) === NO_ROW ? kvError("key-not-found") : undefined;
 }
 
-/** Why a put cannot have its lease. */
+/** Refuses a put whose lease does not exist. */
 export function checkLease(mvcc: Mvcc, { lease = NO_LEASE }: PutRequest): KvError | undefined {
   return lease === NO_LEASE || mvcc.leases.get(lease) !== undefined ? undefined : kvError("lease-not-found");
 }
@@ -174,7 +176,7 @@ export function putWeight(mvcc: Mvcc, put: PutRequest): number {
   return put.key.length + valueLength + VERSION_OVERHEAD_BYTES;
 }
 
-/** Why the quota does not allow `weight` more bytes. Deletes are never asked: they are the way out. */
+/** Refuses `weight` more bytes if they exceed the quota. Deletes are never checked, because they are how space is freed. */
 export function checkQuota(mvcc: Mvcc, quotaBytes: number, weight: number): KvError | undefined {
   const size = mvcc.dataBytes + weight;
   return size > quotaBytes ? kvError("quota-exceeded", quotaBytes, size) : undefined;

@@ -1,4 +1,4 @@
-/** Between replies and the form in which sessions keep them: numbers where the reply is no more than that, else its bytes. */
+/** Converts replies to and from the form in which sessions cache them: a few numbers if that suffices, otherwise the encoded bytes. */
 import { present } from "../../base/assert.js";
 import { errorKindOf, errorNumber, kvError } from "../error.js";
 import { revision } from "../model.js";

@@ -1,7 +1,7 @@
 /**
- * All sessions: registration, the order of last use, expiry, and the hash of the whole table. Bounded in sessions and in kept
- * replies; who goes is decided by the log alone. A view of the table as of now stays readable while it changes, by copying a
- * session before its first change.
+ * All sessions: registration, the order of last use, expiry, and the hash of the whole table. Bounded in sessions and in kept replies; the
+ * log alone determines which are evicted. A view of the table as of now stays readable while it changes, by copying a session before its
+ * first change.
  */
 import { assert } from "../../base/assert.js";
 import { Chain } from "../../base/chain.js";
@@ -10,7 +10,7 @@ import { type SessionId, sessionId } from "../model.js";
 import { HashSum, ItemHasher } from "../versions/state-hash.js";
 import { type KeptReply, REPLY_STATE, Session } from "./session.js";
 
-/** What is to be done with a request. */
+/** How a session treats a request. */
 export type Admission = "execute" | "repeat" | "stale" | "too-many" | "expired";
 
 /** The sessions as they were, in the order of last use. */
@@ -80,7 +80,7 @@ export class SessionTable {
     return this.sessions.has(id);
   }
 
-  /** What the client of a session must show. */
+  /** The secret that the session's client must present. */
   secretOf(id: SessionId): Uint8Array | "gone" | "unseen" {
     return this.sessions.get(id)?.secret ?? (id < this.nextId ? "gone" : "unseen");
   }
@@ -114,7 +114,7 @@ export class SessionTable {
     }
   }
 
-  /** Expires the session used least recently if that was below `slot`; returns the work done, 0 when there is none such. */
+  /** Expires the least recently used session if its last use was below `slot`. Returns the work done, or 0 if nothing expired. */
   expireOldest(slot: number): number {
     const { first: oldest } = this.order;
     if (oldest === undefined || oldest.lastSlot >= slot) {
@@ -125,7 +125,7 @@ export class SessionTable {
     return work;
   }
 
-  /** Expires one session; false where there is none such. */
+  /** Expires one session. Returns false if it does not exist. */
   close(id: SessionId): boolean {
     const session = this.sessions.get(id);
     if (session !== undefined) {

@@ -1,7 +1,7 @@
 /**
- * Client sessions: what makes a write that is asked twice happen once. A session keeps the replies of its requests from
- * `prunedTo` on (what the client has not acknowledged), most of them as a row of numbers. All of it is replicated state:
- * which session expires and which reply is kept depends on the log alone.
+ * A client session makes a retried write execute only once. A session keeps the replies of its requests from `prunedTo` on (what the client
+ * has not acknowledged), most of them as a row of numbers. All of it is replicated state: which session expires and which reply is kept
+ * depends on the log alone.
  */
 import { assert } from "../../base/assert.js";
 import type { SessionId } from "../model.js";
@@ -32,7 +32,7 @@ const RING_KEPT_MAX = 64;
 
 export class Session {
   readonly id: SessionId;
-  /** What its client must show; empty where no client may use it. Not to be changed. */
+  /** The secret that its client must present; empty if no client may use the session. Do not modify. */
   readonly secret: Uint8Array;
   /** The slot that used the session last. */
   lastSlot = 0;
@@ -110,7 +110,7 @@ export class Session {
     this.executedEnd = Math.max(this.executedEnd, this.prunedTo);
   }
 
-  /** Moves to `seq`, or stays where it is beyond that, where nothing is kept; gives up a large ring. */
+  /** Advances `prunedTo` to at least `seq` while no reply is kept, and frees a large ring. */
   jumpTo(seq: number): void {
     assert(this.kept === 0, "no reply is forgotten unseen");
     this.prunedTo = Math.max(this.prunedTo, seq);

@@ -1,17 +1,17 @@
 /**
- * The layout of a snapshot, for the writer and the reader alike. Chunks of at most SNAPSHOT_CHUNK_BYTES, each beginning with how
- * it goes on; records back to back in it; a record too large for one chunk is cut into pieces. Order: header, sessions (least
- * recently used first), leases (in the order of their grants), versions (keys ascending, newest version first), events (in the order written), end. Equal states make
- * equal bytes. Whether bytes got damaged is found by the checksums of storage and wire, and by the state hash at the end.
+ * The layout of a snapshot, for the writer and the reader alike. Chunks of at most SNAPSHOT_CHUNK_BYTES, each beginning with its kind;
+ * records back to back in it; a record too large for one chunk is cut into pieces. Order: header, sessions (least recently used first),
+ * leases (in the order of their grants), versions (keys ascending, newest version first), events (in the order written), end. Equal states
+ * make equal bytes. Damage is detected by the checksums of storage and wire, and by the state hash at the end.
  */
 
 /** First field of the header record. */
 export const SNAPSHOT_MAGIC = "synod-kv";
 /** Raise it with any change of layout; a reader refuses what is newer than itself, and reads what is older. */
 export const SNAPSHOT_VERSION = 3;
-/** From here on sessions have secrets. */
+/** The first version in which sessions have secrets. */
 export const SECRETS_VERSION = 2;
-/** From here on there are leases. */
+/** The first version with leases. */
 export const LEASES_VERSION = 3;
 
 /** First byte of a chunk. */
@@ -41,12 +41,12 @@ export const RECORD_TAG = {
 export const VERSION_FLAG = { tombstone: 1, lease: 2 } as const;
 export const VERSION_FLAGS_KNOWN = 3;
 
-/** More bytes than the numbers of one version record take. */
+/** An upper bound on the bytes that the numbers of one version record take. */
 export const VERSION_FIELDS_BYTES = 64;
 /** Events in one record at most. */
 export const EVENTS_PER_RECORD = 4096;
 
-/** Bytes that are no snapshot, or a damaged one, or one of a newer program; says which. The store made of it must not be used. */
+/** The bytes are not a snapshot, are damaged, or come from a newer version; the message says which. The partial store must not be used. */
 export class SnapshotFailure extends Error {
   override readonly name = "SnapshotFailure";
 }

@@ -1,6 +1,6 @@
 /**
- * Making a state from the chunks of a read view, in slices. What comes out is used only when all counts and the state hash,
- * computed anew from every byte, are those of the header; anything else throws SnapshotFailure and the caller drops the attempt.
+ * Rebuilds a state from the chunks of a read view, in slices. The result is used only if all counts and the recomputed state hash match the
+ * header. Anything else throws SnapshotFailure, and the caller drops the attempt.
  */
 import { assert } from "../../base/assert.js";
 import { ByteReader, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
@@ -41,7 +41,7 @@ type Header = {
   readonly office: bigint;
 };
 
-/** What a finished restore hands to the store it makes. */
+/** The state that a finished restore passes to the new store. */
 export type RestoredState = {
   readonly mvcc: Mvcc;
   readonly sessions: SessionTable;

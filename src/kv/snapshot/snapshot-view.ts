@@ -25,7 +25,7 @@ import {
   VERSION_FLAG,
 } from "./snapshot-format.js";
 
-/** What the view is of. */
+/** The state that the view shows. */
 export type ViewSource = {
   readonly mvcc: Mvcc;
   readonly sessions: SessionTable;

@@ -1,7 +1,7 @@
 /**
- * The history as a queue of versions in the order in which they were written, from the oldest that compaction has not passed.
- * It is what a watch reads, and what compaction walks. Each chunk begins with the totals of what compacting up to it frees, so
- * that a compaction is accounted at once and reclaimed later, in slices.
+ * The history as a queue of versions in the order in which they were written, from the oldest that compaction has not passed. Watches read
+ * it, and compaction walks it. Each chunk stores the total freed by compacting up to it, so that a compaction can be accounted at once and
+ * reclaimed later, in slices.
  */
 import { assert } from "../../base/assert.js";
 import { HashSum } from "./state-hash.js";
@@ -20,7 +20,7 @@ export class EventLog {
   private base = 0;
   private firstEvent = 0;
   private endEvent = 0;
-  /** What compacting up to the first event frees in all. */
+  /** The total freed by compacting up to the first event. */
   private readonly freedBeforeFirst = new HashSum();
 
   constructor(versions: Versions) {
@@ -40,7 +40,7 @@ export class EventLog {
     return this.chunks.length * CHUNK_EVENTS * 4;
   }
 
-  /** `freed`: what compacting up to here, without this event, frees in all. */
+  /** `freed`: the total freed by compacting up to, but not including, this event. */
   append(row: Row, freed: HashSum): void {
     const at = this.endEvent - this.base;
     if (at === this.chunks.length * CHUNK_EVENTS) {
@@ -68,7 +68,7 @@ export class EventLog {
     return row;
   }
 
-  /** Forgets the oldest event; call it before what the event frees is freed. */
+  /** Forgets the oldest event. Call it before freeing the event's versions. */
   shift(): void {
     addFreed(this.versions, this.at(this.firstEvent), this.freedBeforeFirst);
     this.firstEvent++;
@@ -93,7 +93,7 @@ export class EventLog {
     return low;
   }
 
-  /** What compacting to `revision` frees in all: the totals of a chunk and a walk over less than one. `freed` are the totals of now. */
+  /** The total freed by compacting to `revision`: a chunk's stored total plus a walk within that chunk. `freed` is the current total. */
   freedAt(revision: number, freed: HashSum): HashSum {
     const end = this.after(revision);
     const sum = new HashSum();

@@ -1,4 +1,7 @@
-/** The history, event by event: what watches read. Never changes anything; a follower only keeps what it has yet to read from being reclaimed. */
+/**
+ * Reads the history event by event, for watches. It never changes the state; a following reader only delays the reclaiming of unread
+ * events.
+ */
 import { assert } from "../../base/assert.js";
 import type { HistoryReader } from "../kv-store.js";
 import { type HistoryEvent, type Pair, revision } from "../model.js";
@@ -14,7 +17,7 @@ export class HistoryWalk implements HistoryReader {
   keyLength = 0;
   private readonly mvcc: Mvcc;
   private readonly follows: boolean;
-  /** Of the next event in the log. */
+  /** The position of the next event in the log. */
   private position: number;
   private row: Row = NO_ROW;
 

@@ -1,6 +1,6 @@
 /**
- * The keys as they are now, in order, those included that were deleted but are in the history still; and what one key was before. It never
- * shows a part of a command that is under way, and never changes anything.
+ * Walks the current keys in order, including deleted ones that are still in the history, and lists a key's earlier versions. It never shows
+ * a partly applied command, and never changes anything.
  */
 import { IndexCursor } from "../index/index-cursor.js";
 import type { KeyVersion, KeyWalk } from "../kv-store.js";
@@ -67,10 +67,7 @@ function isForgotten(mvcc: Mvcc, row: Row): boolean {
   return mvcc.versions.isTombstone(row) && mvcc.versions.revisionOf(row) <= mvcc.compactedRevision;
 }
 
-/**
- * What `key` was after each revision below `before` that changed it, newest first: back to the compacted revision, and the one version that
- * held there.
- */
+/** The versions of `key` below revision `before`, newest first, back to the one that was current at the compacted revision. */
 export function* versionsOf(mvcc: Mvcc, key: Uint8Array, before: number): Generator<KeyVersion, undefined> {
   const { versions, index, visibleRevision, compactedRevision } = mvcc;
   if (!index.locateKey(key)) {

@@ -1,7 +1,7 @@
 /**
- * The pairs and their history: the only place that changes versions, index, event log and their totals, so that these always
- * agree. Single writes are atomic here; what makes a command of several writes atomic is that reads see nothing above
- * `visibleRevision`, and that `undo` takes back what was not made visible. Knows no commands, sessions or quotas.
+ * The pairs and their history: the only place that changes versions, index, event log and their totals, so that these always agree. A
+ * command of several writes is atomic because reads see nothing above `visibleRevision`, and `undo` takes back writes that are not visible
+ * yet. Knows no commands, sessions or quotas.
  */
 import { assert } from "../../base/assert.js";
 import { KeyIndex } from "../index/key-index.js";
@@ -18,7 +18,7 @@ export class Mvcc {
   readonly leases = new LeaseTable(this.versions);
   /** All versions that compaction left, those of a command under way included. */
   readonly retained = new HashSum();
-  /** What compacting to now frees in all, counted from the beginning of the store. */
+  /** The total that compacting to now would have freed since the store was created. */
   readonly freed = new HashSum();
   /** The part of it that was compacted. */
   readonly freedCompacted = new HashSum();
@@ -70,7 +70,7 @@ export class Mvcc {
     this.versions.draft.leaseHigh = high;
   }
 
-  /** Looks for the key of the draft; true when the index has it, be it deleted. The place is where `putDraft` writes. */
+  /** Looks for the key of the draft; true when the index has it, even as a tombstone. `putDraft` writes at that place. */
   locateDraft(): boolean {
     const { draft } = this.versions;
     this.index.setProbe(draft.keySource, draft.keyFrom, draft.keyFrom + draft.keyLength);
@@ -152,7 +152,7 @@ export class Mvcc {
     return this.readProbe(at);
   }
 
-  /** What a key whose newest version is `newest` was at `at`: a version that is no tombstone, or NO_ROW. */
+  /** The version of a key at revision `at`, given its newest version; NO_ROW if the key did not exist then. */
   existingAt(newest: Row, at: number): Row {
     const { versions } = this;
     const row = versions.revisionOf(newest) <= at ? newest : versions.atRevision(newest, at);

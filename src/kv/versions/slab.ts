@@ -1,7 +1,7 @@
 /**
- * Memory for keys and values: records in pages outside the V8 heap. A record is never changed; freeing one only lowers its page's
- * count, and pages that are mostly free are emptied by moving what lives (`reclaim.ts`). Where a record lies is no part of the
- * replicated state: nothing here may influence a reply.
+ * Memory for keys and values: records in pages outside the V8 heap. A record is never changed; freeing one only lowers its page's count,
+ * and pages that are mostly free are emptied by moving their live records (`reclaim.ts`). A record's location is not part of the replicated
+ * state: nothing here may influence a reply.
  */
 import { assert } from "../../base/assert.js";
 
@@ -13,7 +13,7 @@ export type Page = {
   used: number;
   /** Bytes of records that were not freed. */
   live: number;
-  /** Counts how often the page was given up: what was known of its records before is then void. */
+  /** Counts how often the page was released. Each release invalidates all references to its records. */
   epoch: number;
 };
 
@@ -76,7 +76,7 @@ export class Slab {
     return index === this.current;
   }
 
-  /** Room for a record of `size` bytes (a multiple of 4), at `page` and `offset`. What was there before is still there: write all of it. */
+  /** Room for a record of `size` bytes (a multiple of 4), at `page` and `offset`. The memory is not cleared, so write all of it. */
   allocate(size: number): void {
     if (size > OWN_PAGE_BYTES) {
       this.page = this.addPage(newPage(size));

@@ -1,7 +1,7 @@
 /**
- * The state hash: a sum, in two 32-bit lanes, of the hashes of all items of the state. A sum does not depend on order, so it is
- * kept up by adding what appears and subtracting what goes, and equal states have equal hashes. The mixing is MurmurHash3's with
- * a second lane of other constants; it tells honest replicas apart and is no defence against someone who looks for collisions.
+ * The state hash: a sum, in two 32-bit lanes, of the hashes of all items of the state. A sum does not depend on order, so it is kept up by
+ * adding what appears and subtracting what goes, and equal states have equal hashes. The mixing is MurmurHash3's with a second lane of
+ * other constants; it detects accidental divergence, but does not resist deliberate collisions.
  */
 import { type Hash64, hash64 } from "../../base/hash64.js";
 

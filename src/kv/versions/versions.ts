@@ -1,8 +1,8 @@
 /**
- * All retained versions of all keys: one row of 64 bytes (a cache line) each, in chunks, and one record in the slab. A version is
- * a put or a tombstone (version 0). The versions of a key form a chain from the newest back, with jumps, so that any revision
- * is found in a logarithmic number of steps. Rows are reused: a link into a row that was freed since is told by its revision,
- * which is then higher than the holder's. No JavaScript object per version, ever.
+ * All retained versions of all keys: one row of 64 bytes (a cache line) each, in chunks, and one record in the slab. A version is a put or
+ * a tombstone (version 0). The versions of a key form a chain from the newest back, with jumps, so that any revision is found in a
+ * logarithmic number of steps. Rows are reused: a link into a row that was freed since is recognised by its revision, which is then higher
+ * than the holder's. No JavaScript object per version, ever.
  */
 import { assert } from "../../base/assert.js";
 import { VERSION_OVERHEAD_BYTES } from "../limits.js";
@@ -10,7 +10,7 @@ import type { Found } from "../model.js";
 import { RECORD_HEADER_BYTES, recordBytes, Slab } from "./slab.js";
 import { HASH_SEED, ItemHasher } from "./state-hash.js";
 
-/** A row number; 0 is none. */
+/** A row number; 0 means no row. */
 export type Row = number;
 export const NO_ROW: Row = 0;
 
@@ -37,7 +37,7 @@ const HASH_LOW = 13;
 const LEASE_LOW = 14;
 const LEASE_HIGH = 15;
 
-/** What `add` makes a version of; filled in by the caller, used over and over. */
+/** The input of `add`. The caller fills it in and reuses it. */
 export type Draft = {
   keySource: Uint8Array;
   keyFrom: number;
@@ -46,7 +46,7 @@ export type Draft = {
   valueFrom: number;
   valueLength: number;
   revision: number;
-  /** Of the first version since the key was created; 0 for a tombstone. */
+  /** The revision at which the key was created; 0 for a tombstone. */
   createRevision: number;
   /** 0 for a tombstone. */
   version: number;
@@ -88,7 +88,7 @@ export class Versions {
     leaseHigh: 0,
     previous: NO_ROW,
   };
-  /** What `open` found: the page's bytes and where key and value lie in them. */
+  /** The result of `open`: the page's bytes, and the position of key and value in them. */
   bytes: Uint8Array = NO_BYTES;
   keyFrom = 0;
   keyLength = 0;
@@ -212,7 +212,7 @@ export class Versions {
     return this.word(row, HASH_LOW) | 0;
   }
 
-  /** What the version counts in replicated bytes. */
+  /** The version's size in replicated bytes. */
   weightOf(row: Row): number {
     return this.word(row, WEIGHT);
   }
@@ -230,7 +230,7 @@ export class Versions {
     this.valueLength = page.words[at + 2] as number;
   }
 
-  /** Tells where the version lies, and what it is. */
+  /** Fills `out` with the version's location and fields. */
   find(row: Row, out: Found): void {
     this.open(row);
     const floats = this.floatsOf(row);
@@ -270,7 +270,7 @@ export class Versions {
     this.slab.free(fromPage, size);
   }
 
-  /** Computes the hash of a version anew from all that it consists of; for the check that the kept one is right. */
+  /** Recomputes the hash of a version from its content, to check the stored one. */
   rehash(row: Row): ItemHasher {
     const words = this.wordsOf(row);
     const base = (row & CHUNK_MASK) * ROW_WORDS;
