@@ -1,7 +1,7 @@
 /**
- * Everything one server can be told, as a plain value, and every limit and default by its name. The command line fills it in
- * (src/cli: flag > argument > environment > file > default) and has checked it; the server only reads it.
- * It must never read the environment, a file or a clock, and never know where a value came from.
+ * The settings of one server, as a plain value, and every limit and default by its name. The command line fills it in (src/cli: flag >
+ * argument > environment > file > default) and has checked it; the server only reads it. It must never read the environment, a file or a
+ * clock, and never know where a value came from.
  */
 
 const KIB = 1024;
@@ -27,7 +27,7 @@ export const LOG_FORMATS: readonly LogFormat[] = ["auto", "json", "pretty"];
 /** `auto`: plain text for clients only without a certificate for them. */
 export const PLAIN_TEXT = ["auto", "true", "false"] as const;
 
-/** The most replicas a list may name; a majority of more answers no faster and fails no less often. */
+/** The most replicas that a list may name. A larger cluster is neither faster nor more reliable. */
 export const REPLICAS_MAX = 64;
 
 /** Inclusive bounds and the default of a number that an operator may set. */
@@ -101,11 +101,11 @@ export type ServerConfig = {
   readonly dataDir: string;
   /** The file with the secrets that the servers of the cluster share; absolute. Default `~/.synod_secret`, made where it is missing. */
   readonly secretFile: string;
-  /** The text of such a file, which stands in its place; null without one. */
+  /** The content of such a file, used instead of it; null if not given. */
   readonly secret: string | null;
   /** cert, key and client_ca, for clients; null without them. */
   readonly clientCertificate: CertificateFiles | null;
-  /** peer_cert, peer_key and peer_ca: they stand in place of the secret between servers; null without them. */
+  /** peer_cert, peer_key and peer_ca: they replace the secret between servers; null without them. */
   readonly peerCertificate: CertificateFiles | null;
   /** Whether clients may connect without TLS. Default: unless there is a certificate for them. */
   readonly plainText: boolean;
@@ -115,7 +115,7 @@ export type ServerConfig = {
   /** Default `auto`. */
   readonly logFormat: LogFormat;
 
-  /** The rhythm of Pings between servers. Milliseconds, 10 to 60,000, default 100. */
+  /** The interval of Pings between servers. Milliseconds, 10 to 60,000, default 100. */
   readonly pingMs: number;
   /**
    * How long an acceptor that heard the coordinator refuses other replicas' Prepare. Milliseconds of its monotonic clock,
@@ -160,17 +160,20 @@ export type ServerConfig = {
   readonly keepBytes: number;
 
   /**
-   * A voter that no quorum has heard, or whose disk does not answer, for so long loses its vote until it is back. Milliseconds, 0 to an hour,
-   * default 5,000; 0: never, the operator decides.
+   * A voter that no quorum has heard, or whose disk does not answer, for this long loses its vote until it is back. Milliseconds, 0 to an
+   * hour, default 5,000; 0: never, the operator decides.
    */
   readonly removeAfterMs: number;
-  /** A server that lost its vote gets it back when it kept up for so long, doubled with each time it lost it. Milliseconds, 0 to an hour, default 3,000. */
+  /**
+   * A server that lost its vote gets it back when it kept up for this long, doubled with each time it lost it. Milliseconds, 0 to an hour,
+   * default 3,000.
+   */
   readonly stableMs: number;
-  /** Servers lose their votes by themselves down to so many voters. 1 to 64, default 1. */
+  /** Voters are never removed automatically below this number. 1 to 64, default 1. */
   readonly minVoters: number;
-  /** Paxos addresses of members of the cluster that this server joins where its data directory is empty; empty: it is one of those that found. */
+  /** Paxos addresses of members of the cluster to join if the data directory is empty. Without any, this server is a founder. */
   readonly join: readonly string[];
-  /** Whether, joining, it asks to vote once it has caught up. Default true. */
+  /** Whether a joining server asks to vote once it has caught up. Default true. */
   readonly electable: boolean;
 
   /**
@@ -178,7 +181,7 @@ export type ServerConfig = {
    * and no more than the limit of open files has room for.
    */
   readonly maxConnections: number;
-  /** A client connection without a call for so long is ended. Milliseconds, 0 to a week, default 0: never. */
+  /** A client connection without a call for this long is closed. Milliseconds, 0 to a week, default 0: never. */
   readonly idleTimeoutMs: number;
   /** How long a graceful stop waits for running requests. Milliseconds, 0 to 600,000, default 5,000. */
   readonly drainMs: number;

@@ -1,4 +1,4 @@
-/** Where the server layer says what a person should read. Structured: a stable code, a sentence, plain fields; never a secret or a value of a user's. */
+/** The server layer's structured log: a stable code, a sentence and plain fields. It must never contain a secret or a user's value. */
 
 /** Plain values that go with a line of the log. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null>>;

@@ -25,7 +25,7 @@ export type ServerOptions = {
   readonly restore: () => Restore;
   /** The server was removed from the cluster and ends soon: clients should turn to others. Called at most once. */
   readonly onLeaving: () => void;
-  /** The disk lets nothing be closed: the process cannot end but by force. Called at most once. */
+  /** The disk hangs on close, so the process must be killed. Called at most once. */
   readonly onStuck: () => void;
   /** The server has ended by itself, with this exit status. Called once. */
   readonly onFatal: (status: number) => void;

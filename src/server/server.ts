@@ -1,9 +1,9 @@
 /**
- * One server above the I/O line: the replica, the state machine and everything between them, given a log, a network and clocks.
- * The simulator runs exactly this. It must not know sockets, files or the process it runs in; what goes wrong for good is
- * reported once, and after that it does nothing any more.
+ * One server above the I/O line: the replica, the state machine and everything between them, given a log, a network and clocks. The
+ * simulator runs exactly this. It must not know sockets, files or the process it runs in; it reports a fatal error once, and does nothing
+ * after that.
  *
- * The way of a write, from top to bottom: `submit` queues it, `onTurnEnd` makes the queue one batch and has the replica propose it,
+ * The path of a write, from top to bottom: `submit` queues it, `onTurnEnd` makes the queue one batch and has the replica propose it,
  * `onEffect` is told when the batch is decided, `onApplied` that it is applied. The queue answers the call in between.
  */
 import { unreachable } from "../base/assert.js";
@@ -57,7 +57,7 @@ import { Reclaimer } from "./upkeep/reclaimer.js";
 import { Snapshots } from "./upkeep/snapshots.js";
 import { WatchHub } from "./watch/watch-hub.js";
 
-/** The largest command: a batch of it alone is within what a batch and a Forward may be. */
+/** The largest command that fits, alone, in a batch and in a Forward. */
 export const COMMAND_BYTES_MAX = BATCH_PAYLOAD_MAX - 1024;
 
 const MICROS_A_MILLI = 1000;
@@ -99,7 +99,7 @@ export class Server {
   readonly recorder: Recorder;
   readonly happenings: Happenings;
 
-  /** `store` is for the applier alone: memory must not hold it any more once a snapshot has replaced it. */
+  /** Only the applier may keep `store`, so that its memory is freed when a snapshot replaces it. */
   constructor({ store, ...given }: ServerOptions) {
     const { config, clock, random, storage } = given;
     this.startedAt = clock.nowMicros();
@@ -253,7 +253,7 @@ export class Server {
     return units;
   }
 
-  /** Whether requests are taken: not before the start, after the end, or where nobody may rely on the data. */
+  /** Whether requests are taken: not before the start, after the end, or in quarantine. */
   get serves(): boolean {
     return this.life.serves;
   }
@@ -284,7 +284,7 @@ export class Server {
     return this.applier.store;
   }
 
-  /** The state as it is now, to be streamed; called from within `ReadWaiter.answer`, it is behind every write acknowledged before that read. */
+  /** Opens the current state for streaming. If called from `ReadWaiter.answer`, it includes every write acknowledged before that read. */
   openBackup(): Backup {
     return new Backup(this.store, this.driver.replica);
   }
@@ -323,7 +323,7 @@ export class Server {
     return this.coordinator === address;
   }
 
-  /** Changes who is a member, through whichever server coordinates; resolves when that is decided, refused or not known within `withinMs`. */
+  /** Changes the membership through the coordinator. Resolves when the change is decided or refused, or as unknown after `withinMs`. */
   change(change: MembershipChange, withinMs: number): Promise<ChangeOutcome> {
     return this.life.serves
       ? this.changes.request(change, withinMs)
@@ -342,14 +342,14 @@ export class Server {
     this.leases.onCoordination(coordinator, active);
   }
 
-  /** Whether calls are taken that stay open for hours. */
+  /** Whether long-lived streams are accepted. */
   get takesStreams(): boolean {
     return this.life.takesStreams;
   }
 
   // --- what is known of this server ---------------------------------------------------------------------------------
 
-  /** Microseconds of the clock that deadlines are told in. */
+  /** The current time on the clock that deadlines use, in microseconds. */
   nowMicros(): number {
     return this.options.clock.nowMicros();
   }
@@ -389,7 +389,7 @@ export class Server {
     };
   }
 
-  /** What this server answered since the piece of time `after`, and what waits. */
+  /** The requests answered since the piece of time `after`, and the writes that wait. */
   observe(after: number): Observation {
     this.recorder.watch();
     return this.meter.observe(after, this.writes.waiting);
@@ -443,7 +443,7 @@ export class Server {
     this.life.fatal(error);
   }
 
-  /** Nobody may rely on the data here: clients are told so and turn to others, and the server stays up for `synod status`. */
+  /** The data here cannot be trusted. Clients are told to use other servers, and this one stays up for `synod status`. */
   private onQuarantined(text: string): void {
     this.options.log.log("error", "quarantined", text);
     this.life.refuseRequests(text);

@@ -5,7 +5,7 @@ import type { RequestTotals } from "./meters/request-meter.js";
 import type { WorkCounts } from "./meters/work-meter.js";
 import type { WatchCounts } from "./watch/watcher.js";
 
-/** What a server has counted since its start, and what waits now: for monitoring. */
+/** A server's counters since its start, and its current backlog, for monitoring. */
 export type ServerCounts = RequestTotals & {
   readonly work: WorkCounts;
   readonly watches: WatchCounts;

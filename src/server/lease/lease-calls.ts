@@ -1,6 +1,6 @@
 /**
- * Questions about leases that clients asked of this server. They go to the coordinator, be it this server or another, those of a turn
- * together; and again where it is another one now, or has not answered. Each call hears the answer to its own question, once.
+ * This server's client calls that renew or query leases. The calls of one turn go to the coordinator together, and are resent if it changes
+ * or does not reply. Each call gets the answer to its own question, exactly once.
  */
 import type { LeaseId } from "../../kv/model.js";
 import type { Address, Micros } from "../../paxos/terms/ids.js";
@@ -14,14 +14,14 @@ import { ASK_AGAIN_MS } from "./lease-office.js";
 export interface LeaseWaiter {
   /** On the server's own clock: at or after this the call fails. */
   readonly deadline: Micros;
-  /** Null: there is no such lease. After a renewal its full time, which its holder counts from before it asked. */
+  /** Null: there is no such lease. After a renewal, the full time to live, which the holder counts from when it sent the request. */
   done(seconds: number | null): void;
   fail(error: StoreError): void;
 }
 
 /** The most calls that wait at a time; further ones are refused. */
 export const LEASE_CALLS_MAX = 65_536;
-/** The time between two looks for calls that are over, and for questions to ask again. */
+/** Interval between checks for expired calls and for questions to resend. */
 const CHECK_INTERVAL_MS = 100;
 const MICROS_A_MILLI = 1000;
 
@@ -31,7 +31,7 @@ type Call = LeaseQuestion & { readonly waiter: LeaseWaiter; sentAt: Micros | nul
 export type LeaseCallsOptions = {
   readonly clock: Pick<Clock, "nowMicros">;
   readonly driver: Pick<ReplicaDriver, "wantTurn">;
-  /** The number of the first question: no answer to a former life of this server names one of this life. */
+  /** The number of the first question, chosen so that a reply from before a restart matches no current question. */
   readonly firstNumber: number;
   /** Asks the coordinator; `to` is null where that is this server. */
   readonly ask: (to: Address | null, questions: readonly LeaseQuestion[]) => void;
@@ -62,7 +62,7 @@ export class LeaseCalls {
     this.options.driver.wantTurn();
   }
 
-  /** Another server coordinates, or none: what has no answer is asked again. */
+  /** The coordinator changed or was lost, so unanswered questions are asked again. */
   onCoordination(coordinator: Address | null, active: boolean): void {
     this.coordinator = active ? null : (coordinator ?? undefined);
     this.askAgain(() => true);

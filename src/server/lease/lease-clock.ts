@@ -1,9 +1,9 @@
 /**
- * When leases end, as the coordinator keeps it in memory (PROTOCOL §5.3). Its time goes on by one pingMs at most from tick to tick: after
- * a stall, renewals may be waiting in the sockets (rule L4). Nothing here decides that a lease ends: that is the log's to say.
+ * The coordinator's in-memory record of when leases expire (PROTOCOL §5.3). Its "lease time" advances by at most pingMs per tick, because
+ * after a stall renewals may be waiting in the sockets (rule L4). It never ends a lease: only the log does.
  *
- * Leases stand in the buckets of a wheel, each looked at when its bucket is due, or after one turn of the wheel. So a renewal only
- * notes the new end, a million leases cost no scan, and every piece of work has a bound.
+ * Leases sit in the buckets of a timing wheel, and each is examined when its bucket is due or after one full turn. A renewal therefore only
+ * notes the new expiry, a million leases need no scan, and all work is bounded.
  */
 import type { Leases } from "../../kv/kv-store.js";
 import type { Lease, LeaseImage, LeaseListener } from "../../kv/leases/lease-table.js";
@@ -22,19 +22,19 @@ export const END_LATE_SHARE = 0.025;
 
 /** Ends proposed and not applied yet: a million leases that end at once go in small batches. */
 export const ENDS_OPEN_MAX = 500;
-/** An End that did not take effect for so long may be lost, and is proposed again. */
+/** An End that did not take effect for this long may be lost, and is proposed again. */
 export const END_AGAIN_MS = 5000;
 
 const BUCKETS = 256;
 const BUCKET_MICROS = 250 * MICROS_A_MILLI;
-/** Leases taken up, and leases looked at, in one tick: about a millisecond of each. */
+/** Leases added, and leases examined, per tick: about a millisecond of each. */
 const STEPS_A_TICK = 5000;
 
 type Entry = {
   readonly lease: Lease;
-  /** Its holder may believe in it until then, by its own count. In lease time. */
+  /** The holder may rely on the lease until then, by its own count. In lease time. */
   end: Micros;
-  /** Where the entry stands: in a bucket, among those that are overdue, or among those whose End is proposed. */
+  /** The set that holds the entry: a bucket, the overdue leases, or those whose End is proposed. */
   place: Set<Entry>;
   /** When its End was proposed last. In real time. */
   proposedAt: Micros;
@@ -66,7 +66,7 @@ export class LeaseClock implements LeaseListener {
     leases.listener = this;
   }
 
-  /** Another coordinates from now on. */
+  /** Stops the clock, because another server coordinates from now on. */
   stop(): void {
     this.image?.close();
     if (this.leases.listener === this) {
@@ -120,7 +120,7 @@ export class LeaseClock implements LeaseListener {
     let steps = 0;
     for (const entry of this.ending) {
       if (now - entry.proposedAt < END_AGAIN_MS * MICROS_A_MILLI) {
-        break; // they stand in the order in which they were proposed
+        break; // the set is ordered by proposal time
       }
       taken.push(entry);
     }

@@ -1,7 +1,7 @@
 /**
- * The coordinator's work for leases (PROTOCOL §5.3): it takes them over, answers renewals, and proposes their Ends. It answers
- * nothing that the next coordinator might not know of: each answer waits for a round that began after its question (rule L1), and for
- * this coordinator's own take-over entry (rule L3). It never answers for an office that it has lost.
+ * The coordinator's work for leases (PROTOCOL §5.3): it takes them over, answers renewals, and proposes their Ends. It must never give an
+ * answer that the next coordinator might contradict. Each answer therefore waits for a read round that began after its question (rule L1),
+ * and for our own take-over entry (rule L3). After losing its ballot it answers nothing.
  */
 import type { KvStore } from "../../kv/kv-store.js";
 import type { Lease } from "../../kv/leases/lease-table.js";
@@ -41,9 +41,9 @@ export type LeaseOfficeOptions = {
 /** Questions that came together. */
 type Asked = { readonly from: Address | null; readonly askedAt: Micros; readonly questions: readonly LeaseQuestion[] };
 
-/** One ballot of this server as coordinator. */
+/** An "office" is this server's time as coordinator under one ballot. */
 class Office {
-  /** The number in its take-over entry, by which that is known. */
+  /** The random number that identifies its take-over entry. */
   readonly id: bigint;
   readonly store: KvStore;
   readonly ends: LeaseClock;
@@ -54,7 +54,7 @@ class Office {
   fresh: Asked[] = [];
   /** Questions whose round is over, and which wait for the log. */
   held: Asked[] = [];
-  /** All that have no answer yet. */
+  /** The number of unanswered questions. */
   waiting = 0;
 
   constructor(id: bigint, store: KvStore, ends: LeaseClock) {
@@ -81,8 +81,8 @@ export class LeaseOffice {
   }
 
   /**
-   * Phase 1 is complete, or this server coordinates no more. All leases begin anew then (rule L2), unless nobody else took them over since
-   * this server did: each change of the voters is a ballot of the same coordinator.
+   * Called when this server starts or stops coordinating. A new coordinator gives all leases their full time again (rule L2), unless it was
+   * also the last to take them over. That is the case after a change of the voters, which only starts a new ballot.
    */
   onCoordination(active: boolean): void {
     this.last ??= this.office;
@@ -92,7 +92,7 @@ export class LeaseOffice {
       this.begin();
     } else if (active && this.last !== null) {
       const { id, store, ends, takeOvers } = this.last;
-      this.office = Object.assign(new Office(id, store, ends), { takeOvers }); // what it was asked is asked again
+      this.office = Object.assign(new Office(id, store, ends), { takeOvers }); // open questions are dropped and asked again
       this.last = null;
     }
   }
@@ -130,7 +130,7 @@ export class LeaseOffice {
     this.options.driver.wantTurn();
   }
 
-  /** For people to look at, not to count on: no quorum confirms it. Undefined where this server does not know. */
+  /** For display only, because no quorum confirms it. Undefined if this server does not know. */
   secondsLeft(id: LeaseId): number | undefined {
     const lease = this.office?.isInForce ? this.office.store.leases.get(id) : undefined;
     return lease && this.office?.ends.secondsLeft(lease);
@@ -158,7 +158,7 @@ export class LeaseOffice {
     });
   }
 
-  /** The log may have decided what questions wait for. */
+  /** Rechecks the waiting questions, because the entry that they wait for may have been applied. */
   onApplied(): void {
     const { office } = this;
     if (office === null) {
@@ -245,7 +245,7 @@ function countOf(all: readonly Asked[]): number {
   return all.reduce((count, { questions }) => count + questions.length, 0);
 }
 
-/** Null: there is no such lease. Undefined: the log has yet to say. */
+/** Null: there is no such lease. Undefined: the answer depends on an undecided entry. */
 function answerOf({ store, ends, isInForce }: Office, question: LeaseQuestion): number | null | undefined {
   const lease = store.leases.get(question.lease);
   if (lease === undefined) {

@@ -1,5 +1,5 @@
 /**
- * Leases as one server serves them: the calls of its clients, and its office while it coordinates. Between servers go two messages:
+ * One server's lease service: its clients' calls, and the coordinator's duties while it coordinates. Two messages pass between servers:
  * LeaseAsk to the coordinator, and LeaseAnswer back.
  */
 import { MalformedBytes } from "../../base/bytes.js";
@@ -52,7 +52,7 @@ export class Leases {
     this.add(lease, false, waiter);
   }
 
-  /** The same as this server knows it, if it coordinates; for people to look at. */
+  /** The seconds left according to this server, if it coordinates. For display only. */
   secondsLeftHere(lease: LeaseId): number | undefined {
     return this.office.secondsLeft(lease);
   }
@@ -92,7 +92,7 @@ export class Leases {
       this.options.notices.unreadable(from, this.options.clock.nowMicros());
       return;
     }
-    handle(); // what fails here is a bug of ours, and is not hidden
+    handle(); // outside the try: a failure here is our own bug, and must not be hidden
   }
 
   /** The end of a turn: before its reads begin their round. */

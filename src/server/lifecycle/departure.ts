@@ -1,6 +1,6 @@
 /**
- * How a server goes in order: asked to stop, it hands over and ends the requests under way; removed from its cluster, it ends them as
- * well and is gone with a status of its own. Every wait has a bound: a cluster that does not answer keeps no process alive.
+ * Graceful shutdown. A server that is asked to stop hands over and finishes its running requests. A removed server finishes them too, and
+ * exits with its own status. Every wait is bounded, so an unresponsive cluster cannot keep the process alive.
  */
 import { nextTieBreak } from "../../paxos/replica.js";
 import type { Clock } from "../../ports/clock.js";

@@ -1,6 +1,6 @@
 /**
- * The life of a server: starting, running, stopping, ended; and what ends it by itself. A bug or a broken disk is logged with
- * what led to it and ends everything: halting is safe, going on is not. Nothing happens after the end.
+ * The phases of a server: starting, running, stopping, ended. A bug or a broken disk is logged with the events that led to it and stops the
+ * server, because halting is safe and continuing is not. Nothing may happen after the end.
  */
 import { AssertionFailure } from "../../base/assert.js";
 import type { Clock, TimerHandle } from "../../ports/clock.js";
@@ -11,7 +11,7 @@ import { StoreError } from "../requests/store-error.js";
 import { EXIT_STATUS } from "./exit-status.js";
 import { endsWithin } from "./waiting.js";
 
-/** How long network and disk may take to close. A disk that answers nothing must not keep alive a process that answers nothing. */
+/** How long network and disk may take to close. A hung disk must not keep a stopped server's process alive. */
 export const CLOSE_MS = 5000;
 
 export type Phase = "starting" | "running" | "stopping" | "ended";
@@ -20,9 +20,9 @@ export type LifecycleOptions = {
   readonly clock: Clock;
   readonly log: Logger;
   readonly ring: EventRing;
-  /** Stops all parts, answers what waits with `why`, and closes network and disk. Called once. */
+  /** Stops all parts, fails waiting requests with `why`, and closes network and disk. Called once. */
   readonly close: (why: string) => Promise<void>;
-  /** The disk lets nothing be closed: the process cannot end but by force, which the data bears like a power cut. Called at most once. */
+  /** The disk hangs on close, so the process must be killed. The data survives that as it does a power cut. Called at most once. */
   readonly onStuck: () => void;
   /** The server has ended by itself, with this exit status. Called at most once. */
   readonly onFatal: (status: number) => void;
@@ -47,7 +47,7 @@ export class Lifecycle {
     return this.refusal === null && (this.current === "running" || this.current === "stopping");
   }
 
-  /** Whether calls are taken that stay open for hours: not by a server that is about to stop, which they would hold up. */
+  /** Whether long-lived streams are accepted. A stopping server refuses them, because they would delay it. */
   get takesStreams(): boolean {
     return this.serves && this.current === "running";
   }
@@ -66,7 +66,7 @@ export class Lifecycle {
     return due;
   }
 
-  /** For requests that come when none are taken. */
+  /** The error for a request that arrives while the server is not serving. */
   absence(): StoreError {
     const text = this.refusal ?? `This server is ${this.current === "starting" ? "starting" : "stopping"}.`;
     return new StoreError("unavailable", "not-applied", text);
@@ -89,7 +89,7 @@ export class Lifecycle {
     }
   }
 
-  /** Runs `work`; what it throws ends the server. Every entry from outside goes through it. */
+  /** Runs `work`, and stops the server if it throws. Every call from outside goes through this. */
   guard(work: () => void): void {
     if (this.current === "ended") {
       return;
@@ -101,12 +101,12 @@ export class Lifecycle {
     }
   }
 
-  /** Runs `work` so when this turn of the event loop ends. */
+  /** Runs `work` under `guard` at the end of this turn of the event loop. */
   endOfTurn(work: () => void): void {
     this.options.clock.endOfTurn(() => this.guard(work));
   }
 
-  /** Runs `work` so after so many milliseconds. */
+  /** Runs `work` under `guard` after `millis`. */
   after(millis: number, work: () => void): TimerHandle {
     return this.options.clock.after(millis, () => this.guard(work));
   }

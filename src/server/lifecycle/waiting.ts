@@ -1,7 +1,7 @@
 /** Waiting, within bounds and outside the hot path: for a stop, for a disk, for an election that a person asked for. */
 import type { Clock } from "../../ports/clock.js";
 
-/** How often the condition is looked at. */
+/** How often the condition is checked. */
 const CHECK_INTERVAL_MS = 5;
 const MICROS_A_MILLI = 1000;
 
@@ -15,7 +15,7 @@ export async function until(clock: Clock, reached: () => boolean, withinMs: numb
   }
 }
 
-/** Whether `work` ended within `withinMs`; it is not stopped by that. Rejects where it does, by then. */
+/** Whether `work` finishes within `withinMs`; it is not cancelled otherwise. Rejects if `work` rejects within that time. */
 export function endsWithin(clock: Clock, work: Promise<void>, withinMs: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const timer = clock.after(withinMs, () => resolve(false));

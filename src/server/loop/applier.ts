@@ -1,6 +1,6 @@
 /**
- * Decided batches into the state machine, strictly in slot order, in slices that keep every turn of the event loop short.
- * Between two batches, and never inside one, the rest of the server may look at the state.
+ * Applies decided batches to the state machine, strictly in slot order, in slices that keep every turn of the event loop short. Between two
+ * batches, and never inside one, the rest of the server may look at the state.
  */
 import { assert } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
@@ -12,7 +12,7 @@ import { type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Logger } from "../logger.js";
 
-/** After so much applying in one turn, all batches together, in the state machine's units of about a microsecond, the event loop goes on first. */
+/** The most work applied per turn of the event loop, over all batches, in units of about a microsecond. */
 export const TURN_UNITS = 2 * SLICE_UNITS;
 /** The cost of a batch besides its commands, in the same units. */
 const BATCH_UNITS = 5;
@@ -20,9 +20,9 @@ const BATCH_UNITS = 5;
 export type ApplierOptions = {
   readonly store: KvStore;
   readonly sink: ReplySink;
-  /** `slot`, whose payload is so long, is applied and the state machine is between two batches. Returns the units that this took. */
+  /** Called between batches, after `slot` with a payload of `bytes` was applied. Returns the units of work that the callback took. */
   readonly onApplied: (slot: Slot, bytes: number) => number;
-  /** Whether the next batch must wait for a turn of the event loop or more: watchers have yet to hear of the last. */
+  /** Whether the next batch must wait for a later turn, because watchers have not received the previous one. */
   readonly isHeld: () => boolean;
   readonly log: Logger;
   /** For the turn of the event loop after this one. */
@@ -129,8 +129,8 @@ export class Applier {
   }
 
   /**
-   * True when the batch is over. Only a coordinator that lies, or is broken, has a batch decided that cannot be read. To end for it would
-   * stop every server, at every start (PROTOCOL §1.10).
+   * Returns true when the batch is finished. An unreadable batch, which only a faulty coordinator can get decided, is cut short. Crashing
+   * on it would stop every server, at every start (PROTOCOL §1.10).
    */
   private applySlice(slot: Slot, payload: Uint8Array, units: number): boolean {
     try {

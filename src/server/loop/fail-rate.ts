@@ -9,7 +9,7 @@ import type { Message, Nack } from "../../paxos/terms/message.js";
 
 const REFUSE_RATHER_THAN_IGNORE = 0.5;
 
-/** The fate of an incoming message: the replica gets it, nobody does, or it is refused in the replica's stead. */
+/** The fate of an incoming message: delivered, dropped, or refused on the replica's behalf. */
 export type Verdict = "deliver" | "ignore" | Nack;
 
 export class FailRate {

@@ -1,7 +1,7 @@
 /**
- * The rule of durability, run: persist effects queue, one commit of the log is in flight, and it carries all that queued
- * while the one before was. Only when it is synced do its pledges leave, and only then does the replica hear of it.
- * Nothing here may reorder, drop or send early.
+ * Group commit, which carries out the rule of durability. One commit of the log is in flight at a time, and it holds all persist effects
+ * that queued during the previous one. Its pledges are sent, and the replica is told, only after the sync. Nothing here may reorder, drop
+ * or send early.
  */
 import { assert } from "../../base/assert.js";
 import { equalBallots } from "../../paxos/terms/ballot.js";
@@ -74,7 +74,7 @@ function recordsOf(effects: readonly Persist[]): readonly WalRecord[] {
   return effects.length === 1 && only !== undefined ? only.records : effects.flatMap((effect) => effect.records);
 }
 
-/** The pledges in order, neighbouring Accepted of one ballot to the same destinations made one message: one answer a sync. */
+/** The pledges in order. Adjacent Accepted messages with the same ballot and destinations are merged, so that each sync sends one reply. */
 function mergeAccepted(effects: readonly Persist[]): readonly PledgeSend[] {
   const merged: PledgeSend[] = [];
   let slots: Slot[] | null = null;

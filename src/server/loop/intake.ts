@@ -1,7 +1,7 @@
 /**
- * Messages of other servers: commands of their clients go to the proposals, their questions about leases to the leases, everything else to the replica, except for those that
- * fail_rate loses on purpose. Nothing here judges what the protocol judges; but commands that cannot be read get no further, since the
- * protocol never looks into them.
+ * Routes the messages of other servers: forwarded writes to the proposals, lease questions to the leases, and the rest to the replica,
+ * unless fail_rate drops them. It never repeats the protocol's checks. It does refuse unreadable commands, because the protocol never looks
+ * into a batch.
  */
 import { MalformedBytes } from "../../base/bytes.js";
 import { checkBatch } from "../../kv/operations/command.js";
@@ -68,7 +68,7 @@ export class Intake implements PeerEvents {
     notices.peerRefused(peer, reason, clock.nowMicros());
   }
 
-  /** Whether all commands in `message` can be read; if not, people are told whose they are. */
+  /** Whether all commands in `message` can be read; if not, the sender is logged. */
   private isReadable(peer: Address, message: Message): boolean {
     try {
       for (const { kind, payload } of batchesIn(message)) {
@@ -109,7 +109,7 @@ export class Intake implements PeerEvents {
     if (!this.isReadable(peer, message)) {
       return;
     }
-    // Before its identity is synced it must not answer under it, not even that it fails.
+    // Until our identity is synced no message may carry it, not even a Nack(failing).
     const verdict = isNamed(driver.replica) ? failRate.judge(message) : "deliver";
     if (verdict === "deliver") {
       driver.deliver({ kind: "receive", address: peer, header, message });
@@ -119,7 +119,7 @@ export class Intake implements PeerEvents {
   }
 }
 
-/** What the message would have this server accept or learn. */
+/** The batches that this server would accept or learn from the message. */
 function batchesIn(message: Message): readonly Batch[] {
   switch (message.kind) {
     case "propose":

@@ -1,11 +1,11 @@
-/** The regular pulse of a server: ticks, and the suspicion that the machine slept. No decision is made here. */
+/** Delivers the server's regular ticks, and detects that the machine was suspended. It makes no decisions. */
 import type { Clock, TimerHandle } from "../../ports/clock.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { ReplicaDriver } from "./replica-driver.js";
 
 /** Ticks in one pingMs. */
 const TICKS_PER_PING = 4;
-/** Wall-clock time may run ahead of monotonic time by so much before a suspend is assumed (PROTOCOL §2.4). */
+/** Wall-clock time may run ahead of monotonic time by this much before a suspend is assumed (PROTOCOL §2.4). */
 export const CLOCK_GAP_MS = 50;
 
 const MICROS_A_MILLI = 1000;

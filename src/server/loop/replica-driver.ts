@@ -1,7 +1,7 @@
 /**
- * The one place that steps the replica: events go in one at a time, effects are run in order before the next event. What
- * belongs to the disk goes through group commit, what belongs to the network leaves at once, the rest is the server's.
- * An event that arises while effects are being run waits for its turn; nothing here decides anything of the protocol.
+ * The one place that steps the replica: events go in one at a time, effects are run in order before the next event. Records go through
+ * group commit, notices are sent at once, and the server runs the other effects. An event that arises while effects are being run waits for
+ * its turn; nothing here decides anything of the protocol.
  */
 import { canPropose, headerOf, owesInform, type ReplicaState, step } from "../../paxos/replica.js";
 import type { Effect, Event } from "../../paxos/terms/effect.js";
@@ -71,12 +71,14 @@ export class ReplicaDriver {
     return canPropose(this.replica);
   }
 
-  /** Sends what is not the replica's own: clients' writes, and refusals in its stead. */
+  /** Sends a message that does not come from the replica: clients' writes, or a refusal on its behalf. */
   send(to: Address, message: Message): void {
     this.options.network.send([to], headerOf(this.replica), message);
   }
 
-  /** Steps the replica with `event`, which is the driver's from now on, or queues it where a step is under way, and runs the effects. */
+  /**
+   * Steps the replica with `event` and runs the effects, or queues the event if a step is running. The driver takes ownership of `event`.
+   */
   deliver(event: TimelessEvent): void {
     this.pending.push(event);
     if (this.stepping) {
@@ -186,18 +188,21 @@ export class ReplicaDriver {
   }
 }
 
-/** The event with its time, put into the object that was delivered: a copy of each would cost more than most steps. */
+/** Adds the time to the event in place, because a copy would cost more than most steps. */
 function stamped(event: TimelessEvent & { now?: Micros }, now: Micros): Event {
   event.now = now;
   return event as Event;
 }
 
-/** Effects that are over once they are run. */
+/** Whether the effect leaves no work for the end of the turn. */
 function leavesNothing({ kind }: Effect): boolean {
   return kind === "send" || kind === "wake";
 }
 
-/** Ticks, Pings and Pongs, which are all that an idle cluster does, and the turn's own end: alone they leave nothing to be done at the end of a turn. */
+/**
+ * Whether the event alone leaves no work for the end of the turn. That holds for all that an idle cluster does (ticks, Pings, Pongs) and
+ * for `inform`.
+ */
 function isPulse(event: Event): boolean {
   return (
     event.kind === "tick" ||

@@ -1,6 +1,6 @@
-/** How long many things took, in buckets of powers of two. Adding one costs a few additions and no memory. */
+/** A histogram of durations, with buckets in powers of two. Adding a sample costs a few additions and no allocation. */
 
-/** Buckets hold what took up to 1, 2, 4, 8 ... times this. Microseconds. */
+/** The buckets' upper bounds are 1, 2, 4, 8 ... times this. Microseconds. */
 export const FIRST_BUCKET_US = 64;
 /** The last one holds the rest, above 4.2 seconds. */
 export const BUCKETS = 18;
@@ -14,7 +14,7 @@ export class Durations {
   totalUs = 0;
   longestUs = 0;
 
-  /** So many things took `micros` each. */
+  /** Records `times` samples of `micros` each. */
   add(micros: number, times = 1): void {
     const us = Math.min(Math.max(micros, 1), MICROS_MAX);
     const bucket = Math.min(32 - Math.clz32((us - 1) >> FIRST_BUCKET_BITS), BUCKETS - 1);

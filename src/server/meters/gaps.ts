@@ -1,8 +1,8 @@
-/** The whiles in which a write waited and none was answered: an election, a slow disk, a quorum that is missing. */
+/** Gaps are periods in which writes waited and none was answered: during an election, on a slow disk, or without a quorum. */
 
-/** Shorter ones are the usual way of a write to the disks and back. */
+/** A shorter wait is the normal latency of a write. */
 export const GAP_MS_MIN = 20;
-/** On a disk that is slow each commit is a gap. */
+/** A limit is needed because on a slow disk every commit is a gap. */
 export const GAPS_MAX = 256;
 
 export type Gap = {
@@ -14,7 +14,7 @@ export type Gap = {
 export class Gaps {
   private kept: Gap[] = [];
 
-  /** Keeps the gap if it is long enough. Where there are too many, the shortest one goes: people look for the others. */
+  /** Keeps the gap if it is long enough. If there are too many, the shortest is dropped as the least interesting. */
   add(gap: Gap): void {
     if (gap.lengthMs < GAP_MS_MIN) {
       return;

@@ -1,4 +1,4 @@
-/** The last pieces of time in which requests were answered, in arrays that are made once. The oldest piece makes room for the newest. */
+/** A preallocated ring of recent "pieces": short intervals in which requests were answered. The newest overwrites the oldest. */
 import { BUCKETS, type Durations } from "./durations.js";
 
 /** A quarter of a second is one piece. */

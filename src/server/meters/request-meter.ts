@@ -1,7 +1,7 @@
 /**
- * What a server counts of its clients' requests: how many it answered, how long writes took from request to answer, and the gaps in which
- * none was answered. It counts always, so a write may cost a few additions only: all that happens between two marks shares one look at
- * the clock. Nothing is decided by these figures.
+ * Statistics of client requests: how many were answered, the latency of writes, and the gaps in which none was answered. It is always on,
+ * so a write may cost only a few additions, and all events between two marks share one clock reading. No decision may depend on these
+ * figures.
  */
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { Clock } from "../../ports/clock.js";
@@ -14,7 +14,7 @@ const MICROS_A_MILLI = 1000;
 /** When writes arrived: one object for all of a turn of the event loop. */
 export type Arrival = { readonly at: Micros };
 
-/** What happened since the piece that the caller knows, and what waits now. */
+/** The activity since the last piece that the caller knows, and the writes that wait now. */
 export type Observation = {
   readonly pieces: readonly Piece[];
   readonly gaps: readonly Gap[];
@@ -33,18 +33,18 @@ export class RequestMeter {
   private readonly clock: Pick<Clock, "nowMicros" | "wallMillis">;
   private readonly pieces = new PieceRing();
   private readonly gaps = new Gaps();
-  /** Of the present piece. */
+  /** Counts for the current piece. */
   private readonly writes = new Durations();
   private reads = 0;
   private number: number;
-  /** Of all pieces before it. */
+  /** Totals of all earlier pieces. */
   private readonly writesBefore = new Durations();
   private readsBefore = 0;
   private failedWrites = 0;
-  /** Of the writes, and of the answers, since the last mark; null without any. */
+  /** The time of the arrivals, and of the answers, since the last mark; null if there were none. */
   private arrival: Arrival | null = null;
   private answeredAt: Micros | null = null;
-  /** Whether the present piece was present at the last mark or later. */
+  /** Whether the current piece was checked against the clock since the last mark. */
   private isCurrent = false;
   /** Since when a write waits and none was answered; null while none waits. */
   private quietSince: Micros | null = null;
@@ -60,14 +60,14 @@ export class RequestMeter {
     return this.arrival;
   }
 
-  /** A write is answered to so many calls. */
+  /** Records that a write was answered to `calls` calls. */
   answer({ at }: Arrival, calls: number): void {
     this.answeredAt ??= this.clock.nowMicros();
     this.turnPage();
     this.writes.add(this.answeredAt - at, calls);
   }
 
-  /** So many calls end although nobody knows what became of their write, or that it can be written. */
+  /** Records calls that failed, because their write's outcome is unknown or it cannot be written. */
   fail(calls: number): void {
     this.failedWrites += calls;
   }
@@ -77,7 +77,7 @@ export class RequestMeter {
     this.reads += count;
   }
 
-  /** The end of a turn, or of some answers: what comes after it has a time of its own. `waiting`: writes without an answer. */
+  /** Marks the end of a turn or of a group of answers; later events get a new clock reading. `waiting`: writes without an answer. */
   mark(waiting: number): void {
     const { arrival, answeredAt } = this;
     this.arrival = null;
@@ -87,13 +87,13 @@ export class RequestMeter {
       this.quietSince = null;
     }
     if (waiting > 0) {
-      // A call may join a write that came before it and that nobody waited for any more: then neither is known.
+      // Neither time is known if a call joined an earlier write that nobody was waiting for.
       this.quietSince ??= Math.max(arrival?.at ?? 0, answeredAt ?? 0) || this.clock.nowMicros();
     }
     this.isCurrent = false;
   }
 
-  /** What happened after the piece `after`. One that is yet to come is of another life of this server, or its clock was set back: then all is told. */
+  /** The activity after the piece `after`. If that piece is in the future, after a restart or a clock change, everything is returned. */
   observe(after: number, waiting: number): Observation {
     this.mark(waiting);
     this.turnPage();

@@ -1,6 +1,6 @@
 /**
- * What a server counts of its own work, for monitoring: commits of the log, changes of the coordinator, and what is looked at now and then.
- * Nothing is decided by these figures.
+ * Statistics of the server's own work, for monitoring: log commits, changes of coordinator, and sampled values. No decision may depend on
+ * these figures.
  */
 import { type Ballot, equalBallots } from "../../paxos/terms/ballot.js";
 import type { Address, Micros, Slot } from "../../paxos/terms/ids.js";
@@ -12,7 +12,7 @@ import { Durations } from "./durations.js";
 
 /** A decided batch that is not applied after this is a slow one. */
 const SLOW_APPLY_US = 100_000;
-/** How often the round trips to the other servers are looked at. */
+/** How often the round trips to the other servers are sampled. */
 const TRIPS_EVERY_US = 1_000_000;
 
 export type WorkCounts = {
@@ -21,7 +21,7 @@ export type WorkCounts = {
   /** How often another server began to coordinate, or the same one anew. */
   readonly coordinators: number;
   readonly slowApplies: number;
-  /** By the address of the other server, each second's. */
+  /** Sampled once a second, by peer address. */
   readonly roundTrips: ReadonlyMap<Address, Durations>;
 };
 
@@ -65,7 +65,7 @@ export class WorkMeter implements WorkCounts {
     }
   }
 
-  /** Called some times a second, for what is not told by itself. */
+  /** Samples the values that no event reports. Called a few times a second. */
   look(now: Micros, applier: Pick<Applier, "applied" | "backlog">, peers: Peers): void {
     if (applier.backlog === 0 || applier.applied !== this.applied) {
       this.applied = applier.applied;
@@ -80,7 +80,7 @@ export class WorkMeter implements WorkCounts {
     }
   }
 
-  /** How far away the other servers are, of those that answered since the last look. */
+  /** Samples the round-trip time of each peer that has answered since the last sample. */
   private noteTrips(peers: Peers): void {
     for (const address of this.roundTrips.keys()) {
       if (!peers.has(address)) {

@@ -12,16 +12,16 @@ import type { ElectionTrace, Moment, SlotTrace } from "./moment.js";
 import { timeText } from "./quantities.js";
 
 export const ELECTIONS_MAX = 8;
-/** A server that repeats itself fills no more than this. */
+/** Limits the moments of one election, however often a server repeats a message. */
 const MOMENTS_MAX = 256;
-/** An election is told so long after it was won, and after the first write. */
+/** An election is reported this long after it was won and after the first write. */
 const CONCLUDED_MICROS = 250_000;
-/** Clients write if there was a write so shortly before the last word of a coordinator. */
+/** Clients count as writing if a write came within this time before the coordinator's last message. */
 const BUSY_MICROS = 500_000;
-/** An attempt that nobody won by then came to nothing, and clients that wrote before have gone. */
+/** An election that nobody has won after this time has failed, and clients that wrote before it are assumed gone. */
 const PATIENCE_MICROS = 5_000_000;
 
-/** The coordinator before. */
+/** The previous coordinator. */
 type Former = {
   readonly replica: ReplicaId;
   /** When this server saw the last write decided under it; null where clients wrote nothing by then. */
@@ -36,12 +36,12 @@ type Election = {
   readonly moments: Moment[];
   /** When this server saw the candidate coordinate. */
   wonAt: Micros | null;
-  /** The first that was proposed after it. */
+  /** The first slot proposed after the election. */
   slot: Slot;
-  /** From the last write before it to the first one after it, where this server took over; 0 without one of them. */
+  /** The time from the last write before the election to the first one after it, if this server took over; 0 if either is missing. */
   gap: Micros;
   former: Former | null;
-  /** All of it, once it is over. */
+  /** The complete trace, once the election is over. */
   trace: ElectionTrace | null;
 };
 
@@ -57,7 +57,7 @@ export type ElectionsOptions = {
 export class Elections {
   private readonly options: ElectionsOptions;
   private kept: readonly Election[] = [];
-  /** Those that are not over. */
+  /** The elections that are still running. */
   private open: readonly Election[] = [];
   private followed: { readonly replica: ReplicaId; readonly address: Address } | null = null;
   private former: Former | null = null;
@@ -92,7 +92,7 @@ export class Elections {
     }
   }
 
-  /** The election of this ballot; of an empty one the last that is over. Null where none is kept. */
+  /** The election of `ballot`, or the last finished one if `ballot` is empty. Null if it is not kept. */
   trace(ballot: string): ElectionTrace | null {
     if (ballot === "") {
       return this.kept.findLast(({ trace }) => trace !== null)?.trace ?? null;
@@ -139,7 +139,7 @@ export class Elections {
     }
   }
 
-  /** The own promise, and the message that waits for it. */
+  /** Records our own promise, and the message that waits for its sync. */
   private addBehind(lsn: number, election: Election | undefined, message: "prepare" | "promise", peer: ReplicaId): void {
     this.unsynced = [
       ...this.unsynced,
@@ -174,7 +174,7 @@ export class Elections {
     }
   }
 
-  /** The coordinator that this server followed last is not followed any more. */
+  /** Describes the coordinator that this server has just stopped following. */
   private formerNow(now: Micros, how: string): Former | null {
     const { followed, lastWriteAt } = this;
     if (followed === null) {
@@ -228,7 +228,7 @@ export class Elections {
     return this.open.length === 0 ? undefined : this.open.find((election) => equalBallots(election.ballot, ballot));
   }
 
-  /** Whether nothing more is to be expected of it; one that was won is told. */
+  /** Whether the election's trace is complete. An election that was won is then reported. */
   private isOver(election: Election, now: Micros): boolean {
     const { wonAt, begunAt, ballot, former, gap } = election;
     if (wonAt === null) {

@@ -1,6 +1,6 @@
 /**
- * What happened at this server, for people who did not watch its log: the lines of the log that tell of the cluster, with their time. It
- * has no words of its own. Since the lists of several servers are read as one, "this server" is named by its ReplicaId.
+ * Keeps the recent log lines about the cluster, with their times, for people who did not watch the log. It adds no text of its own. The
+ * lists of several servers are shown merged, so "this server" is replaced by the ReplicaId.
  */
 import type { ReplicaId } from "../../paxos/terms/ids.js";
 import type { Clock } from "../../ports/clock.js";
@@ -8,7 +8,7 @@ import type { LogFields, Logger } from "../logger.js";
 
 export const HAPPENINGS_MAX = 200;
 
-/** Codes of lines that are worth keeping although nothing is wrong with them; all errors are kept. */
+/** The codes of the lines to keep besides errors, which are always kept. */
 const TOLD: ReadonlySet<string> = new Set([
   "founded",
   "took-over",
@@ -50,7 +50,7 @@ export class Happenings implements Logger {
     }
   }
 
-  /** Something that the log has other words for. */
+  /** Adds an entry without logging it, for an event that the log words differently. */
   add(text: string): void {
     const wallMs = this.clock.wallMillis();
     const number = Math.max((this.kept.at(-1)?.number ?? 0) + 1, wallMs);

@@ -1,18 +1,18 @@
 /**
- * The last moments of all slots in arrays that are made once: to add one makes no object. The oldest makes room for the newest. What
- * waits for the disk is entered at once, and gets its time with the sync.
+ * A preallocated ring of the recent moments of all slots; adding one creates no object. A moment that waits for the disk is entered at
+ * once, and gets its time when the sync completes.
  */
 import { type Micros, replicaId, type Slot, slot as slotOf, UNASSIGNED } from "../../paxos/terms/ids.js";
 import type { Moment, SlotTrace } from "./moment.js";
 
 /**
- * A coordinator of five voters adds ten moments a slot: three seconds of 2,000 slots each. In so long the other servers can be asked for
- * what the coordinator found.
+ * A coordinator of five voters adds ten moments per slot, so this holds three seconds at 2,000 slots a second. That is long enough to ask
+ * the other servers about a slot that the coordinator picked.
  */
 export const MOMENTS_MAX = 2 ** 16;
 const MASK = MOMENTS_MAX - 1;
 
-/** What can be entered: the index is what the ring keeps. */
+/** The kinds of moment. The ring stores the index. */
 const KINDS = [
   { step: "request", message: "" },
   { step: "sent", message: "propose" },
@@ -40,9 +40,9 @@ export const RECEIVED_INFORM = 9;
 export class MomentRing {
   private readonly slots = new Float64Array(MOMENTS_MAX);
   private readonly kinds = new Uint8Array(MOMENTS_MAX);
-  /** The peer; of a request the number of writes. */
+  /** The peer, or for a request the number of writes. */
   private readonly details = new Uint32Array(MOMENTS_MAX);
-  /** The time; below zero what waits for the disk: -lsn. */
+  /** The time, or -lsn while the moment waits for the disk. */
   private readonly times = new Float64Array(MOMENTS_MAX);
   /** Moments that were ever added. */
   private added = 0;

@@ -1,11 +1,11 @@
-/** What a recording consists of: moments of a slot or of an election, as one server saw them. Types only. */
+/** A recording consists of the moments of a slot or of an election, as one server saw them. Types only. */
 import type { Micros, ReplicaId, Slot } from "../../paxos/terms/ids.js";
 
 export type Moment = {
   readonly at: Micros;
-  /** `stored`: on the disk of this server; `missed`: the coordinator. */
+  /** `stored`: synced on this server. `missed`: this server noticed the loss of the coordinator. */
   readonly step: "request" | "sent" | "received" | "stored" | "decided" | "answered" | "missed" | "coordinates";
-  /** What was sent or received; empty with the other steps. */
+  /** The message that was sent or received; empty for the other steps. */
   readonly message: "" | "propose" | "accepted" | "inform" | "prepare" | "promise" | "nack";
   /** The other end of the message, or the coordinator that was missed; UNASSIGNED stands for all voters. */
   readonly peer: ReplicaId;

@@ -1,6 +1,6 @@
 /**
- * What a server records of its own work, for people who look into a slow write or an election. Elections are always kept. Slots are
- * recorded while somebody asks, and a little longer. Nothing here may change what the replica does, or what it is given.
+ * Records the server's own work, for investigating a slow write or an election. Elections are always kept. Slots are recorded while
+ * somebody asks, and a little longer. Nothing here may change what the replica does, or what it is given.
  */
 import type { Effect, Event } from "../../paxos/terms/effect.js";
 import { type Micros, SLOT_ZERO, type Slot } from "../../paxos/terms/ids.js";
@@ -13,9 +13,9 @@ import type { ElectionTrace, Moment, SlotTrace } from "./moment.js";
 import { Slots } from "./slots.js";
 import { SETTLED_MICROS, Slowest } from "./slowest.js";
 
-/** Slots are recorded for so long after the last question. */
+/** Slots are recorded for this long after the last request. */
 export const WATCHED_MICROS = 10_000_000;
-/** Traces of slots that were asked for, and may be again: by somebody else, when the ring has forgotten them. */
+/** How many requested traces are cached, so that they can be requested again after the ring has dropped them. */
 export const ASKED_MAX = 256;
 const MICROS_A_MILLI = 1000;
 
@@ -36,7 +36,7 @@ export class Recorder implements Trace {
   private readonly elections: Elections;
   private readonly slowest = new Slowest();
   private readonly asked = new Map<Slot, SlotTrace>();
-  /** Null while nobody looks. */
+  /** Null while nobody is watching. */
   private slots: Slots | null = null;
   private watchedAt: Micros = 0;
 
@@ -58,7 +58,7 @@ export class Recorder implements Trace {
     }
   }
 
-  /** The next step proposes so many writes, of which the earliest came at `since`. */
+  /** The next step proposes `writes` writes, the earliest of which arrived at `since`. */
   proposing(since: Micros, writes: number): void {
     this.slots?.proposing(since, writes);
   }
@@ -70,13 +70,13 @@ export class Recorder implements Trace {
     }
   }
 
-  /** Somebody looks: slots are recorded from now on. */
+  /** Starts or extends the recording of slots. */
   watch(): void {
     this.watchedAt = this.options.clock.nowMicros();
     this.slots ??= new Slots(this.slowest);
   }
 
-  /** What was recorded of `subject`; null where nothing was. */
+  /** The recording of `subject`; null if there is none. */
   trace(subject: Subject): SlotTrace | ElectionTrace | null {
     this.watch();
     const now = this.options.clock.nowMicros();
@@ -112,7 +112,7 @@ export class Recorder implements Trace {
     return trace;
   }
 
-  /** The moments of `slot`, behind those of the election that it ended. */
+  /** The moments of `slot`, after those of the election that preceded it. */
   private traceOf(slot: Slot, first: readonly Moment[]): SlotTrace {
     const { clock } = this.options;
     const found = slot === SLOT_ZERO ? undefined : this.slots?.trace(slot);

@@ -1,6 +1,6 @@
 /**
- * Enters what a replica does with each slot into the ring of moments. It runs only while somebody looks, reads what each step says
- * anyway, and makes no object. It must never change what it is given.
+ * Records the progress of each slot in the ring of moments. It runs only while somebody is watching, only reads each step's event and
+ * effects, and creates no objects. It must never change its input.
  */
 import type { Effect, Event } from "../../paxos/terms/effect.js";
 import { type Micros, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../paxos/terms/ids.js";
@@ -24,19 +24,19 @@ import type { Slowest } from "./slowest.js";
 
 type Persist = Extract<Effect, { kind: "persist" }>;
 
-/** No more slots than these are proposed and not decided. */
+/** The most slots that can be undecided at once. */
 const WINDOW = LIMITS.windowSlots.max;
 
 export class Slots {
   private readonly ring = new MomentRing();
   private readonly slowest: Slowest;
-  /** When the first request came of each slot that this server proposed and has not answered; 0 without one. */
+  /** The arrival time of the first request in each slot that this server proposed and has not answered; 0 if there is none. */
   private readonly requested = new Float64Array(WINDOW);
-  /** The others were told that all up to here is decided; null before the first word of it. */
+  /** The others were told that all up to here is decided; null before the first Inform. */
   private informed: Slot | null = null;
   /** The highest slot that was proposed in this ballot: a Propose below it is a repetition for one voter, and is left out. */
   private proposed: Slot = SLOT_ZERO;
-  /** Of the batch that is proposed next. */
+  /** Arrival time and count of the writes in the next batch. */
   private since: Micros = 0;
   private writes = 0;
 
@@ -44,7 +44,7 @@ export class Slots {
     this.slowest = slowest;
   }
 
-  /** The next step proposes so many writes, of which the earliest came at `since`. */
+  /** The next step proposes `writes` writes, the earliest of which arrived at `since`. */
   proposing(since: Micros, writes: number): void {
     this.since = since;
     this.writes = writes;
@@ -152,7 +152,7 @@ export class Slots {
   }
 }
 
-/** What a coordinator says with this message of the decided slots; null without a word of it. */
+/** The Inform that the message carries; null if it has none. */
 function informOf(message: Message): InformPart | null {
   switch (message.kind) {
     case "propose":

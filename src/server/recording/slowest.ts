@@ -2,9 +2,9 @@
 import type { Micros, Slot } from "../../paxos/terms/ids.js";
 import type { SlotTrace } from "./moment.js";
 
-/** Messages that come after the answer, and still belong to the picture: the last acceptances, the Inform. */
+/** How long to wait for messages that follow the answer but belong in the trace: the last acceptances and the Inform. */
 export const SETTLED_MICROS = 100_000;
-/** How long a slow slot is worth a look. */
+/** How long a slow slot is kept. */
 export const SLOW_KEPT_MICROS = 300_000_000;
 /** Each minute has a slowest slot of its own, so that there is another when the first is too old. */
 const MINUTE_MICROS = 60_000_000;
@@ -13,13 +13,13 @@ type Slow = { readonly slot: Slot; readonly took: Micros; readonly at: Micros };
 
 export class Slowest {
   private candidate: Slow | null = null;
-  /** Slower ones than this are news in the present minute. */
+  /** The longest duration so far in the current minute. */
   private bar: Micros = 0;
   private minuteEnd: Micros = 0;
   /** The slowest first, and each one newer than those before it. */
   private kept: readonly (Slow & { readonly trace: SlotTrace })[] = [];
 
-  /** `slot` was answered after so long. */
+  /** Records that answering `slot` took `took`. */
   answered(slot: Slot, took: Micros, now: Micros): void {
     if (now >= this.minuteEnd) {
       this.minuteEnd = now + MINUTE_MICROS;
@@ -31,7 +31,7 @@ export class Slowest {
     }
   }
 
-  /** Called now and then: keeps the trace of a slot that is news. */
+  /** Called periodically. Keeps the trace of a new slowest slot. */
   settle(now: Micros, traceOf: (slot: Slot) => SlotTrace): void {
     const { candidate } = this;
     if (candidate !== null && now - candidate.at >= SETTLED_MICROS) {

@@ -1,12 +1,12 @@
 /**
- * When the queues look for requests whose clients are gone: seldom, and only where many wait. Asking each request whether anybody
- * still listens is not for the hot path; not asking would let cancelled ones fill a queue until their own deadlines.
+ * Decides when a queue is scanned for requests whose clients are gone: rarely, and only if it is long. Checking every request is too slow
+ * for the hot path, but without a scan cancelled requests could fill the queue until their deadlines.
  */
 import type { Micros } from "../../paxos/terms/ids.js";
 
-/** A queue with fewer than this is not looked through. */
+/** A shorter queue is not scanned. */
 export const SCAN_WAITING_MIN = 1024;
-/** At most one look in so long. */
+/** The minimum time between two scans. */
 export const SCAN_INTERVAL_MS = 1000;
 
 const MICROS_A_MILLI = 1000;
@@ -14,7 +14,7 @@ const MICROS_A_MILLI = 1000;
 export class AbandonedRequestScan {
   private next: Micros = 0;
 
-  /** Whether to look now at a queue of `waiting`. */
+  /** Whether a queue of `waiting` requests should be scanned now. */
   due(now: Micros, waiting: number): boolean {
     if (waiting < SCAN_WAITING_MIN || now < this.next) {
       return false;

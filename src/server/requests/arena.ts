@@ -11,7 +11,7 @@ export class Arena {
   private buffer = new Uint8Array(ARENA_BYTES);
   private used = 0;
 
-  /** `length` bytes to be filled by the caller; nobody else gets them. They hold anything. */
+  /** Returns `length` uninitialised bytes for the caller alone to fill. */
   readonly take = (length: number): Uint8Array => {
     if (length > ARENA_BYTES / 4) {
       return uncleared(length);

@@ -1,6 +1,6 @@
 /**
- * Changes of the members that were asked of this server: from the request to what came of it. The replica passes them on to the
- * coordinator and bounds them; here is only who waits. Each is answered exactly once.
+ * Tracks the callers that wait for a membership change at this server, and answers each exactly once. The replica forwards the requests to
+ * the coordinator and limits their number.
  */
 
 import type { Effect } from "../../paxos/terms/effect.js";

@@ -1,7 +1,6 @@
 /**
- * The session of this server, under which it writes for clients that have none, so that asking again applies nothing twice. It gives the
- * numbers, finds the write that has one, and knows from which on they are unanswered. Every write of a client without a session comes
- * here, so a number is found in an array.
+ * The server's own session, used for clients that have none, so that the server's retries never apply a write twice. It assigns sequence
+ * numbers, finds a write by its number, and tracks the first unanswered one. This is a hot path, so the lookup uses an array.
  */
 import { assert } from "../../base/assert.js";
 import { SESSION_OUTSTANDING_MAX } from "../../kv/limits.js";
@@ -55,7 +54,7 @@ export class OwnSession {
     return found;
   }
 
-  /** The session is gone, and its numbers with it: these writes had one. */
+  /** Discards an expired session. Returns the unanswered writes that had numbers in it. */
   end(): ReadonlySet<Write> {
     const lost = new Set(this.writes());
     this.id = null;

@@ -1,8 +1,10 @@
 /**
- * From queued writes to slots. Where this server coordinates, the queue becomes one batch when the turn of the event loop
- * ends and no commit of the log is in flight, else when that commit ends; what exceeds the caps becomes further batches of the
- * same commit. Where another coordinates, the writes of a turn go there as one Forward. When that changes, everything
- * unanswered is asked again under the same numbers: nothing waits longer than the take-over, nothing is applied twice.
+ * Turns queued writes into proposals. At the coordinator, the queue becomes one batch at the end of the event loop's turn, or when the log
+ * commit in flight ends. Writes beyond the caps form further batches of the same commit. Other servers send the writes of a turn to the
+ * coordinator as one Forward.
+ *
+ * When the coordinator changes, unanswered writes are resent under the same numbers. No write waits longer than the take-over, and none is
+ * applied twice.
  */
 import { MalformedBytes } from "../../base/bytes.js";
 import { BatchBuilder } from "../../kv/operations/batch.js";
@@ -19,17 +21,17 @@ import type { Notices } from "../upkeep/notices.js";
 import { ForwardReplies, readForward, readForwardedReplies } from "./forwards.js";
 import { type BatchCaps, WriteQueue } from "./write-queue.js";
 
-/** A Forward that nobody answered for so long is sent again. */
+/** A Forward that nobody answered for this long is sent again. */
 export const FORWARD_RETRY_MS = 1000;
-/** A server asks for a write again as long as its client waits. A write that it did not ask for in so long is not proposed any more. */
+/** A server repeats a forwarded write while its client waits. A write that was not repeated for this long is no longer proposed. */
 const ABANDONED_MS = 3 * FORWARD_RETRY_MS;
-/** The time between two looks for either. */
+/** Interval between checks for both timeouts. */
 const RETRY_CHECK_MS = 100;
-/** After a refusal nothing is forwarded for so long, unless another coordinator is named meanwhile. */
+/** After a refusal nothing is forwarded for this long, unless another coordinator is named meanwhile. */
 export const REFUSED_PAUSE_MS = 20;
 
 const MICROS_A_MILLI = 1000;
-/** Forward ids begin within so many bits; the bits above leave room to count for longer than a server lives. */
+/** Forward ids begin within this many bits; the bits above leave room to count for longer than a server lives. */
 const FORWARD_ID_BITS = 48;
 
 const NONE = [] as const;
@@ -54,10 +56,7 @@ export class Proposals {
   private active = false;
   private pauseUntil: Micros = 0;
   private nextCheck: Micros = 0;
-  /**
-   * Begins at a random number: a reply to a former life of this server, whose disk may have been lost since, names none of
-   * this one's Forwards.
-   */
+  /** Starts at a random number, so that a reply from before a restart or a lost disk matches no current Forward. */
   private nextForward: number;
 
   constructor(options: ProposalsOptions) {
@@ -114,7 +113,7 @@ export class Proposals {
     this.options.driver.wantTurn();
   }
 
-  /** Another server asks for its clients' writes. */
+  /** Handles writes that another server forwards for its clients. */
   onForward(from: Address, { id, payload }: Forward): void {
     const commands = this.active ? this.read(from, () => readForward(payload)) : NONE;
     if (commands === null) {
@@ -127,8 +126,8 @@ export class Proposals {
   }
 
   /**
-   * The coordinator's answer to some of our writes. It may be as late as it likes: each reply names its session, which is given once, so
-   * none to a former life or an expired session settles a write of the present one. A refusal names a Forward, and counts while that one waits.
+   * Handles the coordinator's replies to our writes. A late reply is harmless: it names its session, and session ids are never reused. A
+   * refusal names a Forward, and counts only while that Forward is unanswered.
    */
   onForwardReply(from: Address, { id, refused, payload }: ForwardReply): void {
     if (refused) {
@@ -159,7 +158,7 @@ export class Proposals {
     }
   }
 
-  /** The content of another server's message, or null if it cannot be read. That is said once a minute: a member that lies must not fill the log either. */
+  /** Decodes a peer's message; null if it is unreadable. That is logged only once a minute, so that a faulty member cannot fill the log. */
   private read<T>(from: Address, read: () => T): T | null {
     try {
       return read();

@@ -14,7 +14,7 @@ import { StoreError } from "./store-error.js";
 export interface ReadWaiter {
   /** On the server's own clock: at or after this the request fails. */
   readonly deadline: Micros;
-  /** Whether nobody hears the answer any more; left out where that is not known. Asked seldom. */
+  /** Whether the client has stopped waiting; omitted if that cannot be known. Called rarely. */
   isGone?(): boolean;
   /** The state machine is recent enough: read it and answer now. Returns about how many bytes the answer has. */
   answer(): number;
@@ -24,10 +24,10 @@ export interface ReadWaiter {
 /** The most reads that wait at a time; further ones are refused. */
 export const READS_WAITING_MAX = 65_536;
 
-/** After so many bytes of answers in one turn the network comes first, or all readers of a large value at once would fill the memory. */
+/** The most bytes of answers per turn. Without a pause for the network, many readers of one large value would fill the memory. */
 export const ANSWER_BYTES_A_TURN = 16 * 1024 * 1024;
 
-/** The end of a wait: reads past `now` fail with `error`, and if `looks`, those whose clients are gone. */
+/** The reads to fail with `error`: those whose deadline has passed and, if `isScanDue`, those whose clients are gone. */
 type Ends = { readonly now: Micros; readonly isScanDue: boolean; readonly error: StoreError };
 type Group = { readonly waiters: ReadWaiter[] };
 type Ready = { readonly index: Slot; readonly group: Group };
@@ -38,7 +38,7 @@ export class Reads {
   private readonly meter: Pick<RequestMeter, "answerReads">;
   private open: ReadWaiter[] = [];
   private readonly asked = new Map<number, Group>();
-  /** Indexes are known, and the state is not there yet, or this turn has answered enough. Few: at most one a round. */
+  /** Groups whose index is known, but that wait for the state or for the next turn. At most one per round. */
   private ready: Ready[] = [];
   private bytesLeft = ANSWER_BYTES_A_TURN;
   private nextId = 1;
@@ -73,8 +73,8 @@ export class Reads {
   }
 
   /**
-   * End of the turn: what was left over is answered, and one read of the replica begins for all that joined. True where any was answered: more
-   * may be left over, and answers may have led to new requests, which this turn serves no more.
+   * At the end of a turn: answers leftover reads, and starts one replica read for all new ones. Returns true if any read was answered.
+   * Another turn is then needed, for further leftovers or for requests that the answers triggered.
    */
   flush(): boolean {
     const before = this.answered;
@@ -123,7 +123,7 @@ export class Reads {
     }
   }
 
-  /** Fails whatever is past its deadline, and now and then what nobody waits for; `reason` says what is missing. Costs nothing until one of the two is due. */
+  /** Fails reads past their deadline, and occasionally drops abandoned ones. `reason` gives the error text. Free until either is due. */
   expire(now: Micros, reason: () => string): void {
     const isScanDue = this.abandonedScan.due(now, this.waiting);
     if (now < this.earliest && !isScanDue) {

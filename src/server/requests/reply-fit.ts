@@ -1,6 +1,6 @@
 /**
- * Whether a reply can be the one to a command. Two things make another come: a client that uses a number of its session for a second write,
- * which gets the reply to the first, and a coordinator that lies. Neither may reach code that relies on the form of its reply.
+ * Checks that a reply is of the right kind for its command. A mismatch comes from a faulty coordinator, or from a client that reuses a
+ * sequence number and gets the first write's reply. It must never reach code that relies on the reply's type.
  */
 import { COMMAND_TAG } from "../../kv/operations/command.js";
 import type { Reply } from "../../kv/operations/reply.js";
@@ -34,7 +34,7 @@ export function isReplyTo(command: Uint8Array, { kind }: Reply): boolean {
   return kind === "error" || kind === REPLY_OF.get(command[0]);
 }
 
-/** Whether two writes under one number can be the same. Equal bytes are not asked for: that would cost time with each repeat. */
+/** Whether two writes under one number are of the same kind. The bytes are not compared, because that would slow every retry. */
 export function isSameSort(command: Uint8Array, other: Uint8Array): boolean {
   return command[0] === other[0];
 }

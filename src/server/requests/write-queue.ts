@@ -1,8 +1,9 @@
 /**
- * Every write on its way into the log, from its arrival to its answer: of this server's clients, with a session of their own or without,
- * and of other servers' clients, where this server coordinates. Each has a number (session, seq) under which the state machine executes
- * it once, whoever proposes it and how often; so whenever an answer may have been missed, it is simply sent again. A call must never be
- * answered twice, and never be told "not applied" once its write was sent anywhere, except where the state machine turned it away.
+ * Holds every write from its arrival to its answer: those of our own clients and, at the coordinator, those that other servers forward.
+ * Each has a number (session, seq) under which the state machine executes it once, however often it is proposed. A write whose answer may
+ * have been lost is therefore simply sent again.
+ *
+ * A call must never be answered twice. Once its write was sent, it must never be told "not applied", unless the state machine refused it.
  */
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import { NO_SESSION, type SessionId } from "../../kv/model.js";
@@ -19,11 +20,11 @@ import { isReplyTo, isSameSort } from "./reply-fit.js";
 import { numberTaken, StoreError, type StoreErrorCode } from "./store-error.js";
 import type { ForwardedCall, Load, Sent, Write, WriteNumber, WriteWaiter } from "./write.js";
 
-/** The most writes that wait in one server, in number and in bytes of commands: so many for its clients, and so many for other servers. */
+/** Limits on waiting writes, by count and by bytes. They apply separately to our own clients and to other servers. */
 export const WRITES_WAITING_MAX = 65_536;
 export const WRITES_WAITING_BYTES_MAX = 64 * 1024 * 1024;
 
-/** A batch is full at either. */
+/** A batch is full when it reaches either cap. */
 export type BatchCaps = { readonly bytes: number; readonly commands: number };
 
 export type WriteQueueOptions = {
@@ -56,7 +57,7 @@ export class WriteQueue implements ReplySink {
   private readonly ofServers: Load = { writes: 0, bytes: 0 };
   private readonly abandonedScan = new AbandonedRequestScan();
   private earliest = Number.POSITIVE_INFINITY;
-  /** When the first request came of what the last `fill` took; infinite where no request asked for it. */
+  /** The arrival time of the earliest request in the last `fill`; infinite if that took no client's write. */
   filledSince: Micros = Number.POSITIVE_INFINITY;
 
   constructor(options: WriteQueueOptions) {
@@ -74,7 +75,7 @@ export class WriteQueue implements ReplySink {
     return this.queue.length > 0 || (this.unnumbered.length > 0 && this.own.hasRoom);
   }
 
-  /** Takes a client's write, or lets the call join it where it is on its way already; `command` is encoded, and kept. */
+  /** Queues a client's write, or attaches the call to the same write if it is already in progress. `command` is encoded, and is kept. */
   submit(command: Uint8Array, waiter: WriteWaiter, number?: WriteNumber): void {
     if (this.calls >= WRITES_WAITING_MAX || this.ofClients.bytes + command.length > WRITES_WAITING_BYTES_MAX) {
       const limit = `${WRITES_WAITING_MAX} writes or ${WRITES_WAITING_BYTES_MAX} bytes of them`;
@@ -96,7 +97,7 @@ export class WriteQueue implements ReplySink {
     this.options.driver.wantTurn();
   }
 
-  /** Takes a command of this server's own, under no number: one that does no harm when it runs twice or never. */
+  /** Queues a command of the server itself, without a number. It must be harmless if it runs twice or never. */
   submitOwn(command: Uint8Array): Write {
     const write = this.add(newWrite(command, UNNUMBERED, this.ofServers));
     this.options.driver.wantTurn();
@@ -105,7 +106,7 @@ export class WriteQueue implements ReplySink {
 
   /**
    * Takes the writes of a Forward, or none of them and returns false if they are too many. A write that is on its way already is not
-   * proposed again: the later this server is, the more it would have to do.
+   * proposed again: otherwise retries would add work when this server is already behind.
    */
   submitForwarded(asked: readonly ForwardedCommand[], call: ForwardedCall): boolean {
     const fresh = asked.filter(({ session, seq }) => this.find(session, seq) === undefined);
@@ -113,7 +114,7 @@ export class WriteQueue implements ReplySink {
     if (this.ofServers.writes + fresh.length > WRITES_WAITING_MAX || this.ofServers.bytes + bytes > WRITES_WAITING_BYTES_MAX) {
       return false;
     }
-    const isPart = fresh.length < asked.length; // the whole message is not kept for a part of it
+    const isPart = fresh.length < asked.length; // do not keep the whole message alive for a part of it
     for (const number of asked) {
       const { session, seq, command } = number;
       const write = this.find(session, seq) ?? this.add(newWrite(isPart ? command.slice() : command, number, this.ofServers));
@@ -123,7 +124,9 @@ export class WriteQueue implements ReplySink {
     return true;
   }
 
-  /** Moves writes into `builder` until the batch is full, but for those that their clients have taken back. `sentIn`: the Forward that takes them to the coordinator. */
+  /**
+   * Moves writes into `builder` until the batch is full, skipping cancelled ones. `sentIn`: the Forward that takes them to the coordinator.
+   */
   fill(builder: BatchBuilder, caps: BatchCaps, sentIn: Sent | null): void {
     this.giveNumbers();
     this.filledSince = Number.POSITIVE_INFINITY;
@@ -143,7 +146,7 @@ export class WriteQueue implements ReplySink {
         this.filledSince = Math.min(this.filledSince, (write.arrival ?? write.forwardedBy)?.at ?? this.filledSince);
         builder.add(session, seq, session === this.own.id ? this.own.firstUnacked : write.firstUnacked, write.command);
         if (session === NO_SESSION && write !== this.registration) {
-          this.release(write); // its reply tells nobody anything
+          this.release(write); // nobody needs its reply
         }
       }
       taken++;
@@ -151,7 +154,7 @@ export class WriteQueue implements ReplySink {
     this.queue = this.queue.slice(taken); // the queue may never become empty, and must not keep writes that were sent
   }
 
-  /** Sends again, and first, what is out and will not be answered as far as `isLost` knows. Returns whether there is any. */
+  /** Puts the sent writes for which `isLost` holds back at the front of the queue. Returns whether there were any. */
   requeue(isLost: (write: Write) => boolean): boolean {
     const lost = this.unanswered().filter((write) => write.state === "out" && isLost(write));
     for (const write of lost) {
@@ -163,7 +166,7 @@ export class WriteQueue implements ReplySink {
     return lost.length > 0;
   }
 
-  /** A command was applied here, whoever asked for it. The hot one of this class. */
+  /** Called for every command applied here, whichever server submitted it. This is the hot path. */
   onReply(session: SessionId, seq: number, reply: Reply): void {
     if (session === NO_SESSION) {
       this.onRegistered(reply);
@@ -174,7 +177,7 @@ export class WriteQueue implements ReplySink {
     }
   }
 
-  /** The coordinator's word, which may come before our own log is as far: only a definite answer settles a write. */
+  /** Handles the coordinator's reply, which may arrive before we apply the slot. Only a definite answer settles a write. */
   onForwardedReply({ session, seq, reply }: ForwardedReply): void {
     if (reply.kind !== "error" || (reply.error.kind !== "session-expired" && reply.error.kind !== "stale-sequence")) {
       this.settle(session, seq, reply);
@@ -190,7 +193,9 @@ export class WriteQueue implements ReplySink {
     this.options.driver.wantTurn();
   }
 
-  /** This server coordinates no more: other servers ask the next one. Returns the Forwards of which something still waited to be proposed. */
+  /**
+   * Drops forwarded writes when this server stops coordinating; their senders retry. Returns the Forwards that still had unproposed writes.
+   */
   dropForwarded(): ReadonlySet<ForwardedCall> {
     const refused = new Set<ForwardedCall>();
     for (const write of [...this.unanswered(), ...this.queue]) {
@@ -221,8 +226,8 @@ export class WriteQueue implements ReplySink {
   }
 
   /**
-   * Fails calls past their deadline, and now and then those that nobody waits for, where their write was never sent. `reason` says what is
-   * missing. Costs nothing until one of the two is due.
+   * Fails calls past their deadline, and occasionally drops abandoned ones whose write was never sent. `reason` gives the error text. Free
+   * until either is due.
    */
   expire(now: Micros, reason: () => string): void {
     const isScanDue = this.abandonedScan.due(now, this.waiting);
@@ -276,8 +281,8 @@ export class WriteQueue implements ReplySink {
   }
 
   /**
-   * Our session is gone. Its commands that were applied before this slot have been answered, and none runs after it. So unanswered
-   * writes were not applied, and go again under a new session. Only if a snapshot skipped slots, nobody knows.
+   * Our session has expired. Its commands before this slot were answered and none runs after it, so unanswered writes were not applied.
+   * They are resent under a new session, unless a snapshot skipped slots: then their outcome is unknown.
    */
   private onExpired(): void {
     const lost = this.own.end();
@@ -293,7 +298,7 @@ export class WriteQueue implements ReplySink {
     this.registration = this.register();
   }
 
-  /** Writes of clients without a session get numbers of ours, as many as are free, unless their clients have taken them back. */
+  /** Assigns free numbers of our own session to writes that have no session, skipping cancelled ones. */
   private giveNumbers(): void {
     let given = 0;
     for (const write of this.unnumbered) {

@@ -10,9 +10,9 @@ import type { StoreError } from "./store-error.js";
 export interface WriteWaiter {
   /** On the server's own clock: at or after this the request fails. */
   readonly deadline: Micros;
-  /** Whether nobody hears the answer any more; left out where that is not known. Asked before a write is sent, and seldom after. */
+  /** Whether the client has stopped waiting; omitted if that cannot be known. Called before a write is sent, and rarely after. */
   isGone?(): boolean;
-  /** `reply` may be a refusal of the state machine. `isDoubtful`: one for its session's sake does not prove that nothing was applied. */
+  /** `reply` may be a refusal by the state machine. If `isDoubtful`, a session error does not prove that the write was not applied. */
   done(reply: Reply, isDoubtful?: boolean): void;
   fail(error: StoreError): void;
 }
@@ -43,11 +43,11 @@ export type Sent = { readonly id: number; readonly at: Micros };
 
 export type Write = {
   readonly command: Uint8Array;
-  /** NO_SESSION while it waits for a number of this server's session, and for good where it runs under none. */
+  /** NO_SESSION while it waits for a number in this server's session, and permanently if it runs without a session. */
   session: SessionId;
   seq: number;
   readonly firstUnacked: number;
-  /** Counts it until it is settled. */
+  /** The load that it counts towards until it is settled. */
   readonly load: Load;
   /** `queued`: waits to be sent (again); `out`: in the replica's hands or the coordinator's; `settled`: answered, or nobody waits. */
   state: "queued" | "out" | "settled";

@@ -1,4 +1,4 @@
-/** A backup on its way out: a view of the whole state, what the log says of it, and the hash over what was handed out. It changes nothing. */
+/** A backup being streamed: a view of the whole state, its position in the log, and a hash of the chunks sent. It changes nothing. */
 import { chainHash, type Hash64, ZERO_HASH } from "../../base/hash64.js";
 import type { KvStore, ReadView } from "../../kv/kv-store.js";
 import type { Revision } from "../../kv/model.js";
@@ -17,7 +17,7 @@ export class Backup {
   private bytes = 0;
   private hash: Hash64 = ZERO_HASH;
 
-  /** Not while a batch is being applied. Memory that it shows is not reclaimed until it is done or closed. */
+  /** Must not be called while a batch is being applied. The memory of its view is not reclaimed until it is done or closed. */
   constructor(store: KvStore, replica: ReplicaState) {
     this.view = store.openReadView();
     const index = slot(this.view.slot);

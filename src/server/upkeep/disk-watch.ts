@@ -1,6 +1,6 @@
 /**
- * Watches this server's own disk: tells the replica when it is short of space, and people what is wrong with it and what helps. Knows
- * too when no write can be stored because of full disks, so that none waits in vain. It must never touch the disk itself.
+ * Monitors this server's disk. It tells the replica when space is short, and logs problems with their remedies. It also detects when full
+ * disks block all writes, so that they can fail at once. It must never touch the disk itself.
  */
 import { fullDisksSentence, ownDisk, type ReplicaState, unsyncedFor } from "../../paxos/replica.js";
 import type { DiskState } from "../../paxos/terms/message.js";
@@ -26,7 +26,7 @@ const MIB = 1024 * 1024;
 export class DiskWatch {
   private readonly options: DiskWatchOptions;
   private told: DiskState = "ok";
-  /** Why a new write would only wait in vain, in sentences; null while one can be stored. */
+  /** The reason why no new write can be stored; null while writes can be. */
   refusal: string | null = null;
 
   constructor(options: DiskWatchOptions) {
@@ -44,7 +44,7 @@ export class DiskWatch {
     this.refusal = sentence === null ? null : `${sentence} ${this.problem ?? ""}`.trimEnd();
   }
 
-  /** What is wrong with the disk, and what helps, in a sentence; null without anything. */
+  /** The disk's problem and its remedy; null if the disk is fine. */
   get problem(): string | null {
     const { config, storage, driver } = this.options;
     const { dataDir } = config;

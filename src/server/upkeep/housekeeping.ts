@@ -11,13 +11,13 @@ import type { ServerConfig } from "../config.js";
 import type { Applier } from "../loop/applier.js";
 import type { WriteQueue } from "../requests/write-queue.js";
 
-/** How often the coordinator looks, and so how exact ages are. */
+/** How often the coordinator checks, which is also the precision of ages. */
 export const CHECK_INTERVAL_MS = 1000;
 /** Samples of (time, revision) kept; older ones are thinned out, so that they span any age. */
 export const SAMPLES_MAX = 1200;
-/** A session that was not used for so long expires: a server that stopped leaves one behind at each start. */
+/** A session that was not used for this long expires: a server that stopped leaves one behind at each start. */
 export const SESSION_IDLE_MS = 3_600_000;
-/** Sessions are not looked at before so many slots were used: an idle cluster writes nothing for it. */
+/** Sessions are not expired until this many slots were used, so that an idle cluster writes nothing. */
 export const SESSION_EXPIRY_SLOTS_MIN = 1000;
 /** A command whose effect does not show in the state is proposed again after this. */
 const REPEAT_MS = 5000;
@@ -45,7 +45,7 @@ export class Housekeeping {
     this.options = options;
   }
 
-  /** Another coordinates, or this server anew: samples of before say nothing any more. */
+  /** Discards the samples when the coordinator or its ballot changes. */
   onCoordination(active: boolean): void {
     this.active = active;
     this.samples = [];
@@ -84,7 +84,7 @@ export class Housekeeping {
   }
 
   private compact(now: Micros, store: KvStore): void {
-    // The newest revision stays: clients that read it go on from there, and must still find it where nothing was written for long.
+    // Keep the newest revision: clients that read it watch from there, even if nothing was written for a long time.
     const target = Math.min(Math.max(this.targetByAge(now), this.targetByBytes(store)), store.revision - 1);
     if (target > store.compactedRevision && target > this.compactingTo) {
       this.compactingTo = target;
@@ -98,7 +98,7 @@ export class Housekeeping {
     return this.samples.findLast(({ at }) => at <= horizon)?.revision ?? 0;
   }
 
-  /** Half of the samples' span where history is too large, all of it where one sample holds it all. */
+  /** If the history is too large, the revision halfway through the samples, or the newest if one sample covers it all. */
   private targetByBytes(store: KvStore): number {
     if (this.compactingTo > store.compactedRevision || store.stats().historyBytes <= this.options.config.historyMaxBytes) {
       return 0;

@@ -1,4 +1,4 @@
-/** The state machine from a snapshot, at the start of a server, when no request waits for slices yet. */
+/** Loads the state machine from a snapshot at start-up. No requests wait yet, so it does not work in slices. */
 import type { KvStore, Restore } from "../../kv/kv-store.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { SnapshotStore } from "../../ports/snapshot-store.js";

@@ -1,4 +1,4 @@
-/** Tells people who joined, left, lost its vote or got it back. The coordinator alone does, so that each change is told once. */
+/** Logs each member that joins, leaves, loses its vote or regains it. Only the coordinator does, so that each change is logged once. */
 import type { Configuration } from "../../paxos/terms/configuration.js";
 import type { ReplicaState } from "../../paxos/terms/state.js";
 import type { Logger } from "../logger.js";
@@ -20,7 +20,7 @@ export class MemberNews {
     const { log, replica } = this.options;
     const { noted } = replica.membership;
     if (noted === this.known || replica.candidate !== null) {
-      return; // behind each change the coordinator prepares its next ballot: who coordinates is clear after that
+      return; // each change starts a new ballot: wait until its coordinator is known
     }
     const before = this.known;
     this.known = noted;

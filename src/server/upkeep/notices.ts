@@ -5,15 +5,15 @@ import type { Logger } from "../logger.js";
 
 /** Warnings kept for `status`; the oldest go first. */
 export const WARNINGS_MAX = 16;
-/** Codes of what stays true until a person has acted. */
+/** Codes of problems that last until an operator acts. */
 const LASTING: ReadonlySet<string> = new Set(["state-differs", "chain-differs", "snapshot-damaged", "forged-round", ALARM]);
-/** How often it is looked whether something blocks, or is a risk. */
+/** Interval between checks for obstacles and risks. */
 const CHECK_INTERVAL_MS = 500;
-/** A peer that refuses for one reason is dialled again all the time: this often it is told. */
+/** A refusing peer is redialled constantly, so the same refusal is logged only this often. */
 const REFUSAL_EVERY_MICROS = 60_000_000;
-/** So many different refusals are told in that time: strangers bring about as many as they like, and must not fill the disk of the log. */
+/** The most distinct refusals logged in that time. Strangers can cause any number, and must not fill the disk with log lines. */
 export const REFUSALS_MAX = 32;
-/** A peer that refuses is dialled again every half second: after this without a refusal it refuses no longer. */
+/** A refusing peer is redialled every half second. After this long without a refusal, it no longer counts as refusing. */
 const REFUSES_MICROS = 5_000_000;
 /** Peers whose refusal is kept for `status`. */
 const REFUSING_MAX = 64;
@@ -27,7 +27,7 @@ export type NoticesOptions = {
   readonly risk: () => string | null;
 };
 
-/** Looks after which a reason is told though each look found another one: something stands in the way all the same. */
+/** After this many checks a condition is logged even if its text kept changing. */
 const CHECKS_MAX = 4;
 
 /**
@@ -37,10 +37,10 @@ const CHECKS_MAX = 4;
 class LastingCondition {
   private said: string | null = null;
   private last: string | null = null;
-  /** Looks in a row that found a sentence, whichever. */
+  /** Consecutive checks that found a condition, with any text. */
   private checks = 0;
 
-  /** The sentence that holds now; answers whether it is news, a null being the end of what was said. */
+  /** Takes the current condition, or null if it has ended. Returns whether that should be logged. */
   check(now: string | null): boolean {
     this.checks = now === null ? 0 : this.checks + 1;
     const lasts = now === this.last || now === null || this.checks > CHECKS_MAX;
@@ -59,10 +59,10 @@ export class Notices {
   private kept: readonly string[] = [];
   private readonly block = new LastingCondition();
   private readonly danger = new LastingCondition();
-  /** The refusals that were told since `toldSince`. */
+  /** The refusals that were logged since `toldSince`. */
   private readonly told = new Set<string>();
   private toldSince: Micros = 0;
-  /** What each peer said last when it refused this server. */
+  /** Each peer's latest reason for refusing this server. */
   private readonly refusing = new Map<string, { readonly reason: string; readonly at: Micros }>();
   private nextCheck: Micros = 0;
 
@@ -74,7 +74,7 @@ export class Notices {
     return this.kept;
   }
 
-  /** A peer will not talk to this server, for this reason; null: one that did not say who it is. */
+  /** Records that a peer refuses to talk to this server. `peer` is null if it did not identify itself. */
   peerRefused(peer: string | null, reason: string, now: Micros): void {
     if (peer !== null && (this.refusing.size < REFUSING_MAX || this.refusing.has(peer))) {
       this.refusing.set(peer, { reason, at: now });
@@ -82,7 +82,7 @@ export class Notices {
     this.refusal("peer-refused", `The stream with ${peer ?? "an unknown server"} ended: ${reason}`, now);
   }
 
-  /** The members that run and will not talk to this server: to start them, as a missing quorum advises, would not help. */
+  /** The members that run but refuse this server. The usual advice for a missing quorum, to start them, would not help. */
   refusals(now: Micros): readonly string[] {
     return [...this.refusing].flatMap(([peer, { reason, at }]) =>
       now - at <= REFUSES_MICROS ? [`${peer} runs, and does not understand this server: ${reason}`] : [],
@@ -116,7 +116,7 @@ export class Notices {
     }
   }
 
-  /** Something the replica gave notice of. Damage is kept; what holds for a while only is for the replica's own status to tell. */
+  /** Keeps the replica's notices of lasting damage. Temporary conditions show in the replica's own status instead. */
   add({ code, text }: { readonly code: string; readonly text: string }): void {
     if (LASTING.has(code)) {
       this.kept = [...this.kept.filter((other) => other !== text), text].slice(-WARNINGS_MAX);

@@ -1,7 +1,7 @@
 /**
- * Snapshots on their way: our own state to disk, chunks of it to a peer that lags, and a peer's to disk and into a fresh state
- * machine that replaces ours at once. All of it in slices between the requests. Nothing is reported to the replica before the
- * storage has verified it. A full disk only ends the snapshot; any other failure of the disk ends the server.
+ * Writes our state to disk as a snapshot, sends its chunks to lagging peers, and loads a peer's snapshot into a fresh state machine that
+ * replaces ours atomically. All of it runs in slices between requests. Nothing is reported to the replica before the storage has verified
+ * it. A full disk only ends the snapshot; any other failure of the disk ends the server.
  */
 import { assert } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
@@ -34,11 +34,11 @@ export type SnapshotsOptions = {
   readonly log: Logger;
   readonly network: Pick<PeerNetwork, "send">;
   readonly storage: { readonly snapshots: SnapshotStore };
-  /** A fresh state machine to be filled from chunks; throws on bytes that are no snapshot. */
+  /** A fresh state machine to be filled from chunks; throws on bytes that are not a snapshot. */
   readonly restore: () => Restore;
   readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
   readonly applier: Applier;
-  /** It misses replies where the state is replaced. */
+  /** Must be told when the state is replaced, because it misses the replies of the skipped slots. */
   readonly writes: Pick<WriteQueue, "onGap">;
 };
 
@@ -46,9 +46,9 @@ type SnapshotEffect = Extract<ServerEffect, { kind: "sendChunk" | "receiveSnapsh
 
 export class Snapshots {
   private readonly options: SnapshotsOptions;
-  /** The view being written down; null while none is. Another one there means: give up. */
+  /** The view being written, or null. A writer that finds another value here gives up. */
   private taking: ReadView | null = null;
-  /** The store has a writer of ours, or is about to: until it is finished or wholly given up it takes no other. */
+  /** Whether a snapshot writer is open or being opened. The store allows only one at a time. */
   private writing = false;
   private loading = false;
   private stopped = false;
@@ -73,7 +73,7 @@ export class Snapshots {
     }
   }
 
-  /** A server that joins needs one: it is taken at once, unless one is on its way or there is nothing new to tell. */
+  /** Takes a snapshot for a joining server, unless one is in progress or nothing was applied since the last. */
   takeNow(): void {
     const { applier } = this.options;
     if (applier.applied > this.lastSlot && !applier.store.busy && !this.writing && !this.loading && !this.stopped) {
@@ -184,7 +184,7 @@ export class Snapshots {
       this.receiver = await this.options.storage.snapshots.receive(meta);
     } catch (error) {
       endUnlessFull(error);
-      this.refuse(meta, error); // chunks find no receiver; the replica asks again, here or elsewhere, as for one that is lost
+      this.refuse(meta, error); // its chunks are dropped, and the replica retries as if they were lost
     }
   }
 
@@ -235,7 +235,7 @@ export class Snapshots {
     this.options.log.log("warn", "snapshot-rejected", `The snapshot of slot ${index} from another server is not taken: ${String(reason)}`);
   }
 
-  /** The state that was received; null where its bytes are whole, and still not the state that its sender named. */
+  /** Builds the received state. Null if its bytes are intact but do not form the state that the sender announced. */
   private async restore(meta: SnapshotMeta): Promise<KvStore | null> {
     try {
       const restore = this.options.restore();
@@ -267,7 +267,7 @@ export class Snapshots {
     }
     this.lastSlot = meta.index;
     this.bytesSince = 0;
-    // First: slots behind the snapshot are applied at once, and what they say of our session is read in the light of the gap.
+    // This must come first: slots after the snapshot are applied at once, and their replies depend on knowing about the gap.
     writes.onGap();
     applier.replaceStore(store);
     const text = `This server was too far behind, and took the state of slot ${meta.index} from another one.`;
@@ -289,7 +289,7 @@ export class Snapshots {
     }
   }
 
-  /** The rest of the server comes first. */
+  /** Yields to the rest of the server. */
   private pause(): Promise<void> {
     return new Promise((resolve) => {
       this.options.clock.after(PAUSE_MS, resolve);
@@ -297,7 +297,7 @@ export class Snapshots {
   }
 }
 
-/** Throws `error` on, unless it is want of space, which only ends a snapshot: the log itself has a reserve. */
+/** Rethrows `error` unless the disk is full. That only ends the snapshot, because the log has its own reserve. */
 function endUnlessFull(error: unknown): void {
   if (!(error instanceof StorageFailure && error.kind === "full")) {
     throw error;

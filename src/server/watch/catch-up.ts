@@ -1,24 +1,24 @@
 /**
- * Watchers that lag, because they start in the past or their clients were slow: each reads the history from where it is, one after the other,
- * in slices between the requests. Where its next revision is compacted meanwhile, a watcher is told so and is over.
+ * Serves watchers that lag, because they start in the past or their clients were slow. They take turns reading the history, in slices
+ * between requests. A watcher whose next revision has been compacted is told so and ends.
  */
 import type { HistoryReader, KvStore } from "../../kv/kv-store.js";
 import { type HistoryEvent, type Revision, revision } from "../../kv/model.js";
 import { wants } from "./interest.js";
 import type { Watcher } from "./watcher.js";
 
-/** A watcher hands over so much at once, and has read so many events at most, before the next one has its turn. */
+/** Limits of one watcher's turn: bytes and events delivered, and events read. */
 const TURN_BYTES = 1024 * 1024;
 const TURN_EVENTS = 1000;
 const TURN_EVENTS_READ = 20_000;
 /**
- * The memory that the events of one revision may take for a watcher. They are handed over together, and somebody may delete every key at once: a
- * watcher of more is told that it was compacted, and its client reads anew.
+ * The most memory that one revision's events may take for a watcher. They are delivered together, and one delete can cover every key. A
+ * watcher that exceeds this is told that it was compacted, and its client reads the keys again.
  */
 export const REVISION_BYTES_MAX = 128 * 1024 * 1024;
-/** Of an event besides its keys and values. */
+/** The memory of an event, besides its keys and values. */
 const EVENT_BYTES = 400;
-/** Work in units of about a microsecond: an event that is passed over, one that is copied, and a turn besides. */
+/** Costs in units of about a microsecond: skipping an event, copying one, and the overhead of a turn. */
 const READ_UNITS = 0.2;
 const COPY_UNITS = 1;
 /** Bytes copied and encoded in one such unit. */
@@ -41,7 +41,7 @@ type Turn = {
   readonly events: HistoryEvent[];
   bytes: number;
   read: number;
-  /** Of the last event that was read. */
+  /** The revision of the last event read. */
   revision: number;
 };
 
@@ -70,7 +70,7 @@ export class CatchUp {
   step(units: number): void {
     const store = this.options.store();
     if (this.turn !== null && (this.turn.store !== store || this.turn.watcher.next <= store.compactedRevision)) {
-      this.waiting.add(this.turn.watcher); // what is left to read is gone, or lies elsewhere
+      this.waiting.add(this.turn.watcher); // its unread events were compacted, or the store was replaced
       this.turn = null;
     }
     let left = units;
@@ -127,7 +127,7 @@ export class CatchUp {
     return spent;
   }
 
-  /** Looks at the event that the reader is at. */
+  /** Adds the reader's current event to the turn if the watcher wants it. Returns the work done. */
   private take(turn: Turn): number {
     const { interest } = turn.watcher;
     turn.read++;
@@ -145,7 +145,7 @@ export class CatchUp {
     return COPY_UNITS + bytes / UNIT_BYTES;
   }
 
-  /** Hands over what was read, which is everything up to `upTo`. False where the client takes nothing now, or ended the watcher with it. */
+  /** Delivers the events read, which are all up to `upTo`. Returns false if the client takes none now, or ended the watcher. */
   private hand({ watcher, events }: Turn, upTo: number): boolean {
     const isTaken = events.length === 0 || watcher.client.onEvents(events, upTo as Revision);
     this.handed += isTaken ? events.length : 0;

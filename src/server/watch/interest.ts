@@ -11,7 +11,7 @@ export type Interest = {
   readonly withPrevious: boolean;
 };
 
-/** Whether `interest` is in the event that `event` is at. */
+/** Whether the reader's current event matches the interest. */
 export function wants({ key, rangeEnd, puts, deletes }: Interest, event: HistoryReader): boolean {
   if (!(event.isDelete ? deletes : puts)) {
     return false;
@@ -20,7 +20,7 @@ export function wants({ key, rangeEnd, puts, deletes }: Interest, event: History
   return rangeEnd === undefined ? order === 0 : order >= 0 && (isOpenEnd(rangeEnd) || compareKey(event, rangeEnd) < 0);
 }
 
-/** As `compareBytes`, with the event's key where it lies. */
+/** Like `compareBytes`, but reads the event's key in place. */
 function compareKey({ bytes, keyFrom, keyLength }: HistoryReader, other: Uint8Array): number {
   const length = Math.min(keyLength, other.length);
   for (let i = 0; i < length; i++) {
@@ -32,7 +32,7 @@ function compareKey({ bytes, keyFrom, keyLength }: HistoryReader, other: Uint8Ar
   return keyLength - other.length;
 }
 
-/** A text that only the very same interest has: its keys have one code unit a byte. */
+/** A string that is unique to this interest. Keys are encoded with one code unit per byte. */
 export function nameOf({ key, rangeEnd, puts, deletes, withPrevious }: Interest): string {
   const kind = [key.length, rangeEnd !== undefined, puts, deletes, withPrevious].join();
   return `${kind} ${textOf(key)}${rangeEnd === undefined ? "" : textOf(rangeEnd)}`;

@@ -1,8 +1,9 @@
 /**
- * Finds the topics that want an event. A topic of one key is filed under that key's hash, one of a range under the hash of what all keys of
- * the range begin with. One walk over an event's key meets all of them, so topics of other keys cost nothing. Where ranges do not overlap,
- * at most 256 are filed under the same beginning. Where they do, anybody may have a hundred thousand there: to open or remove one must never
- * walk over the others.
+ * Finds the topics that match an event. A single-key topic is filed under the hash of its key, a range under the hash of its common prefix.
+ * One pass over an event's key finds all candidates, so topics for other keys cost nothing.
+ *
+ * At most 256 disjoint ranges share a prefix, but a client can put a hundred thousand overlapping ones there. Opening or removing a topic
+ * must therefore never walk over the others.
  */
 import type { HistoryReader } from "../../kv/kv-store.js";
 import { type HistoryEvent, isOpenEnd } from "../../kv/model.js";
@@ -17,11 +18,11 @@ const HASH_PRIME = 0x01000193;
 export class Topic {
   readonly interest: Interest;
   readonly watchers = new Set<Watcher>();
-  /** Of the revision that is being handed out. */
+  /** The events of the revision being delivered. */
   events: HistoryEvent[] = [];
   /** The memory that these take. */
   bytes = 0;
-  /** Its place in its file. */
+  /** Its index in the list under its hash. */
   at = 0;
 
   constructor(interest: Interest) {
@@ -41,7 +42,7 @@ export class TopicIndex {
   private readonly ofNames = new Map<string, Topic>();
   private readonly ofKeys: Files = new Map();
   private readonly ofRanges: Files = new Map();
-  /** How many topics of ranges are filed under a beginning of so many bytes. */
+  /** The number of range topics for each prefix length. */
   private readonly atLength: number[] = [];
 
   /** The topic of `interest`, made where there is none. */
@@ -130,7 +131,7 @@ function report(topics: readonly Topic[] | undefined, event: HistoryReader, foun
   return topics.length;
 }
 
-/** With how many bytes of `key` all keys of [key, end) begin. */
+/** The length of the prefix that all keys in [key, end) share. */
 function sharedLength(key: Uint8Array, end: Uint8Array): number {
   if (isOpenEnd(end)) {
     return 0;
@@ -139,7 +140,7 @@ function sharedLength(key: Uint8Array, end: Uint8Array): number {
   while (length < key.length && key[length] === end[length]) {
     length++;
   }
-  // An end such as that of a prefix, one above its last byte, excludes every other byte at that place.
+  // If the end is the prefix with its last byte incremented, that last byte is shared too.
   const isPrefix = length < key.length && length + 1 === end.length && (key[length] as number) + 1 === end[length];
   return isPrefix ? length + 1 : length;
 }

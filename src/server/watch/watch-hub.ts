@@ -17,7 +17,7 @@ import { type WatchClient, type WatchCounts, Watcher } from "./watcher.js";
 const SLICE_UNITS = 2000;
 const CATCH_UP_UNITS = 1000;
 const CATCH_UP_PAUSE_MS = 1;
-/** Of an event, of each topic that may want it, and of each watcher that it is handed to. */
+/** The cost of an event, of each candidate topic, and of each watcher that receives it. */
 const EVENT_UNITS = 0.3;
 const TOPIC_UNITS = 0.1;
 const WATCHER_UNITS = 1;
@@ -26,15 +26,15 @@ const WATCHER_UNITS = 1;
 export const REVISIONS_BEHIND_MAX = 10_000;
 
 /**
- * Memory that all watchers may take, and that one takes besides its keys. Events wait in the history and do not count. A connection may have as
- * much as is still free: one alone gets half, and there is always room for the next.
+ * The memory limit for all watchers, and the cost of one besides its keys. Events stay in the history and do not count. A connection may
+ * use as much as is still free, so a single one gets half and there is always room for the next.
  */
 export const WATCHERS_BYTES_MAX = 256 * 1024 * 1024;
 const WATCHER_BYTES = 1024;
 
-/** Somebody who wants to know how far watchers are; null where none is left. */
+/** Receives the progress of some watchers; null if none of them is left. */
 type Tell = (revision: Revision | null) => void;
-/** `laggard`: one that was not far enough at the last look. There may be very many watchers, and a look after each batch. */
+/** `laggard`: a watcher that was behind at the last check. It is remembered because the check runs after each batch, over many watchers. */
 type Question = { readonly watchers: ReadonlySet<Watcher>; readonly tell: Tell; laggard: Watcher | undefined };
 
 export type WatchHubOptions = {
@@ -58,7 +58,7 @@ export class WatchHub {
   private horizon = 0;
   /** Topics with events of that revision. */
   private readonly gathered: Topic[] = [];
-  /** Those watchers of the last of them that have yet to hear of its events; null while events are gathered. */
+  /** The watchers of the last gathered topic that have not received its events yet; null while events are being gathered. */
   private receivers: Iterator<Watcher, undefined> | null = null;
   private questions: Question[] = [];
   private bytes = 0;
@@ -86,8 +86,8 @@ export class WatchHub {
   }
 
   /**
-   * Whether so much is to be handed out that nothing more may be applied for now. So it is as soon as compaction has passed the walk: what that
-   * frees is kept until it is handed out, beyond any limit of the history, and a revision may have many megabytes.
+   * Whether delivery is so far behind that applying must pause. That is also the case once compaction overtakes the walk: undelivered
+   * events are then kept beyond the history's limits, and one revision can take many megabytes.
    */
   get isBehind(): boolean {
     const { revision: last, compactedRevision } = this.options.applier.store;
@@ -130,7 +130,7 @@ export class WatchHub {
     }
   }
 
-  /** Nobody wants to hear of `watcher` any more. */
+  /** Ends a watcher that is no longer wanted. */
   end(watcher: Watcher): void {
     if (this.watchers.delete(watcher)) {
       this.count(watcher.owner, -weightOf(watcher.interest));
@@ -165,13 +165,13 @@ export class WatchHub {
     return state !== "over" && (state !== "live" || next > this.revision + 1);
   }
 
-  /** Tells the progress of `watchers` as soon as there is one, of those included that join them meanwhile. */
+  /** Reports the progress of `watchers` as soon as none of them lags, including any that are added meanwhile. */
   askProgress(watchers: ReadonlySet<Watcher>, tell: Tell): void {
     this.questions.push({ watchers, tell, laggard: undefined });
     this.answer();
   }
 
-  /** For people to look at. There may be very many. */
+  /** For display. There may be very many. */
   get all(): ReadonlySet<Watcher> {
     return this.watchers;
   }
@@ -212,7 +212,7 @@ export class WatchHub {
     return this.lagging ? 0 : this.advance();
   }
 
-  /** This server serves nobody any more. */
+  /** Ends all watchers, because this server has stopped serving. */
   endAll(error: StoreError): void {
     const all = [...this.watchers];
     for (const watcher of all) {
@@ -223,7 +223,7 @@ export class WatchHub {
     }
   }
 
-  /** Hands out what was applied, or as much as one turn of the event loop bears. */
+  /** Delivers applied events, as many as fit in one turn of the event loop. */
   private advance(): number {
     this.lagging = false;
     const units = this.walk === null ? 0 : this.handOut(this.walk);
@@ -242,7 +242,7 @@ export class WatchHub {
         this.gathered.push(topic);
       }
       if (topic.bytes > REVISION_BYTES_MAX) {
-        return; // no use in more: see `deliver`
+        return; // already over the limit: see `deliver`
       }
       const { withPrevious } = topic.interest;
       const event = copies[withPrevious ? "withPrevious" : "plain"] ?? reader.event(withPrevious);
@@ -269,7 +269,7 @@ export class WatchHub {
     return units;
   }
 
-  /** The events up to the horizon are complete: they leave, until about `units` microseconds are over. Returns the work done. */
+  /** Delivers the gathered events, which are complete up to the horizon, for about `units` microseconds. Returns the work done. */
   private deliver(units: number): number {
     let spent = 0;
     for (let topic = this.gathered.at(-1); topic !== undefined; topic = this.gathered.at(-1)) {
@@ -302,7 +302,7 @@ export class WatchHub {
       watcher.next = horizon;
       watcher.state = "full";
       if (!isWhole) {
-        this.goBehind(watcher); // where it meets its end
+        this.goBehind(watcher); // catch-up will end it as compacted
       }
     }
   }
@@ -355,7 +355,7 @@ export class WatchHub {
     this.horizon = last;
   }
 
-  /** A snapshot replaced the state: its history goes on where we are, unless it is compacted there. */
+  /** A snapshot replaced the state. The walk continues in the new history, unless that is compacted at our position. */
   private changeStore(store: KvStore): void {
     if (this.receivers !== null) {
       this.deliver(Number.POSITIVE_INFINITY); // some have heard of this revision, and must not hear of it again

@@ -3,18 +3,18 @@ import type { HistoryEvent, Revision } from "../../kv/model.js";
 import type { StoreError } from "../requests/store-error.js";
 import type { Interest } from "./interest.js";
 
-/** Nothing of it may call the hub back before it returns, except to end watchers. */
+/** The client of a watcher. Its methods must not call back into the hub, except to end watchers. */
 export interface WatchClient {
   /** `address:port`, for people; undefined where there is none. */
   readonly address?: string;
   /**
-   * Takes the events of whole revisions, in order; none up to `revision` is left. The array is shared with others. False: not taken, and the
-   * client calls `resume` once there is room; they come again then, more with them.
+   * Receives the events of whole revisions, in order and complete up to `revision`. The array is shared. Return false to refuse them, and
+   * call `resume` once there is room: they are then delivered again, perhaps with more.
    */
   onEvents(events: readonly HistoryEvent[], revision: Revision): boolean;
-  /** The watcher gets nothing more: what it wants next was compacted. The history goes on from `lowest`. */
+  /** The watcher ends, because its next revision was compacted. The history now starts at `lowest`. */
   onCompacted(lowest: Revision): void;
-  /** The watcher is over, for this server serves nobody any more. */
+  /** The watcher ends, because this server has stopped serving. */
   onEnd(error: StoreError): void;
 }
 
@@ -27,7 +27,7 @@ export type WatcherState = "live" | "behind" | "full" | "over";
 /** For monitoring. */
 export type WatchCounts = {
   readonly watchers: number;
-  /** Of them, those that catch up, or whose clients take nothing. */
+  /** The watchers that are catching up or whose clients take no events. */
   readonly slow: number;
   /** Revisions that the slow ones have yet to be given, all added up. */
   readonly missing: number;
@@ -43,8 +43,8 @@ export class Watcher {
   /** The revision that this server had applied when the watcher began. */
   readonly since: Revision;
   /**
-   * The first revision that it was not given: its only state (PROTOCOL §5.4). While it is live this stands still, and the hub's revision
-   * says the rest.
+   * The first revision not yet delivered, which is the watcher's only state (PROTOCOL §5.4). While the watcher is live this is not updated,
+   * and the hub's revision applies.
    */
   next: number;
   state: WatcherState = "behind";
