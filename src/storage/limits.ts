@@ -5,7 +5,7 @@ const MIB = 1024 * KIB;
 /** The version in every file this layer writes. A reader refuses a higher one and reads every lower one; a change of any format raises it. */
 export const FORMAT_VERSION = 5;
 
-/** What the log is aligned to (format): the sector of today's disks, so that a write never touches a sector of the batch before. */
+/** The alignment of the log (format): a modern disk's sector, so that a write never touches a sector of the previous batch. */
 export const BLOCK_BYTES = 4 * KIB;
 
 /** A segment holds at least a header and a few batches. */
@@ -51,5 +51,5 @@ export const SNAPSHOT_SERVED_KEEP_MS = 30_000;
 
 /** Less free space than this is low: no new values are accepted, promises still are. */
 export const SPACE_RESERVE_DEFAULT = 64 * MIB;
-/** How often free space is looked at. */
+/** How often free space is checked. */
 export const SPACE_POLL_MS = 2000;

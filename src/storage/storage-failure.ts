@@ -1,14 +1,19 @@
 /**
- * The one error of this layer: the disk broke, is full, or holds what it must not. It says which file, why, and what a person
- * can do. After one of kind "io" or "corrupt" the process must end: nothing here is ever tried again.
+ * The one error of this layer: the disk broke, is full, or holds bad data. It says which file, why, and what a person can do. After one of
+ * kind "io" or "corrupt" the process must end: nothing here is ever tried again.
  */
 import { AssertionFailure } from "../base/assert.js";
 import type { Ballot } from "../paxos/terms/ballot.js";
 import type { Slot } from "../paxos/terms/ids.js";
 
 /**
- * io: the disk refused or a sync failed; nobody knows what is on it. corrupt: the disk holds something else than was written.
- * full: no space. newer-format: written by a later version. foreign: the directory is not ours, or none that we can use. locked: another process has it.
+ * The kinds of failure.
+ * - io: an operation or a sync failed, so the disk's content is unknown.
+ * - corrupt: the disk holds different data than was written.
+ * - full: no space is left.
+ * - newer-format: a later version wrote it.
+ * - foreign: the directory is not ours, or is unusable.
+ * - locked: another process holds the directory.
  */
 export type StorageFailureKind = "io" | "corrupt" | "full" | "newer-format" | "foreign" | "locked";
 
@@ -27,7 +32,7 @@ export type DamagedRange = {
 export type StorageFailureOptions = {
   /** The file or directory it is about. */
   readonly path: string;
-  /** What the person who reads it can do, as a sentence. */
+  /** The remedy, as a sentence for the operator. */
   readonly remedy: string;
   /** Not empty only where the damage could be repaired from other replicas: every damaged batch has a good header. */
   readonly damaged?: readonly DamagedRange[];
@@ -40,7 +45,7 @@ export class StorageFailure extends Error {
   readonly path: string;
   readonly remedy: string;
   readonly damaged: readonly DamagedRange[];
-  /** What is wrong, without the place and the remedy. */
+  /** The problem alone, without the path and the remedy. */
   readonly finding: string;
 
   constructor(kind: StorageFailureKind, message: string, options: StorageFailureOptions) {
@@ -54,14 +59,14 @@ export class StorageFailure extends Error {
 }
 
 const REMEDY_IO = "Check the disk and the system's log, then start the server again; it reads back what is really there.";
-/** What to do where no space is left. */
+/** The remedy for a full disk. */
 export const REMEDY_FULL = "Free space on this disk, then start the server again; nothing that was acknowledged is lost.";
 
-/** What to do with a replica whose disk lies: the others have the data. */
+/** The remedy for a corrupt disk. The other replicas have the data. */
 export const REMEDY_CORRUPT =
   "Do not edit the file, and do not start from an older copy. Set the data directory aside, and start the server with an empty one: it joins the others again by itself.";
 
-/** What the File port's codes say of a place that a person has named, and not of the disk; with each what to do. */
+/** Remedies for the error codes that point to a bad path rather than a bad disk. */
 const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {
   EEXIST: "Choose a directory as data_dir, or a new name: a file is in its place.",
   ENOTDIR: "Choose a directory as data_dir, or a new name: a file is in its place.",
@@ -73,7 +78,7 @@ const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {
   ELOOP: "Choose a data_dir whose path has no links in a circle.",
 };
 
-/** The failure of a data directory that cannot be made or taken where it was named; `failureOf` where the place is not to blame. */
+/** The failure for a data directory that cannot be created or used at this path. Falls back to `failureOf` if the path is not the cause. */
 export function failureOfPlace(error: unknown, directory: string, action: string): StorageFailure {
   const remedy = REMEDIES_OF_PLACE[codeOf(error)];
   return remedy === undefined || error instanceof StorageFailure || !(error instanceof Error)
@@ -86,17 +91,17 @@ export function codeOf(error: unknown): string {
   return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : "";
 }
 
-/** Whether an error of the File port says that there is no space: on the disk, or in the share of it that is ours. */
+/** Whether an error of the File port means that the disk, or our quota on it, is full. */
 export function isNoSpace(error: unknown): boolean {
   return codeOf(error) === "ENOSPC" || codeOf(error) === "EDQUOT";
 }
 
-/** Whether an error of the File port says that this user may not. */
+/** Whether an error of the File port means that permission was denied. */
 export function isForbidden(error: unknown): boolean {
   return codeOf(error) === "EACCES" || codeOf(error) === "EPERM";
 }
 
-/** What an error of the File port means for the storage. One that is a StorageFailure already stays as it is; a failed assertion is a bug and goes on. */
+/** Converts an error of the File port to a StorageFailure, unless it is one already. A failed assertion is a bug, and is rethrown. */
 export function failureOf(error: unknown, path: string, action: string): StorageFailure {
   if (error instanceof AssertionFailure) {
     throw error;

@@ -1,7 +1,7 @@
 /**
- * A data directory, opened: locked, its format checked, the log and the newest snapshot recovered, the boot count raised and
- * what is still needed copied into a fresh segment and synced. Only then is anything returned: what a replica says of its
- * disk from then on stands on synced bytes (PROTOCOL §1.8). Must never repair or guess.
+ * Opens a data directory: locks it, checks its format, recovers the log and the newest snapshot, raises the boot count, and copies the live
+ * entries into a fresh segment. It returns only after that is synced, so every pledge rests on synced bytes (PROTOCOL §1.8). Must never
+ * repair or guess.
  */
 import { assert } from "../base/assert.js";
 import { toHex } from "../base/bytes.js";
@@ -49,19 +49,21 @@ export type StorageOptions = {
 };
 
 export type Storage = {
-  /** What the disk holds, boot raised; the caller's own from now on, to be changed by applyRecord with the records it commits. */
+  /**
+   * The recovered state, with the boot count raised. The caller owns it, and updates it by applyRecord with the records that it commits.
+   */
   readonly durable: Durable;
   /** The directory was empty: a new disk life began. */
   readonly isNew: boolean;
-  /** What a person should know about the recovery, in sentences. */
+  /** Warnings about the recovery, for the operator. */
   readonly warnings: readonly string[];
   readonly wal: Wal;
   readonly snapshots: SnapshotStore;
-  /** Free bytes on the disk, as looked at in the last seconds. */
+  /** Free bytes on the disk, as checked within the last seconds. */
   freeBytes(): number;
   /** Whether new values must be refused. Promises still find their space. */
   spaceLow(): boolean;
-  /** Whether somebody deleted the directory, or its files: what the log writes would be gone with this process. Looked at in the last seconds. */
+  /** Whether the directory or its files were deleted, so that the log would be lost with this process. Checked every few seconds. */
   isGone(): boolean;
   /** Everything in the directory, in bytes. */
   diskBytes(): number;
@@ -87,7 +89,7 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
     return await openLocked(settings, lock);
   } catch (error) {
     await lock.release();
-    // A file that another user has written, and this one may not read, is no broken disk.
+    // An unreadable file of another user does not mean that the disk is broken.
     const cause = error instanceof StorageFailure && isForbidden(error.cause) ? error.cause : error;
     throw isForbidden(cause)
       ? failureOfPlace(cause, settings.directory, "open the data directory")
@@ -111,7 +113,7 @@ async function lockDirectory({ fileSystem, directory }: Settings): Promise<Direc
   }
 }
 
-/** The state to begin a life with, and where the log stands. */
+/** The state to start with, and the position of the log. */
 type Beginning = {
   readonly state: Durable;
   readonly log: RecoveredLog | null;
@@ -121,7 +123,7 @@ type Beginning = {
 
 async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Storage> {
   const { fileSystem, directory } = settings;
-  // A name that a killed process made and never synced is seen now, and must not vanish under what we build on it.
+  // A killed process may have created a file without syncing its name. Sync it now, before we rely on that file.
   await fileSystem.syncDirectory(directory);
   const inventory = await takeInventory(fileSystem, directory);
   const found = inventory.kind === "ours" ? await recover(settings, inventory) : await clearLeftovers(settings, inventory);
@@ -167,7 +169,7 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
   };
 }
 
-/** An empty directory, or one whose creation was interrupted before the format file: nothing was ever said of it. */
+/** Clears a directory whose creation was interrupted before the format file, if it is not empty. No message ever relied on its content. */
 async function clearLeftovers(settings: Settings, inventory: Extract<Inventory, { kind: "empty" }>): Promise<Beginning> {
   const { fileSystem, directory, random } = settings;
   const log = await recoverLog(fileSystem, directory, inventory.segments);
@@ -200,8 +202,8 @@ async function recover(settings: Settings, inventory: Extract<Inventory, { kind:
 }
 
 /**
- * Writes the last item of the log again, byte for byte, so that it is on disk before a new segment says that it is: all
- * before it was synced in its life, and this may have been read from the system's cache.
+ * Rewrites the log's last item unchanged, so that it is on disk before a new segment says so. All earlier items were synced, but this one
+ * may have been read from the system's cache.
  */
 async function confirmLastItem(fileSystem: FileSystem, { lastItem }: RecoveredLog): Promise<void> {
   const file = await fileSystem.open(lastItem.path, { mode: "update", durable: true });
@@ -219,7 +221,7 @@ type Parts = {
   readonly pool: SegmentPool;
   readonly snapshots: DiskSnapshotStore;
   readonly fail: (failure: StorageFailure) => void;
-  /** What to stop when any part fails. */
+  /** Registers a function to call when any part fails. */
   readonly stopWith: (stop: () => void) => void;
 };
 

@@ -1,6 +1,6 @@
 /**
- * What lies in a data directory: the names, the file that makes a directory ours and says which format, and the refusal of
- * anything else. Must never touch a directory that is not ours.
+ * The layout of a data directory: the file names, and the format file that marks it as ours. Any other content is refused. Must never touch
+ * a directory that is not ours.
  */
 import { utf8Decode, utf8Encode } from "../../base/utf8.js";
 import type { File, FileSystem } from "../../ports/file.js";
@@ -27,7 +27,7 @@ export const segmentName = (number: number): string => `wal-${String(number).pad
 export const snapshotName = (index: number): string => `snapshot-${String(index).padStart(16, "0")}.snap`;
 export const pathIn = (directory: string, name: string): string => `${directory}/${name}`;
 
-/** empty: nothing of worth is there; `leftovers` are of a creation that was interrupted. ours: a log must be there. */
+/** empty: the directory holds no data, at most the `leftovers` of an interrupted creation. ours: it must contain a log. */
 export type Inventory =
   | { readonly kind: "empty"; readonly leftovers: readonly string[]; readonly segments: readonly number[] }
   | {
@@ -88,7 +88,7 @@ export async function writeFormat(fileSystem: FileSystem, directory: string): Pr
   await placeFormat(fileSystem, directory, FORMAT_TEMP);
 }
 
-/** Writes the format file under another name, durably but for the name. */
+/** Writes and syncs the format file under a temporary name. The directory is not synced. */
 export async function writeFormatAs(fileSystem: FileSystem, directory: string, name: string): Promise<void> {
   const path = pathIn(directory, name);
   try {
@@ -118,7 +118,7 @@ export function writeAt(file: File, position: number, bytes: Uint8Array): Promis
   });
 }
 
-/** The names in a directory, without those that are there whatever it holds. */
+/** The names in a directory, except lock files and lost+found. */
 export async function listContent(fileSystem: FileSystem, directory: string): Promise<readonly string[]> {
   try {
     return (await fileSystem.list(directory)).filter((name) => !IGNORED_NAME.test(name));
@@ -149,7 +149,7 @@ export async function removeIfThere(fileSystem: FileSystem, path: string): Promi
   }
 }
 
-/** A file of a later version: reading on would guess, writing would destroy. */
+/** The failure for a file of a newer format, which this version can neither read nor safely write. */
 export function newerFormat(path: string, version: number): StorageFailure {
   return new StorageFailure("newer-format", `written in format ${version}, this version of Synod reads up to format ${FORMAT_VERSION}`, {
     path,

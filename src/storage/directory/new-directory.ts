@@ -1,6 +1,6 @@
 /**
- * A data directory made from a state, not from nothing: for a forced recovery, and for the restore of a backup. Until its last step,
- * the rename of the format file, it is no data directory: a server refuses to start on what a crash left of it.
+ * Creates a data directory from an existing state, for a forced recovery or a restore. It becomes valid only in the last step, the rename
+ * of the format file, so a server refuses to start on the remains of a crash.
  */
 import { toHex } from "../../base/bytes.js";
 import { type DiskId, diskId } from "../../paxos/terms/ids.js";
@@ -35,8 +35,8 @@ export type NewDisk = {
 };
 
 /**
- * Makes `directory`, which is missing or empty, hold what `fill` returns: the records that its log begins with, the boot record first.
- * Rejects with a StorageFailure; what is left then is refused by every server, and by this.
+ * Fills a missing or empty `directory` with a log of the records that `fill` returns, the boot record first. Rejects with a StorageFailure;
+ * servers and this function then refuse the remains.
  */
 export async function createDirectory(options: NewDirectoryOptions, fill: (disk: NewDisk) => Promise<readonly WalRecord[]>): Promise<void> {
   const { fileSystem, directory } = options;
@@ -117,7 +117,7 @@ async function writeLog(options: NewDirectoryOptions, id: DiskId, records: reado
     await wal.begin(inBatches(records, Math.min(TAIL_BATCH_BYTES, settings.segmentBytes / 4)));
     wal.ready();
   } finally {
-    // Sealed: a log that is whole at its end.
+    // Closing seals the log, which marks its end as complete.
     await wal.close();
     await pool.close();
     await space.close();

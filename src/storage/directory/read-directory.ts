@@ -1,6 +1,6 @@
 /**
- * A data directory, read as it lies: locked, so that no server changes it meanwhile, and checked as a start would check it, but
- * without a start's boot count, copies and deletions. For the tools of last resort. Must never write to it (the lock's own socket apart).
+ * Reads a data directory for the recovery tools. It is locked and checked as at start-up, but no boot is counted and nothing is copied or
+ * deleted. Must never write to it, except for the lock's socket.
  */
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import { type Durable, durableDecided } from "../../paxos/terms/record.js";
@@ -14,9 +14,9 @@ import { FORMAT_FILE, pathIn, snapshotName, takeInventory } from "./layout.js";
 
 export type ReadDirectory = {
   readonly directory: string;
-  /** What the disk holds; `snapshot` is one that is there. */
+  /** The state on the disk. Its `snapshot` is one whose file exists. */
   readonly durable: Durable;
-  /** What a person should know about it, in sentences. */
+  /** Warnings for the operator. */
   readonly warnings: readonly string[];
   /** Reads the whole snapshot and checks it. */
   verify(snapshot: SnapshotMeta): Promise<void>;
@@ -49,7 +49,7 @@ export async function readDirectory(fileSystem: FileSystem, directory: string): 
   }
 }
 
-/** The damage is what a start would find; the remedy is not, as no server is to run on it. */
+/** Replaces the remedy for a damaged directory, because no server is going to run on it. */
 function damagedHere(failure: StorageFailure): StorageFailure {
   const remedy = "Nothing of a damaged directory counts: leave it out. What it alone held is lost then.";
   return failure.kind === "corrupt"
@@ -57,7 +57,7 @@ function damagedHere(failure: StorageFailure): StorageFailure {
     : failure;
 }
 
-/** So too for what is no data directory, or one in the making. */
+/** Does the same for a directory that is not a data directory, or is unfinished. */
 function leftOut(failure: StorageFailure): StorageFailure {
   const { kind, finding, path } = failure;
   return kind === "foreign" ? new StorageFailure(kind, finding, { path, remedy: "Leave it out.", cause: failure }) : failure;
@@ -92,7 +92,7 @@ async function lockExisting(fileSystem: FileSystem, directory: string): Promise<
   }
 }
 
-/** `synod up` keeps the log of a server beside its data: whoever names the folder of both means the one inside. */
+/** `synod up` keeps a server's log file next to its data directory. A user who names their parent folder means the inner one. */
 async function checkNotAbove(fileSystem: FileSystem, directory: string): Promise<void> {
   const names = await fileSystem.list(directory);
   const inner = pathIn(directory, "data");
@@ -114,7 +114,7 @@ async function readState(fileSystem: FileSystem, directory: string): Promise<Pic
     throw new StorageFailure("corrupt", "the log is gone: no segment of it is left", { path: directory, remedy: REMEDY_CORRUPT });
   }
   const { chosen, warnings } = await chooseSnapshot(fileSystem, directory, log.durable, inventory.snapshots);
-  // Where an older state is used in place of a damaged one, what that stood for is known to be decided all the same.
+  // If an older snapshot replaces a damaged one, the slots that the damaged one covered are still known to be decided.
   return { durable: { ...log.durable, snapshot: chosen?.meta ?? null, hint: durableDecided(log.durable) }, warnings };
 }
 

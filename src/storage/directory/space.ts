@@ -1,6 +1,6 @@
 /**
- * Free space: looked at now and then, and a ballast file that gives some back when there is none left, so that promises can
- * still be written. Refusing work is the caller's decision, and so is stopping.
+ * Monitors free space, and keeps a ballast file that is deleted when the disk is full, so that promises can still be written. The caller
+ * decides whether to refuse work or to stop.
  */
 import type { Clock, TimerHandle } from "../../ports/clock.js";
 import type { File, FileSystem } from "../../ports/file.js";
@@ -17,7 +17,7 @@ export type SpaceOptions = {
   /** Below this many free bytes space is low. */
   readonly reserveBytes: number;
   readonly onFailure: (failure: StorageFailure) => void;
-  /** Called after each look at the disk. */
+  /** Called after each check of the disk. */
   readonly onCheck: () => void;
 };
 
@@ -38,7 +38,7 @@ export class SpaceKeeper {
     this.hasBallast = hasBallast;
   }
 
-  /** Bytes, as last looked at. */
+  /** Free bytes at the last check. */
   get freeBytes(): number {
     return this.free;
   }
@@ -47,27 +47,29 @@ export class SpaceKeeper {
     return this.hasBallast ? this.options.ballastBytes : 0;
   }
 
-  /** Whether somebody deleted the directory or its files, as last looked at. */
+  /** Whether somebody deleted the directory or its files, as of the last check. */
   get isGone(): boolean {
     return this.gone;
   }
 
-  /** Whether new values should be refused: little is free, the disk refused space and has not been looked at since, or the directory is gone. */
+  /**
+   * Whether new values should be refused: little is free, the disk refused space and has not been checked since, or the directory is gone.
+   */
   get low(): boolean {
     return this.gone || this.refused || this.free < this.options.reserveBytes;
   }
 
-  /** Begins to look regularly, at once for the first time. */
+  /** Starts the periodic checks, the first one at once. */
   start(): void {
     this.looking = this.look();
   }
 
-  /** The disk refused space: low until a later look says otherwise. */
+  /** The disk refused a write. Space counts as low until the next check. */
   markRefused(): void {
     this.refused = true;
   }
 
-  /** Gives the ballast back to the disk; whether there was any. */
+  /** Deletes the ballast file. Returns whether there was one. */
   async dropBallast(): Promise<boolean> {
     this.markRefused();
     if (!this.hasBallast) {
@@ -79,8 +81,8 @@ export class SpaceKeeper {
   }
 
   /**
-   * Makes a file of `bytes` zeros, to be made durable by name by whoever needs it. False where there is no space, or `pause`
-   * said to stop (see fillZeros): then there is no file.
+   * Creates a file of `bytes` zeros; the caller syncs the directory if needed. Returns false and leaves no file if space runs out or
+   * `pause` stops it (see fillZeros).
    */
   async makeFile(path: string, bytes: number, pause?: () => Promise<boolean>): Promise<boolean> {
     const { fileSystem } = this.options;
@@ -114,7 +116,7 @@ export class SpaceKeeper {
   private async look(): Promise<void> {
     const { fileSystem, directory } = this.options;
     try {
-      // Asked of a file that is always there: open files outlive their names, and a log without a name is lost with the process.
+      // Ask about a file that must exist, to detect deletion: an open log stays writable when deleted, but is lost with the process.
       this.free = await fileSystem.freeBytes(pathIn(directory, FORMAT_FILE));
       this.refused = false;
       this.gone = false;
@@ -145,7 +147,7 @@ export class SpaceKeeper {
   }
 }
 
-/** A slice of what new files are filled with; never written to. */
+/** The zeros that new files are filled with. Never write to it. */
 const ZEROS: Uint8Array = new Uint8Array(PREFILL_SLICE_BYTES);
 
 /** Fills a new file with `bytes` zeros, syncing slice by slice; `pause` runs between slices and may stop it by returning false. */

@@ -1,6 +1,6 @@
 /**
- * All snapshots of a data directory. Which one counts is the log's to say (onNamed, called when its record is on disk);
- * older ones go then, except one that a peer is reading. Must never delete what the newest record on disk names.
+ * The snapshots of a data directory. The log determines the current one: `onNamed` is called when its record is on disk. Older ones are
+ * then deleted, unless a peer is reading them. Must never delete the snapshot that the newest record on disk names.
  */
 import { assert } from "../../base/assert.js";
 import type { Slot } from "../../paxos/terms/ids.js";
@@ -29,7 +29,7 @@ type Placed = {
   readonly path: string;
   readonly bytes: number;
   opened: Promise<{ readonly file: File; readonly content: SnapshotContent }> | null;
-  /** Reads under way: the file is not closed below them. */
+  /** Reads in progress. The file stays open until they finish. */
   readers: number;
   lastServed: number;
 };
@@ -138,7 +138,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     this.removeSuperseded();
   }
 
-  /** Gives up what is in the making, waits for removals and closes the files; one that is being read closes after its last read. */
+  /** Aborts unfinished snapshots, waits for removals and closes the files; one that is being read closes after its last read. */
   async close(): Promise<void> {
     this.closed = true;
     this.timer?.cancel();
@@ -180,7 +180,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     return { file, content: await readContent(file, placed.path) };
   }
 
-  /** One after another in the background; what is being read is looked at again later. */
+  /** Removes superseded snapshots one by one in the background. One that is being read is retried later. */
   private removeSuperseded(): void {
     this.removing = this.removing
       .then(() => this.removeUnread())

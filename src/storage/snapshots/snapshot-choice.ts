@@ -1,6 +1,6 @@
 /**
- * Which snapshot a start stands on: the newest that its hash proves and from which the log goes on (STORAGE §4). It only
- * reads. A snapshot that the log does not name is a half-made one and never chosen.
+ * Chooses the snapshot to start from: the newest one that passes its hash check and that the log continues (STORAGE §4). It only reads. A
+ * snapshot that the log does not name is a half-made one and never chosen.
  */
 import { ByteWriter, equalBytes } from "../../base/bytes.js";
 import { writeSnapshotMeta } from "../../paxos/codec/message-fields.js";
@@ -18,7 +18,7 @@ export type SnapshotChoice = {
   readonly warnings: readonly string[];
 };
 
-/** `indexes`: of the snapshot files there are, descending. Throws the StorageFailure of the newest where nothing else will do. */
+/** `indexes`: the existing snapshot files, descending. Throws the newest one's StorageFailure if none is usable. */
 export async function chooseSnapshot(
   fileSystem: FileSystem,
   directory: string,

@@ -1,6 +1,6 @@
 /**
- * The format of a snapshot file: a short head, the chunks as they came, a footer with the facts and the place and hash of
- * each chunk, and a tail of fixed size that finds the footer. A file without a good tail is no snapshot. Layout in docs/STORAGE.md.
+ * The format of a snapshot file: a short head, the chunks as they came, a footer with the facts and the place and hash of each chunk, and a
+ * tail of fixed size that finds the footer. A file without a good tail is not a snapshot. Layout in docs/STORAGE.md.
  */
 import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
@@ -81,7 +81,7 @@ export function encodeEnd(content: SnapshotContent, offset: number): Uint8Array 
   return end;
 }
 
-/** Reads footer and tail of the file at `path`. Throws a StorageFailure (corrupt, newer-format), or what the disk said. */
+/** Reads footer and tail of the file at `path`. Throws a StorageFailure (corrupt, newer-format), or the disk's error. */
 export async function readContent(file: File, path: string): Promise<SnapshotContent> {
   const size = await file.size();
   const tailBytes = size < TAIL_BYTES ? new Uint8Array(0) : await file.read(size - TAIL_BYTES, TAIL_BYTES);

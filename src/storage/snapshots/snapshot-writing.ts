@@ -1,6 +1,6 @@
 /**
- * Snapshot files in the making: one of our own state, written front to back, and one that is received in any order. Both end
- * the same way (STORAGE §3): synced, renamed, the directory synced, everything read back; only then do they exist.
+ * Writes snapshot files: one of our own state, written front to back, and one that is received in any order. Both end the same way
+ * (STORAGE §3): synced, renamed, the directory synced, everything read back; only then do they exist.
  */
 import { assert } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
@@ -24,11 +24,11 @@ import {
   SNAPSHOT_HEAD_BYTES,
 } from "./snapshot-file.js";
 
-/** What a snapshot in the making needs of its store. */
+/** The part of the store that a snapshot writer or receiver needs. */
 export type SnapshotSite = {
   readonly fileSystem: FileSystem;
   readonly directory: string;
-  /** What the finished file is called; `snapshotName` in a data directory. */
+  /** The name of the finished file; `snapshotName` in a data directory. */
   readonly nameOf: (index: Slot) => string;
   /** A verified snapshot is in place. */
   readonly onPlaced: (meta: SnapshotMeta, bytes: number) => void;
@@ -36,14 +36,14 @@ export type SnapshotSite = {
   readonly onEnd: () => void;
 };
 
-/** The temporary file under a writer or receiver: it grows at its end, and becomes a snapshot or goes. */
+/** The temporary file of a writer or receiver. It is appended to, then either becomes a snapshot or is deleted. */
 class TemporarySnapshot {
   private readonly site: SnapshotSite;
   private readonly file: File;
   readonly path: string;
   private end = SNAPSHOT_HEAD_BYTES;
   private unsynced = SNAPSHOT_HEAD_BYTES;
-  /** The operation under way: the next one waits for it, so that a file is never closed below a write. */
+  /** The operation under way: the next one waits for it, so that a file is never closed during a write. */
   private running: Promise<unknown> = Promise.resolve();
   private ended = false;
 
@@ -69,7 +69,7 @@ class TemporarySnapshot {
     });
   }
 
-  /** Appends a chunk; it is synced at the latest when `syncAfter` bytes are not. */
+  /** Appends a chunk, and syncs once `syncAfter` bytes are unsynced. */
   append(chunk: Uint8Array, syncAfter: number): Promise<ChunkPlace> {
     return this.alone("write a snapshot", async () => {
       assert(!this.ended, "a snapshot takes chunks until it is finished or given up");
@@ -104,7 +104,7 @@ class TemporarySnapshot {
     this.site.onEnd();
   }
 
-  /** Nothing is left of it, unless it was placed before. */
+  /** Deletes the file, unless it has already become a snapshot. */
   async discard(): Promise<void> {
     const discarded = await this.alone("remove a snapshot", async () => {
       if (this.ended) {
@@ -122,7 +122,7 @@ class TemporarySnapshot {
 
   private alone<T>(action: string, work: () => Promise<T>): Promise<T> {
     const result = this.running.then(() => guard(this.path, action, work));
-    this.running = result.catch(() => {}); // whoever called gets the failure
+    this.running = result.catch(() => {}); // the caller gets the failure
     return result;
   }
 }
@@ -210,7 +210,7 @@ export class DiskSnapshotReceiver implements SnapshotReceiver {
       throw new MalformedBytes(`chunk ${chunk} of ${bytes.length} bytes does not belong to the snapshot at slot ${this.meta.index}`);
     }
     this.chunks.set(chunk, await this.temporary.append(bytes, 0));
-    this.bytes += bytes.length; // not before: a chunk that found no space comes again
+    this.bytes += bytes.length; // count it only now: a chunk that found no space is sent again
   }
 
   async finish(): Promise<boolean> {
@@ -231,7 +231,7 @@ export class DiskSnapshotReceiver implements SnapshotReceiver {
   }
 }
 
-/** Runs `work`; what the disk says becomes a StorageFailure about `path`. */
+/** Runs `work`; an error of the disk becomes a StorageFailure about `path`. */
 export async function guard<T>(path: string, action: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();

@@ -16,9 +16,9 @@ const FLAG_STATE = 1;
 const FLAG_CONTINUED = 2;
 
 export type BatchHeader = {
-  /** Random number of the segment: what a client stores can look like a header, but not like one of this segment. */
+  /** The segment's random number. Client data can look like a header, but not like one with this salt. */
   readonly salt: number;
-  /** The segment's: a recycled file holds valid batches of older generations. */
+  /** The segment's generation. It is needed because a recycled file holds valid batches of older generations. */
   readonly generation: number;
   /** Counts batches and seals from 1 on through all segments. */
   readonly lsn: number;
@@ -28,11 +28,11 @@ export type BatchHeader = {
   readonly bodyBytes: number;
   readonly bodyCrc: number;
   readonly records: number;
-  /** The body holds more than promises, accepts, learned values and hints: it cannot be had again from other replicas. */
+  /** The body holds more than promises, accepts, learned values and hints: it cannot be fetched again from other replicas. */
   readonly holdsState: boolean;
   /** The mark behind the last batch of a segment: the next segment exists and has its header on disk. */
   readonly continued: boolean;
-  /** As they are once this batch is applied. */
+  /** The promise and the hard grant after this batch is applied. */
   readonly promised: Ballot;
   readonly hardMs: number;
   /** The least and greatest slot accepted or learned in it; both 0 where there is none. */

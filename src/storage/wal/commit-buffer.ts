@@ -14,7 +14,7 @@ import { type BatchSummary, emptySummary, summarize } from "./live-tail.js";
 
 const INITIAL_BYTES = 64 * 1024;
 
-/** What the log knows of a batch besides its records; `promised` before it. */
+/** The header fields that the log supplies for a batch. `promised` is the promise before the batch. */
 export type BatchPlace = Pick<
   BatchHeader,
   "salt" | "generation" | "lsn" | "previousEnd" | "promised" | "hardMs" | "oldestLive" | "continued"
@@ -25,12 +25,12 @@ export class CommitBuffer {
   private records = 0;
   private summary: BatchSummary = emptySummary();
 
-  /** `bytes`: what is set aside at first; it grows where that is not enough. */
+  /** `bytes` is the initial capacity. The buffer grows as needed. */
   constructor(bytes: number = INITIAL_BYTES) {
     this.writer = new ByteWriter(bytes);
   }
 
-  /** Begins a batch with `records`; none make a seal. */
+  /** Starts a batch with `records`. An empty batch is a seal. */
   start(records: readonly WalRecord[]): void {
     if (this.writer.length > COMMIT_BUFFER_KEPT) {
       this.writer = new ByteWriter(INITIAL_BYTES);

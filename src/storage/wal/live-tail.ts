@@ -15,7 +15,7 @@ export function liveTail(durable: Durable): readonly WalRecord[] {
   return records.sort((a, b) => a.slot - b.slot);
 }
 
-/** What a log begins with, in batches of about `batchBytes`; the first record opens the first. */
+/** Splits the initial records of a log into batches of about `batchBytes`, in order. */
 export function inBatches(records: readonly WalRecord[], batchBytes: number): ReadonlyArray<readonly WalRecord[]> {
   let batch: WalRecord[] = [];
   const batches = [batch];
@@ -33,12 +33,12 @@ export function inBatches(records: readonly WalRecord[], batchBytes: number): Re
   return batches;
 }
 
-/** A state of its own with the same entries; batches are shared, which nobody writes to. */
+/** Copies the state. The batches are immutable, and are shared. */
 export function copyDurable(durable: Durable): Durable {
   return { ...durable, accepted: new Map(durable.accepted), learned: new Map(durable.learned) };
 }
 
-/** What a batch header says of the records in the batch. */
+/** The summary of a batch's records that goes into its header. */
 export type BatchSummary = { promised: Ballot; first: Slot; last: Slot; holdsState: boolean };
 
 export function emptySummary(): BatchSummary {

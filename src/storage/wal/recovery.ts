@@ -1,7 +1,7 @@
 /**
- * What a start makes of the log: which files are segments, which of them count, and the state that their records add up to,
- * by the same `applyRecord` that a running replica uses. It reads and decides; it never writes. Anything that cannot be
- * explained by a crash is a StorageFailure: what was acknowledged is never cut off.
+ * Recovers the log at start-up: finds the live segments and replays their records with the same `applyRecord` that a running replica uses.
+ * It reads and decides; it never writes. Anything that cannot be explained by a crash is a StorageFailure: acknowledged data is never cut
+ * off.
  */
 import { ByteReader, MalformedBytes } from "../../base/bytes.js";
 import { readRecord } from "../../paxos/codec/record-codec.js";

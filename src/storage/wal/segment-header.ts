@@ -1,7 +1,7 @@
 /**
- * The header of a segment: who we are, what we promised and where the log begins, so that the newest segment alone tells it
- * (PROTOCOL §6), and where the segment before it ended, so that a tail cut by one life is no damage to the next. Layout in
- * docs/STORAGE.md; magic, version, length and checksum stay where they are in every later format.
+ * The header of a segment. It holds our identity, our promise and the start of the log, so that the newest segment alone tells them
+ * (PROTOCOL §6). It also says where the previous segment ended, so that a tail cut off by one recovery does not look like damage to the
+ * next. The layout is in docs/STORAGE.md; magic, version, length and checksum keep their positions in every later format.
  */
 import { assert } from "../../base/assert.js";
 import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
@@ -80,7 +80,7 @@ export function encodeSegmentHeader(header: Omit<SegmentHeader, "bytes" | "versi
   return padded;
 }
 
-/** What the first bytes of a file are: a header, one of a later format (its version), or neither (null). */
+/** Decodes the start of a file. Returns the header, just the version if the format is newer, or null if it is not a header. */
 export function decodeSegmentHeader(bytes: Uint8Array): SegmentHeader | { readonly newerVersion: number } | null {
   if (bytes.length < CRC_END || MAGIC.some((byte, i) => bytes[i] !== byte)) {
     return null;

@@ -1,6 +1,6 @@
 /**
- * The files of the log that are not in use: recycled ones, and one filled with zeros ahead of need, so that a commit writes
- * into blocks that exist. Must never hand out or remove a file that the log still needs: it is told which it does not.
+ * The files of the log that are not in use: recycled ones, and one filled with zeros ahead of need, so that a commit writes into blocks
+ * that exist. Must never hand out or remove a file that the log still needs: the log releases the others.
  */
 import type { Clock } from "../../ports/clock.js";
 import type { File, FileSystem } from "../../ports/file.js";
@@ -51,8 +51,8 @@ export class SegmentPool {
   }
 
   /**
-   * A file of at least `bytes`, every block of it written once: a commit into it finds its space there whatever the disk
-   * is full of. A spare one, one that is being filled, else a new one.
+   * Returns a file of at least `bytes` whose blocks are all allocated, so that commits to it succeed on a full disk. It prefers a spare,
+   * then the file being prefilled, then a new one.
    */
   async take(bytes: number): Promise<TakenSegment> {
     const { segmentBytes, fileSystem } = this.options;
@@ -64,7 +64,7 @@ export class SegmentPool {
     }
     const taken = (bytes <= segmentBytes ? this.spares.pop() : undefined) ?? (await this.create(Math.max(bytes, segmentBytes)));
     const file = await fileSystem.open(taken.path, { mode: "update", durable: true });
-    // A spare may be one that an earlier life was filling when it died.
+    // An earlier process may have crashed while filling this spare.
     await file.sync();
     return { ...taken, file };
   }
@@ -78,13 +78,13 @@ export class SegmentPool {
     }
   }
 
-  /** From now on files are made ahead of need. Not before the directory is wholly ours: a creation makes one file only. */
+  /** Starts preparing files ahead of need. This waits until the directory is fully created, because creation must make only one file. */
   start(): void {
     this.started = true;
     this.prepare();
   }
 
-  /** Makes sure that a spare file is there or on its way; where space is low, gives back what can be missed. */
+  /** Ensures that a spare file exists or is being made. If space is low, removes surplus spares. */
   prepare(): void {
     for (const file of this.spares.splice(this.sparesMax)) {
       this.remove(file);

@@ -1,7 +1,7 @@
 /**
- * Reading one segment: batch after batch, until it ends, is torn, or is damaged. Torn and damaged are told apart by what
- * follows (PROTOCOL §6): a batch is never written before the one before it is on disk, so valid data behind a bad place
- * proves that the place was good once. Must never return a batch behind a bad place, and never change the file.
+ * Reads one segment batch by batch, until it ends, is torn, or is damaged (PROTOCOL §6). A batch is written only after the previous one is
+ * on disk, so valid data after a bad batch proves damage rather than a torn write. Must never return a batch that follows a bad one, and
+ * never change the file.
  */
 
 import { crc32c } from "../../base/crc32c.js";
@@ -18,7 +18,7 @@ const CRC32_VERSION = 3;
 /** A batch whose checksums hold. The body is a copy of its own, so that it pins no more than itself. */
 export type ScannedBatch = { readonly position: number; readonly header: BatchHeader; readonly body: Uint8Array };
 
-/** A bad place. `header`: of the batch there, where only the body is bad; null where nobody knows what stood there. */
+/** A damaged position. `header` is the batch's header if only its body is bad, and null if the content is unknown. */
 export type Damage = { readonly position: number; readonly header: BatchHeader | null };
 
 export type SegmentScan = {
@@ -36,11 +36,11 @@ export type SegmentScan = {
   readonly continued: boolean;
   /** Where the last batch, seal or the segment header begins: the only part whose sync may not have returned. */
   readonly lastItem: number;
-  /** Empty, or what stands between us and the valid data behind it. */
+  /** The damaged positions that valid data follows; normally empty. */
   readonly damage: readonly Damage[];
 };
 
-/** What the segment after says of this one; null for the newest segment. */
+/** The end of a segment, as the next segment's header states it. The newest segment has none. */
 export type KnownEnd = { readonly end: number; readonly lastLsn: number };
 
 /** Reads a file front to back in windows, so that a small batch costs no read of its own. */

@@ -1,7 +1,7 @@
 /**
- * The log: one commit at a time becomes one batch, written at once into blocks that exist, on disk when the write returns.
- * Segments follow one another; one whose slots were trimmed is used again. Must never write a batch before the one before is
- * on disk, never call back for a commit that is not, and after a failure never do anything again.
+ * The write-ahead log. Each commit becomes one batch, written in one call to preallocated blocks, and is on disk when the write returns. A
+ * segment whose slots are all trimmed is reused. Must never write a batch before the previous one is on disk, never report a commit early,
+ * and never do anything after a failure.
  */
 import { assert, present } from "../../base/assert.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
@@ -28,14 +28,14 @@ export type SegmentedWalOptions = {
   readonly clock: Clock;
   readonly random: Random;
   readonly pool: SegmentPool;
-  /** The state as of the last record on disk; the log's own from now on. */
+  /** The state as of the last record on disk; the log takes ownership of it. */
   readonly state: Durable;
   readonly onFailure: (failure: StorageFailure) => void;
   /** The record that names this snapshot is on disk. Called before the commit's own callback. */
   readonly onSnapshotNamed: (meta: SnapshotMeta) => void;
 };
 
-/** Where a recovered log stands; of an empty one, zeros, null and no segments. */
+/** The position of a recovered log. For an empty log: zeros, null and no segments. */
 export type WalPosition = {
   readonly generation: number;
   readonly lastLsn: number;
@@ -66,9 +66,9 @@ export class SegmentedWal implements Wal {
   private readonly buffer = new CommitBuffer();
   private current: CurrentSegment | null = null;
   private generation: number;
-  /** Of the next batch or seal. */
+  /** The lsn of the next batch or seal. */
   private lsn: number;
-  /** What the newest item on disk says is the oldest segment needed. */
+  /** The oldest segment needed, according to the newest item on disk. */
   private statedOldest: number;
   private readonly recovered: SegmentEnd | null;
   private flying: Commit | null = null;
@@ -92,8 +92,8 @@ export class SegmentedWal implements Wal {
   }
 
   /**
-   * Begins the first segment of this life and copies `batches` into it: everything that is still needed. Only the last of
-   * them, once on disk, makes the earlier segments superfluous. `salt` is that segment's. Rejects with what the disk said.
+   * Begins the first segment of this life and copies `batches` into it: everything that is still needed. Only the last of them, once on
+   * disk, makes the earlier segments superfluous. `salt` is that segment's. Rejects with the disk's error.
    */
   async begin(batches: ReadonlyArray<readonly WalRecord[]>, salt = drawSalt(this.options.random)): Promise<void> {
     assert(batches.length > 0, "a life begins with its boot record");
@@ -177,7 +177,7 @@ export class SegmentedWal implements Wal {
       return;
     }
     this.write((error) => this.onWritten(error, records));
-    // The batch is encoded: while the disk works, the state follows.
+    // The batch is already encoded, so the state can be updated while the disk works.
     this.apply(records);
   }
 
@@ -204,7 +204,7 @@ export class SegmentedWal implements Wal {
       salt,
       firstLsn: this.lsn,
       previousEnd: (this.current ?? this.recovered)?.position ?? 0,
-      // Not what is needed now, but what the log on disk has said: the copies may not be complete.
+      // Use the value that the log on disk has stated, because the copies may not be complete yet.
       oldestLive: this.statedOldest === 0 ? this.generation + 1 : this.statedOldest,
       base,
     };
@@ -221,8 +221,8 @@ export class SegmentedWal implements Wal {
   }
 
   /**
-   * Says at the end of the segment before that there is another one, before anything is acknowledged there: if the newest
-   * file is lost as a whole, nobody takes the one before for the newest.
+   * Marks the end of the previous segment as continued, before anything in the new one is acknowledged. If the newest file is then lost,
+   * recovery does not mistake the previous one for the newest.
    */
   private async markContinued(): Promise<void> {
     const before = this.current ?? this.recovered;
@@ -249,7 +249,7 @@ export class SegmentedWal implements Wal {
     return present(this.current, "the log has begun");
   }
 
-  /** Writes what is in the buffer; once that is on disk the log has moved on and `written` hears of it. */
+  /** Writes the buffer. Once it is on disk, advances the log's position and calls `written`. */
   private write(written: (error: Error | null) => void): void {
     const segment = this.segment();
     const { buffer, lsn } = this;
@@ -283,7 +283,7 @@ export class SegmentedWal implements Wal {
     if (error !== null) {
       this.fail(error, "write the log");
     } else if (records.some((record) => record.kind === "identity")) {
-      // Each identity begins a segment: the newest header alone tells who we are.
+      // An identity record starts a new segment, so that the newest header always holds our identity.
       this.beginSegment({ ...this.state }, 0).then(
         () => this.finish(records),
         (cause: unknown) => this.fail(cause, "begin a segment"),
@@ -335,7 +335,7 @@ export class SegmentedWal implements Wal {
     }
   }
 
-  /** One timer for many commits: it looks twice per SEAL_IDLE_MS whether anything was written since. */
+  /** One timer for many commits: it checks twice per SEAL_IDLE_MS whether anything was written since. */
   private onSealTimer(): void {
     this.sealTimer = null;
     if (this.closed || this.failed || this.sealed) {
@@ -364,7 +364,7 @@ export class SegmentedWal implements Wal {
     });
   }
 
-  /** After a write: the commit that waited for it begins, or whoever waits for quiet goes on. */
+  /** After a write: starts the waiting commit, or reports that the log is idle. */
   private settle(): void {
     if (this.writing) {
       return;
