@@ -29,7 +29,7 @@ export interface File {
   write(position: number, bytes: Uint8Array, done: (error: Error | null) => void): void;
   /** Up to `length` bytes from byte `position`: fewer only where the file ends. The array is the caller's own. */
   read(position: number, length: number): Promise<Uint8Array>;
-  /** All that was written is on disk when it resolves. After a rejection nobody knows what is. */
+  /** Resolves when all written data is on disk. After a rejection the file's content is unknown. */
   sync(): Promise<void>;
   /** Bytes. */
   size(): Promise<number>;
@@ -57,6 +57,6 @@ export interface FileSystem {
   syncDirectory(directory: string): Promise<void>;
   /** Bytes that an ordinary process may still use on the file system of `path`. */
   freeBytes(path: string): Promise<number>;
-  /** Excludes every other process from `directory`, which exists. A lock left by a dead process is no obstacle. */
+  /** Excludes every other process from `directory`, which exists. A lock left by a dead process is ignored. */
   lock(directory: string): Promise<DirectoryLock>;
 }

@@ -5,7 +5,7 @@
 import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
 
-/** What the network tells its user. All calls come from the event loop, never from inside `send`. */
+/** The network's callbacks. All calls come from the event loop, never from inside `send`. */
 export interface PeerEvents {
   /** Our stream to `peer` is open and nothing was sent on it. */
   onConnected(peer: Address): void;

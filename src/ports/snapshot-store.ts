@@ -1,14 +1,14 @@
 /**
- * Snapshots on disk: written, received, served and loaded in chunks of at most SNAPSHOT_CHUNK_MAX bytes. A snapshot counts
- * only once the log names it (records `snapshot` and `snapshotInstalled`); what the log does not name is deleted at the next
- * start, and what it names no more is deleted when its successor's record is on disk.
+ * Snapshots on disk: written, received, served and loaded in chunks of at most SNAPSHOT_CHUNK_MAX bytes. A snapshot counts only once the
+ * log names it (records `snapshot` and `snapshotInstalled`); an unnamed one is deleted at the next start, and a superseded one when its
+ * successor's record is on disk.
  *
- * Every promise rejects with a StorageFailure. One of kind "full" from a writer or receiver is survivable: abort it. After any
- * other the process must end.
+ * Every promise rejects with a StorageFailure. One of kind "full" from a writer or receiver is survivable: abort it. After any other the
+ * process must end.
  */
 import type { SnapshotMeta } from "../paxos/terms/message.js";
 
-/** What is known of a snapshot before its first byte: the state after `index`. */
+/** The facts of a snapshot of the state after `index` that are known before it is written. */
 export type SnapshotBase = Pick<SnapshotMeta, "index" | "chain" | "stateHash" | "configuration">;
 
 /** A snapshot of our own state, being written. One call at a time. */
@@ -17,7 +17,7 @@ export interface SnapshotWriter {
   push(chunk: Uint8Array): Promise<void>;
   /** Syncs, renames into place, syncs the directory and reads everything back; resolves with the facts for the `snapshot` record. */
   finish(): Promise<SnapshotMeta>;
-  /** Gives up and deletes what was written. Nothing once it is finished, or given up before. */
+  /** Abandons the snapshot and deletes its file. Does nothing if it is already finished or abandoned. */
   abort(): Promise<void>;
 }
 
@@ -28,7 +28,7 @@ export interface SnapshotReceiver {
   storeChunk(chunk: number, bytes: Uint8Array): Promise<void>;
   /** Whether all chunks make up the snapshot that `meta` describes: if so it is renamed into place, durably; if not it is deleted. */
   finish(): Promise<boolean>;
-  /** Gives up and deletes what was stored. Nothing once it is finished, or given up before. */
+  /** Abandons the snapshot and deletes the stored chunks. Does nothing if it is already finished or abandoned. */
   abort(): Promise<void>;
 }
 
@@ -43,6 +43,6 @@ export interface SnapshotStore {
   chunks(index: SnapshotMeta["index"]): AsyncIterable<Uint8Array>;
   /** One chunk, checked, to be sent to a peer; a snapshot that is being read this way is not deleted for a while. Null where there is no such snapshot or chunk any more. */
   readChunk(index: SnapshotMeta["index"], chunk: number): Promise<Uint8Array | null>;
-  /** What the snapshots take on disk. Bytes. */
+  /** The size of the snapshots on disk, in bytes. */
   diskBytes(): number;
 }

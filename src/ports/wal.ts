@@ -8,6 +8,6 @@ export interface Wal {
    * tried again, and the caller must send nothing more. A `trim` record frees what lies at or below its slot.
    */
   commit(records: readonly WalRecord[], done: () => void): void;
-  /** What the log takes on disk, spare segments included. Bytes. */
+  /** The size of the log on disk, including spare segments, in bytes. */
   diskBytes(): number;
 }
