@@ -52,7 +52,7 @@ const DISK_STATES: readonly DiskState[] = ["ok", "full", "stalled"];
 
 /** Most slots one Accepted names: far above what an acceptor can have in flight. */
 export const ACCEPTED_SLOTS_MAX = 4096;
-/** Most entries one part of a Promise carries; what is more goes into further parts. */
+/** Most entries one part of a Promise carries; the rest go into further parts. */
 export const PROMISE_ENTRIES_MAX = 1024;
 /** Most parts of one Promise. */
 export const PROMISE_PARTS_MAX = 4096;

@@ -100,14 +100,14 @@ export function encodeEnvelope(header: Header, message: Message): Uint8Array {
 }
 
 /**
- * The bytes of one message, but for the payload that a Propose ends with: every acceptor gets the one buffer of the batch, and no copy.
- * The first `room` bytes are the caller's, for what its network puts before a message.
+ * Encodes a message without the payload that ends a Propose, so that all acceptors share the batch's buffer without a copy. The first
+ * `room` bytes are left free for the caller's framing.
  */
 export function encodeHead(header: Header, message: Message, room: number): Uint8Array {
   const writer = new ByteWriter(room + ENVELOPE_CAPACITY + payloadBytes(message));
   writer.skip(room).u8(MESSAGE_KIND[message.kind]);
   if (message.kind === "hello") {
-    writer.varint(message.peerVersion); // before all else: every version must be able to read every other's
+    writer.varint(message.peerVersion); // comes first, so that any version can read it
   }
   writer.big64(header.clusterId);
   writeLineage(writer, header.lineage);
@@ -136,7 +136,7 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
   return { header, message };
 }
 
-/** The protocol version a Hello names, whatever else it holds; null where `bytes` are no Hello. Throws MalformedBytes when cut short. */
+/** The protocol version a Hello names, whatever else it holds; null where `bytes` are not a Hello. Throws MalformedBytes when cut short. */
 export function peekHelloVersion(bytes: Uint8Array): number | null {
   if (bytes.length > 0 && bytes[0] !== MESSAGE_KIND.hello) {
     return null;
@@ -146,7 +146,7 @@ export function peekHelloVersion(bytes: Uint8Array): number | null {
   return reader.varint();
 }
 
-/** What the payloads of `message` need, so that the hot ones are written into a buffer that never grows. */
+/** The size of the message's payloads, so that hot messages are written into a buffer that never grows. */
 function payloadBytes(message: Message): number {
   switch (message.kind) {
     case "snapshotChunk":
@@ -211,7 +211,7 @@ function writeMessage(writer: ByteWriter, message: Message): void {
   }
 }
 
-/** Those outside agreement itself: catch-up, snapshots, forwarding, founding. */
+/** The messages outside agreement itself: catch-up, snapshots, forwarding, founding. */
 type OtherMessage = Exclude<
   Message,
   { kind: "propose" | "accepted" | "ping" | "pong" | "inform" | "prepare" | "promise" | "nack" | "hello" | "handover" | "settleAck" }

@@ -104,7 +104,7 @@ export function readBatch(reader: ByteReader): Batch {
   return decodeBatch(kind, reader.bytes());
 }
 
-/** Bytes behind their length, at most `max` of them: a view into the input. */
+/** Reads at most `max` length-prefixed bytes, as a view into the input. */
 export function readBoundedBytes(reader: ByteReader, max: number, what: string): Uint8Array {
   return reader.raw(readCount(reader, max, `bytes of ${what}`));
 }
@@ -113,7 +113,7 @@ export function readAddress(reader: ByteReader): Address {
   return dialledAddress(readSentence(reader, ADDRESS_BYTES_MAX, "an address"));
 }
 
-/** Text for people: it ends up in logs and on terminals, so that a control character in it could forge lines or hide them. */
+/** Reads text that will reach logs and terminals. Control characters are refused, because they could forge or hide lines. */
 export function readSentence(reader: ByteReader, max: number, what: string): string {
   const text = reader.text();
   if (text.length > max) {

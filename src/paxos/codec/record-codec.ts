@@ -1,7 +1,7 @@
 /**
- * Log records as bytes: a kind byte and the fields in the order of record.ts. Used by the log alone; a record says nothing
- * of its own length, so records follow one another and whoever stores them knows how many there are. A reader throws
- * MalformedBytes on anything else, and must never judge what a record means: that is applyRecord's part.
+ * Log records as bytes: a kind byte and the fields in the order of record.ts. Used by the log alone; a record says nothing of its own
+ * length, so records follow one another and the caller must know how many there are. A reader throws MalformedBytes on anything else, and
+ * must never judge what a record means: that is applyRecord's part.
  */
 import { unreachable } from "../../base/assert.js";
 import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.js";

@@ -1,7 +1,7 @@
 /**
- * The invariants that no replica can check alone (PROTOCOL §7.1, sort S), over everything that any replica of a simulated
- * cluster wrote, sent and decided, across crashes. A simulator tells it what happened, in order; it must never be told by,
- * nor tell anything to, a replica: the check must not share the code's mistakes.
+ * The invariants that no replica can check alone (PROTOCOL §7.1, sort S), over everything that any replica of a simulated cluster wrote,
+ * sent and decided, across crashes. A simulator tells it what happened, in order; it must never communicate with a replica, so that it
+ * cannot share the code's mistakes.
  */
 import { chainHash, type Hash64, ZERO_HASH } from "../../base/hash64.js";
 import { ALARM } from "../safety/refusals.js";
@@ -37,9 +37,9 @@ export type History = {
   readonly chains: Hash64[];
   /** C(x) = the newest whose `from` is at most x. */
   readonly configurations: Array<{ readonly from: number; readonly configuration: Configuration }>;
-  /** Who ever synced an acceptance of what, by slot and ballot: later lives and higher ballots do not undo it. */
+  /** Every acceptance ever synced, by slot and ballot. Restarts and higher ballots do not undo one. */
   readonly votes: Map<Slot, Map<string, Vote>>;
-  /** What each ballot proposes at each slot. */
+  /** The value that each ballot proposes at each slot. */
   readonly proposals: Map<string, Hash64>;
   readonly ballots: Map<string, BallotUse>;
   readonly uses: Map<string, ProposalUse>;
@@ -164,7 +164,7 @@ function recordVote(history: History, replica: ReplicaId, { ballot, slot, batch 
   vote.acceptors.add(replica);
 }
 
-/** Records are handed to the disk whose state before them is `before` (promise and acceptances only are looked at): 3 and 4. */
+/** Checks records as they are handed to a disk that had promised `promisedBefore`. Only promises and acceptances matter (3, 4). */
 export function checkRecords(promisedBefore: Ballot, records: readonly WalRecord[]): void {
   let promised = promisedBefore;
   for (const record of records) {
@@ -294,7 +294,7 @@ export function checkActivation(
   demand(configuration === undefined || isQuorumOf(configuration, isIn), 11, () => `${key} becomes active without a quorum of promises`);
   const best = new Map<Slot, PromiseEntry>();
   let last = decided;
-  // Whom the configuration of the next slot does not list is not listened to, whatever it promised before.
+  // A replica that the next slot's configuration does not list is ignored, whatever it promised before.
   const isListed = (replica: ReplicaId): boolean => configuration?.roster.some((entry) => entry.replica === replica) !== false;
   const counted = [...phase1.counted].flatMap(([replica, parts]) => (isListed(replica) ? [parts] : []));
   for (const parts of counted) {
@@ -324,7 +324,7 @@ export function checkActivation(
   return best.size;
 }
 
-/** What an acceptor that holds `durable` would report, written down here once more so that the check does not rest on the code it checks. */
+/** The entries that an acceptor with this state must report. Written independently, so that the check does not rely on the checked code. */
 export function entriesOf(durable: Durable): PromiseEntry[] {
   const entries: PromiseEntry[] = [...durable.accepted].map(([slot, { ballot, batch }]) => ({ slot, acceptedAt: ballot, batch }));
   return [...entries, ...[...durable.learned].map(([slot, batch]): PromiseEntry => ({ slot, acceptedAt: "decided", batch }))];
@@ -408,7 +408,7 @@ export function checkReplica(
 ): void {
   const { decided, chain, promised, configuration } = belief;
   demand(history.chains[decided] === chain, 36, () => `replica ${replica} has another history up to slot ${decided}`);
-  // Who has just joined knows its own listing, and nothing of the log that led there.
+  // A replica that has just joined knows the configuration that lists it, but not the log that led there.
   const due = decided === 0 ? undefined : governing(history, decided + 1);
   demand(
     due === undefined || isSameConfiguration(due, configuration),
@@ -447,7 +447,7 @@ export function checkRefused(history: History, batch: Batch): void {
   history.refused.add(batch.digest);
 }
 
-/** Servers that follow the protocol refuse nothing of one another as a fault. What an assertion said of a message, this says. */
+/** Correct servers never refuse each other's messages as faulty, so any such alarm is a violation. */
 export function checkAlarms(effects: readonly Effect[]): void {
   for (const effect of effects) {
     demand(effect.kind !== "notice" || effect.code !== ALARM, 44, () => (effect.kind === "notice" ? effect.text : ""));

@@ -1,11 +1,11 @@
 /**
- * What must hold of one configuration and the next (PROTOCOL §7.1, invariants 13 and 33), and who is a quorum, written down once more:
- * the check must not share the mistakes of configuration.ts. Pure.
+ * The rules for consecutive configurations (PROTOCOL §7.1, invariants 13 and 33) and for quorums. They are written independently, so that
+ * the check cannot share the mistakes of terms/configuration.ts. Pure.
  */
 import { type Configuration, encodeConfiguration, type RosterEntry } from "../terms/configuration.js";
 import type { ReplicaId, Slot } from "../terms/ids.js";
 
-/** What is wrong, and the number of the invariant that says so. */
+/** A violation, with the number of its invariant. */
 export type Fault = { readonly invariant: number; readonly text: string };
 
 /** More than half of the voters, or exactly half with the one that breaks ties. */
@@ -29,7 +29,7 @@ export function isSameConfiguration(a: Configuration, b: Configuration): boolean
   return a === b || textOf(a) === textOf(b);
 }
 
-/** What is wrong with `after` as the configuration next to `before`; null if nothing is. `disks`: the disk and address of every id ever given. */
+/** Checks `after` as the successor of `before`; null if it is valid. `disks`: the disk and address of every id ever given. */
 export function configurationFault(before: Configuration, after: Configuration, disks: ReadonlyMap<ReplicaId, string>): Fault | null {
   const steps = [
     ...before.voters.filter((voter) => !after.voters.includes(voter)),
@@ -51,7 +51,7 @@ function shapeFault({ epoch, voters, tieBreak, roster }: Configuration): Fault |
   return isSound ? null : { invariant: 13, text: `in epoch ${epoch} ${voters.join(", ")} vote, ties are broken by ${tieBreak}` };
 }
 
-/** An id is given once, to one disk at one address; who left does not come back. */
+/** An id is given once, to one disk at one address; a removed id never returns. */
 function rosterFault(before: Configuration, after: Configuration, disks: ReadonlyMap<ReplicaId, string>): Fault | null {
   const known = new Set(before.roster.map(({ replica }) => replica));
   for (const entry of after.roster) {

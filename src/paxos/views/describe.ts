@@ -17,7 +17,7 @@ import type { WalRecord } from "../terms/record.js";
 export type Naming = {
   readonly address: (address: Address) => string;
   readonly replica: (replica: ReplicaId) => string;
-  /** What a payload of commands asks for; null where this cannot be said. The protocol itself never looks into one. */
+  /** Describes a payload of commands; null if it cannot. The protocol itself never looks into one. */
   readonly payload?: (payload: Uint8Array) => string | null;
 };
 
@@ -220,7 +220,7 @@ function describeOtherMessage(message: OtherMessage, naming: Naming): string {
   }
 }
 
-/** What goes to the log: `accept 2.2 slot=1 "x=1"`. */
+/** One log record: `accept 2.2 slot=1 "x=1"`. */
 export function describeRecord(record: WalRecord, naming: Naming): string {
   switch (record.kind) {
     case "boot":

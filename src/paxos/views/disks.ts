@@ -1,4 +1,4 @@
-/** Sentences about voters whose disks take no new values, as this server knows them. Changes nothing, and no rule may ask it. */
+/** Sentences about voters whose disks take no new values, as this server knows them. Changes nothing, and no rule may depend on it. */
 
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity, peerOf } from "../safety/peers.js";
@@ -8,12 +8,12 @@ import type { ReplicaId } from "../terms/ids.js";
 import type { DiskState } from "../terms/message.js";
 import type { ReplicaState } from "../terms/state.js";
 
-/** The state of a member's disk: as it said last, also where it does not answer any more. */
+/** The last reported state of a member's disk, even if the member no longer answers. */
 export function diskOf(state: ReplicaState, replica: ReplicaId): DiskState {
   return replica === state.durable.replica ? ownDisk(state) : (peerOf(state, replica)?.disk ?? "ok");
 }
 
-/** Why no new value can be decided although a quorum answers; null where the disks of one take it. */
+/** Explains why no new value can be decided although a quorum answers; null if a quorum has working disks. */
 export function disksSentence(state: ReplicaState): string | null {
   const configuration = currentConfiguration(state);
   const isQuorumWithout = (unfit: readonly ReplicaId[]): boolean =>
@@ -30,7 +30,9 @@ export function disksSentence(state: ReplicaState): string | null {
   return `No write can be stored. ${parts.join("; ")}.`;
 }
 
-/** The same, where nothing but free space can help, whichever servers come back: such a write need not wait for its deadline. */
+/**
+ * The same, but only if freeing space is the sole remedy, whichever servers return. A write can then fail without waiting for its deadline.
+ */
 export function fullDisksSentence(state: ReplicaState): string | null {
   if (!hasIdentity(state)) {
     return null;

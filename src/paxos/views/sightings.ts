@@ -1,4 +1,4 @@
-/** What a message that leaves shows to have happened, by name: so a batch of seeds that never saw a case fails instead of proving nothing. */
+/** Names the protocol cases that an outgoing message shows, so that a batch of seeds fails if it never covered one of them. */
 import type { Message } from "../terms/message.js";
 
 /** The cases that `message` stands for; most messages stand for none. */

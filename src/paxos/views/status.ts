@@ -27,7 +27,7 @@ import {
   turnedAwayText,
 } from "./explain.js";
 
-/** A server this one knows: a member as the roster lists it, or one that is none (`kind` other). */
+/** A server that this one knows: a member of the roster, or a non-member (`kind` other). */
 export type Member = {
   readonly replica: ReplicaId;
   readonly address: Address;
@@ -37,9 +37,9 @@ export type Member = {
   /** Whether the autopilot may make it a voter. */
   readonly electable: boolean;
   readonly live: boolean;
-  /** Slots that it lacked at its last word; null where none came, and for this server. */
+  /** How many slots it lacked at its last report; null if it never reported, and for this server. */
   readonly lag: number | null;
-  /** Whether its disk takes new values, by its last word. */
+  /** Whether its disk takes new values, as last reported. */
   readonly disk: DiskState;
 };
 
@@ -55,7 +55,7 @@ export type ReplicaStatus = {
   readonly snapshotSlot: number;
   /** The highest slot that anyone said is decided. */
   readonly highestKnownDecided: Slot;
-  /** Who answered a Ping lately, this server included. */
+  /** The servers that answered a Ping recently, including this one. */
   readonly live: readonly Address[];
   readonly voters: ReadonlyArray<{ readonly replica: ReplicaId; readonly address: Address; readonly live: boolean }>;
   readonly members: readonly Member[];
@@ -74,7 +74,7 @@ export type ReplicaStatus = {
   readonly awaited: readonly Address[];
   /** Why nothing can be decided now, in a sentence that names what is needed; null when nothing stands in the way. */
   readonly blocked: string | null;
-  /** What is wrong with other servers now, in sentences: as long as it holds, and no longer. */
+  /** Current problems with other servers. Each disappears when it is resolved. */
   readonly warnings: readonly string[];
 };
 
@@ -102,14 +102,14 @@ export function statusOf(state: ReplicaState): ReplicaStatus {
   };
 }
 
-/** For how long the last word of a peer describes it, ms: it says Hello once a second. */
+/** How long a peer's last message counts as current, ms. Peers send Hello once a second. */
 const PEER_PRESENT_MS = 3000;
 
 function peersNow(state: ReplicaState): Peer[] {
   return [...state.peers.values()].filter((peer) => !peer.gone && state.now - peer.lastHeard <= micros(PEER_PRESENT_MS));
 }
 
-/** Each once: several peers may say the same of this server. */
+/** Without duplicates: several peers may cause the same warning about this server. */
 function warningsOfPeers(state: ReplicaState): Iterable<string> {
   return new Set(peersNow(state).flatMap((peer) => peerWarnings(state, peer)));
 }
@@ -197,7 +197,7 @@ function configurationOf(state: ReplicaState): ReplicaStatus["configuration"] {
   };
 }
 
-/** What everybody should know about the voters as they are now: each write on one disk is a choice, not an accident to overlook. */
+/** Warns if only one voter is left, so that nobody overlooks that each write is on a single disk. */
 export function lastVoterSentence(state: ReplicaState): string | null {
   if (!hasIdentity(state)) {
     return null;
@@ -222,7 +222,7 @@ function unacknowledged(state: ReplicaState): Address[] {
     .map(({ address }) => address);
 }
 
-/** A server speaks from the address of that voter, but its disk is another. */
+/** Whether the server at this voter's address now has another disk. */
 function hasLostDisk(state: ReplicaState, replica: ReplicaId): boolean {
   const entry = rosterEntry(currentConfiguration(state), replica);
   const peer = entry === undefined ? undefined : state.peers.get(entry.address);
