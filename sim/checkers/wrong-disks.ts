@@ -10,6 +10,9 @@ import type { Tally } from "../engine/tally.js";
 import { Violation } from "../observer.js";
 import type { DiskPast } from "./recovered.js";
 
+/** Notices that only a damaged or restored disk may cause. */
+const ALARMS: readonly string[] = ["old-disk", "chain-differs", "log-differs"];
+
 type Life = {
   readonly past: DiskPast;
   /** The slots that it said it accepted: what still arrives of the life before was true. */
@@ -82,7 +85,9 @@ export class WrongDisks {
 
   /** Two histories come from a disk that forgot: without one, nobody says that logs differ (43). */
   checkAlarm(code: string, text: string): void {
-    if (code === "log-differs" && !this.wereThere) {
+    // A replayed or imitated Hello of an earlier life looks like an older disk.
+    const mayBeLate = code === "old-disk" && this.tally.of("net replay") + this.tally.of("fault intruder") > 0;
+    if (ALARMS.includes(code) && !this.wereThere && !mayBeLate) {
       throw new Violation("43", `although every disk is whole: ${text}`);
     }
   }
