@@ -54,7 +54,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const observers = options.observers ?? [];
   const trace = new TraceHash();
   const witness = new WitnessChecker(scenario.settings.sessionsMax);
-  const states = new StateChecker(witness.model);
+  const states = new StateChecker(witness.replay);
   const stateOf = (server: number): Readonly<ReplicaState> | undefined => cluster.server(server)?.replicaState;
   const kinship = new KinshipChecker((server) => stateOf(server)?.durable);
   const refusals = new RefusalChecker(stateOf);
@@ -65,9 +65,9 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const { engine, watchers } = cluster;
   const clients = new Clients({ cluster, workload: scenario.workload, prng: splitPrng(prng) });
   // Randomness of their own: whatever they do moves nothing else.
-  const onlookers = new Onlookers({ cluster, model: witness.model, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
+  const onlookers = new Onlookers({ cluster, replay: witness.replay, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
   const { holders: count, loyalty } = scenario.workload;
-  const holders = new Holders({ cluster, model: witness.model, count, loyalty }, seedPrng(scenario.seed ^ 0x1ea5e));
+  const holders = new Holders({ cluster, replay: witness.replay, count, loyalty }, seedPrng(scenario.seed ^ 0x1ea5e));
   const nemesis = new Nemesis(cluster, scenario);
   cluster.startAll(splitPrng(prng), START_MS);
   clients.start();

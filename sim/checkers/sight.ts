@@ -2,17 +2,17 @@
 import type { HistoryEvent } from "../../src/kv/model.js";
 import { Violation } from "../observer.js";
 import { labelOf } from "../workload/texts.js";
-import type { Change, Model } from "./model.js";
+import type { Change, Replay } from "./replay.js";
 
 /** The changes that one watcher has yet to hear of, by the labels of keys. */
 export type Sight = { readonly who: string; readonly wants: (key: string) => boolean; readonly next: number };
 
 /** Demands that `events` are all that `sight` lacks up to `revision`, and that the pair before each is right where there is one. */
-export function demandExact(model: Model, sight: Sight, events: readonly HistoryEvent[], revision: number): void {
-  if (revision > model.revision) {
-    throw new Violation("48", `${sight.who} is told of revision ${revision}, and the log ends at ${model.revision}`);
+export function demandExact(replay: Replay, sight: Sight, events: readonly HistoryEvent[], revision: number): void {
+  if (revision > replay.revision) {
+    throw new Violation("48", `${sight.who} is told of revision ${revision}, and the log ends at ${replay.revision}`);
   }
-  const due = changesBetween(model, sight.next, revision).filter(({ key }) => sight.wants(key));
+  const due = changesBetween(replay, sight.next, revision).filter(({ key }) => sight.wants(key));
   const told = events.map(changeOf);
   for (let i = 0; i < Math.max(due.length, told.length); i++) {
     if (describe(due[i]) !== describe(told[i])) {
@@ -21,23 +21,23 @@ export function demandExact(model: Model, sight: Sight, events: readonly History
     }
   }
   for (const event of events) {
-    demandPrevious(model, sight, event);
+    demandPrevious(replay, sight, event);
   }
 }
 
 /** Demands that nothing is missing below the progress that is told. */
-export function demandProgress(model: Model, sight: Sight, revision: number): void {
-  const [missing] = changesBetween(model, sight.next, revision).filter(({ key }) => sight.wants(key));
-  if (missing !== undefined || revision + 1 < sight.next || revision > model.revision) {
+export function demandProgress(replay: Replay, sight: Sight, revision: number): void {
+  const [missing] = changesBetween(replay, sight.next, revision).filter(({ key }) => sight.wants(key));
+  if (missing !== undefined || revision + 1 < sight.next || revision > replay.revision) {
     const text = missing === undefined ? `it has everything below ${sight.next}` : `it was not told ${describe(missing)}`;
     throw new Violation("50", `${sight.who} hears of progress up to revision ${revision}, and ${text}`);
   }
 }
 
-function demandPrevious(model: Model, { who }: Sight, event: HistoryEvent): void {
+function demandPrevious(replay: Replay, { who }: Sight, event: HistoryEvent): void {
   if (event.previous !== undefined) {
     const { key, revision } = changeOf(event);
-    const due = model.versionAt(key, revision - 1);
+    const due = replay.versionAt(key, revision - 1);
     const told = labelOf(event.previous.value);
     if (due?.value !== told || due.revision !== event.previous.modRevision) {
       throw new Violation("48", `${who} is told that ${key} was ${told} before revision ${revision}; the log says ${due?.value}`);
@@ -45,7 +45,7 @@ function demandPrevious(model: Model, { who }: Sight, event: HistoryEvent): void
   }
 }
 
-function changesBetween({ changes }: Model, first: number, last: number): readonly Change[] {
+function changesBetween({ changes }: Replay, first: number, last: number): readonly Change[] {
   const positionOf = (revision: number): number => {
     let low = 0;
     let high = changes.length;

@@ -8,8 +8,8 @@ import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Engine } from "../engine/engine.js";
 import { type Observer, Violation } from "../observer.js";
 import { seconds } from "../workload/history.js";
-import { comparePairs, compareTotals } from "./durability.js";
-import type { Model } from "./model.js";
+import { compareState } from "./durability.js";
+import type { Replay } from "./replay.js";
 
 /** What is looked at. */
 export interface Observed {
@@ -24,14 +24,14 @@ const EVERY_MICROS = 2_000_000;
 type Sighting = { readonly hash: Hash64; readonly server: number; readonly at: number };
 
 export class StateChecker implements Observer {
-  private readonly model: Model;
+  private readonly replay: Replay;
   private readonly sightings = new Map<number, Sighting>();
   /** Times that two servers were found at the same slot. */
   comparisons = 0;
 
   /** `model` follows the decided log. */
-  constructor(model: Model) {
-    this.model = model;
+  constructor(replay: Replay) {
+    this.replay = replay;
   }
 
   /** Looks every two seconds from now on. */
@@ -52,9 +52,8 @@ export class StateChecker implements Observer {
       const store = server?.store;
       if (store !== undefined && !store.busy) {
         this.see(engine.now, index, store.appliedSlot, store.stateHash());
-        if (store.appliedSlot === this.model.slot) {
-          compareTotals(this.model, index, store);
-          comparePairs(this.model, index, store);
+        if (store.appliedSlot === this.replay.slot) {
+          compareState(this.replay.model, index, store);
         }
       }
     }

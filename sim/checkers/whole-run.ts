@@ -1,5 +1,4 @@
 /** The checks of a whole run, once it is over: every answer against the log, the end state of every server, and all that clients saw, from outside. */
-
 import { checkHistory } from "../../src/linearizability/check.js";
 import { explain } from "../../src/linearizability/explain.js";
 import type { Operation } from "../../src/linearizability/operation.js";
@@ -29,11 +28,11 @@ export function checkWholeRun({ cluster, witness, clients, servers, earlier }: W
   }
   try {
     witness.finish([...(earlier?.witnessed ?? []), ...clients.history]);
-    tally.add("request in the log again", witness.model.repeats);
-    tally.add("request turned away by its session", witness.model.turnedAway);
-    tally.add("session expired", witness.model.expired);
+    tally.add("request in the log again", witness.replay.model.counts.repeated);
+    tally.add("request turned away by its session", witness.replay.model.counts.turnedAway);
+    tally.add("session expired", witness.replay.model.counts.expired);
     const final = { reads: clients.finalReads, keys: clients.keys, servers };
-    checkEnd(witness.model, final, (index) => cluster.server(index)?.store ?? null);
+    checkEnd(witness.replay, final, (index) => cluster.server(index)?.store ?? null);
     demandLinearizable([...(earlier?.seen ?? []), ...clients.history]);
   } catch (error) {
     watchers.fail(error);

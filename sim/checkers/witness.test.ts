@@ -104,7 +104,7 @@ test("a true history passes, unknown outcomes having happened or not", () => {
     .write(130, put("k0", "d"))
     .write(131, remove("k0"));
   story.finish();
-  equal(story.witness.model.revision, 6);
+  equal(story.witness.replay.revision, 6);
 });
 
 test("an acknowledged write that is not in the log", () => {
@@ -153,7 +153,7 @@ test("a write that ran twice", () => {
   breaks("20", /in slot 2 \(session 1, request 1\).*in slot 3 \(session 1, request 2\)/, () => written().write(25, put("k0", "a")));
   const told = written().again(25, put("k0", "a"));
   told.finish();
-  equal(told.witness.model.repeats, 1);
+  equal(told.witness.replay.model.counts.repeated, 1);
 });
 
 test("a delete that ran more often than it was asked for, or too early", () => {

@@ -10,13 +10,13 @@ import type { Batch } from "../../src/paxos/terms/batch.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import { type Observer, Violation } from "../observer.js";
 import { describeOperation, seconds } from "../workload/history.js";
-import { type Execution, Model } from "./model.js";
+import { type Execution, Replay } from "./replay.js";
 
 /** Deletes carry no value of their own: which of them ran is found by time and revision. */
 type Deletion = { readonly execution: Execution; claimed: boolean };
 
 export class WitnessChecker implements Observer {
-  readonly model: Model;
+  readonly replay: Replay;
   /** By the value written. */
   private readonly writes = new Map<string, Execution>();
   private readonly deletions = new Map<string, Deletion[]>();
@@ -29,7 +29,7 @@ export class WitnessChecker implements Observer {
 
   /** `sessionsMax`: the most sessions of the state machine. */
   constructor(sessionsMax: number = SESSIONS_MAX) {
-    this.model = new Model((execution) => this.onExecution(execution), sessionsMax);
+    this.replay = new Replay((execution) => this.onExecution(execution), sessionsMax);
   }
 
   /**
@@ -59,11 +59,11 @@ export class WitnessChecker implements Observer {
   /** The first server that applies a slot shows what was decided; whether others agree is not for the witness to say. */
   stepped(at: number, server: number, _event: Event, effects: readonly Effect[]): void {
     for (const effect of effects) {
-      if (effect.kind === "apply" && effect.slot > this.model.slot) {
-        if (effect.slot !== this.model.slot + 1) {
+      if (effect.kind === "apply" && effect.slot > this.replay.slot) {
+        if (effect.slot !== this.replay.slot + 1) {
           throw new Violation(
             "22",
-            `n${server + 1} applies slot ${effect.slot} at ${seconds(at)} s, and nobody applied slot ${this.model.slot + 1}`,
+            `n${server + 1} applies slot ${effect.slot} at ${seconds(at)} s, and nobody applied slot ${this.replay.slot + 1}`,
           );
         }
         this.follow(effect.slot, effect.batch, at);
@@ -73,9 +73,9 @@ export class WitnessChecker implements Observer {
 
   private follow(slot: number, batch: Batch, at: number): void {
     if (batch.kind === "commands") {
-      this.model.apply(slot, batch.payload, at);
+      this.replay.apply(slot, batch.payload, at);
     } else {
-      this.model.skip(slot);
+      this.replay.skip(slot);
     }
   }
 
@@ -85,8 +85,8 @@ export class WitnessChecker implements Observer {
     if (outcome !== "ok" || output === null || end === null) {
       return;
     }
-    if (output.revision === null || output.revision > this.model.revision) {
-      const text = `the newest revision of the log is ${this.model.revision}`;
+    if (output.revision === null || output.revision > this.replay.revision) {
+      const text = `the newest revision of the log is ${this.replay.revision}`;
       throw new Violation("25", `an answer from the future: ${describeOperation(operation)}; ${text}`);
     }
     this.checkOrder(operation, output.revision);
@@ -154,7 +154,7 @@ export class WitnessChecker implements Observer {
   }
 
   private checkRead(operation: Operation, output: Output, revision: number): void {
-    const expected = this.model.versionAt(operation.key, revision)?.value ?? null;
+    const expected = this.replay.versionAt(operation.key, revision)?.value ?? null;
     if (output.value !== expected) {
       throw new Violation("linearizability", `a wrong value: ${describeOperation(operation)}; the log says ${expected ?? "absent"}`);
     }
@@ -166,7 +166,7 @@ export class WitnessChecker implements Observer {
     if (execution === undefined) {
       throw new Violation(
         "22",
-        `acknowledged and not in the log: ${describeOperation(operation)}; the log ends at slot ${this.model.slot}`,
+        `acknowledged and not in the log: ${describeOperation(operation)}; the log ends at slot ${this.replay.slot}`,
       );
     }
     const swapped = execution.result === "done";
@@ -198,7 +198,7 @@ export class WitnessChecker implements Observer {
       }
     }
     if (own === undefined) {
-      const near = this.model.versionAt(operation.key, revision);
+      const near = this.replay.versionAt(operation.key, revision);
       const text =
         near === undefined ? "the key was never written before" : `the key was ${near.value ?? "absent"} since revision ${near.revision}`;
       throw new Violation("22", `acknowledged and not in the log: ${describeOperation(operation)}; at that revision ${text}`);

@@ -86,7 +86,7 @@ export class SecondAge {
     this.inherited = inheritedOf(this.witness, first.clients.keys);
     const before = present(configurationBefore(protocol.history, start.made, log), "a log begins with a configuration");
     this.votersBefore = new Set(votersToBe(before).map(({ address }) => address));
-    const states = new StateChecker(this.witness.model);
+    const states = new StateChecker(this.witness.replay);
     this.kinship = new KinshipChecker((server) => this.cluster.server(server)?.replicaState.durable);
     const belongs = (server: number): boolean => !this.outsiders.has(server);
     this.cluster = new Cluster(this.scenario, splitPrng(prng), {
@@ -283,9 +283,9 @@ function secondScenario({ scenario, cluster }: FirstAge, { target }: Start, prng
 }
 
 /** A write of each value that the new lineage begins with, by nobody, before everything else. */
-function inheritedOf({ model }: WitnessChecker, keys: readonly string[]): readonly Operation[] {
+function inheritedOf({ replay }: WitnessChecker, keys: readonly string[]): readonly Operation[] {
   return keys.flatMap((key): Operation[] => {
-    const value = model.versionAt(key, model.revision)?.value ?? null;
+    const value = replay.versionAt(key, replay.revision)?.value ?? null;
     const put = { client: -1, server: 0, key, start: -2, end: -1, outcome: "ok", output: { revision: null } } as const;
     return value === null ? [] : [{ ...put, input: { op: "put", value } }];
   });

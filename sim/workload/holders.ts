@@ -11,7 +11,7 @@ import type { Reply } from "../../src/kv/operations/reply.js";
 import { END_LATE_MS, END_LATE_SHARE } from "../../src/server/lease/lease-clock.js";
 import type { Server } from "../../src/server/server.js";
 import { LeaseChecker } from "../checkers/leases.js";
-import { LOCK, type Model } from "../checkers/model.js";
+import { LOCK, type Replay } from "../checkers/replay.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { Violation } from "../observer.js";
 import { pick } from "../scenario/random.js";
@@ -38,7 +38,7 @@ type World = Pick<Cluster, "engine" | "machines" | "tally" | "watchers" | "serve
 export type HoldersOptions = {
   readonly cluster: World;
   /** Says when leases end. */
-  readonly model: Pick<Model, "onLeaseEnded">;
+  readonly replay: Pick<Replay, "onLeaseEnded">;
   readonly count: number;
   /** The chance that a holder stays with the server it has; else it takes a random one for each question. */
   readonly loyalty: number;
@@ -49,9 +49,9 @@ export class Holders {
   private readonly cluster: World;
   private readonly holders: readonly Holder[];
 
-  constructor({ cluster, model, count, loyalty, checker = new LeaseChecker() }: HoldersOptions, prng: Prng) {
+  constructor({ cluster, replay, count, loyalty, checker = new LeaseChecker() }: HoldersOptions, prng: Prng) {
     this.cluster = cluster;
-    model.onLeaseEnded = (lease, at) => {
+    replay.onLeaseEnded = (lease, at) => {
       cluster.tally.add("lease ended");
       checker.ended(lease, at);
     };
@@ -100,7 +100,7 @@ class Holder {
   /** The server that answered its last question; null where none did. */
   private at: number | null = null;
 
-  constructor({ cluster, checker, loyalty }: Required<Omit<HoldersOptions, "model" | "count">>, prng: Prng, index: number) {
+  constructor({ cluster, checker, loyalty }: Required<Omit<HoldersOptions, "replay" | "count">>, prng: Prng, index: number) {
     this.cluster = cluster;
     this.checker = checker;
     this.loyalty = loyalty;

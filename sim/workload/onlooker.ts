@@ -8,7 +8,7 @@ import { type HistoryEvent, OPEN_END, type Revision } from "../../src/kv/model.j
 import type { Server } from "../../src/server/server.js";
 import type { Interest } from "../../src/server/watch/interest.js";
 import { type WatchClient, Watcher } from "../../src/server/watch/watcher.js";
-import type { Model } from "../checkers/model.js";
+import type { Replay } from "../checkers/replay.js";
 import { demandExact, demandProgress, type Sight } from "../checkers/sight.js";
 import type { Host } from "../engine/host.js";
 import { Violation } from "../observer.js";
@@ -29,7 +29,7 @@ export type Scenery = {
     readonly machines: readonly { readonly host: Host | null }[];
     server(index: number): Pick<Server, "watches" | "store"> | null;
   };
-  readonly model: Model;
+  readonly replay: Replay;
   readonly keys: readonly Key[];
 };
 
@@ -115,7 +115,7 @@ export class Onlooker {
   // --- what a visit tells -------------------------------------------------------------------------------------------
 
   onBegun(since: number): void {
-    if (since > this.scenery.model.revision) {
+    if (since > this.scenery.replay.revision) {
       this.fail(new Violation("48", `${this.name} is told that revision ${since} is applied, and the log ends before it`));
     }
     if (this.next === 0) {
@@ -125,19 +125,19 @@ export class Onlooker {
   }
 
   onEvents(events: readonly HistoryEvent[], revision: number): void {
-    this.check(() => demandExact(this.scenery.model, this.sight, events, revision));
+    this.check(() => demandExact(this.scenery.replay, this.sight, events, revision));
     this.next = revision + 1;
     this.note("watch event");
   }
 
   onProgress(revision: number): void {
-    this.check(() => demandProgress(this.scenery.model, this.sight, revision));
+    this.check(() => demandProgress(this.scenery.replay, this.sight, revision));
     this.next = revision + 1;
     this.note("watch progress");
   }
 
   onCompacted(lowest: number): void {
-    const { compacted } = this.scenery.model;
+    const { compacted } = this.scenery.replay.model.versions;
     if (lowest <= this.next || lowest > compacted + 1) {
       const text = `that history begins at ${lowest}; it wants ${this.next}, and the log is compacted up to ${compacted}`;
       this.fail(new Violation("48", `${this.name} is told ${text}`));

@@ -25,9 +25,9 @@ export class Onlookers {
 
   /** Each goes to one of `servers`, which are well, and must hear of all that was written; then they are gone. */
   async conclude(servers: readonly number[]): Promise<void> {
-    const { cluster, model } = this.scenery;
+    const { cluster, replay } = this.scenery;
     for (const [i, onlooker] of this.all.entries()) {
-      onlooker.conclude(servers[i % servers.length] as number, model.revision);
+      onlooker.conclude(servers[i % servers.length] as number, replay.revision);
     }
     const isDone = (): boolean => this.all.every((onlooker) => onlooker.isDone);
     await cluster.run(cluster.engine.now + CONCLUDE_MS * MICROS_A_MILLI, isDone);

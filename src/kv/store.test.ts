@@ -1,11 +1,12 @@
 /**
- * The store against the naive model: thousands of random commands of every kind, under sessions with repeats, duplicates and
+ * The store against the reference model: thousands of random commands of every kind, under sessions with repeats, duplicates and
  * pruning. Each reply must be the model's, and now and then every read, the totals and the history too. Meanwhile a second store
  * gets the same batches in small slices, with its memory reclaimed at other moments, and a third is restored from a snapshot on
  * the way: hashes and snapshot bytes of all three must be equal. A reader follows the second one's history, whatever is compacted.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Model } from "../../sim/model/model.js";
 import { MalformedBytes } from "../base/bytes.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../base/prng.js";
 import type { KvStore } from "./kv-store.js";
@@ -13,12 +14,11 @@ import { FIRST_KEY, type LeaseId, OPEN_END } from "./model.js";
 import { Store } from "./store.js";
 import { randomCommand, randomRange } from "./testing/generate.js";
 import { chunksOf, DEAF, eventsOf, keysOfLease, leasesOf, payloadOf, Recorder, type Request, restoreFrom } from "./testing/kit.js";
-import { NaiveModel } from "./testing/naive-model.js";
 
 const LIMITS = { sessions: 4, replies: 1000, replyBytes: 1e9 };
 
 /** A request that is new, repeated, late or of an unknown session. */
-function randomRequest(prng: Prng, model: NaiveModel, slot: number): Request {
+function randomRequest(prng: Prng, model: Model, slot: number): Request {
   const command = randomCommand(prng, model.revision, slot);
   const ids = [...model.sessions.keys()];
   if (ids.length === 0 || nextChance(prng, 0.1)) {
@@ -62,7 +62,7 @@ function applySliced(prng: Prng, store: KvStore, slot: number, payload: Uint8Arr
   }
 }
 
-function compareReads(prng: Prng, model: NaiveModel, store: KvStore): void {
+function compareReads(prng: Prng, model: Model, store: KvStore): void {
   for (let i = 0; i < 5; i++) {
     const request = randomRange(prng, model.revision);
     assert.deepEqual(store.range(request), model.range(request), JSON.stringify(request));
@@ -74,19 +74,19 @@ function compareReads(prng: Prng, model: NaiveModel, store: KvStore): void {
     }
     assert.deepEqual(scan.result(), model.range(request));
   }
-  for (const [name, pair] of model.at(model.revision)) {
-    assert.deepEqual(store.get(new Uint8Array(Buffer.from(name, "hex"))), pair);
+  for (const pair of model.pairs) {
+    assert.deepEqual(store.get(pair.key), pair);
   }
-  assert.equal(store.stats().dataBytes, model.dataBytes());
-  assert.equal(store.stats().keys, model.at(model.revision).size);
-  assert.deepEqual(keysByLease(store), new Map([...model.leases.slots.keys()].map((id) => [id, model.leaseKeys(id)])));
-  const from = nextInt(prng, model.compacted + 1, model.revision + 2);
-  assert.deepEqual(eventsOf(store.history(from)), model.eventsFrom(from));
+  assert.equal(store.stats().dataBytes, model.dataBytes);
+  assert.equal(store.stats().keys, model.pairs.length);
+  assert.deepEqual(keysByLease(store), new Map([...model.leases.keys()].map((id) => [id, model.leaseKeys(id)])));
+  const from = nextInt(prng, model.versions.compacted + 1, model.revision + 2);
+  assert.deepEqual(eventsOf(store.history(from)), model.versions.eventsFrom(from));
 }
 
 function runSeed(seed: number, batches: number): void {
   const prng = seedPrng(seed);
-  const model = new NaiveModel(LIMITS.sessions);
+  const model = new Model(LIMITS.sessions);
   const store = Store.empty(LIMITS);
   const sliced = Store.empty(LIMITS);
   const follower = sliced.history(2, true);
@@ -114,7 +114,7 @@ function runSeed(seed: number, batches: number): void {
     restored?.applyBatch(slot, payload, DEAF);
     assert.equal(sliced.stateHash(), store.stateHash());
     if (nextChance(prng, 0.2)) {
-      assert.deepEqual(eventsOf(follower), model.eventsFrom(followed), "nothing that a follower has yet to read is reclaimed");
+      assert.deepEqual(eventsOf(follower), model.versions.eventsFrom(followed), "nothing that a follower has yet to read is reclaimed");
       followed = model.revision + 1;
     }
     if (restored !== undefined) {
@@ -162,7 +162,7 @@ function applyReadable(store: KvStore, slot: number, payload: Uint8Array, units:
 
 test("a damaged batch does the same on every replica, and ends none", () => {
   const prng = seedPrng(1);
-  const model = new NaiveModel(LIMITS.sessions);
+  const model = new Model(LIMITS.sessions);
   const [whole, sliced] = [Store.empty(LIMITS), Store.empty(LIMITS)];
   for (let slot = 1; slot <= 3000; slot++) {
     const payload = payloadOf(Array.from({ length: nextInt(prng, 1, 6) }, () => randomRequest(prng, model, slot))).slice();

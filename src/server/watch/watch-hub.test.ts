@@ -1,9 +1,10 @@
 /**
- * Watches over a real state machine, in virtual time. Random watchers follow random commands, held against the naive model: clients take
+ * Watches over a real state machine, in virtual time. Random watchers follow random commands, held against the reference model: clients take
  * nothing for a while, history is compacted under them, snapshots replace the state. Then the promises one by one.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { Model } from "../../../sim/model/model.js";
 import { compareBytes } from "../../base/bytes.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.js";
 import type { KvStore } from "../../kv/kv-store.js";
@@ -13,7 +14,6 @@ import { SESSION_LIMITS } from "../../kv/sessions/session-table.js";
 import { Store } from "../../kv/store.js";
 import { randomCommand, randomKey } from "../../kv/testing/generate.js";
 import { bytes, chunksOf, DEAF, payloadOf, restoreFrom } from "../../kv/testing/kit.js";
-import { NaiveModel } from "../../kv/testing/naive-model.js";
 import { StoreError } from "../requests/store-error.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
 import type { Interest } from "./interest.js";
@@ -136,7 +136,7 @@ function expected({ key, rangeEnd, puts, deletes, withPrevious }: Interest, hist
 function runSeed(seed: number): { readonly events: number; readonly compacted: number } {
   const prng = seedPrng(seed);
   const world = new World(seed % 2 === 0 ? undefined : nextInt(prng, 1, 10)); // the live walk lags in every other run
-  const model = new NaiveModel(SESSION_LIMITS.sessions);
+  const model = new Model(SESSION_LIMITS.sessions);
   const clients: { readonly client: Client; readonly from: number }[] = [];
   for (let batch = 0; batch < 150; batch++) {
     if (nextChance(prng, 0.3)) {
@@ -174,7 +174,7 @@ function runSeed(seed: number): { readonly events: number; readonly compacted: n
     world.hub.resume(client.watcher as Watcher);
   }
   world.settle();
-  const history = model.eventsFrom(1);
+  const history = model.versions.eventsFrom(1);
   for (const { client, from } of clients) {
     const { interest, next, state } = client.watcher as Watcher;
     const end = client.lowest === undefined ? Number.POSITIVE_INFINITY : next;

@@ -1,0 +1,330 @@
+/**
+ * The reference model: the store, written a second time and as plainly as possible. The property tests of src/kv and the
+ * simulator's checkers compare the real store with it. It shares types and limits with the store, and must never share logic.
+ */
+import type { KvError, KvErrorKind } from "../../src/kv/error.js";
+import {
+  LEASE_OVERHEAD_BYTES,
+  LEASE_TTL_SECONDS_MAX,
+  QUOTA_BYTES_DEFAULT,
+  SESSION_OUTSTANDING_MAX,
+  TXN_OPERATIONS_MAX,
+} from "../../src/kv/limits.js";
+import type { Operation } from "../../src/kv/model.js";
+import {
+  type DeleteRangeRequest,
+  type LeaseId,
+  NO_LEASE,
+  type OperationResult,
+  type Pair,
+  type PutRequest,
+  type RangeRequest,
+  type RangeResult,
+  type Revision,
+  type SessionId,
+  type TxnRequest,
+} from "../../src/kv/model.js";
+import type { Command, GrantLease } from "../../src/kv/operations/command.js";
+import type { Reply } from "../../src/kv/operations/reply.js";
+import { checkIntervals, checkKey, checkPut, checkTxn, holds, Refused, select } from "./rules.js";
+import { nameOf, Versions, weightOf } from "./versions.js";
+
+type Session = { lastSlot: number; lastUse: number; prunedTo: number; readonly replies: Map<number, Reply> };
+/** The place of a request in the log; session 0 means no session. */
+export type Origin = { readonly slot: number; readonly session: number; readonly seq: number; readonly firstUnacked: number };
+
+/** Answers every command and every range as the store must. */
+export class Model {
+  revision = 1 as Revision;
+  quotaBytes = QUOTA_BYTES_DEFAULT;
+  readonly versions = new Versions();
+  readonly sessions = new Map<number, Session>();
+  /** The slot that granted each lease. */
+  readonly leases = new Map<LeaseId, number>();
+  /** Requests that ran, were answered from their session, or were turned away by it; and sessions that expired. */
+  readonly counts = { executed: 0, repeated: 0, turnedAway: 0, expired: 0 };
+  private takeOvers = 0;
+  private nextSession = 1;
+  private uses = 0;
+  private readonly sessionsMax: number;
+
+  constructor(sessionsMax: number) {
+    this.sessionsMax = sessionsMax;
+  }
+
+  /** The pairs that exist, sorted by key. */
+  get pairs(): readonly Pair[] {
+    return this.versions.at(this.revision);
+  }
+
+  /** The bytes that count for the quota. */
+  get dataBytes(): number {
+    return this.versions.bytes + this.leases.size * LEASE_OVERHEAD_BYTES;
+  }
+
+  leaseKeys(id: LeaseId): Uint8Array[] {
+    return this.pairs.filter(({ lease }) => lease === id).map(({ key }) => key);
+  }
+
+  range(request: RangeRequest): RangeResult | KvError {
+    try {
+      return this.readRange(request);
+    } catch (error) {
+      if (error instanceof Refused) {
+        return error.kvError;
+      }
+      throw error;
+    }
+  }
+
+  request(use: Origin, command: Command): Reply {
+    if (use.session === 0) {
+      return this.execute(command, use.slot);
+    }
+    const session = this.sessions.get(use.session);
+    if (session === undefined) {
+      return this.turnAway("session-expired");
+    }
+    session.lastSlot = use.slot;
+    session.lastUse = ++this.uses;
+    for (; session.prunedTo < use.firstUnacked; session.prunedTo++) {
+      session.replies.delete(session.prunedTo);
+    }
+    if (use.seq < session.prunedTo) {
+      return this.turnAway("stale-sequence");
+    }
+    if (use.seq >= session.prunedTo + SESSION_OUTSTANDING_MAX) {
+      return this.turnAway("too-many-outstanding");
+    }
+    const kept = session.replies.get(use.seq);
+    if (kept !== undefined) {
+      this.counts.repeated++;
+      return kept;
+    }
+    const reply = this.execute(command, use.slot);
+    session.replies.set(use.seq, reply);
+    return reply;
+  }
+
+  private turnAway(kind: KvErrorKind): Reply {
+    this.counts.turnedAway++;
+    return { kind: "error", revision: this.revision, error: { kind, limit: 0, size: 0 } };
+  }
+
+  private execute(command: Command, slot: number): Reply {
+    this.counts.executed++;
+    try {
+      const reply = this.run(command, slot);
+      this.revision = reply.revision;
+      return reply;
+    } catch (error) {
+      if (!(error instanceof Refused)) {
+        throw error;
+      }
+      this.versions.rollBack(this.revision);
+      return { kind: "error", revision: this.revision, error: error.kvError };
+    }
+  }
+
+  /** The revision with the writes of the running command. */
+  private get newest(): Revision {
+    return Math.max(this.revision, this.versions.all.at(-1)?.revision ?? 0) as Revision;
+  }
+
+  private run(command: Command, slot: number): Reply {
+    const { revision } = this;
+    switch (command.kind) {
+      case "put":
+        checkPut(command);
+        this.checkLease(command);
+        this.checkQuota(this.weightOf(command));
+        return this.put(command);
+      case "deleteRange":
+        checkKey(command.key);
+        return this.deleteRange(command);
+      case "txn":
+        return this.txn(command);
+      case "compact":
+        return this.compact(command.revision);
+      case "skipRevisions":
+        this.versions.compact(revision + command.by);
+        return { kind: "compact", revision: (revision + command.by) as Revision };
+      case "grantLease":
+        return this.grantLease(command, slot);
+      case "revokeLease":
+        return this.endLease(command.lease);
+      case "endLease":
+        if (this.leases.get(command.lease) !== command.grantSlot || this.takeOvers !== command.takeOvers) {
+          throw new Refused("lease-not-found");
+        }
+        return this.endLease(command.lease);
+      case "takeOverLeases":
+        this.takeOvers++;
+        return { kind: "leasesTakenOver", revision };
+      case "registerSession":
+        return { kind: "registered", revision, session: this.register(slot), nonce: command.nonce };
+      case "closeSession":
+        return { kind: "sessionsExpired", revision, count: this.sessions.delete(command.session) ? 1 : 0 };
+      case "expireSessions":
+        return { kind: "sessionsExpired", revision, count: this.expire(({ lastSlot }) => lastSlot < command.usedBelowSlot) };
+      case "setQuota":
+        this.quotaBytes = command.bytes;
+        return { kind: "quotaSet", revision };
+    }
+  }
+
+  private register(slot: number): SessionId {
+    this.sessions.set(this.nextSession, { lastSlot: slot, lastUse: ++this.uses, prunedTo: 0, replies: new Map() });
+    if (this.sessions.size > this.sessionsMax) {
+      const oldest = Math.min(...[...this.sessions.values()].map(({ lastUse }) => lastUse));
+      this.expire(({ lastUse }) => lastUse === oldest);
+    }
+    return this.nextSession++ as SessionId;
+  }
+
+  private expire(isOld: (session: Session) => boolean): number {
+    const gone = [...this.sessions].filter(([, session]) => isOld(session));
+    for (const [id] of gone) {
+      this.sessions.delete(id);
+    }
+    this.counts.expired += gone.length;
+    return gone.length;
+  }
+
+  private compact(to: number): Reply {
+    if (to <= this.versions.compacted && this.versions.compacted > 0) {
+      throw new Refused("compacted");
+    }
+    if (to > this.revision) {
+      throw new Refused("future-revision");
+    }
+    this.versions.compact(to);
+    return { kind: "compact", revision: this.revision };
+  }
+
+  private grantLease({ lease, ttlSeconds }: GrantLease, slot: number): Reply {
+    if (lease === 0n) {
+      throw new Refused("lease-not-found");
+    }
+    if (ttlSeconds > LEASE_TTL_SECONDS_MAX) {
+      throw new Refused("lease-ttl-too-large", LEASE_TTL_SECONDS_MAX, ttlSeconds);
+    }
+    if (this.leases.has(lease)) {
+      throw new Refused("lease-exists");
+    }
+    this.checkQuota(LEASE_OVERHEAD_BYTES);
+    this.leases.set(lease, slot);
+    return { kind: "leaseGranted", revision: this.revision, lease, ttlSeconds };
+  }
+
+  private endLease(lease: LeaseId): Reply {
+    if (!this.leases.delete(lease)) {
+      throw new Refused("lease-not-found");
+    }
+    for (const key of this.leaseKeys(lease)) {
+      this.deleteRange({ key });
+    }
+    return { kind: "leaseEnded", revision: this.newest };
+  }
+
+  private checkLease({ lease = NO_LEASE }: PutRequest): void {
+    if (lease !== NO_LEASE && !this.leases.has(lease)) {
+      throw new Refused("lease-not-found");
+    }
+  }
+
+  private checkQuota(weight: number): void {
+    if (weight > 0 && this.dataBytes + weight > this.quotaBytes) {
+      throw new Refused("quota-exceeded", this.quotaBytes, this.dataBytes + weight);
+    }
+  }
+
+  /** The value and lease that a put writes. It can keep the old ones only if the key exists. */
+  private contentOf({ key, value, lease = NO_LEASE, ignoreValue = false, ignoreLease = false }: PutRequest): Pick<Pair, "value" | "lease"> {
+    const old = ignoreValue || ignoreLease ? this.versions.get(nameOf(key), this.newest) : { value, lease };
+    if (old === undefined) {
+      throw new Refused("key-not-found");
+    }
+    return { value: ignoreValue ? old.value : value, lease: ignoreLease ? old.lease : lease };
+  }
+
+  private weightOf(put: PutRequest): number {
+    return weightOf(put.key, this.contentOf(put).value);
+  }
+
+  private put(put: PutRequest): Reply & OperationResult {
+    const { key } = put;
+    const revision = (this.revision + 1) as Revision;
+    const previous = this.versions.get(nameOf(key), revision);
+    const { value, lease } = this.contentOf(put);
+    const { createRevision = revision, version = 0 } = previous ?? {};
+    this.versions.add({ revision, key, pair: { key, value, lease, createRevision, modRevision: revision, version: version + 1 } });
+    return put.prevKv === true && previous !== undefined ? { kind: "put", revision, previous } : { kind: "put", revision };
+  }
+
+  private deleteRange(request: DeleteRangeRequest): Reply & OperationResult {
+    const gone = this.versions.at(this.newest, request);
+    for (const { key } of gone) {
+      this.versions.add({ revision: this.revision + 1, key, pair: undefined });
+    }
+    return { kind: "deleteRange", revision: this.newest, deleted: gone.length, previous: request.prevKv === true ? gone : [] };
+  }
+
+  private readRange(request: RangeRequest): RangeResult {
+    const { newest, versions } = this;
+    const asked = request.revision ?? 0;
+    checkKey(request.key);
+    if (asked > newest) {
+      throw new Refused("future-revision");
+    }
+    if (asked > 0 && (asked < versions.compacted || (asked === versions.compacted && asked < this.revision))) {
+      throw new Refused("compacted");
+    }
+    return { revision: newest, ...select(request, versions.at(asked > 0 ? asked : newest, request)) };
+  }
+
+  /** Compares see the state before the outermost transaction. */
+  private succeeds({ compares }: TxnRequest): boolean {
+    return compares.every((compare) => holds(compare, this.versions.at(this.revision, compare)));
+  }
+
+  /** The operations that will run, including those of nested transactions. */
+  private chosen(txn: TxnRequest): readonly Operation[] {
+    return (this.succeeds(txn) ? txn.success : txn.failure).flatMap((one) => (one.kind === "txn" ? this.chosen(one) : one));
+  }
+
+  private txn(txn: TxnRequest): Reply {
+    checkTxn(txn, TXN_OPERATIONS_MAX);
+    checkIntervals(txn.success);
+    checkIntervals(txn.failure);
+    const chosen = this.chosen(txn);
+    let weight = 0;
+    for (const put of chosen.filter((one) => one.kind === "put")) {
+      weight += this.weightOf(put);
+      this.checkLease(put);
+    }
+    for (const range of chosen.filter((one) => one.kind === "range")) {
+      this.readRange(range);
+    }
+    this.checkQuota(weight);
+    const writes = weight > 0 || chosen.some((one) => one.kind === "deleteRange" && this.versions.at(this.revision, one).length > 0);
+    return this.runTxn(txn, (this.revision + (writes ? 1 : 0)) as Revision);
+  }
+
+  private runTxn(txn: TxnRequest, revision: Revision): Reply & OperationResult {
+    const succeeded = this.succeeds(txn);
+    const runOne = (operation: Operation): OperationResult => {
+      switch (operation.kind) {
+        case "put":
+          return this.put(operation);
+        case "deleteRange":
+          return this.deleteRange(operation);
+        case "range":
+          return { kind: "range", ...this.readRange(operation) };
+        case "txn":
+          return this.runTxn(operation, revision);
+      }
+    };
+    return { kind: "txn", revision, succeeded, results: (succeeded ? txn.success : txn.failure).map(runOne) };
+  }
+}
