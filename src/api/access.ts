@@ -1,6 +1,6 @@
 /**
- * Who may make which call, in one place. A call without a rule here is closed to everybody. Which proof a caller gave is the connection's
- * to know; what a call does is its handler's.
+ * The access rules of all calls, in one place. A call without a rule here is closed to everybody. The connection establishes what a caller
+ * has proved, and the handler does the call's work.
  */
 import type { Caller } from "../grpc/caller.js";
 import type { GrpcServices } from "../grpc/service.js";
@@ -13,8 +13,8 @@ import { GRPC_STATUS } from "../grpc/status.js";
 export type Rule = "everybody" | "client" | "operator" | "server";
 
 /**
- * The least that a port wants of every caller, before any rule. `anybody`: nothing; `encrypted`: TLS, in whatever way; `proved`: a certificate that we
- * trust, or the secret.
+ * The minimum that a port requires of every caller, before any rule. `anybody`: nothing; `encrypted`: any form of TLS; `proved`: a trusted
+ * certificate, or the secret.
  */
 export type Admission = "anybody" | "encrypted" | "proved";
 
@@ -47,7 +47,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ["/keyvaluestore.MultiPaxos/Exchange", "server"],
 ]);
 
-/** Of the other calls of a service. */
+/** The default rule for the other calls of each service. */
 const SERVICE_RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ["/etcdserverpb.KV", "client"],
   ["/etcdserverpb.Watch", "everybody"],
@@ -105,7 +105,7 @@ export function barAt(admission: Admission): NonNullable<GrpcServices["bar"]> {
   };
 }
 
-/** The reason why `caller` may not make any call at all, with what helps. */
+/** The reason why `caller` may not make any call at all, with the remedy. */
 function lackOf(admission: Admission, { isEncrypted, proof, flaw }: Caller): string | undefined {
   if (admission === "anybody" || proof !== null) {
     return undefined;

@@ -6,7 +6,7 @@ import { formatBallot } from "../paxos/terms/ballot.js";
 import { formatClusterId } from "../paxos/terms/ids.js";
 import type { ServerStatus } from "../server/status.js";
 
-/** What the process knows of itself beside the server. `memoryBytes`: resident; `isBreakable`: see StatusResponse. */
+/** Facts about the process around the server. `memoryBytes`: resident memory; `isBreakable`: see StatusResponse. */
 export type ProcessFacts = { readonly memoryBytes: () => number; readonly isBreakable: boolean };
 
 /** Status, from `statusOf`. */

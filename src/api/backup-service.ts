@@ -1,6 +1,6 @@
 /**
- * Backup of synod.Admin: the whole state as a stream, in slices between the requests, as fast as its client takes it. One at a time on a
- * server, since each holds memory back; and one whose client takes nothing is ended.
+ * Backup of synod.Admin: the whole state as a stream, in slices between the requests, as fast as its client takes it. A server runs one
+ * backup at a time, since each delays the reclaiming of memory. A backup whose client stops reading is ended.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import {
@@ -27,7 +27,7 @@ import { type Here, targetProblem } from "./target.js";
 /** Work on one backup in one turn, in the state machine's units of about a microsecond, and the pause after it, ms. */
 const SLICE_UNITS = 1500;
 const PAUSE_MS = 1;
-/** A client that takes nothing for so long is given up, ms. */
+/** A backup is ended if its client reads nothing for this long, ms. */
 export const BACKUP_STALL_MS = 30_000;
 const MICROS_A_MILLI = 1000;
 
@@ -38,7 +38,7 @@ export type BackupServer = Pick<Server, "read" | "nowMicros"> & {
   replicaStatus(): Here;
 };
 
-/** `waitMs`: how long the read before it may wait where the request does not say. `stallMs` is shorter in tests only. */
+/** `waitMs`: the default timeout of the read that precedes the backup. `stallMs` is shorter in tests only. */
 export function backupHandler(server: BackupServer, waitMs: number, stallMs: number = BACKUP_STALL_MS): StreamHandler {
   let running: BackupCall | null = null;
   const begin = (stream: ServerStream, asked: number): void => {
@@ -144,7 +144,7 @@ class BackupCall implements ReadWaiter {
     this.later();
   }
 
-  /** Goes on after the rest of the server had its turn; while a part is held, only a drain or the end of patience does. */
+  /** Continues after the rest of the server has had its turn. While a part is held, waits for a drain or the stall timeout instead. */
   private later(): void {
     clearTimeout(this.timer ?? undefined);
     this.timer = this.held === null ? setTimeout(() => this.go(), PAUSE_MS) : setTimeout(() => this.giveUp(), this.bounds.stallMs);

@@ -1,4 +1,4 @@
-/** Calls on their way through the server: until when they wait, and how a write answers its call, exactly once. */
+/** The deadlines of calls, and the adapter through which a write answers its call exactly once. */
 import type { Metadata } from "../grpc/metadata.js";
 import type { Responder } from "../grpc/service.js";
 import type { KvError } from "../kv/error.js";
@@ -9,10 +9,10 @@ import type { WriteWaiter } from "../server/requests/write.js";
 import type { Server } from "../server/server.js";
 import { type ApiError, OUTCOME_TRAILERS, ofKvError, ofStoreError } from "./errors.js";
 
-/** Before a client's own deadline we answer why, this share of it ahead but no more than that. */
+/** We time out this share ahead of the client's deadline, up to the maximum below, so that the client still hears the reason. */
 const ANSWER_AHEAD_SHARE = 0.1;
 const ANSWER_AHEAD_MS_MAX = 100;
-/** Nobody keeps a place in our queues for longer, whatever deadline a client sets: as long as the longest that an operator may set. */
+/** The longest that a request may stay queued, whatever its deadline. It equals the largest configurable request timeout. */
 export const REQUEST_MS_MAX = LIMITS.requestTimeoutMs.max;
 const MICROS_A_MILLI = 1000;
 
@@ -29,14 +29,14 @@ export function deadlines(
   };
 }
 
-/** Answers a write of which the server has seen nothing. */
+/** Refuses a write before it reaches the server. */
 export function refuseWrite({ status, text }: ApiError, responder: Responder, stream: number): void {
   responder.fail(stream, status, text, OUTCOME_TRAILERS["not-applied"]);
 }
 
 export type CallOf = { readonly responder: Responder; readonly stream: number; readonly deadline: number };
 
-/** An API's words for what went wrong with a write. */
+/** How an API words the errors of a write. */
 export type Wording = {
   /** The state machine refused it. `isDoubtful`: see `WriteWaiter.done`. */
   readonly ofRefusal: (error: KvError, isDoubtful: boolean) => Failure;

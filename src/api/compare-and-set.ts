@@ -6,7 +6,7 @@ import { CompareAndSetResponseSchema } from "../gen/keyvaluestore_pb.js";
 import type { Compare, TxnRequest } from "../kv/model.js";
 import type { Reply } from "../kv/operations/reply.js";
 
-/** Stores `value` if the key has `expected`, or does not exist where that is undefined; else finds what it has. */
+/** Stores `value` if the key has `expected`, or does not exist where that is undefined; otherwise reads its current value. */
 export function compareAndSetTxn(key: Uint8Array, expected: Uint8Array | undefined, value: Uint8Array): TxnRequest {
   const compare: Compare =
     expected === undefined
@@ -15,7 +15,10 @@ export function compareAndSetTxn(key: Uint8Array, expected: Uint8Array | undefin
   return { compares: [compare], success: [{ kind: "put", key, value }], failure: [{ kind: "range", key }] };
 }
 
-/** The response for the reply to such a transaction. A value that is no text, written by other means, is shown with replacement characters. */
+/**
+ * The response for the reply to such a transaction. A value that is not valid text, written by other means, is shown with replacement
+ * characters.
+ */
 export function encodeCompareAndSet(reply: Reply): Uint8Array {
   assert(reply.kind === "txn", "the reply to a transaction is one of a transaction");
   const [result] = reply.results;

@@ -13,7 +13,7 @@ export const ELECT_PATH = "/keyvaluestore.MultiPaxos/ElectCoordinator";
 /** How long an election is waited for, unless the client's deadline is nearer. */
 export const ELECT_WAIT_MS = 3000;
 
-/** Marks a call that one server makes for another's caller: it is answered, never asked on. */
+/** Marks a call that one server forwarded to another. It is never forwarded again. */
 export const ASKED_BY_SERVER = "synod-asked-by";
 
 type ReplicaView = ReturnType<Server["replicaStatus"]>;
@@ -32,7 +32,10 @@ export type ElectOptions = {
 };
 
 /** Why `successor` cannot coordinate, and what to do; null if it can, as far as this server knows. */
-export function heirProblem({ voters, members, blocked }: ReturnType<ElectServer["replicaStatus"]>, successor: Address): ApiError | null {
+export function successorProblem(
+  { voters, members, blocked }: ReturnType<ElectServer["replicaStatus"]>,
+  successor: Address,
+): ApiError | null {
   const voter = voters.find(({ address }) => address === successor);
   if (voter?.live === true) {
     return null;
@@ -53,8 +56,8 @@ export function heirProblem({ voters, members, blocked }: ReturnType<ElectServer
 }
 
 /**
- * By hand-over where a coordinator works, by nomination where none does. One server asks one other: two that take each other for
- * the coordinator would ask in a circle, over new connections each time. Resolves to null once `successor` is seen to coordinate.
+ * Makes `successor` the coordinator: by handover if there is a coordinator, otherwise by nomination. The call is forwarded at most once, or
+ * two servers that each take the other for the coordinator would loop. Resolves to null once `successor` is seen to coordinate.
  */
 export async function electCoordinator(
   { server, self, call }: ElectOptions,

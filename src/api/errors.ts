@@ -32,7 +32,7 @@ export function tooLargeRequest(bytes: number, bytesMax: number): ApiError {
   };
 }
 
-/** How the texts begin that speak of sessions; clients rely on the two words. */
+/** The prefixes of the error texts about sessions. Clients rely on them. */
 export const SESSION_EXPIRED = "SESSION_EXPIRED";
 export const STALE_SEQ = "STALE_SEQ";
 

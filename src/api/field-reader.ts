@@ -1,6 +1,6 @@
 /**
  * Protobuf messages read by hand, in place: for requests that are hot, where the generated code takes microseconds each. Protobuf's rules
- * hold: fields in any order, unknown ones are skipped, and so is one of another wire type. Throws MalformedBytes on what is no message.
+ * hold: fields in any order, unknown ones are skipped, and so is one of another wire type. Throws MalformedBytes on invalid input.
  */
 import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
 
@@ -23,12 +23,12 @@ export const bytesTag = (field: number): number => (field << FIELD_SHIFT) | WIRE
 
 /** One message, or one nested in it, at a time: `next`, then the method that fits `tag`, or `skip`. */
 export class FieldReader {
-  /** Of the current field. */
+  /** The tag of the current field. */
   tag = 0;
   private input: Uint8Array = EMPTY_BYTES;
   private at = 0;
   private end = 0;
-  /** How many messages the current one is in. */
+  /** The nesting depth of the current message. */
   depth = 0;
 
   begin(input: Uint8Array): this {

@@ -10,10 +10,10 @@ const FIELD_SHIFT = 3;
 /** Up to here a loop is cheaper than the view that a native copy needs. */
 const COPY_BY_HAND_BYTES = 48;
 const TWO_31 = 0x8000_0000;
-/** More than any field takes besides its bytes: a tag, and ten bytes of a number or five of a length. */
+/** The most overhead that a field can have: a tag, and ten bytes of a number or five of a length. */
 export const FIELD_BYTES_MAX = 11;
 
-/** Of a length, which has 32 bits at most. */
+/** The size of the varint for a length, which has at most 32 bits. */
 function varintLength(value: number): number {
   let length = 1;
   for (let rest = value; rest >= 0x80; rest >>>= 7) {

@@ -43,7 +43,7 @@ export type KeyValueHandlers = {
 export function keyValueHandlers(server: KeyValueBackend, limits: KeyValueLimits): KeyValueHandlers {
   const deadlineOf = deadlines(server, limits.requestTimeoutMs);
   const tokens = new SessionTokens(server);
-  /** Submits the command of a write in good order, and refuses any other. */
+  /** Submits the command of a valid write, and refuses any other. */
   const write =
     (hasValue: boolean, commandOf: (request: KeyValue) => Command | ApiError, encode: (reply: Reply) => Uint8Array): UnaryHandler =>
     (message, responder, stream) => {

@@ -15,7 +15,7 @@ import { GRPC_STATUS } from "../grpc/status.js";
 import { type Address, address as addressOf, replicaId } from "../paxos/terms/ids.js";
 import type { MembershipChange } from "../paxos/terms/message.js";
 import type { Server } from "../server/server.js";
-import { ELECT_WAIT_MS, type ElectOptions, type ElectServer, electCoordinator, heirProblem } from "./elect.js";
+import { ELECT_WAIT_MS, type ElectOptions, type ElectServer, electCoordinator, successorProblem } from "./elect.js";
 import type { ApiError } from "./errors.js";
 import { targetProblem } from "./target.js";
 
@@ -60,14 +60,14 @@ export function memberHandlers(options: MemberServiceOptions): { change: UnaryHa
     },
     handover: (message, responder, stream) => {
       const request = decoded(HandoverRequestSchema, message);
-      const successor = request === undefined ? null : heirOf(server, request.successor);
+      const successor = request === undefined ? null : successorOf(server, request.successor);
       if (successor === null) {
         responder.fail(stream, GRPC_STATUS.INVALID_ARGUMENT, "The request is not a valid HandoverRequest.");
         return;
       }
       const status = server.replicaStatus();
       const problem =
-        targetProblem(status, request?.target) ?? (typeof successor === "string" ? heirProblem(status, successor) : successor);
+        targetProblem(status, request?.target) ?? (typeof successor === "string" ? successorProblem(status, successor) : successor);
       if (problem !== null || typeof successor !== "string") {
         fail(responder, stream, problem);
         return;
@@ -110,8 +110,8 @@ function changeOf({ case: kind, value }: ChangeMembersRequest["change"]): Member
   return { kind, replica: replicaId(Number(value)) };
 }
 
-/** The successor that was named or, where none was, the live voter that lacks least and does not coordinate. */
-function heirOf(server: MemberServiceOptions["server"], named: string): Address | ApiError {
+/** The named successor or, by default, the most advanced live voter that is not the coordinator. */
+function successorOf(server: MemberServiceOptions["server"], named: string): Address | ApiError {
   if (named !== "") {
     return addressOf(named);
   }

@@ -8,7 +8,7 @@ import { metadataGet } from "../grpc/metadata.js";
 import type { UnaryHandler } from "../grpc/service.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 import { address as addressOf } from "../paxos/terms/ids.js";
-import { ASKED_BY_SERVER, ELECT_WAIT_MS, type ElectOptions, electCoordinator, heirProblem } from "./elect.js";
+import { ASKED_BY_SERVER, ELECT_WAIT_MS, type ElectOptions, electCoordinator, successorProblem } from "./elect.js";
 import { decodeKeyValue, encodeGetResponse } from "./key-value-codec.js";
 
 /** Ping, GetCoordinator and ElectCoordinator. */
@@ -33,7 +33,7 @@ export function multiPaxosHandlers(options: ElectOptions): { ping: UnaryHandler;
         return;
       }
       const successor = named === "" ? options.self : addressOf(named);
-      const problem = heirProblem(server.replicaStatus(), successor);
+      const problem = successorProblem(server.replicaStatus(), successor);
       if (problem !== null) {
         responder.fail(stream, problem.status, problem.text);
         return;

@@ -28,7 +28,7 @@ const RECORDING = "/synod.Recording";
 /** All services of etcd's API. */
 const ETCD = "/etcdserverpb.";
 
-/** What does the work of calls that etcd has and we do not: of one call, or of all calls of a service. */
+/** Synod's alternatives to etcd calls that it does not serve, per call or per service. */
 const REMEDIES: ReadonlyMap<string, string> = new Map([
   [`${ETCD}Maintenance/Snapshot`, "use the command `synod backup`"],
   [`${ETCD}Maintenance/MoveLeader`, "use the command `synod handover`"],
@@ -40,7 +40,7 @@ const REMEDIES: ReadonlyMap<string, string> = new Map([
   ["/v3electionpb.Election", "use the command `etcdctl elect`"],
 ]);
 
-/** Requests up to so many bytes above `max_request_bytes` reach their handler, which refuses them in the words of its API. */
+/** Requests up to this many bytes above `max_request_bytes` reach their handler, which refuses them in the words of its API. */
 const ENVELOPE_BYTES = 512 * 1024;
 
 export type ServicesOptions = {
@@ -55,7 +55,10 @@ export type ServicesOptions = {
   readonly trial: TrialCall | null;
 };
 
-/** Clients that hear of no outcome take it for unknown, and ask on. At either port: the other one's messages may be larger, its requests not. */
+/**
+ * The errors for requests that no handler has seen. They state the outcome, or clients would treat it as unknown and retry. Both ports use
+ * them: the Paxos port allows larger messages, but not larger requests.
+ */
 function unhandled({ maxRequestBytes }: ServerConfig): Unhandled {
   return {
     trailers: OUTCOME_TRAILERS["not-applied"],
@@ -66,7 +69,7 @@ function unhandled({ maxRequestBytes }: ServerConfig): Unhandled {
   };
 }
 
-/** Of a call of a service that the other port serves, which is easily mixed up with this one: where it belongs. */
+/** The error for a call that belongs on the other port, which is easily confused with this one. */
 function elsewhere(others: readonly string[], where: string): (path: string) => string | undefined {
   return (path) => (others.some((service) => path.startsWith(service)) ? where : undefined);
 }

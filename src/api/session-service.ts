@@ -50,7 +50,7 @@ export function sessionHandlers(
     close: (message, responder, stream) => {
       const session = tokens.decode(readToken(message));
       if (session === "foreign") {
-        responder.reply(stream, EMPTY_BYTES); // it is gone, as was asked
+        responder.reply(stream, EMPTY_BYTES); // the session is already gone
       } else if (typeof session === "string") {
         refuseWrite(problemOf(session), responder, stream);
       } else {
@@ -61,7 +61,10 @@ export function sessionHandlers(
   };
 }
 
-/** Answers once this server has applied the registration. The coordinator's word comes earlier, and the first write would find no session here. */
+/**
+ * Answers once this server has applied the registration. The coordinator's reply comes earlier, and the first write would find no session
+ * here.
+ */
 class RegisterCall extends WriteCall {
   private readonly server: SessionBackend;
 
@@ -84,7 +87,7 @@ class RegisterCall extends WriteCall {
   }
 }
 
-/** The session in a CloseSessionRequest; empty if the message cannot be read, which no session is. */
+/** The session in a CloseSessionRequest. An unreadable message gives an empty token, which matches no session. */
 function readToken(message: Uint8Array): Uint8Array {
   try {
     return fromBinary(CloseSessionRequestSchema, message).session;

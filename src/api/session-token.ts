@@ -80,7 +80,7 @@ export class SessionTokens {
   }
 }
 
-/** Whether `part` stands in `token` at `from`. Looks at every byte, whichever differ, so that the time it takes tells nothing. */
+/** Whether `token` contains `part` at `from`. It compares in constant time. */
 function holds(token: Uint8Array, from: number, part: Uint8Array): boolean {
   let difference = 0;
   for (let at = 0; at < part.length; at++) {

@@ -1,6 +1,6 @@
 /**
- * The calls of synod.Trial, which a server only hands on: `synod up` answers them. Programs on other machines are turned away, whatever they
- * can prove: breaking a cluster is for the person who sits before it.
+ * The calls of synod.Trial, which a server only hands on: `synod up` answers them. Programs on other machines are turned away, whatever
+ * they can prove: breaking a cluster is for the local user only.
  */
 import { Trial } from "../gen/trial_pb.js";
 import { pathOf } from "../grpc/path.js";
@@ -8,7 +8,7 @@ import type { UnaryHandler } from "../grpc/service.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 import type { ApiError } from "./errors.js";
 
-/** Has `method` of the service answered, by name. `message` is copied before this returns. */
+/** Passes the named method on to be answered. `message` is copied before this returns. */
 export type TrialCall = (method: string, message: Uint8Array) => Promise<Uint8Array | ApiError>;
 
 const FROM_ELSEWHERE = "Only programs on the machine of the cluster may break it: open the page there, at 127.0.0.1.";

@@ -1,6 +1,6 @@
 /**
- * The service Clients: who watches here, and who holds leases and locks. It only reads, from memory, and in slices between other requests: there
- * may be a million of each. Nothing is kept for it while nobody asks.
+ * The service Clients: lists this server's watches, and the leases and locks. It only reads, from memory, and in slices between other
+ * requests: there may be a million of each. Nothing is kept for it while nobody asks.
  */
 import { Clients } from "../../gen/clients_pb.js";
 import { pathOf } from "../../grpc/path.js";

@@ -1,4 +1,4 @@
-/** A key or a value may have a megabyte, and a list has hundreds: people see the beginning. */
+/** Shortens keys and values for display: each can take a megabyte, and a list has hundreds. */
 const BYTES_SHOWN = 200;
 
 /** A copy of the beginning of `bytes`. */

@@ -1,6 +1,6 @@
 /**
- * The oldest leases with their keys, and the locks that those keys tell of, made in slices. A lock has no entry of its own in the store: etcd's
- * clients create the key NAME/LEASE for each that wants it, and the one that was created first holds it.
+ * The oldest leases with their keys, and the locks that those keys represent, made in slices. A lock has no entry of its own in the store:
+ * etcd's clients create the key NAME/LEASE for each contender, and the one that was created first holds it.
  */
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type LeaseEntrySchema, ListClientsResponseSchema, type LockClaimSchema } from "../../gen/clients_pb.js";
@@ -12,15 +12,15 @@ import { encode } from "../etcd/messages.js";
 import { cut } from "./cut.js";
 
 const LEASES_MAX = 100;
-/** Looked through for locks. */
+/** The most leases that are scanned for locks. */
 const SCANNED_MAX = 1000;
-/** Places in the order of the grants that are looked at: ended leases may stand there still. */
+/** The most positions visited in the grant order, which may still contain ended leases. */
 const PLACES_MAX = 10_000;
 const KEYS_A_LEASE_MAX = 20;
 const KEYS_TOLD_MAX = 3;
 const LOCKS_MAX = 100;
 const CLAIMS_SHOWN = 5;
-/** The work of a slice, in units of about a microsecond, and how many of them may look who waits for one lock. */
+/** The work of a slice, in units of about a microsecond, and the most slices spent on the waiters of one lock. */
 const SLICE_UNITS = 500;
 const SLICES_A_LOCK_MAX = 4;
 const SLASH = 0x2f;
@@ -38,14 +38,14 @@ type Lock = {
 };
 
 export class LeaseList {
-  /** Encoded one by one, since that takes longer than to find them. Together they are one answer. */
+  /** The parts of the answer. They are encoded one by one, because encoding takes longer than finding them. */
   readonly parts: Uint8Array[] = [];
   private readonly store: LeaseBackend["store"];
   private readonly times: LeaseBackend["leases"];
   private readonly count: number;
   private readonly waiting: Lease[];
   private leasesLeft = LEASES_MAX;
-  /** What keys of locks begin with, by its text: each once. */
+  /** The distinct key prefixes of the locks, indexed by their text. */
   private readonly prefixes = new Map<string, Uint8Array>();
   private lock: Lock | undefined;
   private hasMore = false;

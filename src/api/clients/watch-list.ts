@@ -6,7 +6,7 @@ import type { Watcher } from "../../server/watch/watcher.js";
 import { cut } from "./cut.js";
 
 const WATCHES_MAX = 100;
-/** Looked at in search of those that lag: about a millisecond of work. */
+/** The most watchers scanned for lagging ones: about a millisecond of work. */
 const SCANNED_MAX = 10_000;
 
 export type WatchBackend = { readonly watches: Pick<Server["watches"], "all" | "missingOf"> };

@@ -14,7 +14,7 @@ export type CallOptions = {
   readonly config: Pick<ServerConfig, "maxRequestBytes" | "requestTimeoutMs">;
 };
 
-/** Serves one request, or throws a Refusal, which is then the answer. */
+/** Serves one request, or throws a Refusal, which becomes the answer. */
 export type Serve = (message: Uint8Array, call: CallOf) => void;
 
 /** Makes handlers of unary calls. */
@@ -58,7 +58,7 @@ export function answering(stream: ServerStream, serve: () => void): void {
   }
 }
 
-/** The failure for what a handler threw at its request; anything else is a bug, and thrown on. */
+/** Converts a handler's refusal or decoding error to a Failure. Anything else is a bug, and is rethrown. */
 export function failureOf(error: unknown): Failure {
   if (error instanceof Refusal) {
     return error.failure;
@@ -79,7 +79,7 @@ export class ReadCall implements ReadWaiter {
   readonly answer: () => number;
   private readonly call: CallOf;
 
-  /** `answer`: see ReadWaiter; it must see to the call's end. */
+  /** `answer`: see ReadWaiter; it must end the call. */
   constructor(call: CallOf, answer: () => number) {
     this.deadline = call.deadline;
     this.call = call;

@@ -1,4 +1,4 @@
-/** etcd's Cluster service: the members, with the addresses at which clients go on. */
+/** etcd's Cluster service: the members, with the addresses at which clients reach them. */
 import { MemberListRequestSchema, MemberListResponseSchema } from "../../gen/etcd/rpc_pb.js";
 import type { Handlers } from "../../grpc/service.js";
 import type { Server } from "../../server/server.js";
@@ -12,7 +12,7 @@ export type ClusterBackend = Pick<Server, "read" | "replicaStatus" | "identity" 
 export function clusterService(options: CallOptions & { readonly server: ClusterBackend }): Handlers {
   const { server } = options;
   const answer = ({ responder, stream }: CallOf): number => {
-    // Every address serves clients with and without TLS, or only with: a caller can go on as it came.
+    // Every address accepts TLS, with or without plain text, so the caller can keep its scheme.
     const scheme = responder.caller.isEncrypted ? "https" : "http";
     const members = server
       .replicaStatus()

@@ -1,6 +1,6 @@
 /**
- * Refusals of etcd's API. Go's client compares the whole text, so nothing may be added to it; what people
- * need to know besides goes into the trailer `synod-detail`.
+ * Refusals of etcd's API. Go's client compares the whole text, so nothing may be added to it; further details go into the trailer
+ * `synod-detail`.
  */
 import type { Metadata } from "../../grpc/metadata.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/status.js";
@@ -21,7 +21,7 @@ const STATUS_OF: Partial<Readonly<Record<KvErrorKind, GrpcStatus>>> = {
   "too-many-leases": GRPC_STATUS.RESOURCE_EXHAUSTED,
 };
 
-/** Refusals that only writes with sessions meet. etcd has no words for them, and their clients know ours. */
+/** Refusals that only writes with sessions can get. etcd has no texts for them, and such clients know ours. */
 const OF_SESSIONS: ReadonlySet<KvErrorKind> = new Set(["session-expired", "stale-sequence", "too-many-outstanding", "reply-dropped"]);
 /** Refusals with a bound that an operator may know and set. */
 const WITH_DETAIL: ReadonlySet<KvErrorKind> = new Set(["quota-exceeded", "key-too-large", "value-too-large", "too-many-leases"]);
@@ -51,17 +51,17 @@ export function ofStoreError(error: StoreError): Failure {
   return { ...TEXT_OF[error.code], trailers: [...OUTCOME_TRAILERS[error.outcome], ...detail(error.message)] };
 }
 
-/** Go's client gives such a call up, and tells its caller: for calls that asked for a server with a leader. */
+/** For calls that require a leader. Go's client does not retry it, and returns it to its caller. */
 export const NO_LEADER: Failure = { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: no leader", trailers: [] };
 
-/** For calls that stay open; Go's client makes them again at another server. */
+/** For long-lived streams. Go's client reopens them at another server. */
 export const CUT_OFF: Failure = {
   status: GRPC_STATUS.UNAVAILABLE,
   text: "etcdserver: request timed out, possibly due to connection lost",
   trailers: detail("This server knows no coordinator: the cluster has none, or this server is cut off from it."),
 };
 
-/** The same, of a server that serves nobody any more, for this reason. */
+/** The same, from a server that has stopped serving for `reason`. */
 export function stopped(reason: string): Failure {
   return { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: server stopped", trailers: detail(reason) };
 }
@@ -84,7 +84,7 @@ export class Refusal extends Error {
   }
 }
 
-/** The refusal that the state machine has for such requests, where it needs no state to know. */
+/** A refusal of the state machine that can be given without consulting the state. */
 export function refusal(kind: KvErrorKind, limit = 0, size = 0): Refusal {
   return new Refusal(ofKvError(kvError(kind, limit, size)));
 }

@@ -1,4 +1,4 @@
-/** The header that etcd's answers begin with: whose they are, and as of which revision. */
+/** The header of etcd's responses: the answering cluster and member, and the revision. */
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import type { Server } from "../../server/server.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../field-writer.js";
@@ -28,10 +28,10 @@ const MEMBER_ID = 2;
 const REVISION = 3;
 const RAFT_TERM = 4;
 
-/** The cluster's id as it was written last: it hardly ever changes, and 64 bits take long. */
+/** Caches the encoded cluster id, which hardly ever changes and is slow to encode. */
 const cluster: { id: bigint; field: Uint8Array } = { id: 0n, field: EMPTY_BYTES };
 
-/** The same by hand. */
+/** Writes the same header by hand. */
 export function writeHeader(writer: FieldWriter, { identity }: Pick<Server, "identity">, revision: number): void {
   if (identity !== null) {
     if (identity.clusterId !== cluster.id) {

@@ -1,6 +1,6 @@
 /**
- * The field's health check. Without a service: whether this process works, for probes that start it anew. With one: whether it can answer
- * requests now, for those that send clients elsewhere. A cluster without a quorum must not be restarted for it.
+ * The standard gRPC health check. Without a service name it reports whether the process works, for probes that restart it. With one it
+ * reports whether requests can be answered now, for load balancers. A missing quorum must never cause a restart.
  */
 import {
   HealthCheckRequestSchema,
@@ -15,7 +15,7 @@ import { SERVICE_NAMES } from "./catalog.js";
 import { Refusal } from "./errors.js";
 import { decode, encode } from "./messages.js";
 
-/** How often it is looked for those who watch. Milliseconds. */
+/** How often the status is checked for Watch calls. Milliseconds. */
 const CHECK_INTERVAL_MS = 250;
 
 type HealthBackend = Pick<Server, "serves" | "coordinator" | "nowMicros">;

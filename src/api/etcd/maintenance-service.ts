@@ -15,7 +15,7 @@ import { Refusal } from "./errors.js";
 import { headerOf } from "./header.js";
 import { decode, encode } from "./messages.js";
 
-/** The version of etcd whose API this is. Clients take it apart and decide by it what they may ask: 3.7 has RangeStream. */
+/** The version of etcd whose API this is. Clients parse it to decide which calls they may use: 3.7 has RangeStream. */
 export const ETCD_VERSION = "3.7.0";
 /** There is an alarm when less than this share of the quota is free, or less room than a large request needs. */
 const FREE_SHARE_MIN = 0.01;
@@ -38,7 +38,7 @@ export function maintenanceService(options: CallOptions & { readonly server: Mai
       throw new Refusal({ status: GRPC_STATUS.UNIMPLEMENTED, text, trailers: [] });
     }
     const now = server.status();
-    // One that holds cannot be ended by hand, and ends by itself: so a DEACTIVATE ends none.
+    // Alarms clear by themselves and cannot be cleared by hand, so DEACTIVATE returns none.
     const alarms = action === Action.GET ? alarmsOf(now) : [];
     responder.reply(stream, encode(AlarmResponseSchema, { header: headerOf(server, now.store.revision), alarms }));
   });

@@ -1,4 +1,4 @@
-/** Messages of etcd's services by the generated code: to and from bytes, with one answer for bytes that are none. */
+/** Encodes and decodes the messages of etcd's services with the generated code. All invalid bytes give the same error. */
 import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { MalformedBytes } from "../../base/bytes.js";
 
@@ -11,7 +11,7 @@ export function decode<Desc extends DescMessage>(schema: Desc, message: Uint8Arr
   }
 }
 
-/** The same for callers that have an answer of their own to other bytes. Byte fields are copies. */
+/** Like `decode`, but returns `other` for invalid bytes. Byte fields are copies. */
 export function decodeOr<Desc extends DescMessage, Other>(schema: Desc, message: Uint8Array, other: Other): MessageShape<Desc> | Other {
   try {
     return fromBinary(schema, new Uint8Array(message));
@@ -26,7 +26,7 @@ export function encode<Desc extends DescMessage>(schema: Desc, response: Message
 
 const SAFE_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 
-/** 64 bits of a client's as a number. No revision and no count is beyond the safe integers, so the nearest of them means the same. */
+/** Clamps a client's 64-bit value to the safe integers. No revision or count exceeds them, so the meaning is unchanged. */
 export function numberOf(value: bigint): number {
   return Number(value > SAFE_MAX ? SAFE_MAX : value < -SAFE_MAX ? -SAFE_MAX : value);
 }

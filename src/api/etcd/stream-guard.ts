@@ -1,6 +1,6 @@
 /**
- * Ends calls that stay open for hours once their server is of no use to them: it stops, or has followed no coordinator for so long that other
- * servers may know one. Clients go on elsewhere then; left alone they would wait here for ever.
+ * Ends long-lived streams when this server stops, or has had no coordinator for so long that other servers may have one. Clients then move
+ * to another server; otherwise they would wait here for ever.
  */
 import type { Handlers, ServerStream, StreamHandler } from "../../grpc/service.js";
 import type { Server } from "../../server/server.js";
@@ -8,10 +8,10 @@ import type { Failure } from "../calls.js";
 import { CUT_OFF, NO_LEADER, stopped } from "./errors.js";
 import { needsLeader } from "./require-leader.js";
 
-/** As etcd has it: a call lives through so many election timeouts without a leader. */
+/** As in etcd, a stream survives this many election timeouts without a leader. */
 const ELECTIONS_MAX = 3;
 
-/** A call under guard, and how many looks in a row found no coordinator. */
+/** A call under guard, and how many checks in a row found no coordinator. */
 type Guarded = { readonly stream: ServerStream; readonly end: (why: Failure) => void; misses: number };
 
 export class StreamGuard {

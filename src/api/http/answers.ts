@@ -10,7 +10,7 @@ export const NOT_FOUND = 404;
 export const SERVICE_UNAVAILABLE = 503;
 const SERVER_ERROR = 500;
 
-/** Making JSON of so many bytes takes a tenth of a second, in which the server does nothing else. */
+/** Making JSON of this many bytes takes a tenth of a second, in which the server does nothing else. */
 export const ANSWER_BYTES_MAX = 20 * 1024 * 1024;
 export const TOO_LONG: Failure = {
   status: GRPC_STATUS.RESOURCE_EXHAUSTED,
@@ -68,7 +68,7 @@ export function sendText(response: ServerResponse, status: number, text: string)
   response.end(text);
 }
 
-/** For what is not a call: the name of the status. */
+/** Answers a request that is not a call with just the name of the status. */
 export function sendStatus(response: ServerResponse, status: number): void {
   sendText(response, status, STATUS_CODES[status] ?? "");
 }

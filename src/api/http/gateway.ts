@@ -25,7 +25,7 @@ import { secretBehind } from "./token.js";
 import { WebFiles } from "./web-files.js";
 import { authorizationOf, WebSockets, withoutUpgrade } from "./web-socket.js";
 
-/** A request must be whole after this. Milliseconds. */
+/** A request must be complete within this time. Milliseconds. */
 const REQUEST_MS_MAX = 60_000;
 /** How often Node looks for requests that are late. */
 const CHECK_INTERVAL_MS = 1000;
@@ -37,7 +37,7 @@ const BEARER = /^Bearer (\S+)$/i;
 
 export type GatewayOptions = SiteOptions & {
   readonly services: GrpcServices;
-  /** Those that are good now. */
+  /** The secrets that are currently valid. */
   readonly secrets: () => readonly Secret[];
   /** Pages that need more than the services, by path. */
   readonly pages?: ReadonlyMap<string, Page>;
@@ -66,7 +66,7 @@ export class Gateway {
       headersTimeout: this.limits.firstBytesMsMax,
       requestTimeout: REQUEST_MS_MAX,
       connectionsCheckingInterval: CHECK_INTERVAL_MS,
-      keepAliveTimeout: 0, // idle connections have a bound for all of a port
+      keepAliveTimeout: 0, // the port has its own idle timeout
     };
     this.http = createServer(limits, (request, response) => this.onRequest(request, response));
     this.http.on("upgrade", (request, _socket, head) => this.onUpgrade(request, head));
@@ -134,7 +134,7 @@ export class Gateway {
     const { headers, socket, url = "" } = incoming;
     const connection = this.connections.get(socket);
     if (connection === undefined || !connection.isQuiet) {
-      socket.destroy(); // no client asks for it behind other requests
+      socket.destroy(); // no client pipelines an upgrade after other requests
     } else if (headers.upgrade?.toLowerCase() !== "websocket") {
       socket.unshift(Buffer.concat([withoutUpgrade(incoming), head]));
       this.http.emit("connection", socket);
@@ -163,7 +163,7 @@ export class Gateway {
   private callerOf({ caller }: HttpConnection, { origin, authorization = "", ...others }: IncomingHttpHeaders): Caller {
     const [, token = ""] = BEARER.exec(authorization) ?? [];
     const secret = secretBehind(token, this.secrets(), Date.now());
-    // Only browsers send the second. One that leaves the first out of a form's request is still told from a program.
+    // Only browsers send sec-fetch-site. It identifies them even when they omit Origin from a form's request.
     const isPage = origin !== undefined || others["sec-fetch-site"] !== undefined;
     return { ...caller, isPage, ...(secret !== undefined && { token: secret.fingerprint }) };
   }

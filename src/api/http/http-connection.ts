@@ -1,6 +1,6 @@
 /**
- * One client's connection by HTTP/1, under the bounds that hold for all connections of a port. A client may send requests ahead of their
- * answers, but only one runs at a time: one behind a watch would never be answered, and Node does not tell when its client is gone.
+ * One client's connection by HTTP/1, under the bounds that hold for all connections of a port. A client may pipeline requests, but only one
+ * runs at a time: a request queued after a watch would never be answered, and Node does not report when its client is gone.
  */
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -10,7 +10,7 @@ import type { Newcomer } from "../../grpc/server.js";
 
 /** Requests that may wait for the one that runs. */
 const AHEAD_MAX = 100;
-/** The kernel looks whether a silent client is still there after this long: a watch may be silent for hours. */
+/** The kernel checks whether a silent client is still there after this long: a watch may be silent for hours. */
 const KEEP_ALIVE_MS = 30_000;
 
 type Turn = { readonly response: ServerResponse; readonly answer: () => void };
@@ -66,7 +66,7 @@ export class HttpConnection implements Conversation {
     this.held -= bytes;
   }
 
-  /** So many bytes of an answer wait on the socket. */
+  /** Records that `bytes` of an answer wait on the socket. */
   answered(bytes: number): void {
     this.grew(bytes);
   }
@@ -96,10 +96,10 @@ export class HttpConnection implements Conversation {
     this.socket.destroy();
   }
 
-  /** HTTP/1 has no goodbye. */
+  /** HTTP/1 has no GOAWAY. */
   close(): void {}
 
-  /** Nor has it calls that can be taken back: a flood costs its client as much as us. */
+  /** HTTP/1 calls cannot be reset, so a flood costs the client as much as it costs us. */
   distrust(): void {}
 
   private next(): void {

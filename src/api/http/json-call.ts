@@ -1,4 +1,4 @@
-/** A call whose request and answers are JSON: made of the handler that answers it in gRPC, which never learns of the difference. */
+/** A call with JSON request and responses. It runs the gRPC handler, which never sees the difference. */
 import { gunzipSync } from "node:zlib";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { pathOf } from "../../grpc/path.js";
@@ -14,16 +14,16 @@ import type { HttpRequest } from "./request.js";
 import { StreamCall } from "./stream-call.js";
 import { UnaryCall } from "./unary-call.js";
 
-/** Reasons repeat the value that is wrong, which may have megabytes. */
+/** Error texts quote the bad value, which can be megabytes long. */
 const REASON_CHARS_MAX = 500;
 
 export type JsonCallOptions = {
   readonly services: GrpcServices;
   /** The most bytes that a body may have, also once it is unpacked. */
   readonly bodyBytesMax: number;
-  /** Above so many bytes that a client has not taken, a stream accepts no answer. */
+  /** A stream accepts no further answer while the client has more than this many bytes unread. */
   readonly queueBytesMax: number;
-  /** In which long answers are written. */
+  /** Schedules the writing of long answers. */
   readonly turns: Turns;
 };
 
@@ -49,7 +49,7 @@ export function callByJson(method: DescMethod, body: Buffer | null, request: Htt
   }
 }
 
-/** In the words of gRPC, which name what does the same here. */
+/** Uses the gRPC error text, which names Synod's equivalent of the call. */
 export function noMethod(path: string, services: GrpcServices): Failure {
   return failure(GRPC_STATUS.UNIMPLEMENTED, services.noMethod?.(path) ?? `no method ${path}`);
 }
@@ -85,7 +85,7 @@ function streamCall({ output }: DescMethod, { connection, caller, metadata, resp
     },
     write: (text: string): void => void response.write(`${text}\n`),
     end: (): void => void response.end(),
-    pause: (): void => {}, // there is one request, which has come
+    pause: (): void => {}, // the only request has already arrived
     resume: (): void => {},
   };
   const call = new StreamCall(line, { caller, metadata, output, queueBytesMax, onAnswer: (bytes) => connection.answered(bytes) });
@@ -114,7 +114,9 @@ export function messageOfJson(method: DescMethod, text: string): Uint8Array | Fa
 
 type Packing = { readonly encoding: string | undefined; readonly bytesMax: number };
 
-/** Null where it is too long. Unpacked at once: a few bytes can stand for thousands of times as many, which nobody should hold while they wait. */
+/**
+ * The body as text; null if it is too long. It is unpacked only now, because it can expand a thousandfold and must not wait in that form.
+ */
 function textOf(body: Buffer, { encoding = "identity", bytesMax }: Packing): string | Failure | null {
   if (encoding === "identity") {
     return body.toString();

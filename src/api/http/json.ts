@@ -15,8 +15,8 @@ import {
 } from "@bufbuild/protobuf";
 
 /**
- * Whole strings, so that nothing inside them is taken for something else, numbers, and what begins or parts other values. A string without an end
- * goes to the end of the text.
+ * Matches whole strings (so that their content is not misread), numbers, opening brackets and commas. An unterminated string extends to the
+ * end of the text.
  */
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*|[[{,]/gs;
 /** Twice what the largest transaction needs. A message of two bytes takes 20 µs to read, and a server does nothing else in that time. */
@@ -30,7 +30,7 @@ export function bytesOfJson(schema: DescMessage, text: string): Uint8Array {
   return toBinary(schema, fromJson(schema, knownPart(schema, json)));
 }
 
-/** `text` with its long numbers as strings. Throws where it has too many parts, before it looks at the others. */
+/** Quotes the long numbers in `text`. Throws as soon as it has seen too many tokens. */
 function withLongNumbers(text: string): string {
   let count = 0;
   let read = "";

@@ -10,12 +10,12 @@ import { JSON_TYPE, OK } from "./answers.js";
 import { jsonOfBytes } from "./json.js";
 import type { HttpRequest } from "./request.js";
 
-/** Up to so many bytes a message becomes text at once, in less than a millisecond. */
+/** Up to this many bytes a message becomes text at once, in less than a millisecond. */
 export const SHORT_BYTES = 4096;
 /** Characters of one slice. A value that is longer makes it longer. */
 const SLICE_CHARS = 8192;
 
-/** Answers a call with the message of type `output` that `bytes` hold, which are the callee's from now on. */
+/** Answers a call with the message of type `output` that `bytes` hold, and takes ownership of them. */
 export function sendLong(output: DescMessage, bytes: Uint8Array, { connection, response }: HttpRequest, turns: Turns): void {
   const pieces = jsonPieces(output, bytes);
   const slice = (): boolean => {
@@ -49,7 +49,7 @@ export function* jsonPieces(schema: DescMessage, bytes: Uint8Array): Generator<s
   const reader = new BinaryReader(bytes);
   /** Fields that hold no messages. */
   const plain: Uint8Array[] = [];
-  /** The field of the message before, with whose list the next one may go on. */
+  /** The field of the previous message, whose list the next message may continue. */
   let last = 0;
   let end = "{";
   while (reader.pos < reader.len) {

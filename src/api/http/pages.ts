@@ -1,4 +1,4 @@
-/** What GET answers besides the web page itself: for probes, tools and people. A new page is one entry in the table. */
+/** The GET pages besides the web console, for probes, tools and people. A new page is one entry in the table. */
 import type { DescMethod } from "@bufbuild/protobuf";
 import { KV, Maintenance } from "../../gen/etcd/rpc_pb.js";
 import type { GrpcServices } from "../../grpc/service.js";
@@ -10,7 +10,7 @@ import { PROBE_PATHS, showProbe } from "./probes.js";
 import type { HttpRequest } from "./request.js";
 
 export type Page = {
-  /** The call whose rule of access holds. */
+  /** The call whose access rule applies. */
   readonly like: DescMethod;
   readonly show: (request: HttpRequest) => void;
 };

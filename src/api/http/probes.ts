@@ -10,7 +10,7 @@ import { OK, SERVICE_UNAVAILABLE, sendText } from "./answers.js";
 import { ask, tryRead } from "./health.js";
 import type { HttpRequest } from "./request.js";
 
-/** Resolves to what is wrong, undefined where nothing is; a Refusal says it, too. */
+/** Resolves to the problem, or to undefined if the check passes. It may also reject with a Refusal. */
 type Check = (services: Handlers, caller: Caller) => Promise<string | undefined>;
 
 const CHECKS: ReadonlyMap<string, Check> = new Map<string, Check>([

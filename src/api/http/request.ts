@@ -1,4 +1,4 @@
-/** A request by HTTP/1, and how its body is read. The body must never take more memory than its connection answers for. */
+/** A request by HTTP/1, and how its body is read. The body must never take more memory than is counted for its connection. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { Caller } from "../../grpc/caller.js";
 import { type Metadata, metadataFromFields } from "../../grpc/metadata.js";
@@ -6,17 +6,17 @@ import type { HttpConnection } from "./http-connection.js";
 
 /** Memory that a chunk takes besides its bytes: a client may send one byte in each. */
 const CHUNK_BYTES = 256;
-/** How a header begins that is metadata of the call. */
+/** The prefix of headers that carry call metadata. */
 const METADATA_PREFIX = "grpc-metadata-";
 
 /** A request that may be answered now. */
 export type HttpRequest = {
   readonly connection: HttpConnection;
-  /** With what came with this request alone. */
+  /** The connection's caller, plus the credentials of this request. */
   readonly caller: Caller;
   readonly headers: IncomingHttpHeaders;
   readonly metadata: Metadata;
-  /** What stands behind the question mark. */
+  /** The query string. */
   readonly query: string;
   readonly response: ServerResponse;
 };

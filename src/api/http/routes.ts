@@ -1,6 +1,6 @@
 /**
- * Which call each path makes: `/v3/...` those of etcd's API as its JSON gateway names them, `/synod/SERVICE/METHOD` all that our own services
- * have. Calls without a handler are answered as in gRPC, those of etcd that our proto files leave out, too.
+ * Maps paths to calls: `/v3/...` to etcd's API, as its JSON gateway names them, and `/synod/SERVICE/METHOD` to our own services. Calls
+ * without a handler get the same error as in gRPC, even etcd calls that our proto files omit.
  */
 import type { DescMethod } from "@bufbuild/protobuf";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../gen/etcd/rpc_pb.js";
@@ -42,7 +42,7 @@ const SERVICES: ReadonlyMap<string, string> = new Map([
   ["election", "v3electionpb.Election"],
 ]);
 
-/** The name in gRPC of a call without a route, as etcd makes one of the other: `/etcdserverpb.Cluster/MemberAdd` is at `/v3/cluster/member/add`. */
+/** Derives the gRPC name of a call without a route, by etcd's convention: `/v3/cluster/member/add` is `/etcdserverpb.Cluster/MemberAdd`. */
 export function unservedCall(path: string): string | undefined {
   const [, folder = "", words = ""] = /^\/v3\/([a-z]+)\/([a-z/-]+)$/.exec(path) ?? [];
   const service = SERVICES.get(folder);

@@ -1,6 +1,7 @@
 /**
- * Web pages, and what they may ask. A browser sends requests of any page to any address, localhost too, so a page counts only if it came from a
- * member. It must never take a name for a member's because it leads here: anybody can point a name of theirs to our address (DNS rebinding).
+ * Decides which web pages may make requests. A browser sends any page's requests to any address, including localhost, so only pages served
+ * by a member are allowed. A host name must never be trusted just because it resolves to us: anybody can point a name at our address (DNS
+ * rebinding).
  */
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import { isLoopback, parseAddress, splitAddress } from "../../base/address.js";
@@ -13,7 +14,7 @@ export type SiteOptions = {
   readonly config: Pick<ServerConfig, "clientListen">;
 };
 
-/** The port that an address has where it names none. */
+/** The default port of each scheme. */
 const PORTS: ReadonlyMap<string, number> = new Map([
   ["http", 80],
   ["https", 443],
@@ -23,7 +24,7 @@ const ORIGIN = /^(https?):\/\/([^/]+)$/;
 const LOOPBACK_HOSTS: readonly string[] = ["127.0.0.1", "::1"];
 
 const NO_CONTENT = 204;
-/** How long a browser may go by what it was told of a path. Seconds. */
+/** How long a browser may cache a preflight response. Seconds. */
 const PREFLIGHT_S = "600";
 
 export class Site {
@@ -33,7 +34,7 @@ export class Site {
     this.options = options;
   }
 
-  /** Why a browser that sends `headers` gets nothing; undefined for pages of members, and for programs. */
+  /** The reason to refuse a browser that sends `headers`; undefined for members' pages and for programs. */
   refusalOf({ origin, host = "", ...others }: IncomingHttpHeaders, { isEncrypted }: Pick<Caller, "isEncrypted">): string | undefined {
     if (origin !== undefined && !this.isOwn(origin)) {
       return `Pages of ${origin} may not call this server: only those at the address of a member may.`;
@@ -73,7 +74,7 @@ function placeOf(text: string, defaultPort = 0): string | undefined {
   return LOOPBACK_HOSTS.includes(splitAddress(address.canonical).host) ? `loopback:${address.port}` : address.canonical;
 }
 
-/** Lets the page that asks, one of a member, read the answer. Browsers show certificates only where the answer allows it. */
+/** Lets a member's page read the response. Browsers present client certificates only if the response allows it. */
 export function allowPage(response: ServerResponse, origin: string): void {
   response.setHeader("access-control-allow-origin", origin);
   response.setHeader("access-control-allow-credentials", "true");
@@ -81,7 +82,7 @@ export function allowPage(response: ServerResponse, origin: string): void {
   response.setHeader("vary", "origin");
 }
 
-/** Answers a browser that asks ahead whether a page may make a call. What the call itself may do is decided when it comes. */
+/** Answers a CORS preflight request. The call itself is authorised when it arrives. */
 export function sendPreflight(response: ServerResponse): void {
   response.writeHead(NO_CONTENT, {
     "access-control-allow-methods": "GET, POST",

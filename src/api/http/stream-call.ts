@@ -12,9 +12,9 @@ import { GRPC_STATUS, type GrpcStatus } from "../../grpc/status.js";
 import { ANSWER_BYTES_MAX, httpStatusOf, OK, TOO_LONG } from "./answers.js";
 import { jsonOfBytes } from "./json.js";
 
-/** The way to a client, and from it. */
+/** The transport to and from a client. */
 export interface Line {
-  /** Of answers that the client has not taken. */
+  /** Bytes of answers that the client has not read. */
   readonly waitingBytes: number;
   /** Called once, before the first answer. */
   open(httpStatus: number): void;
@@ -30,7 +30,7 @@ export type StreamCallOptions = {
   readonly metadata: Metadata;
   /** The form of its answers. */
   readonly output: DescMessage;
-  /** Above so many bytes that the client has not taken, no answer is accepted. */
+  /** No answer is accepted while the client has more than this many bytes unread. */
   readonly queueBytesMax: number;
   /** Is told the bytes of each answer. */
   readonly onAnswer: (bytes: number) => void;
@@ -44,7 +44,7 @@ export class StreamCall implements ServerStream {
   private readonly options: StreamCallOptions;
   private isOpen = false;
   private isPaused = false;
-  /** What came while the call was paused, in order. */
+  /** The events that arrived while the call was paused, in order. */
   private readonly held: (() => void)[] = [];
   private messageTo: (message: Uint8Array) => void = () => {};
   private halfCloseTo: () => void = () => {};

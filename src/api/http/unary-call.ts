@@ -50,7 +50,7 @@ export class UnaryCall implements Responder {
     return this.isWaiting ? this.given : EMPTY_METADATA;
   }
 
-  /** The server's own bound holds. */
+  /** The server's default timeout applies. */
   deadlineMs(): undefined {
     return undefined;
   }

@@ -1,6 +1,6 @@
 /**
- * The files of the web page, all in one folder. It must never read outside of that folder, and never let a browser run what is not a file of
- * its own: keys and values that people store are shown there.
+ * The files of the web page, all in one folder. It must never read outside of that folder, and never let a browser run anything but those
+ * files: keys and values that people store are shown there.
  */
 import { createHash } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
@@ -14,7 +14,7 @@ import type { Page } from "./pages.js";
 import type { HttpRequest } from "./request.js";
 import type { Site } from "./site.js";
 
-/** By the end of a name. Others are not served. */
+/** Content types by file extension. Other files are not served. */
 const TYPES: ReadonlyMap<string, string> = new Map([
   ["html", "text/html; charset=utf-8"],
   ["js", "text/javascript; charset=utf-8"],
@@ -27,7 +27,7 @@ const TYPES: ReadonlyMap<string, string> = new Map([
 ]);
 const NAME = /^\/([\w-]+(?:\.[\w-]+)*\.([a-z]+))$/;
 const START = "index.html";
-/** A bundler puts a hash of the content into such names: what has one never changes. */
+/** Matches names that contain the bundler's content hash. Such a file never changes. */
 const HASHED = /-[0-9A-Z]{8}\.\w+$/;
 
 const NOT_MODIFIED = 304;
@@ -47,7 +47,7 @@ export class WebFiles {
   private readonly site: Site;
   /** Kept once they were asked for: most servers show the page to nobody. */
   private readonly kept = new Map<string, WebFile>();
-  /** Files that are being read: many may ask at once, and the threads that pack them are those of the disk. */
+  /** Reads in progress, shared between requests, because compression uses the same threads as the disk. */
   private readonly reading = new Map<string, Promise<WebFile | undefined>>();
 
   constructor(folder: string, site: Site) {
@@ -118,7 +118,7 @@ function takesGzip(headers: IncomingHttpHeaders): boolean {
   return /\bgzip\b(?!\s*;\s*q=0(\.0*)?\b)/.test(`${headers["accept-encoding"]}`);
 }
 
-/** What the page may do: run and show its own files, and ask the members. */
+/** The content security policy: the page may use its own files and connect to the members. */
 function policyFor(members: readonly string[], isEncrypted: boolean): string {
   const schemes = isEncrypted ? ["https", "wss"] : ["http", "ws"];
   // A policy cannot name an IPv6 address, only its scheme.

@@ -1,6 +1,6 @@
 /**
- * Streaming calls by WebSocket, as etcd's gateway has them: each message is one request or one answer in JSON. Pages use them for watches, of
- * which a browser allows only six by HTTP. Who may ask is decided before a connection comes here.
+ * Streaming calls by WebSocket, as etcd's gateway has them: each message is one request or one answer in JSON. Pages use them for watches,
+ * of which a browser allows only six by HTTP. Access is checked before a connection comes here.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
@@ -42,7 +42,7 @@ export function authorizationOf(headers: IncomingHttpHeaders): string | undefine
   return token === undefined ? headers.authorization : `Bearer ${token}`;
 }
 
-/** The bytes of `incoming` without its wish for another protocol: who asks for HTTP/2 so takes HTTP/1 as well. */
+/** The bytes of `incoming` without its Upgrade request. A client that asks for HTTP/2 this way also accepts HTTP/1. */
 export function withoutUpgrade({ method, url, rawHeaders }: IncomingMessage): Buffer {
   const lines = [`${method} ${url} HTTP/1.1`];
   for (let i = 0; i < rawHeaders.length; i += 2) {

@@ -4,9 +4,9 @@
  */
 
 export class Pattern {
-  /** With A to Z as a to z. */
+  /** The text, with A to Z in lower case. */
   private readonly text: Uint8Array;
-  /** For each beginning of the text: the length of the longest shorter one that it ends with. */
+  /** For each prefix of the text, the length of its longest proper prefix that is also its suffix. */
   private readonly borders: Uint32Array;
 
   constructor(text: Uint8Array) {
@@ -17,7 +17,7 @@ export class Pattern {
     }
   }
 
-  /** Whether the `length` bytes at `from` contain the text, in capitals or not. */
+  /** Whether the `length` bytes at `from` contain the text, ignoring case. */
   isIn(bytes: Uint8Array, from: number, length: number): boolean {
     let matched = 0;
     for (let at = from; at < from + length && matched < this.text.length; at++) {
@@ -26,7 +26,7 @@ export class Pattern {
     return matched === this.text.length;
   }
 
-  /** How much of the text's beginning is behind us after `byte`, where it was `matched` before. */
+  /** The length of the matched prefix after `byte`, given that `matched` bytes matched before it. */
   private extend(matched: number, byte: number): number {
     let length = matched;
     while (length > 0 && this.text[length] !== byte) {

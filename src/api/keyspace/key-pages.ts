@@ -1,6 +1,6 @@
 /**
- * One page of a long walk over the keys, made in slices. The keys looked at are bounded as well as the entries found, so each page says where
- * the next one begins. What is an entry is for the subclass to say.
+ * One page of a long walk over the keys, made in slices. The keys looked at are bounded as well as the entries found, so each page says
+ * where the next one begins. The subclass defines the entries.
  */
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import type { KeyEntry } from "../../gen/keyspace_pb.js";
@@ -11,11 +11,11 @@ export type Entry = Omit<KeyEntry, "$typeName" | "$unknown">;
 
 /** Bytes of keys looked at in one slice: a fraction of a millisecond. */
 const SLICE_BYTES = 50_000;
-/** What the way to a key counts as, besides its length. */
+/** The cost of reaching a key, in bytes, besides its length. */
 const KEY_BYTES = 100;
 /** Keys looked at for one page: about a tenth of a second of work in all. */
 const PAGE_KEYS_MAX = 300_000;
-/** So many entries are encoded, and made JSON, in a few milliseconds. */
+/** This many entries are encoded, and made JSON, in a few milliseconds. */
 export const ENTRIES_MAX = 500;
 /** Names on one page. A key may have 64 KiB. */
 const NAME_BYTES_MAX = 256 * 1024;

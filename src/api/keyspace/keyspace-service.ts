@@ -19,7 +19,7 @@ import type { RevisionTimes } from "./revision-times.js";
 import { SearchPage } from "./search-page.js";
 import { readVersions } from "./versions.js";
 
-/** So long a quorum may take to confirm that this server's state is the newest. */
+/** How long a quorum may take to confirm that this server's state is current. */
 const CONFIRM_MICROS_MAX = 1_000_000;
 
 export type KeyspaceOptions = {
@@ -32,7 +32,7 @@ type Reader<Response> = {
   /** No quorum has confirmed that the state is the newest. */
   readonly mayBeOld: boolean;
   isOpen(): boolean;
-  /** Once. */
+  /** Call it once. */
   reply(response: Response): void;
 };
 
@@ -99,7 +99,7 @@ function handlers(server: KeyspaceOptions["server"]) {
       const answer = (mayBeOld: boolean) => (): number => {
         const reply = (response: MessageInitShape<Out>): void => responder.reply(stream, encode(method.output, response));
         serve(request, { mayBeOld, isOpen, reply });
-        return 0; // bounded, and most leave later
+        return 0; // answers are bounded, and most are sent later
       };
       const fail = (error: StoreError): void => {
         const { status, text } = ofStoreError(error);

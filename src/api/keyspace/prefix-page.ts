@@ -1,6 +1,6 @@
 /**
- * The children of a prefix as a directory has them: a key without a further "/" is itself, all others are summed up by folder. A folder with
- * very many keys is counted in part, and the walk goes on behind it.
+ * Lists the children of a prefix like a directory: a key without a further "/" is its own entry, and the others are grouped by folder. A
+ * very large folder is only partly counted, and the walk skips the rest of it.
  */
 import type { KeyWalk } from "../../kv/kv-store.js";
 import { FIRST_KEY, prefixEnd } from "../../kv/model.js";
@@ -11,11 +11,11 @@ const SLASH = 0x2f;
 export const FOLDER_KEYS_MAX = 100_000;
 
 type Folder = {
-  /** The key's beginning that makes it belong here: prefix and name. */
+  /** The common start of the folder's keys: prefix and name. */
   readonly path: Uint8Array;
   looked: number;
   keys: number;
-  /** Of those: deleted. */
+  /** How many of those keys are deleted. */
   deleted: number;
   valueBytes: number;
   revision: number;

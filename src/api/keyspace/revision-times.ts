@@ -1,19 +1,19 @@
 /**
- * About when each revision was written. Revisions carry no time, so this server notes the newest one every second, by its own wall clock. The
- * notes are no part of the replicated state, and end with the process. They are bounded: old ones get further apart.
+ * Estimates when each revision was written. Revisions carry no time, so this server notes the newest one every second, by its own wall
+ * clock. The notes are not part of the replicated state, and end with the process. They are bounded: old ones get further apart.
  */
 import type { Server } from "../../server/server.js";
 
 const NOTE_EVERY_MS = 1000;
 /** A server that is further behind applies writes noticeably later than they were made. */
 const LAG_SLOTS_MAX = 100;
-/** A day of writes without a pause takes 86,400 notes, of which these are left. */
+/** A day of continuous writes makes 86,400 notes. They are thinned out to this many. */
 const NOTES_MAX = 16_384;
 
 /** The write came between the two, in milliseconds since 1970. `afterMs` is 0 where no note is that old, `beforeMs` where none is that new. */
 export type Span = { readonly afterMs: number; readonly beforeMs: number };
 
-/** `revision` was the newest one when we looked first, and when we looked last. */
+/** The first and the last time at which `revision` was seen to be the newest. */
 type Note = { readonly revision: number; readonly firstMs: number; lastMs: number };
 
 export class RevisionTimes {

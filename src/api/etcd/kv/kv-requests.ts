@@ -1,6 +1,6 @@
 /**
- * Requests of etcd's KV service, read by hand as operations of the state machine: they are the hot path. Only what the state machine has no
- * words for is refused here; the other rules are in src/kv/operations/txn-check.ts. Byte fields stay views into the message.
+ * Requests of etcd's KV service, read by hand as operations of the state machine: they are the hot path. Only what the state machine cannot
+ * express is refused here; the other rules are in src/kv/operations/txn-check.ts. Byte fields stay views into the message.
  */
 import { EMPTY_BYTES } from "../../../base/bytes.js";
 import type { KvErrorKind } from "../../../kv/error.js";
@@ -60,7 +60,7 @@ const COMPARE = { result: numberTag(1), target: numberTag(2), key: bytesTag(3), 
 /** Where a compare of each target has its operand. */
 const OPERANDS = { version: numberTag(4), create: numberTag(5), mod: numberTag(6), value: bytesTag(7), lease: numberTag(8) };
 const TXN = { compare: bytesTag(1), success: bytesTag(2), failure: bytesTag(3) };
-/** Two messages for each level of transactions, each of which takes an operation of one budget: deeper ones have too many. */
+/** Each level of nesting takes two messages and at least one operation, so a deeper request has too many operations. */
 const DEPTH_MAX = 2 * TXN_OPERATIONS_MAX;
 /**
  * Operations of a transaction and all that are nested in it. etcd bounds each list alone, so that one request may hold 160,000 of them; the
@@ -69,7 +69,7 @@ const DEPTH_MAX = 2 * TXN_OPERATIONS_MAX;
 const ALL_OPERATIONS_MAX = 8 * TXN_OPERATIONS_MAX;
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
-/** A range, whether this server may answer it from what it has, and whether its order is one that is known. */
+/** A range request. `isStale`: local state may answer it. `isSortable`: its sort options are valid. */
 export type RangeRead = RangeRequest & { readonly isStale: boolean; readonly isSortable: boolean };
 
 export function readPut(fields: FieldReader): PutRequest {
@@ -101,7 +101,7 @@ export function readPut(fields: FieldReader): PutRequest {
   return put;
 }
 
-/** On the wire an empty end is none. */
+/** On the wire, an empty end means that the range has no end field. */
 function setEnd(request: { rangeEnd?: Uint8Array }, end: Uint8Array): void {
   if (end.length > 0) {
     request.rangeEnd = end;
@@ -242,7 +242,7 @@ function readOperation(fields: FieldReader): Operation {
   }
   if (operation === undefined) {
     operation = { kind: "txn", compares: [], success: [], failure: [] };
-    flaws.set(operation, "key-not-found"); // etcd's word for an operation without a request
+    flaws.set(operation, "key-not-found"); // etcd's error for an empty operation
   }
   return operation;
 }

@@ -8,7 +8,7 @@ import { pairsBytesMax, writePairs } from "./pair-codec.js";
 
 /** The fields of the responses; names and numbers are those of proto/etcd/rpc.proto. */
 const HEADER = 1;
-/** Of a ResponseHeader. */
+/** A field of ResponseHeader. */
 const REVISION = 3;
 const PUT_PREVIOUS = 2;
 const DELETED = 2;
@@ -18,12 +18,12 @@ const MORE = 3;
 const COUNT = 4;
 const SUCCEEDED = 2;
 const RESPONSES = 3;
-/** Of a ResponseOp. */
+/** The fields of ResponseOp. */
 const RESPONSE_OF = { range: 1, put: 2, deleteRange: 3, txn: 4 } as const;
 
-/** More than a response takes besides pairs and nested responses: a header, and three more fields. */
+/** An upper bound on a response without its pairs and nested responses: a header and three more fields. */
 const RESPONSE_BYTES_MAX = 10 * FIELD_BYTES_MAX;
-/** About what a short one takes. */
+/** The typical size of a short response. */
 const RESPONSE_BYTES = 8;
 /** Its content is copied before the next response. */
 const scratch = new Uint8Array(64 * 1024);

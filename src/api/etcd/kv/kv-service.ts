@@ -83,7 +83,7 @@ class KvService {
         return this.answer(call, "kind" in result ? result : { kind: "range", ...result });
       }
       this.ranges.answer(range, call);
-      return 0; // it may be long, and then leaves later
+      return 0; // a long answer is sent later, in slices
     };
     this.read(new ReadCall(call, answer), range.isStale);
   }
@@ -120,7 +120,7 @@ class KvService {
     this.submit({ kind: "deleteRange", ...request }, call);
   }
 
-  /** One that only reads single keys is a read. With ranges it goes through the log, where long work runs in slices. */
+  /** A transaction that only reads single keys runs as a read. One with ranges goes through the log, where long work runs in slices. */
   txn(message: Uint8Array, call: CallOf): void {
     const { txn, flaws } = readTxnRequest(fields.begin(message));
     check(checkTxn(txn, flaws));
@@ -136,7 +136,7 @@ class KvService {
     this.read(new ReadCall(call, answer), isStale(txn));
   }
 
-  /** etcd keeps the events at `revision`, our command forgets those at its own: so it gets the revision before. */
+  /** etcd keeps the events at `revision`, while our command drops them, so the command gets the previous revision. */
   compact(message: Uint8Array, call: CallOf): void {
     const revision = Number(decode(CompactionRequestSchema, message).revision);
     if (revision < 0) {
@@ -216,7 +216,7 @@ function isFiltered(range: RangeRequest): boolean {
   return minModRevision !== 0 || maxModRevision !== 0 || minCreateRevision !== 0 || maxCreateRevision !== 0;
 }
 
-/** The answer of `range`, at a fraction of its price. */
+/** The same result as `range`, at a fraction of the cost. */
 function newestOf(store: KvStore, key: Uint8Array): RangeResult {
   const pair = store.peek(key);
   return { revision: store.revision, pairs: pair === undefined ? [] : [pair], more: false, count: pair === undefined ? 0 : 1 };
@@ -230,7 +230,7 @@ function readsKeys({ compares, success, failure }: TxnRequest): boolean {
   );
 }
 
-/** Whether this server may answer from what it has: every read says so. A transaction of compares alone has no read that could. */
+/** Whether local state may answer the transaction: it has at least one read, and all its reads allow that. */
 function isStale({ success, failure }: TxnRequest): boolean {
   const operations = [...success, ...failure];
   return operations.length > 0 && operations.every((operation) => "isStale" in operation && operation.isStale === true);

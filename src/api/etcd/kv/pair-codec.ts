@@ -9,9 +9,9 @@ const MOD_REVISION = 3;
 const VERSION = 4;
 const VALUE = 5;
 const LEASE = 6;
-/** More than a pair takes besides its key and value. */
+/** An upper bound on the size of a pair without its key and value. */
 const PAIR_OVERHEAD_MAX = 7 * FIELD_BYTES_MAX;
-/** About what its tags and numbers take. */
+/** The typical size of its tags and numbers. */
 const PAIR_OVERHEAD = 16;
 
 /** The room that `writeFound` needs at most. */

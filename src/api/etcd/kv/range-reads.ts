@@ -1,6 +1,6 @@
 /**
- * Ranges, answered whole or as a stream: read in slices between other requests, all of it at one revision. What is gathered for answers
- * has a bound; a stream holds what one slice found at most, and its client sets the pace.
+ * Ranges, answered whole or as a stream: read in slices between other requests, all of it at one revision. The memory of pending answers is
+ * bounded; a stream holds at most one slice's pairs, and its client sets the pace.
  */
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { concatBytes, EMPTY_BYTES } from "../../../base/bytes.js";
@@ -31,9 +31,9 @@ const TOO_LARGE: Failure = {
   trailers: [["synod-detail", `Ranges of ${GATHERED_BYTES_MAX} bytes are being answered: ask for fewer keys at a time (limit).`]],
 };
 
-/** An answer in less memory than this is put together: that is cheaper than to send its parts. */
+/** A shorter answer is copied into one buffer, which is cheaper than sending its parts. */
 const SHORT_BYTES = 24 * 1024;
-/** Pairs are written into pieces of memory, each so many times as long as the one before. */
+/** Pairs are written into pieces of memory, each PIECE_GROWTH times as long as the one before. */
 const PIECE_BYTES_MIN = 4096;
 const PIECE_BYTES_MAX = 128 * 1024;
 const PIECE_GROWTH = 4;
@@ -94,7 +94,7 @@ class Pieces {
 export class RangeReads {
   readonly server: Pick<Server, "store" | "identity">;
   private readonly turns = new Turns();
-  /** Of all answers under way. */
+  /** The memory of all pending answers. */
   gatheredBytes = 0;
 
   constructor(server: RangeReads["server"]) {
@@ -129,7 +129,7 @@ class Answer {
   private readonly call: CallOf;
   private readonly parts: Uint8Array[] = [];
   private readonly pieces = new Pieces(null, (piece) => this.parts.push(piece));
-  /** As they are counted among those of all answers. */
+  /** This answer's share of `gatheredBytes`. */
   private bytes = 0;
 
   constructor(reads: RangeReads, range: RangeRequest, call: CallOf) {
@@ -184,7 +184,7 @@ class Parts {
   private readonly scan: RangeScan;
   private readonly stream: ServerStream;
   private readonly pieces = new Pieces(RESPONSE, (piece) => this.held.push(piece));
-  /** What a slice found and the client did not take yet. */
+  /** Parts that the client has not taken yet. */
   private readonly held: Uint8Array[] = [];
   private isRead = false;
 
@@ -194,7 +194,7 @@ class Parts {
     this.stream = stream;
   }
 
-  /** True when all is said, or the client has to take something first. */
+  /** Returns true when everything is sent, or the client must read first. */
   step(): boolean {
     const { stream, held } = this;
     if (held.length === 0 && !this.isRead && !stream.closed) {
@@ -214,7 +214,7 @@ class Parts {
     return true;
   }
 
-  /** The next slice, and after the last what is to be said of all. */
+  /** Reads the next slice. After the last one, adds the rest of the response. */
   private read(): void {
     const { scan, pieces, held, reads, stream } = this;
     this.isRead = scan.step(SLICE_UNITS);

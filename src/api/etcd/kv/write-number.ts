@@ -15,7 +15,7 @@ const SESSION = "synod-session";
 const SEQ = "synod-seq";
 const FIRST_UNACKED = "synod-first-unacked";
 
-/** A decimal text as a number; Infinity where it is none, which no write has. */
+/** Parses a decimal number. Returns Infinity, which no write has, if the text is not one. */
 function numberOf(text: MetadataValue | undefined): number {
   return typeof text === "string" && /^\d+$/.test(text) ? Number(text) : Number.POSITIVE_INFINITY;
 }

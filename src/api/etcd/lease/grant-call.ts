@@ -1,7 +1,7 @@
 /**
- * A LeaseGrant that waits for its answer, from which clients of etcd count the lease's time. A server that was held up may learn of the grant
- * long after the coordinator began to count: a late answer waits for a renewal, and names what is left of that. So does the answer to a call
- * that may repeat an earlier one, whose lease was granted nobody knows when.
+ * A pending LeaseGrant. Clients of etcd count the lease's time from the answer, but a stalled server may learn of the grant long after the
+ * coordinator began counting. A late answer therefore renews the lease first, and reports the time left from that. So does a call that may
+ * be a retry, because the time of its grant is unknown.
  */
 import type { Reply } from "../../../kv/operations/reply.js";
 import { StoreError } from "../../../server/requests/store-error.js";

@@ -19,7 +19,7 @@ import { secondsToName } from "./time-left.js";
 
 /** Renewals of one stream under way: above it the client has to wait. */
 const UNDER_WAY_MAX = 1000;
-/** For an answer that would have to name no time at all, which means that the lease is gone. The client asks again. */
+/** Used when no time is left to report, because a TTL of 0 would mean that the lease is gone. The client retries. */
 const TOO_LATE = ofStoreError(
   new StoreError("unavailable", "not-applied", "The lease was renewed, but the answer comes too late to count on."),
 );
@@ -43,9 +43,9 @@ const REQUEST_ID = numberTag(1);
 const HEADER = 1;
 const ID = 2;
 const TTL = 3;
-/** More than a response takes: its header with four fields, and two more. */
+/** An upper bound on a response: its header with four fields, and two more. */
 const RESPONSE_BYTES_MAX = 7 * FIELD_BYTES_MAX;
-/** About what its header takes. */
+/** The typical size of its header. */
 const HEADER_BYTES = 32;
 
 const fields = new FieldReader();
@@ -53,12 +53,12 @@ const writer = new FieldWriter();
 /** Its content is copied before the next response. */
 const scratch = new Uint8Array(RESPONSE_BYTES_MAX);
 
-/** One renewal, and what came of it once that is known: the seconds that the lease had from its arrival, null where there is no such lease. */
+/** One renewal and, once known, its outcome: the seconds that the lease had from the request's arrival, or null if it does not exist. */
 class Renewal implements LeaseWaiter {
   readonly id: LeaseId;
   readonly deadline: Micros;
   readonly arrivedAt: Micros;
-  /** Of the store before the lease was renewed. */
+  /** The store's revision before the renewal. */
   readonly revision: number;
   outcome: number | null | Failure | undefined;
   private readonly onSettled: () => void;
@@ -137,7 +137,7 @@ class Renewals {
     }
   };
 
-  /** As it has to be if it leaves now: it may have waited for the coordinator, for other answers, or for the client to read. */
+  /** The response as of now, allowing for the time spent waiting for the coordinator, for earlier answers or for the client. */
   private responseTo({ id, revision, arrivedAt }: Renewal, outcome: number | null | Failure): Uint8Array | Failure {
     if (outcome !== null && typeof outcome !== "number") {
       return outcome;

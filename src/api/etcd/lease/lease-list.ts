@@ -35,7 +35,7 @@ type Rest = {
 
 export class LeaseLists {
   private readonly turns = new Turns();
-  /** Of all answers under way. */
+  /** The memory of all pending answers. */
   private gatheredBytes = 0;
 
   /** Answers with `head` and the leases of `image`, which is closed. */

@@ -22,7 +22,7 @@ import { GrantCall } from "./grant-call.js";
 import { keepAliveHandler } from "./keep-alive.js";
 import { LeaseLists } from "./lease-list.js";
 
-/** No lease is shorter, whatever the settings: etcd's figure where its are the default ones. */
+/** The shortest lease, whatever the settings. It is etcd's minimum with etcd's defaults. */
 const TTL_SECONDS_MIN = 2;
 /** A lease outlives the loss of a coordinator: etcd's rule, the grant being our election timeout. */
 const TTL_GRANTS_MIN = 1.5;
@@ -107,7 +107,7 @@ class LeaseService {
         const { store } = this.server;
         const head = encode(wire.LeaseLeasesResponseSchema, { header: headerOf(this.server, store.revision) });
         this.lists.answerLeases(call, head, store.leases.openImage());
-        return 0; // it may be long, and then leaves later
+        return 0; // a long answer is sent later, in slices
       }),
     );
   }
@@ -123,7 +123,7 @@ class LeaseService {
     const response = encode(wire.LeaseTimeToLiveResponseSchema, { header, ID: id, ...left });
     if (keys && lease !== undefined) {
       this.lists.answerKeys(call, response, store.openLeaseKeys(lease));
-      return 0; // it may be long, and then leaves later
+      return 0; // a long answer is sent later, in slices
     }
     call.responder.reply(call.stream, response);
     return response.length;

@@ -90,7 +90,7 @@ function encodeEvents(events: readonly HistoryEvent[], head: Uint8Array = EMPTY_
   return writer.written();
 }
 
-/** A deletion is told as the pair that has nothing but its key and revision. */
+/** A deletion is sent as a pair with only its key and revision. */
 function pairOf(event: HistoryEvent): Pair {
   return event.kind === "put"
     ? event.pair

@@ -8,7 +8,7 @@ import { type WatchBackend, WatchStream } from "./watch-stream.js";
 
 /** Room for a response besides the request that made its events, as etcd counts it. */
 const OVERHEAD_BYTES = 512 * 1024;
-/** A quiet watcher that asked for it hears so often how far the server is; up to a tenth later, so that not all do at once. */
+/** The interval of progress notifications for idle watchers that asked for them. Up to a tenth is added, to spread them out. */
 const PROGRESS_MS = 600_000;
 const JITTER = 0.1;
 

@@ -17,7 +17,7 @@ import { ofStoreError, stopped } from "../errors.js";
 import { decode, numberOf } from "../messages.js";
 import { type Answer, idBytes, type WatchResponses } from "./watch-responses.js";
 
-/** The id in answers that are of no watcher: a refusal, or the progress of all. */
+/** The watch id of responses that belong to no watcher: a refusal, or the progress of all. */
 const NO_WATCHER = -1n;
 
 const EMPTY_RANGE = "mvcc: watcher range is empty";
@@ -39,7 +39,7 @@ type Entry = {
   readonly idBytes: Uint8Array;
   readonly fragment: boolean;
   readonly progressNotify: boolean;
-  /** It was sent no event since the last look. */
+  /** It was sent no event since the last progress check. */
   isQuiet: boolean;
   watcher: Watcher | null;
 };
@@ -122,7 +122,7 @@ export class WatchStream {
     }
   }
 
-  /** Why there can be no such watcher; null where there can. */
+  /** The reason to refuse this watcher, or null. */
   private refusalOf({ startRevision, watchId }: WatchCreateRequest, { key, rangeEnd }: Interest): string | null {
     if (startRevision < 0n) {
       return errorText("compacted");
@@ -210,7 +210,7 @@ export class WatchStream {
 
   private notifyProgress(): void {
     if (this.isFull) {
-      return; // it would wait here, and more each time
+      return; // notifications would pile up here
     }
     for (const entry of this.entries.values()) {
       if (entry.progressNotify && entry.isQuiet && entry.watcher !== null) {

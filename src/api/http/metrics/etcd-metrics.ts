@@ -79,7 +79,7 @@ function network({ status, counts, clients, peers }: Facts): readonly Family[] {
   ];
 }
 
-/** As etcd's interceptor says them. */
+/** The names that etcd's interceptor uses. */
 const CODE_NAMES = Object.entries(GRPC_STATUS).map(([name, code]) =>
   code <= GRPC_STATUS.CANCELLED
     ? (["OK", "Canceled"][code] as string)

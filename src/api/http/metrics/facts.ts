@@ -1,4 +1,4 @@
-/** What metrics are made of: the server's status and counts, and those of its two ports. Types only. */
+/** The inputs of the metrics: the server's status and counts, and those of its two ports. Types only. */
 import type { CallCounts } from "../../../grpc/call-counts.js";
 import type { ServerCounts, ServerStatus } from "../../../server/status.js";
 

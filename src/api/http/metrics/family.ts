@@ -4,7 +4,7 @@ import type { Durations } from "../../../server/meters/durations.js";
 export type Labels = Readonly<Record<string, string>>;
 export type Sample = { readonly labels: Labels; readonly value: number | Durations };
 
-/** `untyped`: etcd's name for it has the ending of another type. */
+/** `untyped` is for a metric whose etcd name has the suffix of another type. */
 export type FamilyType = "counter" | "gauge" | "histogram" | "untyped";
 
 export type Family = {

@@ -12,7 +12,7 @@ export function metricsPage(read: () => Facts): Page {
 }
 
 async function show({ response }: HttpRequest, read: () => Facts): Promise<void> {
-  // The file is gone where a new version was installed over the one that runs; the server goes on without it.
+  // The import fails if a new version was installed over the running one. The server then continues without metrics.
   const module = await import("./exposition.js").catch(() => null);
   if (module === null) {
     sendStatus(response, SERVER_ERROR);

@@ -15,7 +15,7 @@ export function processMetrics(): readonly Family[] {
   ];
 }
 
-/** Where the system tells them, as Linux does. */
+/** The metrics of open files, on systems that report them, such as Linux. */
 function files(): readonly Family[] {
   try {
     const open = readdirSync("/proc/self/fd").length - 1; // without the one that reads the folder
