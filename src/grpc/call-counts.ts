@@ -15,7 +15,7 @@ export class MethodCounts {
 export class CallCounts {
   private readonly methods = new Map<string, MethodCounts>();
 
-  /** By full path. Only of methods that exist: each is kept. */
+  /** The counts for a full path. Call it only for methods that exist, because each entry is kept. */
   of(path: string): MethodCounts {
     let counts = this.methods.get(path);
     if (counts === undefined) {

@@ -1,7 +1,7 @@
-/** The caller of a call. A service that allows something to some callers only decides by this, and by nothing else. */
+/** The identity of a caller. Access decisions must be based on this and nothing else. */
 import type { Socket } from "node:net";
 
-/** What the other end of a connection proved in the TLS handshake: that it knows a secret of the cluster, or owns a certificate that we trust. */
+/** The proof given in the TLS handshake: knowledge of a cluster secret, or ownership of a trusted certificate. */
 export type Proof =
   | { readonly kind: "secret"; readonly fingerprint: string }
   | {
@@ -17,18 +17,18 @@ export type Caller = {
   readonly address: string;
   /** Whether it is a process of this machine. */
   readonly isLoopback: boolean;
-  /** Whether nobody on the way can read or change what is said. */
+  /** Whether the connection is protected against eavesdropping and tampering. */
   readonly isEncrypted: boolean;
   /** Null: it proved nothing. */
   readonly proof: Proof | null;
-  /** Why the certificate that it showed proves nothing, as the end of a sentence that begins with the certificate. */
+  /** Why its certificate was not accepted. The text completes a sentence that begins "The certificate". */
   readonly flaw?: string;
   /**
    * Fingerprint of the secret behind the token that came with the request: its maker knew the secret. It proves nothing of the connection, where
    * others may read along.
    */
   readonly token?: string;
-  /** Whether a web page asks. It may do so without the knowledge of the person before it. */
+  /** Whether the request comes from a web page, which can send it without its user's knowledge. */
   readonly isPage?: boolean;
 };
 
@@ -43,10 +43,7 @@ export function callerOf({ remoteAddress = "unknown", remotePort = 0 }: Pick<Soc
 const NETWORK_GROUPS = 4;
 const GROUPS = 8;
 
-/**
- * Where `socket` comes from, for bounds on what one party may take: the address, of IPv6 the network only, since everybody in one has 2^64
- * addresses to choose from.
- */
+/** The origin of `socket`, for per-client limits: its address or, for IPv6, its network, in which one host can pick from 2^64 addresses. */
 export function originOf({ remoteAddress = "" }: Pick<Socket, "remoteAddress">): string {
   if (!remoteAddress.includes(":") || remoteAddress.includes(".")) {
     return remoteAddress;

@@ -1,6 +1,7 @@
 /**
- * The open connections of one server, and what all of them together may take: so many connections, so much memory. At a bound an idle
- * one of the address that has most is ended, or the one that holds most; never the newcomer, and never another server of the cluster.
+ * Limits the number and the total memory of a server's connections. At the connection limit it closes an idle connection of the address
+ * that has the most. At the memory limit it closes the connection that holds the most. It never evicts the newcomer or another server of
+ * the cluster.
  */
 import type { Socket } from "node:net";
 import { ERROR } from "../http2/frames.js";
@@ -8,12 +9,12 @@ import type { LinkWatcher } from "../http2/socket-link.js";
 import { type Caller, originOf } from "./caller.js";
 import type { GrpcLimits } from "./limits.js";
 
-/** The talk on one connection, as far as the bounds of all need to know it: by HTTP/2 a ServerConnection, by HTTP/1 that of a hook. */
+/** One connection's protocol state, as the limits see it: a ServerConnection for HTTP/2, or the hook's object for HTTP/1. */
 export interface Conversation {
   readonly caller: Caller;
   /** Whether the client waits for us. */
   readonly busy: boolean;
-  /** Differs after each call. */
+  /** Changes with each call. */
   readonly lastCall: number;
   /** Memory held for this client, without what its socket holds. */
   readonly held: number;
@@ -23,11 +24,11 @@ export interface Conversation {
   shutDown(): void;
   /** Says goodbye as its protocol does, with a code of HTTP/2. The socket is destroyed right after. */
   close(code: number, text: string): void;
-  /** The caller comes from where somebody has just flooded. */
+  /** Reduces the flood budgets, because the caller's origin has recently flooded us. */
   distrust(): void;
 }
 
-/** What was done at a bound since the last such report. */
+/** The actions taken at the limits since the last report. */
 export type Pressure = {
   /** Idle connections that made room for new ones. */
   readonly idleEnded: number;
@@ -44,23 +45,23 @@ export type ConnectionsOptions = {
   readonly onPressure: (pressure: Pressure) => void;
 };
 
-/** How often idle times and memory are looked at. */
+/** How often idle times and memory are checked. */
 const CHECK_INTERVAL_MS = 1000;
-/** How long a client may take to answer that it has heard the goodbye. */
+/** How long a client may take to acknowledge a GOAWAY. */
 const GOODBYE_MS = 5000;
 const IDLE = "idle for too long";
-/** So long after a flood, connections from the same origin begin with hardly any budget for another. */
+/** For this long after a flood, new connections from the same origin start with almost no flood budget. */
 const DISTRUST_MS = 60_000;
-/** Reports are at least so far apart. */
+/** The minimum time between two reports. */
 const REPORT_MS = 60_000;
-/** Room is made for so many newcomers at once: this share of all connections. Looking for the idlest costs a walk over all. */
+/** The share of all connections that is evicted at once, because finding the idlest takes a walk over all of them. */
 const ROOM_SHARE = 1 / 64;
-/** The least growth between two looks at the memory, as a share of what is allowed; it may be exceeded by as much. */
+/** The minimum growth between two memory checks, as a share of the limit. The limit can be exceeded by that much. */
 const GROWTH_SHARE = 1 / 16;
 
 /**
- * What a TLS handshake counts as, bytes. OpenSSL makes room for a message as soon as its length has come: 9 bytes of a caller that says no
- * more cost 128 KiB.
+ * The memory charged for a TLS handshake. OpenSSL allocates a message as soon as it knows its length, so 9 bytes from a caller can cost 128
+ * KiB.
  */
 const HANDSHAKE_BYTES = 128 * 1024;
 
@@ -68,9 +69,9 @@ type Entry = {
   readonly origin: string;
   /** Its weight until its protocol is known, bytes. */
   entryBytes: number;
-  /** Nothing while it has not said what it speaks. */
+  /** Undefined until its protocol is known. */
   state: { readonly socket: Socket; readonly connection: Conversation } | undefined;
-  /** Its newest call when it was looked at last. */
+  /** Its newest call at the last check. */
   call: number;
   /** Monotonic milliseconds. */
   idleSince: number;
@@ -80,7 +81,7 @@ export class Connections {
   private readonly options: ConnectionsOptions;
   private readonly entries = new Map<Socket, Entry>();
   private readonly timer: NodeJS.Timeout;
-  /** Bytes by which memory may grow before it is looked at. */
+  /** Bytes by which memory may grow before it is checked. */
   private growthLeft: number;
   private looking = false;
   /** The origins whose connections were cut off for a flood, and when. */
@@ -105,7 +106,7 @@ export class Connections {
     }
   }
 
-  /** A new connection, for which idle ones make room. False: none is idle, and there is no place. */
+  /** Adds a connection, evicting idle ones if necessary. Returns false if there is no room and none is idle. */
   add(socket: Socket): boolean {
     const { connectionsMax } = this.options.limits;
     if (this.entries.size >= connectionsMax) {
@@ -119,7 +120,7 @@ export class Connections {
     return true;
   }
 
-  /** What the link of a connection that was added tells. */
+  /** The callbacks through which an added connection reports growth and floods. */
   watch(socket: Socket): LinkWatcher {
     const origin = originOf(socket);
     return { grew: this.grew, flooded: () => this.flooders.set(origin, performance.now()) };
@@ -149,7 +150,9 @@ export class Connections {
     this.entries.delete(socket);
   }
 
-  /** A connection makes us hold so many more bytes. What is let go is not told: it is found when this growth has used up what is allowed. */
+  /**
+   * Reports that a connection holds `bytes` more. Releases are not reported: they are found by recounting when the allowance is used up.
+   */
   private readonly grew = (bytes: number): void => {
     this.growthLeft -= bytes;
     if (this.growthLeft < 0 && !this.looking) {
@@ -201,8 +204,8 @@ export class Connections {
   }
 
   /**
-   * Ends idle connections: of the address that has most of them, those that were idle longest. Somebody who opens connections without end
-   * pays with those, and leaves others the time that a handshake takes.
+   * Closes the longest-idle connections of the address that has the most. A client that opens connections endlessly thus evicts its own,
+   * and others get time for their handshakes.
    */
   private makeRoom(): void {
     const now = performance.now();

@@ -1,10 +1,10 @@
 /**
- * The deadlines of one connection's calls, with one timer. `nearest` never lies after the earliest deadline, but may lie before it:
- * calls usually end long before their deadlines, so keeping it exact would cost each call what one walk now and then costs all.
+ * The deadlines of one connection's calls, with one timer. `nearest` never lies after the earliest deadline, but may lie before it: calls
+ * usually end long before their deadlines, so an occasional walk is cheaper than keeping it exact.
  */
 import { assert } from "../base/assert.js";
 
-/** Later deadlines than this are none: about 24 days, what the runtime's timers can count. */
+/** A longer timeout counts as no deadline. This is about 24 days, the limit of the runtime's timers. */
 export const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 /** Times are milliseconds of the owner's monotonic clock. */
@@ -13,7 +13,7 @@ export class Deadlines {
   private nearest = Number.POSITIVE_INFINITY;
   private readonly arm: (at: number) => void;
 
-  /** `arm` asks to be told (by `expire`) at the given time, replacing an earlier wish for a later time. */
+  /** `arm` must schedule a call of `expire` at the given time, replacing one scheduled for later. */
   constructor(arm: (at: number) => void) {
     this.arm = arm;
   }

@@ -1,6 +1,6 @@
 /**
- * When the TLS handshakes of new connections begin. Each costs the one thread of a server about a millisecond before the caller has proved
- * anything, so an address that asks for many has to wait, and for too many is turned away. Other addresses must not wait for it.
+ * Rate-limits TLS handshakes per address. Each costs the one thread of a server about a millisecond before the caller has proved anything,
+ * so an address that asks for many has to wait, and for too many is turned away. Other addresses must not wait for it.
  */
 export type HandshakeLimits = {
   /** Handshakes that one address may begin at once, and each second after that. */
@@ -15,7 +15,7 @@ const MILLIS_A_SECOND = 1000;
 export class HandshakePace {
   private readonly intervalMs: number;
   private readonly burstMs: number;
-  /** For each origin, when all that it began would be over at the steady pace. Monotonic milliseconds. */
+  /** For each origin, the time at which its budget is full again. Monotonic milliseconds. */
   private readonly spent = new Map<string, number>();
 
   constructor({ handshakesAtOnce, handshakesPerSecond }: HandshakeLimits) {

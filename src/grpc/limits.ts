@@ -19,7 +19,7 @@ export interface GrpcLimits extends HandshakeLimits {
   readonly idleMsMax: number;
   /** Bytes held for all connections together, requests and answers; beyond them the connection that holds most is ended. Default: an eighth of the memory that this process may use, at most 256 MiB. */
   readonly heldBytesMax: number;
-  /** Milliseconds within which a new connection must have said what it speaks; else it is closed. Default 10,000. */
+  /** Milliseconds within which a new connection must have revealed its protocol; else it is closed. Default 10,000. */
   readonly firstBytesMsMax: number;
   /** Bytes of incomplete or paused messages held for one connection; the call that exceeds it ends with RESOURCE_EXHAUSTED. Default 64 MiB. */
   readonly receiveHeldBytesMax: number;

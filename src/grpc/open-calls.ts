@@ -15,7 +15,7 @@ export class OpenCalls {
   private readonly cancels = new Map<number, OnCancel>();
   private readonly deadlines: Deadlines;
 
-  /** `deadlines`: of all calls of the connection. One that ends here needs its own no longer. */
+  /** `deadlines` is shared by all calls of the connection. A call's deadline is removed when it ends here. */
   constructor(deadlines: Deadlines) {
     this.deadlines = deadlines;
   }
@@ -64,12 +64,12 @@ export class OpenCalls {
     }
   }
 
-  /** What to call when the call ends before its answer; ask before its end. */
+  /** The call's cancel callback. Fetch it before ending the call. */
   cancelOf(stream: number): OnCancel | undefined {
     return this.cancels.get(stream);
   }
 
-  /** The connection is gone. Returns what to call then. */
+  /** Ends all calls because the connection is gone. Returns their cancel callbacks. */
   clear(): readonly OnCancel[] {
     const callbacks = [...this.cancels.values()];
     for (const { counts } of this.heads.values()) {

@@ -7,7 +7,7 @@ import type { RequestHead } from "./request.js";
 
 /** Blocks kept: the methods that a client calls in turn, some with and without a deadline. */
 const BLOCKS_MAX = 8;
-/** Longer blocks hold what changes from call to call. */
+/** Longer blocks are not cached, because they contain values that change with each call. */
 const BLOCK_BYTES_MAX = 256;
 
 export class RequestCache {
@@ -21,7 +21,7 @@ export class RequestCache {
     this.decoder = decoder;
   }
 
-  /** What the block `bytes[from, end)` meant before, or undefined. */
+  /** The cached result for the block `bytes[from, end)`, or undefined. */
   find(bytes: Uint8Array, from: number, end: number): RequestHead | undefined {
     if (this.version !== this.decoder.table.version) {
       return undefined;

@@ -1,6 +1,6 @@
 /**
- * What a decoded request header block asks for: checked against RFC 9113 §8 and the gRPC specification, and matched with a handler. One such
- * value serves every call with the same block, so it must never hold anything of a single call.
+ * A request's decoded header block, checked against RFC 9113 §8 and the gRPC specification, and matched with a handler. One such value
+ * serves every call with the same block, so it must never hold anything of a single call.
  */
 import type { HeaderFields } from "../http2/hpack-decoder.js";
 import { MethodCounts } from "./call-counts.js";
@@ -26,7 +26,7 @@ export interface RequestHead {
   readonly malformed: string | undefined;
   /** The deadline in milliseconds from arrival. */
   readonly timeoutMs: number | undefined;
-  /** What the sum of the DATA must be. */
+  /** The required total length of the DATA frames. */
   readonly contentLength: number | undefined;
   readonly fields: HeaderFields;
   readonly counts: MethodCounts;
@@ -43,7 +43,7 @@ export function requestMetadata(head: RequestHead): Metadata {
 const CONNECTION_SPECIFIC: ReadonlySet<string> = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
 const GRPC_CONTENT_TYPE = /^application\/grpc($|[+;])/i;
 const HTTP_OK = "200";
-/** Of calls that no handler gets, and of ports that nobody watches: nobody reads them. */
+/** Counts that nobody reads, for calls without a handler and for unmonitored ports. */
 const UNCOUNTED = new MethodCounts();
 
 /** The single-valued headers that matter to us. */
@@ -128,7 +128,7 @@ function refused(fields: HeaderFields, refusal: Refusal | undefined): RequestHea
   };
 }
 
-/** Fills `seen`; what breaks RFC 9113 §8.2 and §8.3, or undefined. */
+/** Fills `seen`; returns a violation of RFC 9113 §8.2 and §8.3, or undefined. */
 function scan(fields: HeaderFields, seen: Seen): string | undefined {
   let pseudoAllowed = true;
   for (let i = 0; i < fields.length; i += 2) {

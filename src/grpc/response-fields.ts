@@ -38,7 +38,7 @@ export function trailersOnlyFields(end: End, httpStatus = "200"): string[] {
   return [":status", httpStatus, ...contentType, ...trailerFields(end), ...acceptedEncoding(end.status)];
 }
 
-/** UNIMPLEMENTED may be about compression: saying what we take is right in any case. */
+/** UNIMPLEMENTED may be caused by compression, and listing the accepted encodings never hurts. */
 function acceptedEncoding(status: GrpcStatus): readonly string[] {
   return status === GRPC_STATUS.UNIMPLEMENTED ? ["grpc-accept-encoding", "identity"] : [];
 }

@@ -1,21 +1,21 @@
 /**
- * The secrets that servers of a cluster share: one proves to the holder of the same one that it belongs there. Usually there is one; while
- * a cluster changes it there are two. Reads their text and compares fingerprints; must never put a key itself into a text or onto a wire.
+ * The secrets that servers of a cluster share: knowing one proves membership. Usually there is one; while a cluster changes it there are
+ * two. Reads their text and compares fingerprints; must never put a key itself into a text or onto a wire.
  */
 import { createHash } from "node:crypto";
 
 export type Secret = {
   readonly key: Uint8Array;
-  /** Names the secret without telling it: on the wire, in logs and errors. */
+  /** Identifies the secret without revealing it: on the wire, in logs and in errors. */
   readonly fingerprint: string;
 };
 
-/** The only suite with a shared secret that keeps old conversations secret when that leaks. TLS 1.3 could not tell the caller our hint. */
+/** The only pre-shared-key suite with forward secrecy. TLS 1.3 could not send the caller our hint. */
 export const SECRET_CIPHER = "ECDHE-PSK-CHACHA20-POLY1305";
 
 /** Length of a secret; as text it has two hexadecimal digits for each. */
 export const SECRET_BYTES = 32;
-/** So many fit into the hint that a TLS server gives. */
+/** This many fit into the hint that a TLS server gives. */
 export const SECRETS_MAX = 8;
 const FINGERPRINT_DIGITS = 8;
 const SECRET_TEXT = /^[0-9a-f]{64}$/i;

@@ -13,13 +13,13 @@ import { type End, headerFields, trailerFields, trailersOnlyFields } from "./res
 import type { CancelReason, ServerStream, Unhandled } from "./service.js";
 import { GRPC_STATUS, type GrpcStatus } from "./status.js";
 
-/** What a call costs besides its messages and headers. */
+/** The memory charged for a call, besides its messages and headers. */
 const CALL_BYTES = 1024;
 /** A held message costs this besides its bytes, so that empty ones are bounded too. */
 const HELD_MESSAGE_OVERHEAD = 64;
 const ONE_MESSAGE = "a unary call takes exactly one message";
 
-/** What a call needs of its connection. */
+/** The part of its connection that a call uses. */
 export interface CallHost {
   readonly session: Session;
   readonly caller: Caller;
@@ -31,7 +31,7 @@ export interface CallHost {
   defer(callback: () => void): void;
   /** Counts memory held for this connection's requests; false where that is too much. */
   hold(difference: number): boolean;
-  /** Ends a stream that is forgotten already, by RST_STREAM for what the client did; too many of them end the connection. */
+  /** Sends RST_STREAM on an already forgotten stream, after an error by the client. Too many of these end the connection. */
   reset(stream: number, code: number): void;
   /** A unary call has its whole request; the call object is done. */
   unaryComplete(call: ServerCall, message: Uint8Array): void;
@@ -70,7 +70,7 @@ export class ServerCall implements ServerStream {
     this.queue.drainBelow = host.streamQueueBytesMax / 2;
     const tooLarge = head.streaming === undefined ? host.unhandled?.tooLarge : undefined;
     this.reader = new MessageReader(host.messageBytesMax, (message) => this.onWholeMessage(message), tooLarge);
-    // A unary request is kept until the client has said that it was all.
+    // A unary request is held until the client has ended its stream.
     this.paused = head.unary !== undefined;
     this.headBytes = CALL_BYTES + head.fields.reduce((sum, text) => sum + text.length, 0);
     this.count();
@@ -167,7 +167,7 @@ export class ServerCall implements ServerStream {
     this.finish(end.status);
     this.drop();
     this.host.session.sender.forget(this.queue);
-    // The handler of a unary call gets nothing before its request is complete, and then this object is done: it has seen nothing yet.
+    // A unary handler runs only after this object is done, so it has not seen the request.
     const trailers = this.head.streaming === undefined ? this.host.unhandled?.trailers : undefined;
     this.writeEnd(trailers === undefined ? end : { ...end, trailers }, httpStatus);
     if (reason !== undefined) {
@@ -175,7 +175,7 @@ export class ServerCall implements ServerStream {
     }
   }
 
-  /** Ends the call for what is wrong with its messages. Where its handler had begun, for nothing, that counts like a reset. */
+  /** Ends the call because of a bad message. If the handler had already started, the wasted work counts as a reset. */
   private refuse(status: GrpcStatus, message: string, reason?: CancelReason): void {
     this.abort({ status, message, trailers: EMPTY_METADATA }, reason);
     if (this.head.streaming !== undefined) {
@@ -212,7 +212,7 @@ export class ServerCall implements ServerStream {
     this.receivedBytes += data.length;
     this.allReceived = endStream;
     if (this.ended) {
-      // What we have to say is queued; what still comes is dropped, and the window lets the peer finish.
+      // Our response is queued. Further data is dropped, but the window stays open so that the peer can finish.
       this.halfClosed = endStream;
       return this.returnCredit();
     }

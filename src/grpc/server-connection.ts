@@ -29,7 +29,7 @@ const PRIORITY_HEADERS = FLAG.END_HEADERS | FLAG.PRIORITY;
 const PRIORITY_BYTES = 5;
 /** Longer header blocks get a `ServerCall`, which counts them. */
 const SHORT_BLOCK_BYTES_MAX = 1024;
-/** What a call without an object of its own costs, its headers included. */
+/** The memory charged for a call without an object of its own, including its headers. */
 const SMALL_CALL_BYTES = 256;
 
 export class ServerConnection implements Responder, SessionRole, CallHost {
@@ -79,7 +79,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     return !this.session.reading;
   }
 
-  /** Whether the client waits for us: a call has all that it needs from the client, or its handler reads and writes as it likes. */
+  /** Whether the client is waiting for us: a unary call is with its handler, or a stream is open. */
   get busy(): boolean {
     return this.calls.size > 0 || this.streaming > 0;
   }
@@ -252,7 +252,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   }
 
   onGoaway(): void {
-    // The client opens nothing more; what is open goes on.
+    // The client opens no new calls, and open ones continue.
     this.leaving = "now";
     this.leaveIfIdle();
   }
@@ -320,7 +320,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
 
   // --- inside -----------------------------------------------------------------------------------------------------
 
-  /** HEADERS that open a call in the usual form, without an object for a unary one. The position after them, or 0 for the long way. */
+  /** HEADERS that open a call in the usual form, without an object for a unary one. The position after them, or 0 for the slow path. */
   private takeHeaders(bytes: Buffer, at: number): number {
     const flags = frameFlags(bytes, at);
     const stream = frameStream(bytes, at);
@@ -343,7 +343,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     return end;
   }
 
-  /** The one DATA frame of a unary call that holds its whole request. The position after it, or 0 for the long way. */
+  /** The one DATA frame of a unary call that holds its whole request. The position after it, or 0 for the slow path. */
   private takeWholeMessage(bytes: Buffer, at: number): number {
     const stream = frameStream(bytes, at);
     const head = frameFlags(bytes, at) === FLAG.END_STREAM ? this.awaited.get(stream) : undefined;

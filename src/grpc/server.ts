@@ -16,7 +16,7 @@ import type { GrpcServices } from "./service.js";
 import type { TlsDoor } from "./tls-server.js";
 
 export interface GrpcServerOptions extends GrpcServices {
-  /** Whether a caller is another server of this cluster: no bound of all connections together concerns it. Default: none is. */
+  /** Whether a caller is another server of this cluster, and so exempt from the overall limits. Default: no caller is. */
   readonly isPeer?: (caller: Caller) => boolean;
   /** Connections were ended because there were too many, or because they held too much. At most once a minute. */
   readonly onPressure?: (pressure: Pressure) => void;
@@ -28,9 +28,9 @@ export interface GrpcServerOptions extends GrpcServices {
   readonly onAcceptError?: (error: Error) => void;
 }
 
-/** A connection for a hook. Its bounds are those of all: the hook tells what it holds, and closes the socket when asked to. */
+/** A connection passed to a hook. The overall limits still apply: the hook reports its memory, and closes the socket on request. */
 export type Newcomer = {
-  /** Paused, and without listeners but those of the server for its end. What was read of it is to be read again. */
+  /** Paused, with only the server's listeners for its end. The bytes already read have been pushed back. */
   readonly socket: Socket;
   readonly caller: Caller;
   /** To be told of bytes that are held for this connection from now on. */
@@ -159,7 +159,9 @@ export class GrpcServer {
     this.reportIdle();
   }
 
-  /** `socket`: the connection as it is read; `wire`: as it came, the same without TLS; `entered`: the door that knows the caller, with TLS. */
+  /**
+   * `socket`: the decrypted connection; `wire`: the raw one (the same without TLS); `entered`: the TlsDoor that authenticated the caller.
+   */
   private awaitProtocol(socket: Socket, wire: Socket, caller: Caller, entered?: TlsDoor): void {
     let first: Buffer = Buffer.alloc(0);
     const timeout = setTimeout(() => socket.destroy(), this.limits.firstBytesMsMax);
@@ -178,7 +180,7 @@ export class GrpcServer {
       const current = this.options.tls?.();
       const door = protocol === "tls" && socket === wire ? current : undefined;
       if (entered !== undefined && entered !== current) {
-        socket.destroy(); // what the caller proved may not hold any more: it can prove it again
+        socket.destroy(); // the credentials changed meanwhile, so the caller must reconnect
       } else if (protocol === "http2") {
         this.attach(new SocketLink(socket, this.open.watch(wire)), wire, caller).onData(first.subarray(PREFACE.length));
       } else if (door !== undefined) {

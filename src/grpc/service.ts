@@ -1,6 +1,6 @@
 /**
- * What a service is to the gRPC layer: handlers by path, and what they may do with a call. Types only.
- * Nothing here knows HTTP/2 frames; nothing here may know keys or ballots.
+ * The gRPC layer's interface to services: handlers by path, and what they may do with a call. Types only. Nothing here knows HTTP/2 frames;
+ * nothing here may know keys or ballots.
  */
 import type { CallCounts } from "./call-counts.js";
 import type { Caller } from "./caller.js";
@@ -8,7 +8,7 @@ import type { GrpcLimits } from "./limits.js";
 import type { Metadata } from "./metadata.js";
 import type { GrpcStatus } from "./status.js";
 
-/** Why a call ended before its handler did: the client took it back, its deadline passed, or its connection is gone. */
+/** Why a call ended before its handler did: the client cancelled it, its deadline passed, or its connection is gone. */
 export type CancelReason = "cancelled" | "deadline" | "disconnected";
 
 /**
@@ -29,7 +29,7 @@ export interface Responder {
   deadlineMs(stream: number): number | undefined;
   /** Calls back once if the call ends before it is answered; never for a call that is gone already. One callback a call. */
   onCancel(stream: number, callback: (reason: CancelReason) => void): void;
-  /** Whether the call waits for its answer: not answered, not taken back, not past its deadline, and its connection there. */
+  /** Whether the call waits for its answer: not answered, not cancelled, not past its deadline, and its connection there. */
   isOpen(stream: number): boolean;
   /** Whether the connection is gone: no answer can reach the client. */
   readonly closed: boolean;
@@ -82,11 +82,11 @@ export interface ServerStream {
 /** Starts one streaming call. Must not throw. */
 export type StreamHandler = (stream: ServerStream) => void;
 
-/** What a server says of requests that no handler has seen, so that nothing came of them. */
+/** The errors for requests that no handler has seen, and that therefore had no effect. */
 export interface Unhandled {
-  /** With every end of a unary call before its request was complete, a deadline and a shutdown included. */
+  /** Sent whenever a unary call ends before its request is complete, including at a deadline or a shutdown. */
   readonly trailers: Metadata;
-  /** Of a unary call's message above `messageBytesMax`: status, not OK, and text for people. */
+  /** The status (not OK) and text for a unary request above `messageBytesMax`. */
   tooLarge(bytes: number, bytesMax: number): { readonly status: GrpcStatus; readonly message: string };
 }
 
@@ -103,8 +103,11 @@ export interface GrpcServices extends Handlers {
   readonly limits?: Partial<GrpcLimits>;
   /** Without it such calls get no trailers, and RESOURCE_EXHAUSTED where they are too large. */
   readonly unhandled?: Unhandled;
-  /** Why `caller` may not make the calls of `path`, or undefined where it may. Asked once a connection and kind of request. Default: all may all. */
+  /**
+   * Why `caller` may not make the calls of `path`, or undefined where it may. Asked once a connection and kind of request. Default:
+   * everything is allowed.
+   */
   readonly bar?: (path: string, caller: Caller) => { readonly status: GrpcStatus; readonly message: string } | undefined;
-  /** What is said, for people, of a call whose path is not among these. Where it is undefined: `no method PATH`. */
+  /** The error text for an unknown path. Default: `no method PATH`. */
   readonly noMethod?: (path: string) => string | undefined;
 }

@@ -25,7 +25,7 @@ export const GRPC_STATUS = {
   UNAUTHENTICATED: 16,
 } as const;
 
-/** One of `GRPC_STATUS` where we say it; a peer may send numbers that are not in the list. */
+/** We send only `GRPC_STATUS` values, but a peer may send others. */
 export type GrpcStatus = number;
 
 const PERCENT = 0x25;

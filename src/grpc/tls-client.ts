@@ -8,7 +8,7 @@ import { handshakeProblem } from "./tls-reasons.js";
 /** A certificate and its private key, as PEM text. */
 export type KeyPair = { readonly cert: string; readonly key: string };
 
-/** How both ends of a connection prove who they are. Plain text where there is none of it. */
+/** How the two ends of a connection authenticate. Without it the connection is plain text. */
 export type Security =
   | { readonly kind: "secret"; readonly secrets: readonly Secret[] }
   | {
@@ -26,7 +26,7 @@ export type Security =
 /** The code of a connection that failed because one side did not accept the proof of the other; the message says why. */
 export const NOT_PROVED = "EPROOF";
 
-/** Node's words for it, which have no code of their own. */
+/** Matches Node's message for this error, which has no code of its own. */
 const CLOSED_EARLY = /disconnected before secure TLS connection/;
 
 export function openSocket(host: string, port: number, security: Security | undefined): Socket {
@@ -73,14 +73,14 @@ function withSecret(host: string, port: number, secrets: readonly Secret[]): Soc
       if (common === undefined) {
         difference = differentSecrets(known ?? "", secrets);
       }
-      const secret = common ?? secrets[0]; // which the server does not know: it refuses, and its log says why
+      const secret = common ?? secrets[0]; // an unknown secret makes the server refuse, and log why
       return secret === undefined ? null : { psk: secret.key, identity: secret.fingerprint };
     },
   });
   return explained(socket, () => difference);
 }
 
-/** `problemOf` tells what an error means where it is about the proofs. It is the first to hear of it: all that listen later read its text. */
+/** Rewrites authentication errors with the text from `problemOf`. It listens first, so all later listeners see that text. */
 function explained(socket: Socket, problemOf: (error: NodeJS.ErrnoException) => string | undefined): Socket {
   return socket.on("error", (error: NodeJS.ErrnoException) => {
     const problem = problemOf(error);

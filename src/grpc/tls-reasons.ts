@@ -28,10 +28,10 @@ const REASONS: Readonly<Record<string, string>> = {
   "tlsv1 alert unknown ca": REJECTED,
   "wrong version number": NO_TLS,
 };
-/** In the message of an error, whatever its code: the one of a failed write is EPROTO. */
+/** Extracts OpenSSL's reason from an error message. The code does not help: for a failed write it is just EPROTO. */
 const SAID_BY_OPENSSL = /SSL routines:[^:]*:([^:]+):/;
 
-/** What is wrong with a certificate, as the end of a sentence that begins with it. */
+/** The problem with a certificate. The text completes a sentence that begins "The certificate". */
 export function certificateFlaw(code: string): string {
   return FLAWS[code] ?? `is not accepted (${code})`;
 }

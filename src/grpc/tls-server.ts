@@ -1,6 +1,6 @@
 /**
- * The TLS half of a port: makes an encrypted connection of one whose first bytes ask for it, and finds out what the caller proved. Which
- * calls that opens is for the services to say. It never changes: new secrets or certificates make a new one.
+ * The TLS side of a port: runs the handshake and determines what the caller proved. The services decide which calls that allows. It is
+ * immutable: new secrets or certificates need a new instance.
  */
 import type { Socket } from "node:net";
 import { createServer, type DetailedPeerCertificate, type Server, type TLSSocket, type TlsOptions } from "node:tls";
@@ -27,7 +27,7 @@ export type TlsServerOptions = {
   readonly onRefused?: ((caller: string, reason: string) => void) | undefined;
 };
 
-/** What the handshake told of a caller. */
+/** The result of the handshake for one caller. */
 type Finding = Pick<Caller, "proof" | "flaw">;
 type Admit = (socket: TLSSocket, finding: Finding) => void;
 

@@ -24,7 +24,7 @@ export class UnaryReplies {
   /** Replies that wait for a window, and the bytes they were counted with. */
   private readonly waiting = new Map<number, WaitingReply>();
   private heldBytes = 0;
-  /** What the peer added to the windows of calls that are not answered yet: rare, so not kept per call. */
+  /** Window updates for calls that are not answered yet. They are rare, so they are not stored per call. */
   private readonly extraCredit = new Map<number, number>();
 
   /** `onDone` is called when a waiting reply has left or was dropped. */
@@ -67,7 +67,7 @@ export class UnaryReplies {
     this.session.writer.headers(stream, trailersOnlyFields(end, httpStatus), true);
   }
 
-  /** The client took back a call: its reply, if it waits, goes nowhere. */
+  /** The client cancelled a call, so its waiting reply is dropped. */
   forget(stream: number): void {
     this.takeCredit(stream);
     const reply = this.waiting.get(stream);
