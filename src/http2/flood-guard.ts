@@ -3,7 +3,7 @@
  * however fast, never empties it, since each call earns more than the frames that go with it.
  */
 
-/** What fills and bounds a budget. */
+/** The parameters of a budget. */
 export interface FloodBudget {
   /** The most that can be saved: what may come in one burst. */
   readonly burst: number;
@@ -15,8 +15,8 @@ export interface FloodBudget {
 /** PING, WINDOW_UPDATE, PRIORITY, empty DATA, unknown frames: one each. SETTINGS: `SETTINGS_COST`. A call may bring a few of them. */
 export const CONTROL_BUDGET: FloodBudget = { burst: 10_000, refillPerSecond: 2000, earnedPerCall: 4 };
 /**
- * Calls under way that end by RST_STREAM, the client's own or one that it provokes (rapid reset, MadeYouReset). A client may take back
- * everything it has open at once, not open and take back for ever.
+ * Calls under way that end by RST_STREAM, the client's own or one that it provokes (rapid reset, MadeYouReset). A client may cancel all its
+ * open calls at once, but not open and cancel calls for ever.
  */
 export const RESET_BUDGET: FloodBudget = { burst: 8192, refillPerSecond: 1000, earnedPerCall: 0 };
 /** A SETTINGS frame walks over every open stream: 100 of them exhaust a full budget. */
@@ -24,7 +24,7 @@ export const SETTINGS_COST = 100;
 /** A header list above the limit is decoded to its end, up to 64 KiB of references to large fields: 100 of them exhaust a full budget. */
 export const OVERSIZED_HEADERS_COST = 100;
 
-/** What is left of the control budget of a connection that nobody trusts: enough to begin, not to flood again. */
+/** The share of the control budget that a distrusted connection gets: enough to start, but not to flood again. */
 export const DISTRUSTED_SHARE = 0.05;
 
 /** The state of one budget of one connection. */

@@ -5,11 +5,11 @@
 import { FRAME_HEADER_BYTES, readU24, readU31 } from "./frames.js";
 import { Gather } from "./gather.js";
 
-/** Who gets the frames. All positions are in `bytes`. */
+/** The receiver of frames. All positions are in `bytes`. */
 export interface FrameSink {
   /** False once nothing more is to be read. */
   readonly reading: boolean;
-  /** Offers a whole frame in place, for a short way; the position after what was taken, or 0 for the long way (`onFrame`). */
+  /** Offers a whole frame in place, as a fast path. Returns the position after the consumed bytes, or 0 for the slow path (`onFrame`). */
   takeAhead(bytes: Buffer, at: number): number;
   onFrame(bytes: Buffer, at: number, length: number): void;
   onOversizedFrame(length: number): void;

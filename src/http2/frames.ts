@@ -2,7 +2,7 @@
  * The numbers of HTTP/2 (RFC 9113) and the reading and writing of its big-endian fields. No state.
  */
 
-/** What a client sends before its first frame. */
+/** The bytes that a client sends before its first frame. */
 export const PREFACE: Uint8Array = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
 export const FRAME_HEADER_BYTES = 9;

@@ -71,7 +71,7 @@ export const STATIC_TABLE: ReadonlyArray<readonly [name: string, value: string]>
 
 /** The size both ends start with (RFC 7541 §4.2, RFC 9113 §6.5.2), and the most we ever use. */
 export const TABLE_BYTES_DEFAULT = 4096;
-/** What an entry costs besides its text (RFC 7541 §4.1). */
+/** The size of an entry besides its text (RFC 7541 §4.1). */
 export const ENTRY_OVERHEAD = 32;
 /** Evicted slots are reclaimed in groups of at least this many. */
 const COMPACT_AFTER = 128;

@@ -1,5 +1,5 @@
 /**
- * What waits to be written to one connection: small things are copied into one buffer, large ones follow by reference, and all leave in one
+ * The pending output of one connection: small pieces are copied into one buffer, large ones follow by reference, and all leave in one
  * write. Must never reorder, and must tell its owner exactly once when it stops being empty.
  */
 
@@ -11,11 +11,11 @@ const BUFFER_BYTES_MAX = 64 * 1024;
 
 const NONE = Buffer.alloc(0);
 
-/** Who is told of an output. */
+/** The callbacks of an output. */
 export interface OutputOwner {
   /** It stopped being empty: it is to be written in this turn of the event loop. */
   wantFlush(): void;
-  /** So many more bytes are held for this connection. Nobody is told when they are let go: who adds up looks again now and then. */
+  /** The connection holds `bytes` more. Releases are not reported: the owner recounts periodically. */
   grew(bytes: number): void;
 }
 

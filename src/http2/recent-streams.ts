@@ -3,7 +3,7 @@
 /** Older ones are forgotten; a frame on them then counts as one on a closed stream. */
 export const RECENT_STREAMS_MAX = 4096;
 
-/** What a set takes for each number. */
+/** The memory that a Set uses per number. */
 const STREAM_BYTES = 40;
 
 /** A bounded set that forgets the oldest. */

@@ -1,6 +1,6 @@
 /**
- * The sending side of flow control (RFC 9113 §5.2): what each stream wants to send, what the peer's windows and our output allow, in turns.
- * Must never send a byte beyond a window, and must never let one stream that cannot go on keep others waiting.
+ * The sending side of flow control (RFC 9113 §5.2): streams take turns to send as much as the peer's windows and our output allow. Must
+ * never send a byte beyond a window, and must never let one stream that cannot go on keep others waiting.
  */
 import { assert, present } from "../base/assert.js";
 import {
@@ -16,7 +16,7 @@ import {
 } from "./frames.js";
 import { type Output, type OutputOwner, REFERENCE_BYTES_MIN } from "./output.js";
 
-/** With this much waiting to be written, DATA stays in its stream's queue: beyond it a slow socket would be fed memory. */
+/** With this much waiting to be written, DATA stays in its stream's queue: otherwise a slow socket's output would keep growing. */
 export const OUTPUT_BYTES_HIGH = 1024 * 1024;
 /** The length prefix of a gRPC message: a flag and four bytes of length. */
 export const MESSAGE_PREFIX_BYTES = 5;
@@ -32,10 +32,10 @@ export function messagePrefix(length: number): Uint8Array {
   return prefix;
 }
 
-/** What one stream has to send. Owned by its call; only a `Sender` changes it. */
+/** The pending data of one stream. Owned by its call; only a `Sender` changes it. */
 export class SendQueue {
   readonly stream: number;
-  /** What the peer lets us send on this stream; may be negative after it shrank its settings. */
+  /** The peer's flow-control window for this stream. It can be negative after the peer shrank its settings. */
   window: number;
   /** Bytes queued. */
   bytes = 0;
@@ -59,7 +59,7 @@ export class SendQueue {
     this.window = window;
   }
 
-  /** `waits`: others are before it, so that it stays for a while. */
+  /** `waits`: other data is ahead of this part, so it will stay queued for a while. */
   push(part: Uint8Array, waits = false): void {
     if (part.length === 0) {
       return;
@@ -125,9 +125,9 @@ export class SendQueue {
 
 /** The sending side of one connection. */
 export class Sender {
-  /** What the peer lets us send on the connection. */
+  /** The peer's flow-control window for the connection. */
   window = WINDOW_DEFAULT;
-  /** What the peer's settings give each new stream. */
+  /** The initial window of each new stream, from the peer's settings. */
   streamWindow = WINDOW_DEFAULT;
   /** The largest DATA frame the peer takes. */
   frameBytesMax = FRAME_BYTES_DEFAULT;
@@ -232,7 +232,7 @@ export class Sender {
     return isFirst && bytes < REFERENCE_BYTES_MIN && this.fits(bytes, queue.window);
   }
 
-  /** The short way of nearly all messages: frame, prefix and message in one piece of the output. */
+  /** The fast path for nearly all messages: frame, prefix and message in one piece of the output. */
   private writeWhole(queue: SendQueue, parts: readonly Uint8Array[], messageBytes: number): void {
     const { output } = this;
     const length = MESSAGE_PREFIX_BYTES + messageBytes;
@@ -277,7 +277,7 @@ export class Sender {
     writeFrameHeader(this.output.bytes, at, { length, type: FRAME.DATA, flags, stream });
   }
 
-  /** After sending: wait for another turn, finish, and tell who was refused that there is room. */
+  /** After sending: requeues the stream or finishes it, and tells a refused sender that there is room. */
   private settle(queue: SendQueue): void {
     if (queue.bytes > 0 && queue.window > 0) {
       this.waiting.add(queue);

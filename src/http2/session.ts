@@ -1,7 +1,7 @@
 /**
  * One HTTP/2 connection, either end: settings, header blocks, windows, PING, GOAWAY and the rules of RFC 9113 that concern the whole
- * connection. Streams are its role's (server or client). Reads bytes and writes bytes; must never touch a socket, a clock or a timer but
- * through its port, and must never throw on what a peer sent: a violation ends the connection with the error code of the RFC.
+ * connection. Its role (server or client) handles the streams. Reads bytes and writes bytes; must never touch a socket, a clock or a timer
+ * but through its port, and must never throw on what a peer sent: a violation ends the connection with the error code of the RFC.
  */
 
 import { CONTROL_BUDGET, DISTRUSTED_SHARE, FloodGuard, OVERSIZED_HEADERS_COST, RESET_BUDGET, SETTINGS_COST } from "./flood-guard.js";
@@ -17,18 +17,18 @@ import { Sender } from "./sender.js";
 export const RECEIVE_FRAME_BYTES_MAX = 1024 * 1024 + 64 * 1024;
 /** The window of each stream that we receive: several batches. */
 export const RECEIVE_STREAM_WINDOW = 4 * 1024 * 1024;
-/** The window of the connection that we receive: never the bound in practice; what we hold is bounded by bytes held, not by it. */
+/** Our receive window for the connection. It never limits in practice: memory is bounded by counting the bytes held. */
 export const RECEIVE_CONNECTION_WINDOW = 1024 * 1024 * 1024;
 /** A header block on the wire, all CONTINUATION frames included. */
 export const HEADER_BLOCK_BYTES_MAX = 64 * 1024;
 /** CONTINUATION frames of one block: empty ones would otherwise never reach the bytes' bound. */
 export const CONTINUATIONS_MAX = 32;
-/** While this much waits to be written we read nothing: answers to control frames are bounded so. Above what the sender fills by itself. */
+/** Reading pauses while this much output is pending, which bounds the replies to control frames. The sender alone stays below it. */
 export const OUTPUT_BYTES_PAUSE = 4 * 1024 * 1024;
 
 const PRIORITY_BYTES = 5;
 
-/** What a session needs of the world. */
+/** The session's interface to its socket, clock and timers. */
 export interface SessionPort extends OutputOwner {
   /** Monotonic milliseconds. */
   now(): number;
@@ -38,7 +38,7 @@ export interface SessionPort extends OutputOwner {
   flooded(): void;
   /** Runs `callback` soon, in a turn of the event loop of its own. */
   defer(callback: () => void): void;
-  /** `onTimer` is wanted at `at` (of `now`), if not before. */
+  /** Requests a call of `onTimer` no later than `at`, on the clock of `now`. */
   wakeAt(at: number): void;
 }
 
@@ -80,18 +80,18 @@ export class Session implements FrameSink {
   readonly decoder: HpackDecoder;
   readonly controlGuard: FloodGuard;
   private readonly resetGuard: FloodGuard;
-  /** What the peer's settings allow us to open at once. */
+  /** The most concurrent streams that the peer's settings allow us. */
   peerStreamsMax = Number.POSITIVE_INFINITY;
-  /** How often the socket brought something: signs of life. */
+  /** The number of chunks received, as a sign of life. */
   chunks = 0;
-  /** The highest stream of the peer that we took up; what GOAWAY tells. */
+  /** The highest stream of the peer that we processed, as reported in GOAWAY. */
   lastProcessed = 0;
   private readonly role: SessionRole;
   private readonly port: SessionPort;
   private readonly frames: FrameReader;
   private receiveWindow = WINDOW_DEFAULT;
   private block: OpenBlock | undefined;
-  /** Bytes of a frame or header block under way, as they were last told. */
+  /** Bytes of a frame or header block under way, as last reported to the port. */
   private partialBytes = 0;
   private settingsSeen = false;
   private over = false;
@@ -160,7 +160,7 @@ export class Session implements FrameSink {
     }
   }
 
-  /** Ends the connection after what waits was written; goodbyes were said. */
+  /** Ends the connection after the pending output is written. GOAWAY was already exchanged. */
   leave(reason: string): void {
     if (!this.over) {
       this.end(reason);
@@ -207,14 +207,14 @@ export class Session implements FrameSink {
     }
   }
 
-  /** Counts a call that the peer took back, or made us take back: for the work that we began they are the same (CVE-2025-8671). */
+  /** Counts a stream that the peer reset, or made us reset. Both waste the work that we started (CVE-2025-8671). */
   spendReset(): void {
     if (!this.resetGuard.spend(1)) {
       this.cutOff("too many calls taken back, broken or above the limit");
     }
   }
 
-  /** The peer comes from where somebody has just flooded: it may have dialled again, so it gets no new budget for that. */
+  /** Withholds the initial budgets, because the peer's origin has just flooded us and may simply have reconnected. */
   distrust(): void {
     this.resetGuard.reduceTo(0);
     this.controlGuard.reduceTo(DISTRUSTED_SHARE);

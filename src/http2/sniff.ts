@@ -1,13 +1,13 @@
-/** Tells from the first bytes of a connection what it speaks. */
+/** Detects a connection's protocol from its first bytes. */
 import { PREFACE } from "./frames.js";
 
-/** "more": so far it could be. */
+/** "more": further bytes are needed to tell. */
 export type Protocol = "http2" | "tls" | "other" | "more";
 
 /** The first byte of every TLS connection: the type of a handshake record. */
 const TLS_HANDSHAKE = 0x16;
 
-/** What `bytes`, the beginning of a connection, are. */
+/** The protocol of a connection that starts with `bytes`. */
 export function sniffProtocol(bytes: Uint8Array): Protocol {
   if (bytes[0] === TLS_HANDSHAKE) {
     return "tls";

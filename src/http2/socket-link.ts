@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import type { Session, SessionPort } from "./session.js";
 
-/** The kernel looks whether a silent peer's machine is still there after this long. */
+/** The kernel checks whether a silent peer's machine is still there after this long. */
 const KEEP_ALIVE_MS = 30_000;
 /** How long a connection that we ended may take to be read to its end and closed by the peer. */
 export const LINGER_MS = 2000;
@@ -16,7 +16,7 @@ export interface LinkEvents {
   onTimer(): void;
 }
 
-/** Who bounds what all connections together cost; see `SessionPort`. */
+/** The callbacks that enforce the limits over all connections; see `SessionPort`. */
 export type LinkWatcher = Pick<SessionPort, "grew" | "flooded">;
 const UNWATCHED: LinkWatcher = { grew: () => {}, flooded: () => {} };
 
@@ -44,7 +44,7 @@ export class SocketLink implements SessionPort {
     let failure = "closed by the other side";
     this.socket.on("data", (chunk: Buffer) => this.onData(chunk));
     this.socket.on("error", (error: NodeJS.ErrnoException) => {
-      failure = error.message || `${error.code}`; // several addresses that failed have no message of their own
+      failure = error.message || `${error.code}`; // an error for several failed addresses has no message
     });
     this.socket.on("close", () => {
       clearTimeout(this.timer);
@@ -62,7 +62,7 @@ export class SocketLink implements SessionPort {
     }
     this.flushWanted = true;
     if (this.flushing) {
-      // What a flush made room for waits for the next turn: a fast reader must not keep us from everybody else.
+      // Output that a flush made room for waits for the next turn, so that a fast reader cannot starve the others.
       setImmediate(() => this.flush());
     } else {
       // After the callback of the event loop that is running now, and so after everything it answers.
@@ -93,7 +93,7 @@ export class SocketLink implements SessionPort {
     if (at < this.timerAt) {
       clearTimeout(this.timer);
       this.timerAt = at;
-      // The calls that wait for it hold the socket; it stays armed after them, and must not hold the process.
+      // The timer stays armed after its calls have ended, so it must not keep the process alive. The socket does that.
       this.timer = setTimeout(() => this.onTimer(), Math.max(1, Math.ceil(at - this.now()))).unref();
     }
   }
@@ -174,7 +174,7 @@ export class SocketLink implements SessionPort {
   private endSocket(): void {
     if (!this.socket.writableEnded) {
       this.socket.end();
-      // What still comes is read and dropped, so that the kernel does not answer it with a reset that outruns our last bytes.
+      // Keep reading and dropping input, or the kernel would answer it with a reset that overtakes our last bytes.
       this.socket.resume();
       setTimeout(() => this.socket.destroy(), LINGER_MS).unref();
     }
