@@ -3,7 +3,7 @@
  * the sum of what was seen; it must never slow a run down.
  */
 
-import { formatDuration } from "../../src/cli/config/quantities.js";
+import { formatDuration } from "../../src/base/quantities.js";
 import type { BatchTotals } from "../batch.js";
 import { FAMILIES } from "./options.js";
 

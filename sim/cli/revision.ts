@@ -1,7 +1,7 @@
 /** Which program ran: the commit where this is a checkout, else the version. */
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { PACKAGE_ROOT, readVersion } from "../../src/cli/package.js";
+import { PACKAGE_ROOT, readVersion } from "../../src/main/package.js";
 
 /** `commit 1a2b3c4d`, `commit 1a2b3c4d with changes`, or `version 0.1.0`. */
 export function describeRevision(): string {

@@ -3,9 +3,9 @@
  * the copy when it is asked for.
  */
 import { pathToFileURL } from "node:url";
+import { nearest } from "../../src/base/suggest.js";
 import { badArgument } from "../../src/cli/errors.js";
-import { PACKAGE_ROOT } from "../../src/cli/package.js";
-import { nearest } from "../../src/cli/suggest.js";
+import { PACKAGE_ROOT } from "../../src/main/package.js";
 import * as real from "../simulator.js";
 
 export type Simulator = typeof real;

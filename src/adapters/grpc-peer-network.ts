@@ -126,9 +126,11 @@ export class GrpcPeerNetwork implements PeerNetwork {
       link.stop();
     }
     this.events = null;
-    await new Promise<void>((resolve) => {
-      this.options.clock.after(FAREWELL_MS, resolve);
-    });
+    if (this.links.size > 0) {
+      await new Promise<void>((resolve) => {
+        this.options.clock.after(FAREWELL_MS, resolve);
+      });
+    }
   }
 
   private refuse(stream: ServerStream, peer: Address | null, reason: string): void {

@@ -5,10 +5,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { asksForTls, parseAddress } from "../base/address.js";
+import { parseDuration } from "../base/quantities.js";
 import { DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS, SynodClient } from "../client/client.js";
 import type { TlsOptions } from "../client/tls-options.js";
 import { clientTls } from "./client-tls.js";
-import { parseDuration } from "./config/quantities.js";
 import { badArgument } from "./errors.js";
 import { type Environment, type Flags, textFlag, variable } from "./flags.js";
 import { operatorSecret } from "./secret.js";

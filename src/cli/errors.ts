@@ -4,6 +4,7 @@
  */
 
 import { StoreError } from "../client/error.js";
+import { SettingError } from "../main/config/raw-settings.js";
 import { asTyped } from "./as-typed.js";
 
 /** Exit statuses, those of etcd's tools where both have the case. Scripts rely on them: never change one. */
@@ -57,6 +58,9 @@ export function toCliError(error: unknown): CliError {
   if (error instanceof CliError) {
     return error;
   }
+  if (error instanceof SettingError) {
+    return badArgument(error.message, error.hint);
+  }
   if (error instanceof StoreError) {
     // Where a server answered, its own sentence says this already.
     const isSilent = error.code === "connection" || error.code === "timeout" || error.code === "cancelled";
@@ -88,7 +92,11 @@ export function renderHint({ hint }: CliError): string {
 
 /** A failure whose cause is neither a person's mistake nor a server's answer: its stack is worth printing. */
 export function isBug(error: unknown): boolean {
-  return !(error instanceof CliError || error instanceof StoreError) && error instanceof Error && !("code" in error);
+  return (
+    !(error instanceof CliError || error instanceof SettingError || error instanceof StoreError) &&
+    error instanceof Error &&
+    !("code" in error)
+  );
 }
 
 function storeExitCode(error: StoreError): number {

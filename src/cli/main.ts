@@ -3,10 +3,10 @@
  * It must import nothing heavy: each command loads what it needs when it runs, so that the command starts fast.
  */
 import { CommanderError } from "commander";
-import { flagOf, SETTINGS } from "./config/settings.js";
+import { nearest } from "../base/suggest.js";
+import { flagOf, SETTINGS } from "../main/config/settings.js";
 import { badArgument, type CliError, EXIT, isBug, renderError, toCliError } from "./errors.js";
 import { insistOnCommand, makeProgram } from "./program.js";
-import { nearest } from "./suggest.js";
 
 /** Runs the command line `argv` (as in process.argv) and ends the process. */
 export async function main(argv: readonly string[]): Promise<void> {

@@ -3,14 +3,14 @@
  * It must never import a command's code at the top.
  */
 import { Command, Option } from "commander";
+import { nearest } from "../base/suggest.js";
+import { flagOf, SETTINGS } from "../main/config/settings.js";
+import { readVersion } from "../main/package.js";
 import { asTyped } from "./as-typed.js";
 import { addClientFlags, addProofFlags } from "./client-flags.js";
-import { flagOf, SETTINGS } from "./config/settings.js";
 import { badArgument } from "./errors.js";
 import type { Flags } from "./flags.js";
-import { readVersion } from "./package.js";
 import { addStoreCommands } from "./store/program.js";
-import { nearest } from "./suggest.js";
 
 const EXAMPLES = `
 Start here:

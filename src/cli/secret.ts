@@ -1,18 +1,11 @@
 /** Where the secret of a cluster comes from on this machine: for servers, and for commands that prove themselves to them. */
 import { readFileSync } from "node:fs";
-import { homedir } from "node:os";
-import { join } from "node:path";
-import { isOpenToOthers } from "../main/secret-file.js";
+import { isOpenToOthers, usualSecretFile } from "../main/secret-file.js";
 import { badArgument } from "./errors.js";
 import { type Environment, type Flags, textFlag, variable } from "./flags.js";
 
 /** The variable that holds the secret itself, in place of a file. */
 export const SECRET_VARIABLE = "SYNOD_SECRET";
-
-/** The file that all servers and commands of one user share without being told. */
-export function usualSecretFile(): string {
-  return join(homedir(), ".synod_secret");
-}
 
 /**
  * The text of the secret for a command that operates servers: of --secret-file, SYNOD_SECRET, SYNOD_SECRET_FILE, or the usual file. Undefined

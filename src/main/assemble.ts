@@ -1,9 +1,9 @@
 /**
- * One server of this process put together: sockets, peers, services and logs around the server layer, and how all of it ends.
- * This is where adapters are picked; nothing is decided here that a test of the layers below could not see.
+ * Puts one server together: sockets, peers and services around the server layer. `synod server` and embedded servers share it.
+ * It must never handle a signal, end the process, or make a decision that tests of the layers below cannot see.
  */
 import { GrpcPeerNetwork } from "../adapters/grpc-peer-network.js";
-import type { NodeClock } from "../adapters/node-clock.js";
+import { NodeClock } from "../adapters/node-clock.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import { PEER_MESSAGE_BYTES_MAX } from "../adapters/peer-link.js";
 import { Gateway } from "../api/http/gateway.js";
@@ -13,97 +13,145 @@ import { splitAddress } from "../base/address.js";
 import { connect } from "../grpc/client.js";
 import type { Pressure } from "../grpc/connections.js";
 import { GrpcServer } from "../grpc/server.js";
-import type { KvStore, Restore } from "../kv/kv-store.js";
+import type { KvStore } from "../kv/kv-store.js";
 import { Store } from "../kv/store.js";
-import type { Durable } from "../paxos/terms/record.js";
-import type { RunningServer, ServerConfig } from "../server/config.js";
+import { address } from "../paxos/terms/ids.js";
+import type { ServerConfig } from "../server/config.js";
 import { EXIT_STATUS } from "../server/lifecycle/exit-status.js";
+import { until } from "../server/lifecycle/waiting.js";
 import type { Logger } from "../server/logger.js";
 import { Server } from "../server/server.js";
-import type { ServerStorage } from "../server/storage-port.js";
 import { loadStore } from "../server/upkeep/load-store.js";
-import type { Doors, Ports } from "./doors.js";
+import type { Storage } from "../storage/storage.js";
+import { checkOwner, type Disk } from "./disk.js";
+import { type Doors, exposureOf, type Ports } from "./doors.js";
 import type { Overseer } from "./overseer.js";
+import { WEB_FOLDER } from "./package.js";
 
 /** How long one server waits for another's answer to a unary call. */
 const PEER_CALL_MS = 5000;
 
+/** The parts that differ between `synod server` and an embedded server. */
 export type Parts = {
   readonly config: ServerConfig;
   readonly log: Logger;
-  readonly clock: NodeClock;
-  readonly storage: ServerStorage;
-  readonly durable: Durable;
+  readonly disk: Disk;
   readonly doors: Doors;
-  readonly webFolder: string;
   /** The `synod up` that started this process, if one did. */
-  readonly overseer: Overseer | null;
-  /** The server exists: what fails from now on ends it. */
-  readonly onServer: (server: Server) => void;
+  readonly overseer?: Overseer | null;
+  /** Called just before the ports are bound. */
+  readonly beforeListen?: () => void;
+  /** Called if the disk hangs, so that the server cannot close its files. */
+  readonly onStuck?: () => void;
 };
 
-/** Starts the server and resolves once both ports listen. Rejects with the system's error where one cannot; the storage is closed then. */
+/** How a server ended: its exit status, and the reason unless it was stopped in good order. */
+export type Ending = { readonly status: number; readonly failure: Error | null };
+
+/** A server that listens on both ports. */
+export type RunningServer = {
+  /** Begins to hand over, drain, sync and close. Calling it again changes nothing. */
+  stop(): void;
+  /** Ends the server at once because of a bug. */
+  fail(error: unknown): void;
+  /** Reads the secret and the certificates again now, without waiting for the server to notice a change of their files. */
+  reload(): void;
+  /** Resolves when the server knows a coordinator, has ended, or has waited as long as a request would. */
+  awaitCoordinator(): Promise<void>;
+  /** Resolves when nothing of the server is left. Never rejects. */
+  readonly closed: Promise<Ending>;
+};
+
+/** Starts the server and resolves once both ports listen. Closes the disk before it rejects. */
 export async function assemble(parts: Parts): Promise<RunningServer> {
-  const { config, log, clock, storage, durable, doors, overseer } = parts;
-  let ended: (status: number) => void = () => {};
-  const closed = new Promise<number>((resolve) => {
+  const { config, log, disk, doors, overseer } = parts;
+  const store = await recoverStore(parts);
+  let ended: (ending: Ending) => void = () => {};
+  const closed = new Promise<Ending>((resolve) => {
     ended = resolve;
   });
-  const restore = (): Restore => Store.restore();
-  const store = await stateOf(storage, durable, restore);
+  const clock = new NodeClock();
   const network = new GrpcPeerNetwork({ connect, security: () => doors.security, clock, suspectMs: config.suspectMs });
   const server = new Server({
     config,
     clock,
     random: new NodeRandom(),
     network: overseer?.networkOver(network) ?? network,
-    storage,
+    storage: disk.storage,
     log,
     trace: null,
-    durable,
+    durable: disk.storage.durable,
     store,
-    restore,
+    restore: Store.restore,
     onLeaving: () => void ports.client.drain(config.drainMs),
-    onStuck: endByForce,
+    onStuck: parts.onStuck ?? (() => shut(EXIT_STATUS.storage, new Error(`The disk of ${config.dataDir} hangs: its files stay open.`))),
     onFatal: (status) => shut(status),
   });
   const ports = portsOf(parts, server, network);
-  const onBug = (error: unknown): void => server.fatal(error);
-  const shut = (status: number): void => {
+  const shut = (status: number, failure = server.life.failure): void => {
     doors.close();
     ports.client.close();
     ports.paxos.close();
-    process.removeListener("uncaughtException", onBug);
-    ended(status);
+    ended({ status, failure });
   };
   try {
-    await ports.client.listen(config.clientListen.host, config.clientListen.port);
-    // Last, and the server starts in the same turn of the event loop: no Hello finds nobody who hears it.
-    await ports.paxos.listen(config.paxosListen.host, config.paxosListen.port);
+    await listen(parts, ports);
   } catch (error) {
     shut(EXIT_STATUS.startup);
     await server.end("This server could not start.");
     throw error;
   }
   doors.guard(ports, network);
-  process.on("uncaughtException", onBug);
-  parts.onServer(server);
-  const { clientAddress, paxosAddress } = config;
-  const where = { client: clientAddress, paxos: paxosAddress, connectionsMax: config.maxConnections };
-  log.log("info", "listening", `Clients connect to ${clientAddress}, servers to ${paxosAddress}.`, where);
+  disk.onFailure((failure) => server.fatal(failure));
   await server.start();
-  const stop = once(async () => {
-    log.log("info", "stopping", "The server hands over, ends its requests, and stops.");
-    const drained = ports.client.drain(config.drainMs);
-    await server.stop();
-    await drained;
-    log.log("info", "stopped", "The server has stopped; its data is kept.");
-    shut(EXIT_STATUS.ok);
-  });
-  return { stop, reload: () => doors.reload(), closed };
+  return {
+    stop: () => void stop(parts, { server, ports, shut }),
+    fail: (error) => server.fatal(error),
+    reload: () => doors.reload(),
+    awaitCoordinator: () => awaitCoordinator(server, clock, config),
+    closed,
+  };
 }
 
-function portsOf({ config, doors, log, overseer, webFolder }: Parts, server: Server, network: GrpcPeerNetwork): Ports {
+async function listen({ config, log, beforeListen }: Parts, ports: Ports): Promise<void> {
+  const { clientListen, paxosListen, clientAddress, paxosAddress } = config;
+  beforeListen?.();
+  await ports.client.listen(clientListen.host, clientListen.port);
+  // This port opens last, and the server starts in the same turn of the event loop, so it misses no Hello.
+  await ports.paxos.listen(paxosListen.host, paxosListen.port);
+  const where = { client: clientAddress, paxos: paxosAddress, connectionsMax: config.maxConnections };
+  log.log("info", "listening", `Clients connect to ${clientAddress}, servers to ${paxosAddress}.`, where);
+}
+
+function awaitCoordinator(server: Server, clock: NodeClock, { replicas, paxosAddress, requestTimeoutMs }: ServerConfig): Promise<void> {
+  if (replicas.length === 1) {
+    server.elect(address(paxosAddress)); // saves the wait for the first tick, which would double the time of a start
+  }
+  return until(clock, () => server.coordinator !== null || server.life.phase === "ended", requestTimeoutMs);
+}
+
+type Started = { readonly server: Server; readonly ports: Ports; readonly shut: (status: number, failure?: Error) => void };
+
+/** A server that fails before or during the stop is shut by that failure, with its exit status. */
+async function stop({ config, log }: Parts, { server, ports, shut }: Started): Promise<void> {
+  if (server.life.phase !== "running") {
+    return;
+  }
+  log.log("info", "stopping", "The server hands over, ends its requests, and stops.");
+  try {
+    await Promise.all([ports.client.drain(config.drainMs), server.stop()]);
+  } catch (cause) {
+    const failure = new Error(`The server did not stop cleanly: ${String(cause)}`, { cause });
+    log.log("fatal", "close-failed", failure.message);
+    return shut(EXIT_STATUS.storage, failure);
+  }
+  if (server.life.failure === null) {
+    log.log("info", "stopped", "The server has stopped; its data is kept.");
+    shut(EXIT_STATUS.ok);
+  }
+}
+
+function portsOf({ config, doors, log, overseer }: Parts, server: Server, network: GrpcPeerNetwork): Ports {
   const services = {
     server,
     config,
@@ -123,7 +171,7 @@ function portsOf({ config, doors, log, overseer, webFolder }: Parts, server: Ser
     peers: network.traffic,
   }));
   const pages = new Map([["/metrics", metrics]]);
-  const { take } = new Gateway({ services: forClients, server, config, webFolder, pages, secrets: () => doors.secrets });
+  const { take } = new Gateway({ services: forClients, server, config, webFolder: WEB_FOLDER, pages, secrets: () => doors.secrets });
   const client = new GrpcServer({ ...forClients, onOtherProtocol: take, tls: () => doors.client, onPressure: tell("my_addr") });
   return {
     client,
@@ -147,17 +195,44 @@ function pressureText(port: string, { idleEnded, refused, heaviestEnded }: Press
   return `Too many or too heavy connections on ${port}: ${parts.filter((part) => part !== "").join("; ")}.`;
 }
 
-/** The state machine as the newest snapshot left it; what the log has beyond is applied by the replica. */
-async function stateOf(storage: ServerStorage, { snapshot }: Durable, restore: () => Restore): Promise<KvStore> {
-  if (snapshot === null) {
-    return Store.empty();
-  }
+/** The state machine as the newest snapshot left it. The replica applies the rest of the log. */
+async function recoverStore({ config, disk, log }: Parts): Promise<KvStore> {
+  const { storage } = disk;
+  const { snapshot } = storage.durable;
   try {
-    return await loadStore(storage.snapshots, snapshot, restore());
+    checkOwner(disk, config);
+    introduce(config, storage, log);
+    return snapshot === null ? Store.empty() : await loadStore(storage.snapshots, snapshot, Store.restore());
   } catch (error) {
     await storage.close();
     throw error;
   }
+}
+
+/** Logs the state that the server starts with, and any warnings. */
+function introduce(config: ServerConfig, storage: Storage, log: Logger): void {
+  const { durable, isNew } = storage;
+  if (isNew) {
+    // Only the log says so: a server that joins the founding is well, and one that lost its disk is told so by the others (`blocked`).
+    log.log("warn", "empty-data-directory", `This server starts with an empty data directory: ${config.dataDir}.`);
+  }
+  for (const text of config.warnings) {
+    log.log("warn", "configuration", text);
+  }
+  for (const text of storage.warnings) {
+    log.log("warn", "recovery", text);
+  }
+  const exposure = exposureOf(config);
+  if (exposure !== null) {
+    log.log("warn", "open-to-all", exposure);
+  }
+  const snapshot = durable.snapshot?.index ?? 0;
+  log.log("info", "starting", `Synod ${config.version} starts on ${config.dataDir}.`, {
+    boot: durable.boot,
+    replica: durable.replica,
+    snapshot,
+    entries: durable.accepted.size + durable.learned.size,
+  });
 }
 
 /** Makes one unary call over a connection of its own: for what people ask by hand, never for the hot path. */
@@ -169,19 +244,5 @@ function callsUnder(doors: Doors): ServicesOptions["call"] {
     const reply = await channel.unary(path, message, { timeoutMs: PEER_CALL_MS, metadata });
     channel.close();
     return reply;
-  };
-}
-
-/** An exit waits for the threads that Node gave to the disk; behind one that hangs there it would wait as long. */
-function endByForce(): void {
-  process.kill(process.pid, "SIGKILL");
-}
-
-/** `work`, begun by the first call; every call gets its end. */
-function once(work: () => Promise<void>): () => Promise<void> {
-  let running: Promise<void> | null = null;
-  return () => {
-    running ??= work();
-    return running;
   };
 }

@@ -3,6 +3,8 @@
  * Must never write over a file, nor go on with one that other users may read.
  */
 import { linkSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
 import { parseSecrets, SECRET_BYTES, type Secret } from "../grpc/secret.js";
 import { StorageFailure } from "../storage/storage-failure.js";
 
@@ -11,6 +13,11 @@ const OTHERS = 0o007;
 const NAME_BYTES = 8;
 const NOTE =
   "# The secret that the Synod servers of a cluster share. Copy this file to the other machines of the cluster, and keep it from all others.\n";
+
+/** The file that all servers and commands of one user share without being told. */
+export function usualSecretFile(): string {
+  return join(homedir(), ".synod_secret");
+}
 
 /** The secrets in `path`. Throws StorageFailure. */
 export function readSecretFile(path: string): readonly Secret[] {

@@ -186,13 +186,3 @@ export type ServerConfig = {
   /** How long a graceful stop waits for running requests. Milliseconds, 0 to 600,000, default 5,000. */
   readonly drainMs: number;
 };
-
-/** A running server, as the command line gets it. */
-export type RunningServer = {
-  /** Hands over, drains, syncs and closes; resolves when nothing of the server is left. Calling it again changes nothing. */
-  stop(): Promise<void>;
-  /** Reads the secret and the certificates again now, as the server does by itself some moments after their files have changed. */
-  reload(): void;
-  /** The exit status, once the server has ended: by `stop` (0) or by a failure of its own (never rejects; the log says why). */
-  readonly closed: Promise<number>;
-};

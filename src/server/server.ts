@@ -74,7 +74,7 @@ export class Server {
   readonly leases: Leases;
   private readonly options: Omit<ServerOptions, "store">;
   private readonly startedAt: number;
-  private readonly life: Lifecycle;
+  readonly life: Lifecycle;
   private readonly arena = new Arena();
   private readonly driver: ReplicaDriver;
   private readonly meter: RequestMeter;
@@ -233,7 +233,7 @@ export class Server {
         return this.onQuarantined(effect.text);
       case "halt":
         this.options.log.log("fatal", "halted", effect.text);
-        return void this.departure.halt();
+        return void this.departure.halt(effect.text);
       default:
         unreachable(effect);
     }

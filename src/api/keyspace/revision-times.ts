@@ -48,8 +48,8 @@ export class RevisionTimes {
   }
 }
 
-/** Takes notes of `server` while the process runs, except while it is behind the others: then it learns of writes too late. */
-export function noteTimes(server: Pick<Server, "replicaStatus" | "store">): RevisionTimes {
+/** Takes notes of `server` until it ends, except while it is behind the others: then it learns of writes too late. */
+export function noteTimes(server: Pick<Server, "life" | "replicaStatus" | "store">): RevisionTimes {
   const times = new RevisionTimes();
   const look = (): void => {
     const { coordinator, highestKnownDecided } = server.replicaStatus();
@@ -57,6 +57,6 @@ export function noteTimes(server: Pick<Server, "replicaStatus" | "store">): Revi
       times.note(server.store.revision, Date.now());
     }
   };
-  setInterval(look, NOTE_EVERY_MS).unref();
+  const timer = setInterval(() => (server.life.phase === "ended" ? clearInterval(timer) : look()), NOTE_EVERY_MS).unref();
   return times;
 }

@@ -1,10 +1,12 @@
 /** `synod config show`: every setting, its value and where the value comes from. It must never start anything. */
+
+import { SettingError } from "../../main/config/raw-settings.js";
+import { meaningOf, resolveServerConfig, type ShownSetting, showSettings } from "../../main/config/server-config.js";
+import { readVersion } from "../../main/package.js";
 import { readSources } from "../config/read-sources.js";
-import { meaningOf, resolveServerConfig, type ShownSetting, showSettings } from "../config/server-config.js";
 import { quoteText } from "../config/text-format.js";
-import { badArgument, CliError, EXIT } from "../errors.js";
+import { badArgument, EXIT } from "../errors.js";
 import { type Flags, textFlag } from "../flags.js";
-import { readVersion } from "../package.js";
 import { renderTable } from "../views/table.js";
 
 /** Prints the settings; where a server could not start with them it says why, and the status is 128. */
@@ -26,7 +28,7 @@ function resolve(sources: ReturnType<typeof readSources>) {
   try {
     return resolveServerConfig({ ...sources, version: readVersion(), workingDir: process.cwd() });
   } catch (error) {
-    if (error instanceof CliError) {
+    if (error instanceof SettingError) {
       throw badArgument(`a server would not start with this: ${error.message}`, error.hint);
     }
     throw error;

@@ -4,16 +4,14 @@
  * closed, and stops it too; a server without a terminal reads its secret and certificates again.
  */
 import { joinAddress } from "../../base/address.js";
-import type { RunningServer, ServerConfig } from "../../server/config.js";
+import { resolveServerConfig } from "../../main/config/server-config.js";
+import { readVersion } from "../../main/package.js";
+import type { ServerConfig } from "../../server/config.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
 import { readSources } from "../config/read-sources.js";
-import { resolveServerConfig } from "../config/server-config.js";
-import { CliError, EXIT } from "../errors.js";
+import { CliError } from "../errors.js";
 import type { Flags } from "../flags.js";
-import { readVersion, WEB_FOLDER } from "../package.js";
 import { storageError } from "../storage-error.js";
-
-type RunServer = (config: ServerConfig, webFolder: string) => Promise<RunningServer>;
 
 /** The status of a process that a signal ended, as shells count: 128 and the signal's number. */
 const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
@@ -22,22 +20,19 @@ const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 export async function runServerCommand(text: string | undefined, flags: Flags): Promise<number> {
   const { config } = resolveServerConfig({ ...readSources(text, flags), version: readVersion(), workingDir: process.cwd() });
   const { runServer } = await import("../../main/main.js");
-  const server = await start(runServer, config);
+  const server = await runServer(config).catch((error: unknown) => Promise.reject(startFailure(error, config)));
   let stopping = false;
   const onSignal = (signal: keyof typeof SIGNAL_STATUS): void => {
     if (stopping) {
       process.exit(SIGNAL_STATUS[signal]);
     }
     stopping = true;
-    server.stop().catch((error: unknown) => {
-      process.stderr.write(`Error: the server did not stop cleanly: ${error instanceof Error ? error.message : String(error)}\n`);
-      process.exit(EXIT.error);
-    });
+    server.stop();
   };
   process.on("SIGINT", onSignal);
   process.on("SIGTERM", onSignal);
   process.on("SIGHUP", isOnTerminal() ? onSignal : () => server.reload());
-  return server.closed;
+  return (await server.closed).status;
 }
 
 /** Asked at the start: a terminal that is closed is a terminal no more. */
@@ -60,14 +55,6 @@ function hostSettingOf(error: unknown, { clientListen, paxosListen }: ServerConf
     (name) => name !== null,
   );
   return `${names.length === 0 ? "an address" : names.join(" and ")} '${String(host)}'`;
-}
-
-async function start(runServer: RunServer, config: ServerConfig): Promise<RunningServer> {
-  try {
-    return await runServer(config, WEB_FOLDER);
-  } catch (error) {
-    throw startFailure(error, config);
-  }
 }
 
 /** A start that failed, in words that name the setting to change. */

@@ -5,11 +5,11 @@ import assert from "node:assert/strict";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { showSettings } from "../../main/config/server-config.js";
 import { renderShown } from "../commands/config-show.js";
 import { startFailure } from "../commands/server.js";
 import { CliError } from "../errors.js";
 import { readSources } from "./read-sources.js";
-import { showSettings } from "./server-config.js";
 import { refusal, resolve, THREE, temporaryFile } from "./testing/resolve.js";
 
 test("the secret is a file, or SYNOD_SECRET unless a stronger layer names a file", () => {

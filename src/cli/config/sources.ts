@@ -2,26 +2,13 @@
  * Where settings come from: flags, the argument in text format, the environment, a configuration file. Reads each into values
  * that remember their origin. It must never decide whether a value is allowed; server-config.ts does, after the layers are merged.
  */
+
+import { nearest } from "../../base/suggest.js";
+import type { Layer, Origin, RawSettings, RawValue } from "../../main/config/raw-settings.js";
+import { flagOf, optionOf, SETTING_NAMES, SETTINGS, type Setting, settingNamed, variableOf } from "../../main/config/settings.js";
 import { badArgument, type CliError } from "../errors.js";
 import { SECRET_VARIABLE } from "../secret.js";
-import { nearest } from "../suggest.js";
-import { flagOf, SETTING_NAMES, SETTINGS, type Setting, settingNamed, variableOf } from "./settings.js";
 import { parseTextFormat, type TextField, TextFormatError, type TextValue } from "./text-format.js";
-
-/** The layers, the strongest first. A flag beats the argument; both beat the environment; then the file; then the default. */
-export type Layer = "flag" | "argument" | "environment" | "file" | "default";
-
-export type Origin = {
-  readonly layer: Layer;
-  /** For a person: `--fail-rate`, `argument 1:30`, `SYNOD_FAIL_RATE`, `synod.conf 3:1`. */
-  readonly where: string;
-};
-
-/** A value as written, before it is known to be allowed. */
-export type RawValue = { readonly value: string | number; readonly isQuoted: boolean; readonly origin: Origin };
-
-/** What one layer says: for each setting its values, in order. */
-export type RawSettings = ReadonlyMap<string, readonly RawValue[]>;
 
 /** Variables that are the command's own and no settings of a server. */
 const OTHER_VARIABLES: readonly string[] = [
@@ -95,7 +82,7 @@ export function fromEnvironment(environment: Readonly<Record<string, string | un
 export function fromFlags(flags: Readonly<Record<string, unknown>>): RawSettings {
   const settings = new Map<string, RawValue[]>();
   for (const setting of SETTINGS) {
-    const given = flags[setting.name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())];
+    const given = flags[optionOf(setting)];
     const texts = Array.isArray(given) ? given.map(String) : typeof given === "string" ? [given] : [];
     const origin: Origin = { layer: "flag", where: flagOf(setting) };
     const values = texts.flatMap((text) => split(setting, text, origin));

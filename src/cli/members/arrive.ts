@@ -3,10 +3,10 @@
  * its place itself, since the cluster knows a disk and not a name; nothing is written for a server that never comes.
  */
 import { parseAddress } from "../../base/address.js";
+import { formatDuration } from "../../base/quantities.js";
 import { type Member, type StatusResponse, StoreError } from "../../client/index.js";
 import { joinCommand } from "../../operator/join-command.js";
 import { membersOf, newestAt } from "../../operator/members.js";
-import { formatDuration } from "../config/quantities.js";
 import { CliError, EXIT } from "../errors.js";
 import type { Operator } from "./operator.js";
 

@@ -4,9 +4,9 @@
  */
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { resolveServerConfig } from "../../main/config/server-config.js";
+import { readVersion } from "../../main/package.js";
 import { readSources } from "../config/read-sources.js";
-import { resolveServerConfig } from "../config/server-config.js";
-import { readVersion } from "../package.js";
 import { storageError } from "../storage-error.js";
 import type { UpPlan } from "./plan.js";
 

@@ -7,7 +7,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { resolveServerConfig } from "../config/server-config.js";
+import { resolveServerConfig } from "../../main/config/server-config.js";
 import { fromText } from "../config/sources.js";
 import { CliError } from "../errors.js";
 import { describeFailedStart, describeReturn } from "./cluster.js";

@@ -1,10 +1,11 @@
 /** How `synod status` looks: a table, two of half the width or blocks where the terminal is narrow, comma-separated lines, or JSON. It must never judge. */
+
+import { formatBytes, formatDuration } from "../../base/quantities.js";
 import type { StatusResponse } from "../../client/index.js";
 import type { ServerRow } from "../../operator/gather.js";
 import type { Health } from "../../operator/health.js";
 import { explain } from "../../operator/verdict.js";
 import { asTyped } from "../as-typed.js";
-import { formatBytes, formatDuration } from "../config/quantities.js";
 import { type Paint, renderTable, width } from "./table.js";
 
 export type StatusView = {

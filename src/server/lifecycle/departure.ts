@@ -57,9 +57,9 @@ export class Departure {
   }
 
   /** Ends for good, once the requests under way are answered. */
-  async halt(): Promise<void> {
+  async halt(reason: string): Promise<void> {
     await this.drain();
-    this.options.life.halt(EXIT_STATUS.halted);
+    this.options.life.halt(EXIT_STATUS.halted, new Error(reason));
   }
 
   /** The server that breaks ties in an even set of voters must not take the quorum with it (PROTOCOL §2.5); given up after TIE_BREAK_MS. */

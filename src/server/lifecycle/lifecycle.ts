@@ -29,6 +29,8 @@ export type LifecycleOptions = {
 };
 
 export class Lifecycle {
+  /** The reason why the server ended by itself; null if it did not. */
+  failure: Error | null = null;
   private readonly options: LifecycleOptions;
   private current: Phase = "starting";
   /** Why no request is taken although the server runs; null while they are. */
@@ -127,15 +129,16 @@ export class Lifecycle {
       }
     }
     if (isStorage) {
-      this.halt(EXIT_STATUS.storage, `The disk of this server failed, so it stops. ${error.message}`);
+      this.halt(EXIT_STATUS.storage, error, `The disk of this server failed, so it stops. ${error.message}`);
     } else {
-      this.halt(EXIT_STATUS.bug);
+      this.halt(EXIT_STATUS.bug, error instanceof Error ? error : new Error(text));
     }
   }
 
   /** Ends the server with an exit status of its own; the reason was logged. `why` is for the clients whose requests end with it. */
-  halt(status: number, why = "This server stopped on a failure of its own."): void {
+  halt(status: number, failure: Error, why = "This server stopped on a failure of its own."): void {
     const { log, onFatal } = this.options;
+    this.failure ??= failure;
     this.end(why)
       .catch((error: unknown) => log.log("error", "close-failed", `Closing failed as well: ${String(error)}`))
       .then(() => onFatal(status));

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CliError } from "../../errors.js";
+import { resolveServerConfig } from "../../../main/config/server-config.js";
+import { toCliError } from "../../errors.js";
 import type { Environment, Flags } from "../../flags.js";
 import { readSources } from "../read-sources.js";
-import { resolveServerConfig } from "../server-config.js";
 
 export type Input = { readonly text?: string; readonly flags?: Flags; readonly env?: Environment; readonly openFiles?: number };
 
@@ -17,9 +17,9 @@ export function resolve({ text, flags = {}, env = {}, openFiles = 100_000 }: Inp
 export function refusal(input: Input): string {
   try {
     resolve(input);
-  } catch (error) {
-    assert.ok(error instanceof CliError, String(error));
-    assert.equal(error.exitCode, 128);
+  } catch (thrown) {
+    const error = toCliError(thrown);
+    assert.equal(error.exitCode, 128, String(thrown));
     return `${error.message} | ${error.hint}`;
   }
   return assert.fail("it was taken");

@@ -3,16 +3,14 @@
  * A mistake names the field, where it stands, its value and what is allowed. It must never start or touch anything.
  */
 import { resolve } from "node:path";
-import { z } from "zod";
 import { parseAddress } from "../../base/address.js";
-import { type CertificateFiles, LIMITS, LOG_FORMATS, LOG_LEVELS, PLAIN_TEXT, type ServerConfig } from "../../server/config.js";
-import { badArgument } from "../errors.js";
-import { usualSecretFile } from "../secret.js";
+import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.js";
+import type { CertificateFiles, LIMITS, PLAIN_TEXT, ServerConfig } from "../../server/config.js";
+import { usualSecretFile } from "../secret-file.js";
 import { connectionsWithin } from "./open-files.js";
-import { formatBytes, formatDuration, parseBytes, parseDuration } from "./quantities.js";
+import { type Origin, type RawSettings, type RawValue, SettingError } from "./raw-settings.js";
 import { serverAddresses } from "./server-addresses.js";
 import { allowedFor, SETTINGS, type Setting } from "./settings.js";
-import type { Origin, RawSettings, RawValue } from "./sources.js";
 
 /** One line of `synod config show`. */
 export type ShownSetting = {
@@ -42,46 +40,13 @@ export type ShowOptions = Pick<ResolveOptions, "layers" | "workingDir" | "openFi
 const DEFAULT_ORIGIN: Origin = { layer: "default", where: "default" };
 const DATA_DIR_PARENT = "synod-data";
 
-function whole(key: keyof typeof LIMITS) {
-  return z.number().int().min(LIMITS[key].min).max(LIMITS[key].max).default(LIMITS[key].default);
-}
+/** The settings that are one number or one word. */
+type Scalars = Pick<ServerConfig, keyof typeof LIMITS | "logLevel" | "logFormat"> & {
+  readonly electable: "true" | "false";
+  readonly plainText: (typeof PLAIN_TEXT)[number];
+};
 
-/** Everything but the addresses and the data directory, whose rules look at more than one value. */
-const SCALARS = z.strictObject({
-  failRate: z.number().min(LIMITS.failRate.min).lt(LIMITS.failRate.max).default(LIMITS.failRate.default),
-  logLevel: z.enum(LOG_LEVELS).default("info"),
-  logFormat: z.enum(LOG_FORMATS).default("auto"),
-  pingMs: whole("pingMs"),
-  grantMs: whole("grantMs"),
-  suspectMs: whole("suspectMs"),
-  requestTimeoutMs: whole("requestTimeoutMs"),
-  maxKeyBytes: whole("maxKeyBytes"),
-  maxRequestBytes: whole("maxRequestBytes"),
-  batchMaxBytes: whole("batchMaxBytes"),
-  batchMaxCommands: whole("batchMaxCommands"),
-  windowSlots: whole("windowSlots"),
-  windowBytes: whole("windowBytes"),
-  quotaBytes: whole("quotaBytes"),
-  historyMaxAgeMs: whole("historyMaxAgeMs"),
-  historyMaxBytes: whole("historyMaxBytes"),
-  segmentBytes: whole("segmentBytes"),
-  snapshotEverySlots: whole("snapshotEverySlots"),
-  snapshotEveryBytes: whole("snapshotEveryBytes"),
-  keepSlots: whole("keepSlots"),
-  keepBytes: whole("keepBytes"),
-  maxConnections: whole("maxConnections"),
-  idleTimeoutMs: whole("idleTimeoutMs"),
-  removeAfterMs: whole("removeAfterMs"),
-  stableMs: whole("stableMs"),
-  minVoters: whole("minVoters"),
-  electable: z.enum(["true", "false"]).default("true"),
-  plainText: z.enum(PLAIN_TEXT).default("auto"),
-  drainMs: whole("drainMs"),
-});
-
-type Scalars = z.infer<typeof SCALARS>;
-
-/** The configuration that `layers` come to. Throws `CliError` with status 128. */
+/** The configuration that `layers` come to. Throws `SettingError`. */
 export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
   const merged = merge(options.layers);
   const scalars = checkScalars(merged, options.openFiles);
@@ -149,24 +114,27 @@ function merge(layers: readonly RawSettings[]): RawSettings {
 }
 
 function checkScalars(merged: RawSettings, openFiles = Number.POSITIVE_INFINITY): Scalars {
-  const plain: Record<string, unknown> = {};
-  for (const setting of SETTINGS) {
+  const entries = SETTINGS.filter((setting) => setting.default !== undefined).map((setting) => {
     const raw = merged.get(setting.name)?.[0];
-    if (raw !== undefined && (setting.limit !== undefined || setting.kind === "choice")) {
-      plain[setting.key] = converted(setting, raw);
-    }
+    return [setting.key, raw === undefined ? setting.default : checked(setting, raw)];
+  });
+  const scalars = Object.fromEntries(entries) as Scalars;
+  return { ...scalars, maxConnections: Math.min(scalars.maxConnections, connectionsWithin(openFiles)) };
+}
+
+function checked(setting: Setting, raw: RawValue): string | number {
+  const value = converted(setting, raw);
+  if (!isAllowed(setting, value)) {
+    throw notAllowed(setting, raw);
   }
-  const result = SCALARS.safeParse(plain);
-  if (result.success) {
-    return { ...result.data, maxConnections: Math.min(result.data.maxConnections, connectionsWithin(openFiles)) };
+  return value;
+}
+
+function isAllowed({ kind, limit, choices = [] }: Setting, value: string | number): boolean {
+  if (typeof value === "string" || limit === undefined) {
+    return choices.includes(String(value));
   }
-  const key = String(result.error.issues[0]?.path[0]);
-  const setting = SETTINGS.find((one) => one.key === key);
-  const raw = setting === undefined ? undefined : merged.get(setting.name)?.[0];
-  if (setting === undefined || raw === undefined) {
-    throw new Error(`a default is not allowed: ${z.prettifyError(result.error)}`);
-  }
-  throw notAllowed(setting, raw);
+  return value >= limit.min && (kind === "ratio" ? value < limit.max : Number.isInteger(value) && value <= limit.max);
 }
 
 /** The number or word that `raw` stands for; what stands for none goes on as it is, and is refused with the others. */
@@ -185,7 +153,7 @@ function converted(setting: Setting, raw: RawValue): string | number {
 }
 
 function notAllowed(setting: Setting, raw: RawValue) {
-  return badArgument(
+  return new SettingError(
     `${setting.name} (${raw.origin.where}) is ${quoted(raw)}; allowed is ${allowedFor(setting)}`,
     raw.origin.layer === "flag" || raw.origin.layer === "environment"
       ? `${raw.origin.where}=${setting.example.replaceAll("'", "")}`
@@ -201,20 +169,20 @@ function quoted(raw: RawValue): string {
 function checkTogether(scalars: Scalars): readonly string[] {
   const { maxKeyBytes, maxRequestBytes, batchMaxBytes, segmentBytes, windowBytes, pingMs, suspectMs, grantMs } = scalars;
   if (maxKeyBytes > maxRequestBytes) {
-    throw badArgument(
+    throw new SettingError(
       `max_key_bytes is ${maxKeyBytes}, more than max_request_bytes ${maxRequestBytes}; allowed is at most the request that carries the key`,
       `max_request_bytes:${maxKeyBytes * 2}`,
     );
   }
   const largest = Math.max(batchMaxBytes, maxRequestBytes);
   if (segmentBytes < 2 * largest) {
-    throw badArgument(
+    throw new SettingError(
       `segment_bytes is ${segmentBytes}; allowed is at least twice the larger of batch_max_bytes ${batchMaxBytes} and max_request_bytes ${maxRequestBytes}`,
       `segment_bytes:${2 * largest}`,
     );
   }
   if (windowBytes < largest) {
-    throw badArgument(
+    throw new SettingError(
       `window_bytes is ${windowBytes}; allowed is at least the larger of batch_max_bytes ${batchMaxBytes} and max_request_bytes ${maxRequestBytes}`,
       `window_bytes:${largest}`,
     );
@@ -258,7 +226,7 @@ function listsOf(merged: RawSettings): { readonly replicas: readonly RawValue[];
   const [replica] = replicas;
   const [joined] = join;
   if (replica !== undefined && joined !== undefined) {
-    throw badArgument(
+    throw new SettingError(
       `replica (${replica.origin.where}) and join (${joined.origin.where}) are both given; allowed is replica for servers that found a cluster together, or join for one that is added to a running cluster`,
       "leaving out replica, to add this server",
     );
@@ -278,7 +246,7 @@ function quotedList(merged: RawSettings, name: string): readonly RawValue[] {
 
 function missing(name: string) {
   const meaning = SETTINGS.find((one) => one.name === name)?.summary ?? "";
-  return badArgument(
+  return new SettingError(
     `${name} is missing: ${meaning}`,
     `synod server "my_addr:'127.0.0.1:8000' my_paxos:'127.0.0.1:9000' replica:'127.0.0.1:9000'"\nfor several servers on this machine: synod up${name === "replica" ? "\nto add this server to a running cluster, give join in place of replica" : ""}`,
   );
@@ -293,7 +261,7 @@ function pathOf(merged: RawSettings, name: string, workingDir: string): string |
   const path = String(raw.value);
   if (!raw.isQuoted || path === "" || path.includes("\0")) {
     const example = SETTINGS.find((setting) => setting.name === name)?.example;
-    throw badArgument(`${name} (${raw.origin.where}) is '${path}'; allowed is a path in quotes, not empty`, `${name}:${example}`);
+    throw new SettingError(`${name} (${raw.origin.where}) is '${path}'; allowed is a path in quotes, not empty`, `${name}:${example}`);
   }
   return resolve(workingDir, path);
 }
@@ -307,7 +275,7 @@ function certificateFiles(path: (name: string) => string | undefined, needed: re
   const lacking = needed.find((name) => path(name) === undefined);
   if (lacking !== undefined) {
     const setting = SETTINGS.find(({ name }) => name === lacking);
-    throw badArgument(`${given} is set and ${lacking} is not: ${setting?.summary}`, `${lacking}:${setting?.example}`);
+    throw new SettingError(`${given} is set and ${lacking} is not: ${setting?.summary}`, `${lacking}:${setting?.example}`);
   }
   const [cert = "", key = ""] = needed.map(path);
   return { cert, key, ca: path(ca) ?? null };
@@ -315,7 +283,10 @@ function certificateFiles(path: (name: string) => string | undefined, needed: re
 
 function allowsPlainText({ plainText }: Scalars, certificate: CertificateFiles | null): boolean {
   if (plainText === "true" && typeof certificate?.ca === "string") {
-    throw badArgument("plain_text is true and client_ca is set: without TLS no client can show a certificate", "leaving out one of them");
+    throw new SettingError(
+      "plain_text is true and client_ca is set: without TLS no client can show a certificate",
+      "leaving out one of them",
+    );
   }
   return plainText === "auto" ? certificate === null : plainText === "true";
 }

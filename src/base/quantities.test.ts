@@ -1,8 +1,8 @@
 /** Tests durations and sizes by tables: what people write, and what is written for them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nearest } from "../suggest.js";
 import { formatBytes, formatDuration, parseBytes, parseDuration } from "./quantities.js";
+import { nearest } from "./suggest.js";
 
 test("durations", () => {
   const table: ReadonlyArray<readonly [text: string, ms: number | undefined]> = [

@@ -22,6 +22,8 @@ export type Setting = {
   readonly limit?: NumberLimit;
   /** For words. */
   readonly choices?: readonly string[];
+  /** For numbers and words. */
+  readonly default?: number | string;
   /** A value that would do, as written in the text format. */
   readonly example: string;
   readonly isRequired: boolean;
@@ -29,7 +31,16 @@ export type Setting = {
 
 function number(name: string, key: keyof typeof LIMITS, kind: SettingKind, summary: string): Setting {
   const limit: NumberLimit = LIMITS[key];
-  return { name, key, kind, summary, limit, example: String(kind === "ratio" ? 0.3 : limit.default), isRequired: false };
+  return {
+    name,
+    key,
+    kind,
+    summary,
+    limit,
+    default: limit.default,
+    example: String(kind === "ratio" ? 0.3 : limit.default),
+    isRequired: false,
+  };
 }
 
 /** A file for TLS; the three of a port become one field of `ServerConfig`. */
@@ -76,6 +87,7 @@ export const SETTINGS: readonly Setting[] = [
     key: "electable",
     kind: "choice",
     choices: ["true", "false"],
+    default: "true",
     summary: "false: a new server gets no vote until synod member promote",
     example: "false",
     isRequired: false,
@@ -105,6 +117,7 @@ export const SETTINGS: readonly Setting[] = [
     key: "plainText",
     kind: "choice",
     choices: PLAIN_TEXT,
+    default: "auto",
     summary: "whether clients may connect without TLS; auto: only while cert is not set",
     example: "true",
     isRequired: false,
@@ -117,6 +130,7 @@ export const SETTINGS: readonly Setting[] = [
     key: "logLevel",
     kind: "choice",
     choices: LOG_LEVELS,
+    default: "info",
     summary: "log level",
     example: "'info'",
     isRequired: false,
@@ -126,6 +140,7 @@ export const SETTINGS: readonly Setting[] = [
     key: "logFormat",
     kind: "choice",
     choices: LOG_FORMATS,
+    default: "auto",
     summary: "log format; auto: pretty on a terminal, json elsewhere",
     example: "'json'",
     isRequired: false,
@@ -171,6 +186,11 @@ export function settingNamed(name: string): Setting | undefined {
 /** `--my-addr` for `my_addr`. */
 export function flagOf(setting: Setting): string {
   return `--${setting.name.replaceAll("_", "-")}`;
+}
+
+/** `myAddr` for `my_addr`: the option of an embedded server, and commander's name for the flag. */
+export function optionOf(setting: Setting): string {
+  return setting.name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
 
 /** `SYNOD_MY_ADDR` for `my_addr`. */

@@ -4,8 +4,7 @@
  */
 import { type Address, isLoopback, isWildcard, joinAddress, parseAddress } from "../../base/address.js";
 import { REPLICAS_MAX } from "../../server/config.js";
-import { badArgument } from "../errors.js";
-import type { RawValue } from "./sources.js";
+import { type RawValue, SettingError } from "./raw-settings.js";
 
 /** The addresses as `ServerConfig` holds them. */
 export type ServerAddresses = {
@@ -28,14 +27,14 @@ export type RawAddresses = {
   readonly join: readonly RawValue[];
 };
 
-/** Reads and checks the address settings together. Throws `CliError`. */
+/** Reads and checks the address settings together. Throws `SettingError`. */
 export function serverAddresses(raw: RawAddresses): ServerAddresses {
   const client = written("my_addr", raw.client);
   const paxos = written("my_paxos", raw.paxos);
   const replicas = raw.replicas.map((one) => written("replica", one));
   const join = raw.join.map((one) => written("join", one));
   if (client.address.port === paxos.address.port && sharesHost(client.address, paxos.address)) {
-    throw badArgument(
+    throw new SettingError(
       `my_addr '${client.text}' and my_paxos '${paxos.text}' are the same address; clients and servers need a port each`,
       `another port for one of them, such as my_addr:'${joinAddress(client.address.host, otherPort(client.address.port))}'`,
     );
@@ -65,14 +64,14 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
 function checkJoin(paxos: Written, join: readonly Written[]): void {
   const own = join.find((member) => member.address.canonical === paxos.address.canonical);
   if (own !== undefined) {
-    throw badArgument(
+    throw new SettingError(
       `join '${own.text}' (${own.where}) is this server's own my_paxos; allowed are addresses of servers that run already`,
       `join:${exampleFor("join")}, the my_paxos of a running server`,
     );
   }
   const remote = join.find((member) => !isLoopback(member.address.host) && !isWildcard(member.address.host));
   if (remote !== undefined && (isLoopback(paxos.address.host) || isWildcard(paxos.address.host))) {
-    throw badArgument(
+    throw new SettingError(
       `my_paxos '${paxos.text}' is known to other servers as ${paxos.address.canonical}, which means themselves, while '${remote.text}' is on a network; allowed is an address by which they reach this server`,
       `my_paxos:'${joinAddress("10.0.0.4", paxos.address.port)}', with this machine's address`,
     );
@@ -83,7 +82,7 @@ function written(field: string, raw: RawValue): Written {
   const text = String(raw.value);
   const address = parseAddress(text);
   if ("problem" in address) {
-    throw badArgument(
+    throw new SettingError(
       `${field} '${text}' ${address.problem} (${raw.origin.where}); allowed is ${address.allowed}`,
       `${field}:${exampleFor(field)}`,
     );
@@ -107,7 +106,7 @@ function sharesHost(one: Address, other: Address): boolean {
 function checkList(replicas: readonly Written[]): void {
   const field = replicas[0]?.field ?? "replica";
   if (replicas.length > REPLICAS_MAX) {
-    throw badArgument(
+    throw new SettingError(
       `${field} is given ${replicas.length} times; allowed are at most ${REPLICAS_MAX} servers`,
       "an odd number of servers, 3 or 5",
     );
@@ -117,13 +116,13 @@ function checkList(replicas: readonly Written[]): void {
     const { canonical } = replica.address;
     const earlier = seen.get(canonical);
     if (earlier !== undefined && earlier.text === replica.text) {
-      throw badArgument(
+      throw new SettingError(
         `${field} '${replica.text}' is listed twice (${earlier.where}, then ${replica.where}); allowed is each server once`,
         "leaving out one of them",
       );
     }
     if (earlier !== undefined) {
-      throw badArgument(
+      throw new SettingError(
         `${field} '${earlier.text}' and ${field} '${replica.text}' are the same server, ${canonical} (localhost, 0.0.0.0 and 127.0.0.1 are all dialled as loopback); allowed is each server once`,
         "leaving out one of them, and one spelling for all",
       );
@@ -140,13 +139,13 @@ function checkMembership(paxos: Written, replicas: readonly Written[]): void {
   const sameHost = replicas.filter((replica) => isLoopback(replica.address.host)).length > 0;
   const samePort = replicas.find((replica) => replica.address.port === paxos.address.port);
   if (isWildcard(paxos.address.host) && samePort !== undefined && !sameHost) {
-    throw badArgument(
+    throw new SettingError(
       `my_paxos '${paxos.text}' is known to other servers as ${paxos.address.canonical}, which is not among the replicas (${list}); 0.0.0.0 is no address that others can dial`,
       `my_paxos:'${samePort.text}', the address by which the others reach this server`,
     );
   }
   const known = paxos.text === paxos.address.canonical ? "" : ` (${paxos.address.canonical})`;
-  throw badArgument(
+  throw new SettingError(
     `my_paxos '${paxos.text}'${known} is not among the replicas (${list}); allowed is one of them`,
     samePort === undefined ? `adding replica:'${paxos.text}' to the list of every server` : `my_paxos:'${samePort.text}'`,
   );
@@ -157,7 +156,7 @@ function checkReach(replicas: readonly Written[]): void {
   const local = replicas.find((replica) => isLoopback(replica.address.host));
   const remote = replicas.find((replica) => !isLoopback(replica.address.host));
   if (local !== undefined && remote !== undefined) {
-    throw badArgument(
+    throw new SettingError(
       `replica '${local.text}' is dialled as ${local.address.canonical}, by every server on its own machine, while replica '${remote.text}' is on a network; allowed is one kind for all`,
       "an address that every server can dial for each replica",
     );

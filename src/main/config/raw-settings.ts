@@ -1,0 +1,29 @@
+/** Settings as they were written, each with its origin, and the error for a wrong one. It must never check a value. */
+
+/** The sources of settings, the strongest first. The options of an embedded server count as its argument. */
+export type Layer = "flag" | "argument" | "environment" | "file" | "default";
+
+/** The place that a value came from. */
+export type Origin = {
+  readonly layer: Layer;
+  /** For error messages: `--fail-rate`, `argument 1:30`, `SYNOD_FAIL_RATE`, `synod.conf 3:1`. */
+  readonly where: string;
+};
+
+/** A value as written, not yet checked. */
+export type RawValue = { readonly value: string | number; readonly isQuoted: boolean; readonly origin: Origin };
+
+/** The values that one layer gives, by the name of their setting. */
+export type RawSettings = ReadonlyMap<string, readonly RawValue[]>;
+
+/** A setting is wrong. The message names it and says what is allowed. */
+export class SettingError extends Error {
+  override readonly name = "SettingError";
+  /** A correction, which the command line prints after "try:". */
+  readonly hint: string | undefined;
+
+  constructor(message: string, hint?: string) {
+    super(message);
+    this.hint = hint;
+  }
+}

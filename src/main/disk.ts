@@ -1,0 +1,62 @@
+/** Opens the data directory of a server and finds out which server it belongs to. It must never start anything. */
+import { NodeClock } from "../adapters/node-clock.js";
+import { NodeRandom } from "../adapters/node-random.js";
+import type { Durable } from "../paxos/terms/record.js";
+import type { FileSystem } from "../ports/file.js";
+import type { ServerConfig } from "../server/config.js";
+import { BLOCK_BYTES } from "../storage/limits.js";
+import { openStorage, type Storage } from "../storage/storage.js";
+import { StorageFailure } from "../storage/storage-failure.js";
+
+/** An open data directory. */
+export type Disk = {
+  readonly storage: Storage;
+  /** The Paxos address of the server that wrote it; null if it is not part of a cluster yet. */
+  readonly owner: string | null;
+  /** Sets the listener for a failure of the disk, and calls it at once if the disk has failed already. */
+  onFailure(listener: (failure: StorageFailure) => void): void;
+};
+
+/** Rejects with a StorageFailure if the directory is locked, foreign, damaged or of a newer version. */
+export async function openDisk({ dataDir, segmentBytes }: ServerConfig, fileSystem: FileSystem): Promise<Disk> {
+  let early: StorageFailure | null = null;
+  let report = (failure: StorageFailure): void => {
+    early = failure;
+  };
+  const storage = await openStorage({
+    fileSystem,
+    clock: new NodeClock(),
+    random: new NodeRandom(),
+    directory: dataDir,
+    segmentBytes: Math.ceil(segmentBytes / BLOCK_BYTES) * BLOCK_BYTES,
+    onFailure: (failure) => report(failure),
+  });
+  return {
+    storage,
+    owner: ownerOf(storage.durable),
+    onFailure(listener) {
+      report = listener;
+      if (early !== null) {
+        listener(early);
+      }
+    },
+  };
+}
+
+/** Throws a StorageFailure if the directory belongs to another server: two servers must never share one identity. */
+export function checkOwner({ owner }: Disk, { paxosAddress, dataDir }: ServerConfig): void {
+  if (owner !== null && owner !== paxosAddress) {
+    throw new StorageFailure("foreign", `this directory belongs to the server ${owner}, not to ${paxosAddress}`, {
+      path: dataDir,
+      remedy: `Start it with my_paxos '${owner}', or give this server a data_dir of its own.`,
+    });
+  }
+}
+
+/** Searches every configuration on the disk, since a server that joined or was recovered is not in the first. An id never changes its address. */
+function ownerOf({ replica, trimmedConfiguration, snapshot, learned, accepted }: Durable): string | null {
+  const batches = [...learned.values(), ...[...accepted.values()].map(({ batch }) => batch)];
+  const logged = batches.flatMap((batch) => (batch.kind === "configuration" ? [batch.configuration] : []));
+  const members = [trimmedConfiguration, snapshot?.configuration, ...logged].flatMap((configuration) => configuration?.roster ?? []);
+  return members.find((member) => member.replica === replica)?.address ?? null;
+}
