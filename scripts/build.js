@@ -22,7 +22,7 @@ export async function buildCommand() {
   rmSync(join(root, outdir), { recursive: true, force: true });
   const { metafile } = await build({
     ...COMMON,
-    entryPoints: ["src/cli/main.ts"],
+    entryPoints: { main: "src/cli/main.ts", index: "src/embedded/index.ts" },
     outdir,
     bundle: true,
     splitting: true,

@@ -1,0 +1,22 @@
+/**
+ * `import { startServer } from "synod"`: real servers inside the caller's process (docs/EMBEDDING.md).
+ * It must never handle a signal, end the process, read a setting from the environment, or print without being asked.
+ */
+import { launch, stopAll } from "./launch.js";
+import { optionsOfEach } from "./options.js";
+import type { ClusterOptions, EmbeddedCluster, EmbeddedServer, ServerOptions } from "./types.js";
+
+export type * from "./types.js";
+
+/** Starts one server. Rejects, and holds nothing, if an option is wrong or a port or the data directory cannot be used. */
+export async function startServer(options: ServerOptions): Promise<EmbeddedServer> {
+  const [server] = await launch([{ ...options }]);
+  return server as EmbeddedServer;
+}
+
+/** Starts `count` servers as one cluster. With `dataDir`, each gets a directory inside it. If one cannot start, none is left running. */
+export async function startCluster(count: number, options: ClusterOptions): Promise<EmbeddedCluster> {
+  const servers = await launch(optionsOfEach(count, { ...options }));
+  const stop = (): Promise<void> => stopAll(servers);
+  return { servers, endpoints: servers.map(({ endpoint }) => endpoint), stop, [Symbol.asyncDispose]: stop };
+}

@@ -1,0 +1,103 @@
+/**
+ * Starts embedded servers in two steps. First each gets its ports and opens its disk, which settles its address; then all start with the
+ * list of these addresses. A start that fails must never leave a port, a lock or a timer behind.
+ */
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { MemoryFileSystem } from "../adapters/memory-file-system.js";
+import { NodeFileSystem } from "../adapters/node-file-system.js";
+import { NodeRandom } from "../adapters/node-random.js";
+import { assemble, type RunningServer } from "../main/assemble.js";
+import { type Disk, openDisk } from "../main/disk.js";
+import { Doors } from "../main/doors.js";
+import { createLogger } from "../main/logger.js";
+import type { ServerConfig } from "../server/config.js";
+import { SILENT_LOGGER } from "../server/logger.js";
+import { configOf } from "./options.js";
+import type { EmbeddedServer, ServerOptions } from "./types.js";
+
+const HOST = "127.0.0.1";
+
+/** A server before its start. */
+type Prepared = {
+  readonly options: ServerOptions;
+  readonly myAddr: string;
+  readonly myPaxos: string;
+  readonly disk: Disk;
+  readonly releasePorts: () => void;
+};
+
+/** The steps that undo a start so far, by the thing that each of them frees. */
+type Undo = Map<object, () => unknown>;
+
+/** Starts one server for each element of `all`. Those without `replica` and `join` form a cluster, and get time to elect its coordinator. */
+export async function launch(all: readonly ServerOptions[]): Promise<readonly EmbeddedServer[]> {
+  const undo: Undo = new Map();
+  try {
+    const prepared = await allOf(all.map((options) => prepare(options, undo)));
+    const replica = prepared.map(({ myPaxos }) => myPaxos);
+    return await allOf(prepared.map((one) => start(one, replica, undo)));
+  } catch (error) {
+    await Promise.allSettled([...undo.values()].map((step) => step()));
+    throw error;
+  }
+}
+
+/** Stops every server, then rejects if one of them had failed. */
+export async function stopAll(servers: readonly EmbeddedServer[]): Promise<void> {
+  await allOf(servers.map((server) => server.stop()));
+}
+
+async function prepare(options: ServerOptions, undo: Undo): Promise<Prepared> {
+  const client = await reservePort(undo);
+  const paxos = await reservePort(undo);
+  const draft = configOf(options, { myAddr: client.address, myPaxos: paxos.address, replica: [options.myPaxos ?? paxos.address] });
+  const disk = await openDisk(draft, options.inMemory === true ? new MemoryFileSystem() : new NodeFileSystem());
+  undo.set(disk, () => disk.storage.close());
+  const releasePorts = (): void => {
+    client.release();
+    paxos.release();
+  };
+  return { options, myAddr: client.address, myPaxos: options.myPaxos ?? disk.owner ?? paxos.address, disk, releasePorts };
+}
+
+/** Holds a free port until the server listens on it, so that the system gives it to nobody else meanwhile. */
+async function reservePort(undo: Undo): Promise<{ readonly address: string; readonly release: () => void }> {
+  const holder = createServer((socket) => socket.destroy());
+  const release = (): void => void holder.close();
+  undo.set(holder, release);
+  await once(holder.listen({ host: HOST, port: 0, exclusive: true }), "listening");
+  return { address: `${HOST}:${(holder.address() as AddressInfo).port}`, release };
+}
+
+async function start(prepared: Prepared, replica: readonly string[], undo: Undo): Promise<EmbeddedServer> {
+  const { options, myAddr, myPaxos, disk, releasePorts } = prepared;
+  const config = configOf(options, { myAddr, myPaxos, replica });
+  const isQuiet = (options.onLog ?? options.logLevel ?? options.logFormat) === undefined;
+  const log = isQuiet ? SILENT_LOGGER : createLogger(config, options.onLog);
+  const doors = new Doors({ config, random: new NodeRandom(), log });
+  undo.delete(disk); // the assembly closes it from here on
+  const running = await assemble({ config, log, disk, doors, beforeListen: releasePorts });
+  const server = handleOf(running, config);
+  undo.set(server, server.stop);
+  if (options.replica === undefined && options.join === undefined) {
+    await running.awaitCoordinator();
+  }
+  return server;
+}
+
+function handleOf(running: RunningServer, { clientAddress, paxosAddress }: ServerConfig): EmbeddedServer {
+  const closed = running.closed.then(({ failure }) => (failure === null ? undefined : Promise.reject(failure)));
+  closed.catch(() => {}); // an unhandled rejection would end the caller's process; `stop` reports the failure too
+  const stop = (): Promise<void> => {
+    running.stop();
+    return closed;
+  };
+  return { endpoint: clientAddress, peerAddress: paxosAddress, closed, stop, [Symbol.asyncDispose]: stop };
+}
+
+/** Like `Promise.all`, but rejects only when nothing is running any more. */
+async function allOf<T>(promises: readonly Promise<T>[]): Promise<readonly T[]> {
+  await Promise.allSettled(promises);
+  return Promise.all(promises);
+}

@@ -1,0 +1,102 @@
+/** The public types of the embedded server. This file must never import another: the package ships its declarations alone. */
+/// <reference lib="esnext.disposable" preserve="true" />
+
+/** Milliseconds, or a text such as `"2s"`. */
+type Duration = number | string;
+/** Bytes, or a text such as `"64MiB"`. */
+type Size = number | string;
+type LogLevel = "fatal" | "error" | "warn" | "info" | "debug" | "trace";
+
+/** One entry of a server's log. */
+export type LogEntry = {
+  readonly level: LogLevel;
+  /** The `peerAddress` of the server. */
+  readonly server: string;
+  /** A stable name for the event, such as `listening`. */
+  readonly code: string;
+  readonly message: string;
+  readonly fields: Readonly<Record<string, string | number | boolean | null>>;
+};
+
+/** Options for all servers of a cluster. Except for `inMemory` and `onLog`, they are the settings of `synod server --help` in camel case. */
+export type ClusterOptions = {
+  /** Keeps the data in memory only, until the server stops. Give either this or `dataDir`. */
+  readonly inMemory?: boolean;
+  /** The directory for the log and the snapshots; made if it is missing. */
+  readonly dataDir?: string;
+  /** Receives the log. It must not throw. */
+  readonly onLog?: (entry: LogEntry) => void;
+  /** Default `info`. Without `onLog`, this or `logFormat` turns on the log on stderr. */
+  readonly logLevel?: LogLevel;
+  readonly logFormat?: "auto" | "json" | "pretty";
+  /** The file with the cluster's secret; made if it is missing. Default: a random secret that only this process knows. */
+  readonly secretFile?: string;
+  /** The path of a PEM file, like the five options after it. */
+  readonly cert?: string;
+  readonly key?: string;
+  readonly clientCa?: string;
+  readonly peerCert?: string;
+  readonly peerKey?: string;
+  readonly peerCa?: string;
+  readonly plainText?: boolean | "auto";
+  readonly failRate?: number;
+  readonly pingMs?: Duration;
+  readonly grantMs?: Duration;
+  readonly suspectMs?: Duration;
+  readonly requestTimeoutMs?: Duration;
+  readonly maxKeyBytes?: Size;
+  readonly maxRequestBytes?: Size;
+  readonly batchMaxBytes?: Size;
+  readonly batchMaxCommands?: number;
+  readonly windowSlots?: number;
+  readonly windowBytes?: Size;
+  readonly quotaBytes?: Size;
+  readonly historyMaxAgeMs?: Duration;
+  readonly historyMaxBytes?: Size;
+  readonly segmentBytes?: Size;
+  readonly snapshotEverySlots?: number;
+  readonly snapshotEveryBytes?: Size;
+  readonly keepSlots?: number;
+  readonly keepBytes?: Size;
+  readonly removeAfterMs?: Duration;
+  readonly stableMs?: Duration;
+  readonly minVoters?: number;
+  readonly maxConnections?: number;
+  readonly idleTimeoutMs?: Duration;
+  readonly drainMs?: Duration;
+};
+
+/** Options for one server. Without `replica` and `join` it is a cluster of one. */
+export type ServerOptions = ClusterOptions & {
+  /** `host:port` for clients. Default: a free port on 127.0.0.1. */
+  readonly myAddr?: string;
+  /** `host:port` for other servers. Default: the address that `dataDir` was made with, or a free port on 127.0.0.1. */
+  readonly myPaxos?: string;
+  /** `myPaxos` of every server of a new cluster, this one included. */
+  readonly replica?: readonly string[];
+  /** `peerAddress` of one or more servers of a running cluster, to join it. */
+  readonly join?: readonly string[];
+  /** With `join`: false adds the server as an observer, without a vote. */
+  readonly electable?: boolean;
+};
+
+/** A server in this process. It keeps the process alive until it stops. */
+export interface EmbeddedServer extends AsyncDisposable {
+  /** `host:port` for clients. */
+  readonly endpoint: string;
+  /** `host:port` for other servers. */
+  readonly peerAddress: string;
+  /** Resolves after `stop`. Rejects if the server ends by itself: its disk failed, it found a bug, or it was removed from its cluster. */
+  readonly closed: Promise<void>;
+  /** Hands over, lets running requests finish, and frees the ports and the data directory. Settles like `closed`; safe to call again. */
+  stop(): Promise<void>;
+}
+
+/** Several servers in this process that hold the same data. */
+export interface EmbeddedCluster extends AsyncDisposable {
+  readonly servers: readonly EmbeddedServer[];
+  /** The `endpoint` of each server. */
+  readonly endpoints: readonly string[];
+  /** Stops every server, then rejects if one of them had failed. */
+  stop(): Promise<void>;
+}
