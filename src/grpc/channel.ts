@@ -94,6 +94,8 @@ export interface ConnectOptions {
   readonly messageBytesMax?: number;
   /** Bytes queued on one stream above which `send` refuses the next message. Default 4 MiB. */
   readonly streamQueueBytesMax?: number;
+  /** Whether open calls keep the process alive. Default true. */
+  readonly keepsProcessAlive?: boolean;
 }
 
 /**

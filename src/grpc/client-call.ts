@@ -7,6 +7,7 @@ import { ERROR } from "../http2/frames.js";
 import type { HeaderFields } from "../http2/hpack-decoder.js";
 import { SendQueue } from "../http2/sender.js";
 import { RECEIVE_STREAM_WINDOW, type Session } from "../http2/session.js";
+import { onAbort } from "./abort.js";
 import type { CallEnding, CallOptions, CallStatus, ClientStream, ClientStreamEvents } from "./channel.js";
 import { MessageReader } from "./message-reader.js";
 import { EMPTY_METADATA, metadataFromFields } from "./metadata.js";
@@ -59,7 +60,7 @@ export function localEnd(status: GrpcStatus, statusMessage: string, ending: Call
 export class ClientCall implements ClientStream {
   readonly stream: number;
   readonly queue: SendQueue;
-  readonly options: CallOptions;
+  private readonly stopListening: () => void;
   private readonly host: ClientCallHost;
   private readonly events: ClientStreamEvents;
   private readonly reader: MessageReader;
@@ -73,12 +74,11 @@ export class ClientCall implements ClientStream {
     this.stream = stream;
     this.host = host;
     this.events = events;
-    this.options = options;
     this.queue = new SendQueue(stream, host.session.sender.streamWindow);
     this.queue.drainBelow = host.streamQueueBytesMax / 2;
     this.queue.onDrain = () => host.defer(() => this.drained());
     this.reader = new MessageReader(host.messageBytesMax, (message) => this.deliver(message));
-    options.signal?.addEventListener("abort", this);
+    this.stopListening = onAbort(options.signal, () => this.cancel());
   }
 
   get closed(): boolean {
@@ -117,11 +117,6 @@ export class ClientCall implements ClientStream {
 
   cancel(): void {
     this.giveUp(localEnd(GRPC_STATUS.CANCELLED, "cancelled by the caller"), ERROR.CANCEL, true);
-  }
-
-  /** The caller's signal aborted. */
-  handleEvent(): void {
-    this.cancel();
   }
 
   pause(): void {
@@ -236,7 +231,7 @@ export class ClientCall implements ClientStream {
     }
     const unsent = !this.halfClosed || this.queue.bytes > 0;
     this.over = true;
-    this.options.signal?.removeEventListener("abort", this);
+    this.stopListening();
     this.reader.discard();
     this.host.session.sender.forget(this.queue);
     if (how.isLastFrame && unsent) {

@@ -1,5 +1,4 @@
 /** Dials one server and gives its connection to its owner as a `Channel`. One attempt, one connection: dialling again is the owner's. */
-import { TLSSocket } from "node:tls";
 import { SocketLink } from "../http2/socket-link.js";
 import type { CallOptions, Channel, ChannelEvents, ClientStream, ClientStreamEvents, ConnectOptions, UnaryReply } from "./channel.js";
 import { ClientConnection, type ClientOwner } from "./client-connection.js";
@@ -19,6 +18,7 @@ class SocketChannel implements Channel, ClientOwner {
   private readonly link: SocketLink;
   private readonly connection: ClientConnection;
   private readonly events: ChannelEvents;
+  private readonly keepsProcessAlive: boolean;
   private readonly connectTimeout: NodeJS.Timeout;
   /** The system's code of what broke the connection. */
   private failure: string | undefined;
@@ -41,7 +41,9 @@ class SocketChannel implements Channel, ClientOwner {
       this,
     );
     const timeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS_DEFAULT;
-    this.connectTimeout = setTimeout(() => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
+    this.connectTimeout = setTimeout(() => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs).unref();
+    this.keepsProcessAlive = options.keepsProcessAlive ?? true;
+    this.busy(true);
     socket.on("error", (error: NodeJS.ErrnoException) => {
       this.failure = error.code;
     });
@@ -75,7 +77,7 @@ class SocketChannel implements Channel, ClientOwner {
   abort(): void {
     this.silent = true;
     const { socket } = this.link;
-    if (socket.connecting || socket instanceof TLSSocket) {
+    if (socket.connecting || "encrypted" in socket) {
       socket.destroy(); // Node cannot reset a connection with TLS on it
     } else {
       socket.resetAndDestroy();
@@ -83,7 +85,7 @@ class SocketChannel implements Channel, ClientOwner {
   }
 
   busy(isBusy: boolean): void {
-    if (isBusy) {
+    if (isBusy && this.keepsProcessAlive) {
       this.link.socket.ref();
     } else {
       this.link.socket.unref();

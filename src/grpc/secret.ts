@@ -2,7 +2,6 @@
  * The secrets that servers of a cluster share: knowing one proves membership. Usually there is one; while a cluster changes it there are
  * two. Reads their text and compares fingerprints; must never put a key itself into a text or onto a wire.
  */
-import { createHash } from "node:crypto";
 
 export type Secret = {
   readonly key: Uint8Array;
@@ -21,6 +20,7 @@ const FINGERPRINT_DIGITS = 8;
 const SECRET_TEXT = /^[0-9a-f]{64}$/i;
 
 export function secretOf(key: Uint8Array): Secret {
+  const { createHash } = process.getBuiltinModule("node:crypto"); // on demand: most programs that import the client have no secret
   const digest = createHash("sha256").update("synod secret\0").update(key).digest("hex");
   return { key, fingerprint: digest.slice(0, FINGERPRINT_DIGITS) };
 }

@@ -1,6 +1,6 @@
 /** Opens the socket to a server: in plain text, with a secret that both know, or by certificates. Must never send a byte to a server that failed to prove itself. */
 import { createConnection, isIP, type Socket } from "node:net";
-import { checkServerIdentity, connect, type PeerCertificate } from "node:tls";
+import type { PeerCertificate } from "node:tls";
 import { isLoopback } from "../base/address.js";
 import { commonSecret, differentSecrets, SECRET_CIPHER, type Secret } from "./secret.js";
 import { handshakeProblem } from "./tls-reasons.js";
@@ -29,6 +29,9 @@ export const NOT_PROVED = "EPROOF";
 /** Matches Node's message for this error, which has no code of its own. */
 const CLOSED_EARLY = /disconnected before secure TLS connection/;
 
+/** Loaded on demand: Node's TLS takes longer to load than the whole npm client. */
+const tls = () => process.getBuiltinModule("node:tls");
+
 export function openSocket(host: string, port: number, security: Security | undefined): Socket {
   switch (security?.kind) {
     case undefined:
@@ -41,6 +44,7 @@ export function openSocket(host: string, port: number, security: Security | unde
 }
 
 function withCertificate(host: string, port: number, security: Security & { readonly kind: "certificate" }): Socket {
+  const { checkServerIdentity, connect } = tls();
   const { ca, own, serverName, trustsAnyone = false } = security;
   const expected = serverName ?? host;
   const servername = isIP(expected) === 0 ? expected : undefined;
@@ -60,7 +64,7 @@ function withCertificate(host: string, port: number, security: Security & { read
 
 function withSecret(host: string, port: number, secrets: readonly Secret[]): Socket {
   let difference: string | undefined;
-  const socket = connect({
+  const socket = tls().connect({
     host,
     port,
     ciphers: SECRET_CIPHER,

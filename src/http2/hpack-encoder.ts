@@ -15,6 +15,8 @@ const INDEXED_NAMES: ReadonlySet<string> = new Set([
   "user-agent",
   "grpc-status",
   "grpc-accept-encoding",
+  "hasleader",
+  "synod-session",
 ]);
 /** Secrets: no one on the way may index them either (RFC 7541 §7.1.3). */
 const NEVER_INDEXED_NAMES: ReadonlySet<string> = new Set(["authorization", "proxy-authorization", "cookie", "token"]);
