@@ -67,7 +67,7 @@ export async function buildSimulator() {
 
 /** Makes every source, test and benchmark a file of its own at the same place below dist/. */
 export async function transpile() {
-  const folders = ["src", "sim", "test", "bench"];
+  const folders = ["src", "packages/client/src", "sim", "test", "bench"];
   for (const folder of folders) {
     rmSync(join(root, "dist", folder), { recursive: true, force: true });
   }

@@ -25,7 +25,7 @@ const isSlow = (file) => file.endsWith(".slow.test.js");
 
 /** Those across processes mostly wait, those beside the code mostly compute: begun in this order, they fill each other's pauses. */
 function testFiles() {
-  const files = ["dist/test", "dist/src", "dist/console-logic", "dist/sim"].flatMap((folder) =>
+  const files = ["dist/test", "dist/src", "dist/packages", "dist/console-logic", "dist/sim"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true })
       .map((name) => join(folder, name))
       .filter((name) => name.endsWith(".test.js") && patterns.every((pattern) => name.includes(pattern)))

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 /** The folder of the repository. */
 export const root = fileURLToPath(new URL("../../..", import.meta.url));
 
-const FOLDERS = ["src", "console", "sim", "test", "bench", "docs", "bin", "scripts", "proto"];
+const FOLDERS = ["src", "packages/client/src", "console", "sim", "test", "bench", "docs", "bin", "scripts", "proto"];
 
 /** `path` is relative to the repository. */
 export type Text = { readonly path: string; readonly text: string };

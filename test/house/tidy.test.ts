@@ -57,7 +57,7 @@ function sourcesOf(folder: string): Source[] {
 }
 
 const isTest = (path: string): boolean => path.endsWith(".test.ts") || path.includes("/testing/");
-const sources = ["src", "console", "sim"].flatMap(sourcesOf).filter((source) => source.layer !== "gen");
+const sources = ["src", "packages/client/src", "console", "sim"].flatMap(sourcesOf).filter((source) => source.layer !== "gen");
 const production = sources.filter((source) => !isTest(source.path));
 
 function walk(node: ts.Node, visit: (node: ts.Node) => void): void {

@@ -1,0 +1,355 @@
+/**
+ * The public types of `synod-client`. This file must hold no code: it is shipped as the package's declarations.
+ *
+ * Rules that hold everywhere:
+ * - Values are text until you say otherwise: `db.as(json<Job>())`, `db.as(bytes)`.
+ * - An absent key is `undefined`, not an error.
+ * - Long-running things are AsyncIterables (leave the loop to stop them) or work with `await using`.
+ * - Things that can be lost, such as locks, carry a `signal` that aborts before another process can have them.
+ * - Requests, open loops and the work of a lock keep the process alive. Leases, `live` and `announce` in the background do not.
+ * - A failure is a `StoreError`, whose `outcome` says whether the write may have been applied.
+ * - An aborted call rejects with the reason of its signal.
+ */
+/// <reference lib="esnext.disposable" preserve="true" />
+import type { StoreError } from "./error.js";
+
+// ─── Connecting ──────────────────────────────────────────────────────────────────────────────────────────────────────
+
+export interface ConnectOptions {
+  /**
+   * How long one request may take, all attempts on all servers together. Milliseconds, default 5,000. Above 1,024 requests at once the
+   * others queue in the client; that time does not count while the queue moves.
+   */
+  readonly timeoutMs?: number | undefined;
+  /** How long a server may take to accept a connection before the next is tried. Milliseconds, default 2,000. */
+  readonly dialTimeoutMs?: number | undefined;
+  /** Watches move to the next server at most this long after theirs froze or was cut off. Milliseconds, default 10,000, at least 500. */
+  readonly silenceMs?: number | undefined;
+  /** Certificates as PEM text. A function is asked again for each new connection, so renewed certificates need no restart. */
+  readonly tls?: TlsOptions | (() => TlsOptions | Promise<TlsOptions>) | undefined;
+  /** Logs in with the first request, and again by itself whenever the token has expired. */
+  readonly login?: { readonly user: string; readonly password: string | (() => string | Promise<string>) } | undefined;
+  /** Asks the servers for further members, and uses those too. Default false: only the given endpoints are dialled. */
+  readonly discover?: boolean | undefined;
+  /** Told of everything worth a metric or a log line. It must not throw. */
+  readonly observe?: ((event: ClientEvent) => void) | undefined;
+}
+
+export interface TlsOptions {
+  readonly ca?: string | Uint8Array | undefined;
+  readonly cert?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
+  /** The name that the server's certificate must have, where it is not the host of the endpoint. */
+  readonly serverName?: string | undefined;
+  /** Accepts any certificate: the traffic is encrypted, but the server may be an impostor. For tests. */
+  readonly insecureSkipVerify?: boolean | undefined;
+}
+
+/** The whole store, as text. */
+export interface Client extends Store<string>, AsyncDisposable {
+  /** The state of each endpoint, or why it does not answer. A server that is down does not make it reject. */
+  status(options?: RequestOptions): Promise<readonly ServerStatus[]>;
+  /** The newest revision, for reads of several keys `at` one point in time. */
+  revision(options?: RequestOptions): Promise<Revision>;
+  /** Gives back leases and locks, ends watches and disconnects. Takes a second at most and never rejects. */
+  close(): Promise<void>;
+}
+
+export type ServerStatus =
+  | {
+      readonly endpoint: string;
+      readonly isUp: true;
+      readonly version: string;
+      readonly isLeader: boolean;
+      readonly revision: Revision;
+      readonly sizeBytes: number;
+      readonly answeredInMs: number;
+    }
+  | { readonly endpoint: string; readonly isUp: false; readonly error: StoreError };
+
+// ─── Values ──────────────────────────────────────────────────────────────────────────────────────────────────────────
+
+/** How values are stored. Anything with these two functions will do. */
+export interface Codec<V> {
+  encode(value: V): Uint8Array | string;
+  /** May throw; the request then fails with `bad-value`, which names the key. */
+  decode(bytes: Uint8Array): V;
+}
+/** The part of Standard Schema (version 1) that is used here. */
+export interface Schema<V> {
+  readonly "~standard": {
+    readonly version: 1;
+    readonly vendor: string;
+    readonly validate: (value: unknown) => Checked<V> | Promise<Checked<V>>;
+  };
+}
+type Checked<V> =
+  | { readonly value: V; readonly issues?: undefined }
+  | { readonly issues: ReadonlyArray<{ readonly message: string; readonly path?: readonly unknown[] | undefined }> };
+
+/** Counts the changes of the whole store; each write has a higher one. A plain number: 2^53 of them last for centuries. */
+export type Revision = number;
+/** 16 hex digits, as etcdctl prints them. */
+export type LeaseId = string;
+/** Text, or bytes where keys are not text. */
+export type Key = string | Uint8Array;
+/** Several keys: all that begin with a text, or all from one key up to another, which is not included. */
+export type Range = { readonly prefix: string } | { readonly from: Key; readonly to?: Key };
+
+export interface Entry<V> {
+  readonly key: string;
+  readonly value: V;
+  /** When the value was last written; `createRevision` when the key was created. */
+  readonly revision: Revision;
+  readonly createRevision: Revision;
+  /** 1 for a new key, and one more with each write. */
+  readonly version: number;
+  readonly lease?: LeaseId;
+  /** The whole key as it is stored, with its namespace. */
+  readonly keyBytes: Uint8Array;
+}
+
+export interface RequestOptions {
+  /** Bounds the whole call, in place of the client's `timeoutMs`. For `Pages` it bounds each page. */
+  readonly timeoutMs?: number | undefined;
+  /** Makes the call reject with the signal's reason. A write that was sent may still be applied. */
+  readonly signal?: AbortSignal | undefined;
+}
+export interface ReadOptions extends RequestOptions {
+  /** Reads the store as it was at this revision. Fails with `compacted` if that is too long ago. */
+  readonly at?: Revision | undefined;
+  /** Takes the answer of any one server, which may be old, but is there even without a quorum. Default false: sees every finished write. */
+  readonly stale?: boolean | undefined;
+}
+export interface ListOptions extends ReadOptions {
+  /** The last keys first. */
+  readonly reverse?: boolean | undefined;
+  readonly limit?: number | undefined;
+}
+export interface PutOptions extends RequestOptions {
+  /** Deletes the key when this lease ends. A `put` with neither of the two makes the key permanent. */
+  readonly lease?: Held | LeaseId | undefined;
+  /**
+   * Deletes the key after this time, like EX in Redis. It may live a tenth longer, rounded up to a second, because keys share leases.
+   * `update` counts from the creation of the key, and leaves an existing key its lease.
+   */
+  readonly ttlSeconds?: number | undefined;
+}
+export interface HoldOptions extends RequestOptions {
+  /** How long others wait if this process dies. Renewed at a third of it. Default 15; servers may raise it to a few seconds. */
+  readonly ttlSeconds?: number | undefined;
+}
+
+// ─── The store ───────────────────────────────────────────────────────────────────────────────────────────────────────
+
+/** A view of the store: all keys under a prefix (at first the empty one), with values of type `V`. Views cost nothing. */
+export interface Store<V> {
+  /** The same store seen from `prefix`: keys are given and returned without it, also those of locks and elections. */
+  namespace(prefix: string): Store<V>;
+  /** The same keys with another kind of value. */
+  as<W>(codec: Codec<W>): Store<W>;
+
+  // One key
+  get(key: Key, options?: ReadOptions): Promise<V | undefined>;
+  /** The value with its revisions and lease. */
+  entry(key: Key, options?: ReadOptions): Promise<Entry<V> | undefined>;
+  /** Resolves once a majority of the servers has it on disk. */
+  put(key: Key, value: V, options?: PutOptions): Promise<Revision>;
+  /** Puts only if the key is absent; `undefined` if it exists. */
+  create(key: Key, value: V, options?: PutOptions): Promise<Revision | undefined>;
+  /** Puts only if nobody wrote the key since `entry` was read; `undefined` if somebody did. */
+  replace(entry: Pick<Entry<unknown>, "keyBytes" | "revision">, value: V, options?: PutOptions): Promise<Revision | undefined>;
+  /**
+   * Reads, changes and writes as one step: `update("hits", (n = 0) => n + 1)`. `change` runs again if somebody else was faster, so it must
+   * only compute. Returning `undefined` deletes the key. Resolves with what was written. Calls for the same key queue up in the client.
+   */
+  update<R extends V | undefined>(key: Key, change: (current: V | undefined) => R, options?: PutOptions): Promise<R>;
+  /** Whether there was something to delete. */
+  delete(key: Key, options?: RequestOptions): Promise<boolean>;
+  /** Earlier values, newest first, back to the key's creation or to what the store has forgotten. */
+  history(key: Key, options?: ListOptions): Pages<Entry<V>>;
+
+  // Many keys; without a range: all of this view
+  /** Reads in pages, as large as a message may be, all at the revision of the first. */
+  list(range?: Range, options?: ListOptions): Pages<Entry<V>>;
+  keys(range?: Range, options?: ListOptions): Pages<string>;
+  getAll(range?: Range, options?: ListOptions): Promise<Map<string, V>>;
+  count(range?: Range, options?: ReadOptions): Promise<number>;
+  /** How many keys were deleted. The range must be given: `{ prefix: "" }` empties the view. */
+  deleteRange(range: Range, options?: RequestOptions): Promise<number>;
+
+  // Changes
+  /**
+   * Every change of a key or range from now on, or `after` a revision: none left out, none twice, in order, also across server failures.
+   * A slow reader is waited for. Throws `compacted` if the store forgot changes before they were read; `live` goes on even then.
+   */
+  watch(what?: Key | Range, options?: WatchOptions): AsyncIterable<Change<V>>;
+  /** A map of a range in memory that follows the store. Resolves once it is filled. */
+  live(range?: Range, options?: RequestOptions): Promise<Live<V>>;
+
+  // Several keys at once
+  /**
+   * Runs `body` as if alone: its reads see one revision, its writes are applied together or not at all. It runs again if a key it read was
+   * changed meanwhile, so it must do nothing but read, compute and write here. At most 128 keys read and 128 written (a limit of etcd).
+   */
+  transact<T>(body: (tx: Transaction<V>) => Promise<T> | T, options?: RequestOptions): Promise<T>;
+  /** The single round trip beneath it: tests conditions, then does one list of steps or the other. */
+  txn<const Do extends Steps, const Else extends Steps = readonly []>(
+    plan: (step: Planner<V>) => Plan<Do, Else>,
+    options?: RequestOptions,
+  ): Promise<Done<Do, Else>>;
+
+  // Things held while this process lives
+  /**
+   * Keeps a key for as long as this process lives, and puts it again if it was lost or deleted. For registries and presence.
+   * The key should name the process: of two that announce the same key, the later one wins.
+   */
+  announce(key: Key, value: V, options?: HoldOptions): Promise<Announcement<V>>;
+  /** Waits for its turn, for ever unless `timeoutMs` is given. The same lock as that of `etcdctl lock` and of Go's concurrency package. */
+  lock(name: string, options?: HoldOptions): Promise<Lock>;
+  /** Locks, works, unlocks. Rejects with `lost` if the lock was lost before `work` was done. */
+  lock<T>(name: string, work: (lock: Lock) => Promise<T>, options?: HoldOptions): Promise<T>;
+  /** `undefined` if somebody else has it. */
+  tryLock(name: string, options?: HoldOptions): Promise<Lock | undefined>;
+  /**
+   * Stands for election. Each turn of the loop is one term as leader; its end resigns, and the next turn waits for the next term. Leave the
+   * loop to stand no more. There is never a second turn before the first has ended. The same election as that of `etcdctl elect`.
+   */
+  elect(name: string, value: V, options?: HoldOptions): AsyncIterable<Term<V>>;
+  /** The value of the current leader. */
+  leader(name: string, options?: ReadOptions): Promise<V | undefined>;
+  /** The value of the current leader, and then each change. A slow reader skips to the newest. */
+  leaders(name: string, options?: RequestOptions): AsyncIterable<V | undefined>;
+  /** A lease to put several keys under. Most programs need `ttlSeconds` or `announce` instead. */
+  lease(options?: HoldOptions): Promise<Held>;
+}
+
+/** Items that are fetched while you read them. `for await` or `toArray()`. */
+export interface Pages<T> extends AsyncIterable<T> {
+  toArray(): Promise<T[]>;
+}
+
+// ─── Changes ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+
+export interface WatchOptions {
+  /** Begins behind this revision, such as that of an entry that was read. */
+  readonly after?: Revision | undefined;
+  /** Also fetches what each key had before. */
+  readonly previous?: boolean | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export type Change<V> = { readonly key: string; readonly revision: Revision; readonly previous?: Entry<V> } & (
+  | { readonly type: "put"; readonly value: V; readonly entry: Entry<V> }
+  | { readonly type: "delete"; readonly value?: undefined }
+);
+
+/**
+ * A map that follows the store: `get`, `has`, `size` and `for … of` answer from memory. If the codec refuses a later value, its key leaves
+ * the map and `observe` gets a `background-error`.
+ */
+export interface Live<V> extends ReadonlyMap<string, V>, AsyncDisposable {
+  /** The map shows the store as of this revision; changes of one revision appear together. */
+  readonly revision: Revision;
+  /** False while no server can be reached: the map then shows what it last knew. */
+  readonly isCurrent: boolean;
+  /** Waits until the map shows everything that was written before this call, or before `revision`. */
+  catchUp(revision?: Revision, options?: RequestOptions): Promise<void>;
+  /** Calls `listener` after each change of the map; several that came together count as one. Returns a function that ends it. */
+  onChange(listener: (changes: ReadonlyArray<Change<V>>) => void): () => void;
+  /** Stops following. The map keeps its entries. */
+  close(): Promise<void>;
+}
+
+// ─── Transactions ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+export interface Transaction<V> {
+  get(key: Key): Promise<V | undefined>;
+  /** Runs again also if a key came into the range or left it. */
+  getAll(range: Range): Promise<Map<string, V>>;
+  put(key: Key, value: V, options?: Pick<PutOptions, "lease">): void;
+  delete(key: Key): void;
+  /** Applies the writes only if this lock or term is still held; fails with `lost` otherwise. */
+  require(held: Lock): void;
+  /** The same transaction in another view of the store. */
+  in<W>(view: Store<W>): Transaction<W>;
+}
+
+export interface Planner<V> {
+  // Conditions
+  absent(key: Key): Condition;
+  exists(key: Key): Condition;
+  unchanged(entry: Pick<Entry<unknown>, "keyBytes" | "revision">): Condition;
+  has(key: Key, value: V): Condition;
+  held(lock: Lock): Condition;
+  // Steps
+  get(key: Key): Step<Entry<V> | undefined>;
+  getAll(range: Range): Step<ReadonlyArray<Entry<V>>>;
+  put(key: Key, value: V, options?: Pick<PutOptions, "lease">): Step<void>;
+  delete(what: Key | Range): Step<number>;
+  in<W>(view: Store<W>): Planner<W>;
+}
+declare const result: unique symbol;
+export interface Step<R> {
+  readonly [result]: R;
+}
+declare const condition: unique symbol;
+export interface Condition {
+  readonly [condition]: true;
+}
+type Steps = ReadonlyArray<Step<unknown>>;
+/** `do` if all conditions hold, otherwise `else`. (Not `then`: a value with `then` is taken for a promise.) */
+export interface Plan<Do extends Steps, Else extends Steps> {
+  readonly if: readonly Condition[];
+  readonly do: Do;
+  readonly else?: Else;
+}
+type Results<S extends Steps> = { readonly [I in keyof S]: S[I] extends Step<infer R> ? R : never };
+export type Done<Do extends Steps, Else extends Steps> =
+  | { readonly succeeded: true; readonly revision: Revision; readonly results: Results<Do> }
+  | { readonly succeeded: false; readonly revision: Revision; readonly results: Results<Else> };
+
+// ─── Held things ─────────────────────────────────────────────────────────────────────────────────────────────────────
+
+/** Ours only while we renew it. Released by `release`, or at the end of the block with `await using`. */
+export interface Held extends AsyncDisposable {
+  readonly lease: LeaseId;
+  /**
+   * Aborts as soon as we cannot be sure to hold it any more: before the lease can have ended on any server, also if no server answers.
+   * Give it to whatever must not go on then.
+   */
+  readonly signal: AbortSignal;
+  /** Aborts `signal`, then gives the lease back. Never rejects: if no server answers, the lease ends by itself. */
+  release(): Promise<void>;
+}
+export interface Lock extends Held {
+  /** Higher for each later holder. A resource that refuses lower numbers is safe even from a process that slept through its loss. */
+  readonly fence: Revision;
+  /** The key that stands for this holder, as it is stored. */
+  readonly keyBytes: Uint8Array;
+}
+export interface Term<V> extends Lock {
+  /** Changes what `leader` answers. */
+  proclaim(value: V): Promise<void>;
+}
+export interface Announcement<V> extends AsyncDisposable {
+  update(value: V): Promise<void>;
+  withdraw(): Promise<void>;
+}
+
+// ─── Metrics ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+
+export type ClientEvent =
+  | {
+      readonly kind: "request";
+      readonly method: string;
+      readonly endpoint: string;
+      readonly durationMs: number;
+      readonly attempts: number;
+      readonly error?: StoreError;
+    }
+  | { readonly kind: "connected" | "disconnected"; readonly endpoint: string; readonly reason?: string }
+  /** A failure in `live` or `announce`, which have no caller to reject. Without `observe` it becomes a process warning. */
+  | { readonly kind: "background-error"; readonly error: StoreError }
+  | { readonly kind: "watch-resumed"; readonly endpoint: string; readonly after: Revision; readonly silentForMs: number }
+  | { readonly kind: "lease-renewed" | "lease-late" | "lease-lost"; readonly lease: LeaseId; readonly remainingMs: number };

@@ -1,0 +1,70 @@
+/** Calls to one server. It must never choose another server, nor repeat a call that the server may have seen. */
+import type { CallStatus, Channel, ClientStream, ClientStreamEvents } from "../../../../src/grpc/channel.js";
+import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/metadata.js";
+import { GRPC_STATUS } from "../../../../src/grpc/status.js";
+import { StoreError } from "../error.js";
+import type { Bounds } from "../waiting.js";
+import type { Method } from "../wire/protobuf.js";
+import { fromCallStatus } from "./call-error.js";
+import { Line, type LineSettings } from "./line.js";
+
+/** A streaming call, and the connection that carries it. */
+export type OpenStream = { readonly stream: ClientStream; readonly channel: Pick<Channel, "usable"> };
+
+/** A connection to `endpoint`, made by its first call. */
+export class Connection {
+  readonly endpoint: string;
+  private readonly line: Line;
+
+  constructor(endpoint: string, settings: LineSettings) {
+    this.endpoint = endpoint;
+    this.line = new Line(endpoint, settings);
+  }
+
+  /** Sends one encoded request and reads its response. Rejects with a `StoreError`. */
+  async unary<O>(method: Method<never, O>, request: Uint8Array, bounds: Bounds, metadata: Metadata = EMPTY_METADATA): Promise<O> {
+    for (let isFirst = true; ; isFirst = false) {
+      while (this.line.ready === undefined) {
+        await this.line.wait(bounds);
+      }
+      const timeoutMs = Math.max(1, Math.round(bounds.endsAt - performance.now()));
+      const reply = await this.line.ready.unary(method.path, request, { timeoutMs, signal: bounds.signal, metadata });
+      this.line.release();
+      if (reply.message !== undefined) {
+        return this.decode(method, reply.message);
+      }
+      // Servers and proxies retire old connections while calls are on their way. The next connection takes those.
+      if (!isFirst || reply.ending !== "untouched" || reply.status !== GRPC_STATUS.UNAVAILABLE) {
+        throw fromCallStatus(reply, this.endpoint);
+      }
+    }
+  }
+
+  /** Opens a streaming call. The deadline is for the connection only; the signal also ends the call. */
+  async open(path: string, events: ClientStreamEvents, bounds: Bounds, metadata: Metadata = EMPTY_METADATA): Promise<OpenStream> {
+    while (this.line.ready === undefined) {
+      await this.line.wait(bounds);
+    }
+    const channel = this.line.ready;
+    const onEnd = (end: CallStatus): void => {
+      this.line.release();
+      events.onEnd(end);
+    };
+    return { channel, stream: channel.open(path, { ...events, onEnd }, { signal: bounds.signal, metadata }) };
+  }
+
+  /** Reads a response of this server. Throws a `StoreError` if it is malformed. */
+  decode<O>(method: Method<never, O>, message: Uint8Array): O {
+    try {
+      return method.decode(message);
+    } catch (error) {
+      const facts = { code: "internal", outcome: "unknown", endpoint: this.endpoint } as const;
+      throw new StoreError(`${this.endpoint} answered with a message that cannot be read`, facts, error);
+    }
+  }
+
+  /** Drops the connection and its calls. The next call dials again. */
+  close(): void {
+    this.line.close();
+  }
+}

@@ -1,0 +1,54 @@
+/** Turns a client's options into the proofs that it shows and demands. Node's TLS is loaded only when it is used. */
+import { parseSecrets } from "../../../../src/grpc/secret.js";
+import type { Security } from "../../../../src/grpc/tls-client.js";
+import type { ConnectOptions, TlsOptions } from "../api.js";
+import { messageOf } from "../checks.js";
+import { StoreError } from "../error.js";
+
+/** Undefined means plain text. A function is asked for each new connection. */
+export type SecuritySource = Security | undefined | (() => Promise<Security>);
+
+/** Throws a `StoreError` if the secret or a certificate cannot be used. A secret wins over certificates. */
+export function securityOf(tls: ConnectOptions["tls"], secret?: string): SecuritySource {
+  if (secret !== undefined) {
+    const secrets = parseSecrets(secret);
+    if (typeof secrets === "string") {
+      throw unusable(`secret is not the text of a secret file: ${secrets}`);
+    }
+    return { kind: "secret", secrets };
+  }
+  if (typeof tls !== "function") {
+    return tls === undefined ? undefined : byCertificate(tls);
+  }
+  return async () => {
+    try {
+      return byCertificate(await tls());
+    } catch (error) {
+      // Files that are being renewed may be fine a moment later, so watches and leases keep trying.
+      throw new StoreError(`the tls function failed: ${messageOf(error)}`, { code: "connection" }, error);
+    }
+  };
+}
+
+function byCertificate(options: TlsOptions): Security {
+  const [ca, cert, key] = [options.ca, options.cert, options.key].map((pem) =>
+    pem instanceof Uint8Array ? Buffer.from(pem).toString() : pem,
+  );
+  if ((cert === undefined) !== (key === undefined)) {
+    throw unusable(`tls.${cert === undefined ? "key" : "cert"} is given alone; expected a certificate with its key`);
+  }
+  if (ca !== undefined && !/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/.test(ca)) {
+    throw unusable("tls.ca holds no certificate in PEM form; expected the content of the file");
+  }
+  try {
+    process.getBuiltinModule("node:tls").createSecureContext({ ca, cert, key });
+  } catch (error) {
+    throw unusable(`tls.cert and tls.key cannot be used: ${messageOf(error).replace(/^error:.*:/, "")}`);
+  }
+  const own = cert === undefined || key === undefined ? undefined : { cert, key };
+  return { kind: "certificate", ca, own, serverName: options.serverName, trustsAnyone: options.insecureSkipVerify };
+}
+
+function unusable(message: string): StoreError {
+  return new StoreError(message, { code: "invalid-argument" });
+}

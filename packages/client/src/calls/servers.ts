@@ -1,0 +1,129 @@
+/**
+ * The servers that a client may ask, and the failover from one to the next. It must never send a write a second time unless that is safe:
+ * the write is repeatable, or the first attempt provably had no effect.
+ */
+import { isPassing } from "../checks.js";
+import { type Outcome, StoreError } from "../error.js";
+import { type Bounds, backOff } from "../waiting.js";
+import { combine, isSilent } from "./call-error.js";
+import { Connection } from "./connection.js";
+import type { Settings } from "./settings.js";
+
+/** One attempt of a request at one server. */
+export type Attempt<T> = (connection: Connection, bounds: Bounds) => Promise<T>;
+/** `read` has no effect. `repeatable` is a write that may arrive twice, such as one with a number in a session. `once` is any other write. */
+export type RequestKind = "read" | "repeatable" | "once";
+
+/** The time left is not split further below this: a shorter attempt would fail at a healthy server too. Milliseconds. */
+export const ATTEMPT_MS_MIN = 250;
+
+/** No further attempt begins in the last milliseconds: it could only make a known outcome unknown. */
+const LAST_MS = 20;
+
+export class Servers {
+  private readonly settings: Settings;
+  private readonly connections = new Map<string, Connection>();
+  /** In the order in which they are asked. A server that fails moves to the end. */
+  private order: readonly string[];
+  private isClosed = false;
+
+  constructor(settings: Settings) {
+    this.settings = settings;
+    this.order = settings.endpoints;
+  }
+
+  /** The server that the next request asks first. */
+  get endpoint(): string {
+    return this.order[0] as string;
+  }
+
+  /** The given servers, then the discovered ones. */
+  get endpoints(): readonly string[] {
+    return [...new Set([...this.settings.endpoints, ...this.order.toSorted()])];
+  }
+
+  /** Uses `members` beside the given servers, in place of those that were discovered before. */
+  discovered(members: readonly string[]): void {
+    const wanted = [...this.settings.endpoints, ...members];
+    this.order = [...new Set([...this.order.filter((endpoint) => wanted.includes(endpoint)), ...wanted])];
+  }
+
+  /** The connection to `endpoint`, which need not be one of the servers. */
+  connectionTo(endpoint: string): Connection {
+    if (this.isClosed) {
+      throw new StoreError("the client is closed", { code: "cancelled" });
+    }
+    let connection = this.connections.get(endpoint);
+    if (connection === undefined) {
+      connection = new Connection(endpoint, this.settings);
+      this.connections.set(endpoint, connection);
+    }
+    return connection;
+  }
+
+  /** Asks this server last from now on. */
+  avoid(endpoint: string): void {
+    this.order = this.order.toSorted((a, b) => Number(a === endpoint) - Number(b === endpoint));
+  }
+
+  /** Asks one server after another, and all again after a pause, until one answers or it is of no use to go on. */
+  async ask<T>(kind: RequestKind, attempt: Attempt<T>, bounds: Bounds): Promise<T> {
+    let failures: readonly StoreError[] = [];
+    let outcome: Outcome = "not-applied";
+    for (let round = 0; ; round++) {
+      for (const endpoint of this.order) {
+        if (failures.length > 0 && (performance.now() + LAST_MS >= bounds.endsAt || bounds.signal?.aborted === true)) {
+          throw combine(failures, outcome);
+        }
+        try {
+          return await attempt(this.connectionTo(endpoint), kind === "once" ? bounds : this.shareOf(bounds));
+        } catch (error) {
+          if (!(error instanceof StoreError) || error === bounds.signal?.reason) {
+            throw error;
+          }
+          failures = noted(failures, error);
+          outcome = kind !== "read" && error.outcome === "unknown" ? "unknown" : outcome;
+          if (isPassing(error)) {
+            this.avoid(endpoint);
+          }
+          if (!isPassing(error) || (kind === "once" && outcome === "unknown")) {
+            throw combine(failures, outcome);
+          }
+        }
+      }
+      // A wrong address should not take the whole timeout to show.
+      const isNobodyThere = failures.every((failure) => failure.code === "connection" && failure.outcome === "not-applied");
+      if (outcome === "not-applied" && (isNobodyThere || (this.settings.failsFast && kind !== "repeatable"))) {
+        throw combine(failures, outcome);
+      }
+      await backOff(round, bounds);
+    }
+  }
+
+  /** Drops all connections and their calls. The next call dials again. */
+  disconnect(): void {
+    for (const connection of this.connections.values()) {
+      connection.close();
+    }
+  }
+
+  /** Disconnects for good. */
+  close(): void {
+    this.isClosed = true;
+    this.disconnect();
+  }
+
+  /** A server may be frozen, so it gets half of the time left and the next one still has some. */
+  private shareOf(bounds: Bounds): Bounds {
+    const now = performance.now();
+    const halfMs = (bounds.endsAt - now) / 2;
+    return this.order.length === 1 || halfMs < ATTEMPT_MS_MIN ? bounds : { endsAt: now + halfMs, signal: bounds.signal };
+  }
+}
+
+/** Keeps one failure for each server, the newest last. The last attempt often runs out of time, which must not hide an earlier answer. */
+function noted(failures: readonly StoreError[], error: StoreError): readonly StoreError[] {
+  const earlier = failures.find(({ endpoint }) => endpoint === error.endpoint);
+  const isLessTelling = earlier !== undefined && !isSilent(earlier) && error.code === "timeout";
+  return isLessTelling ? failures : [...failures.filter((failure) => failure !== earlier), error];
+}

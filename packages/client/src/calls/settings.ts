@@ -1,0 +1,81 @@
+/** Checks the options of a client and fills in the defaults. It must never dial. */
+import { asksForTls, parseAddress } from "../../../../src/base/address.js";
+import { TIMEOUT_MS_MAX } from "../../../../src/grpc/deadlines.js";
+import type { ClientEvent, ConnectOptions } from "../api.js";
+import { invalid } from "../checks.js";
+import { StoreError } from "../error.js";
+import { type SecuritySource, securityOf } from "./security.js";
+
+/** Default of `ConnectOptions.timeoutMs`. */
+export const DEFAULT_TIMEOUT_MS = 5000;
+/** Default of `ConnectOptions.dialTimeoutMs`. */
+export const DEFAULT_DIAL_TIMEOUT_MS = 2000;
+const DEFAULT_SILENCE_MS = 10_000;
+const SILENCE_MS_MIN = 500;
+
+/** The public options, and two more for Synod's own commands. */
+export type CallerOptions = ConnectOptions & {
+  /** The text of the cluster's secret file, for calls that operate servers. */
+  readonly secret?: string | undefined;
+  /** Gives up once every server has failed, instead of asking again until the timeout. Repeatable writes still go on. */
+  readonly failsFast?: boolean | undefined;
+};
+
+/** Options that were checked. */
+export type Settings = {
+  /** `host:port` as dialled, without repetition, at least one. */
+  readonly endpoints: readonly string[];
+  readonly timeoutMs: number;
+  readonly dialTimeoutMs: number;
+  readonly silenceMs: number;
+  readonly security: SecuritySource;
+  readonly failsFast: boolean;
+  readonly observe?: ((event: ClientEvent) => void) | undefined;
+};
+
+/** Throws a `StoreError` that names the wrong option. */
+export function settingsOf(endpoints: string | readonly string[], options: CallerOptions): Settings {
+  const given = listOf(endpoints);
+  const { observe, login } = options;
+  if (login !== undefined && typeof login?.user !== "string") {
+    throw invalid("login.user", login?.user, "a string");
+  }
+  return {
+    endpoints: [...new Set(given.map(dialled))],
+    timeoutMs: checkMs("timeoutMs", options.timeoutMs ?? DEFAULT_TIMEOUT_MS),
+    dialTimeoutMs: checkMs("dialTimeoutMs", options.dialTimeoutMs ?? DEFAULT_DIAL_TIMEOUT_MS),
+    silenceMs: checkMs("silenceMs", options.silenceMs ?? DEFAULT_SILENCE_MS, SILENCE_MS_MIN),
+    security: securityOf(options.tls ?? (given.some(asksForTls) ? {} : undefined), options.secret),
+    failsFast: options.failsFast === true,
+    // Deferred, so that an observer that throws or calls the client never meets it halfway through a change.
+    observe: observe === undefined ? undefined : (event) => queueMicrotask(() => observe(event)),
+  };
+}
+
+function listOf(endpoints: unknown): readonly string[] {
+  const texts: readonly unknown[] = [endpoints].flat();
+  const list = texts.every((text) => typeof text === "string")
+    ? texts.flatMap((text) => text.split(",")).filter((text) => text.trim() !== "")
+    : [];
+  if (list.length === 0) {
+    throw invalid("endpoints", endpoints, 'at least one address, such as "localhost:8000"');
+  }
+  return list;
+}
+
+/** An endpoint as it is dialled and compared. */
+export function dialled(endpoint: string): string {
+  const address = parseAddress(endpoint, { allowScheme: true });
+  if ("problem" in address) {
+    throw new StoreError(`the endpoint '${endpoint}' ${address.problem}; expected ${address.allowed}`, { code: "invalid-argument" });
+  }
+  return address.canonical;
+}
+
+/** Returns a duration, cut to the 24 days that timers can count. */
+export function checkMs(name: string, ms: unknown, min = 1): number {
+  if (typeof ms !== "number" || !(ms >= min)) {
+    throw invalid(name, ms, `a number of milliseconds, at least ${min}`);
+  }
+  return Math.min(ms, TIMEOUT_MS_MAX);
+}

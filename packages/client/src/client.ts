@@ -1,0 +1,66 @@
+/** The whole store as text, with the methods that concern the client itself. */
+import type { Client, RequestOptions, Revision, ServerStatus } from "./api.js";
+import { boundsOf, type Caller } from "./calls/caller.js";
+import { text } from "./codecs.js";
+import { Core } from "./core.js";
+import { StoreError } from "./error.js";
+import { Scope } from "./scope.js";
+import { View } from "./store/view.js";
+import type { Bounds } from "./waiting.js";
+import { KV, Maintenance } from "./wire/etcd.js";
+import { FIRST_KEY } from "./wire/keys.js";
+
+export class StoreClient extends View<string> implements Client {
+  readonly #core: Core;
+
+  constructor(caller: Caller) {
+    const core = new Core(caller);
+    super(new Scope(core, new Uint8Array(0), text));
+    this.#core = core;
+  }
+
+  /** For Synod's own commands, which also need raw calls. It is not part of the public API. */
+  get core(): Core {
+    return this.#core;
+  }
+
+  async status(options: RequestOptions = {}): Promise<readonly ServerStatus[]> {
+    const { caller } = this.#core;
+    const bounds = boundsOf(options);
+    return await Promise.all(caller.endpoints.map((endpoint) => statusOf(caller, endpoint, bounds)));
+  }
+
+  async revision(options: RequestOptions = {}): Promise<Revision> {
+    return (await this.#core.caller.read(KV.range, { key: FIRST_KEY, countOnly: true }, options)).header.revision;
+  }
+
+  close(): Promise<void> {
+    return this.#core.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+async function statusOf(caller: Caller, endpoint: string, bounds: Bounds): Promise<ServerStatus> {
+  const askedAt = performance.now();
+  try {
+    const { header, version, leader, dbSize } = await caller.at(endpoint, Maintenance.status, {}, bounds);
+    const isLeader = leader !== 0n && leader === header.memberId;
+    return {
+      endpoint,
+      isUp: true,
+      version,
+      isLeader,
+      revision: header.revision,
+      sizeBytes: dbSize,
+      answeredInMs: performance.now() - askedAt,
+    };
+  } catch (error) {
+    if (bounds.signal?.aborted === true || !(error instanceof StoreError)) {
+      throw error;
+    }
+    return { endpoint, isUp: false, error };
+  }
+}

@@ -1,0 +1,60 @@
+/** The codecs for values that come with the client. None may change a value silently: it throws instead. */
+import { utf8Decode } from "../../../src/base/utf8.js";
+import type { Codec, Schema } from "./api.js";
+
+/** Text in UTF-8. This is the default. */
+export const text: Codec<string> = {
+  encode(value) {
+    if (typeof value !== "string") {
+      throw new TypeError(`it is of type ${typeof value}; expected a string, or another codec such as db.as(json())`);
+    }
+    return value;
+  },
+  decode(stored) {
+    const value = utf8Decode(stored);
+    if (value === undefined) {
+      throw new TypeError("it is not UTF-8 text; read it with db.as(bytes)");
+    }
+    return value;
+  },
+};
+
+/** Bytes as they are. */
+export const bytes: Codec<Uint8Array> = {
+  encode: (value) => value,
+  decode: (stored) => new Uint8Array(stored), // a view would hold the whole network buffer
+};
+
+/** JSON, trusted to be a `V`. */
+export function json<V>(): Codec<V>;
+/** JSON that is checked when read and written. Takes a schema of zod, valibot, arktype or any other library with Standard Schema. */
+export function json<V>(schema: Schema<V>): Codec<V>;
+export function json<V>(schema?: Schema<V>): Codec<V> {
+  const parse = (source: string): V => (schema === undefined ? JSON.parse(source) : validate(schema, JSON.parse(source)));
+  return {
+    encode(value) {
+      const source: string | undefined = JSON.stringify(value);
+      if (source === undefined) {
+        throw new TypeError(`JSON has no form for a value of type ${typeof value}`);
+      }
+      if (schema !== undefined) {
+        parse(source); // checks what a reader will get, so nothing unreadable is stored
+      }
+      return source;
+    },
+    decode: (stored) => parse(text.decode(stored)),
+  };
+}
+
+function validate<V>(schema: Schema<V>, value: unknown): V {
+  const result = schema["~standard"].validate(value);
+  if ("then" in result) {
+    result.catch(() => undefined); // the error below takes its place
+    throw new TypeError("the schema is asynchronous; expected one that answers at once");
+  }
+  if (result.issues !== undefined) {
+    const pathOf = (path: readonly unknown[] = []): string => path.map((step) => `${String(Object(step).key ?? step)}: `).join("");
+    throw new TypeError(result.issues.map(({ message, path }) => `${pathOf(path)}${message}`).join("; "));
+  }
+  return result.value;
+}

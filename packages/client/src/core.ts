@@ -1,0 +1,51 @@
+/** The state that all views of one client share. */
+import { type Caller, CLOSE_MS } from "./calls/caller.js";
+import type { Turnstile } from "./calls/turnstile.js";
+import { messageOf } from "./checks.js";
+import { StoreError } from "./error.js";
+import { TtlLeases } from "./hold/ttl-leases.js";
+import { keepAlive, waitFor } from "./waiting.js";
+import { Watches } from "./watch/watches.js";
+
+export class Core {
+  readonly caller: Caller;
+  readonly watches: Watches;
+  readonly ttlLeases: TtlLeases;
+  /** The queues of `update`, by key, while they are in use. */
+  readonly updates = new Map<string, Turnstile>();
+  /** The leases that `close` has to give back. */
+  readonly leases = new Set<{ release(): Promise<void> }>();
+  private readonly controller = new AbortController();
+  private closed: Promise<void> | undefined;
+
+  constructor(caller: Caller) {
+    this.caller = caller;
+    this.watches = new Watches(caller, this.closing);
+    this.ttlLeases = new TtlLeases(caller);
+  }
+
+  /** Aborts when the client is closed. */
+  get closing(): AbortSignal {
+    return this.controller.signal;
+  }
+
+  /** Reports a failure that has no caller to reject. */
+  warn(thrown: unknown): void {
+    const error = thrown instanceof StoreError ? thrown : new StoreError(messageOf(thrown), { code: "internal" }, thrown);
+    const { observe = () => process.emitWarning(error) } = this.caller.settings;
+    observe({ kind: "background-error", error });
+  }
+
+  /** See `Client.close`. */
+  close(): Promise<void> {
+    this.closed ??= keepAlive(this.shutDown());
+    return this.closed;
+  }
+
+  private async shutDown(): Promise<void> {
+    const endsAt = performance.now() + CLOSE_MS;
+    this.controller.abort(new StoreError("the client is closed", { code: "cancelled" }));
+    await waitFor({ endsAt }, (wake) => void Promise.all([...this.leases].map((lease) => lease.release())).then(wake));
+    await this.caller.close(endsAt);
+  }
+}

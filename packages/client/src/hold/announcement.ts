@@ -1,0 +1,119 @@
+/** `Store.announce`: a key under a lease, put again whenever the lease or the key is gone. It must never come back after `withdraw`. */
+import type { Announcement, HoldOptions, Key } from "../api.js";
+import { boundsOf, type CallOptions } from "../calls/caller.js";
+import { Turnstile } from "../calls/turnstile.js";
+import { hasCode, isPassing } from "../checks.js";
+import type { Core } from "../core.js";
+import { StoreError } from "../error.js";
+import type { Scope } from "../scope.js";
+import { backOff, keepAlive, linkedTo, NEVER, waitFor } from "../waiting.js";
+import { KV } from "../wire/etcd.js";
+import { grantLease, type HeldLease } from "./lease.js";
+
+/** A put that was answered. */
+type Published = { readonly lease: HeldLease; readonly revision: number };
+
+/** The options bound only the first put. */
+export async function announce<V>(scope: Scope<V>, name: Key, value: V, options: HoldOptions): Promise<Announcement<V>> {
+  const pair = scope.pair(name, value);
+  const bounds = boundsOf(options);
+  const announcer = new Announcer(scope.core, pair, options.ttlSeconds);
+  const withdraw = (): Promise<void> => announcer.withdraw();
+  try {
+    void announcer.keep(await announcer.publish(bounds));
+  } catch (error) {
+    void withdraw();
+    throw error;
+  }
+  const update = async (next: V): Promise<void> => void (await keepAlive(announcer.publish({}, scope.encode(pair.key, next))));
+  return { update, withdraw, [Symbol.asyncDispose]: withdraw };
+}
+
+class Announcer {
+  private readonly core: Core;
+  private readonly key: Uint8Array;
+  private readonly ttlSeconds: number | undefined;
+  private readonly stop: AbortController;
+  /** One put at a time, so that a repair cannot overwrite an update. */
+  private readonly turns = new Turnstile(1);
+  private value: Uint8Array;
+  private lease: HeldLease | undefined;
+  /** Lost leases that may still hold the key at the store. They are revoked once it has another, so it does not blink. */
+  private readonly lost: HeldLease[] = [];
+
+  constructor(core: Core, { key, value }: { readonly key: Uint8Array; readonly value: Uint8Array }, ttlSeconds: number | undefined) {
+    this.core = core;
+    this.key = key;
+    this.value = value;
+    this.ttlSeconds = ttlSeconds;
+    this.stop = linkedTo(core.closing);
+  }
+
+  /** Puts the key, with a new value or the last one, and with a new lease if the old one is gone. */
+  publish(options: CallOptions, value?: Uint8Array): Promise<Published> {
+    const put = (): Promise<Published> => this.put(value ?? this.value, options);
+    const work = (): Promise<Published> => put().catch((error) => (hasCode(error, "lost") ? put() : Promise.reject(error)));
+    return this.turns.run(work, boundsOf(options), this.core.caller.settings.timeoutMs);
+  }
+
+  /** Repairs the key until it is withdrawn. Never rejects. */
+  async keep(first: Published): Promise<void> {
+    for (let last: Published | undefined = first; last !== undefined; last = await this.repair()) {
+      const { signal } = last.lease;
+      // Without the watch, the loss of the lease is still noticed.
+      await this.core.watches.untilDeleted(this.key, last.revision, signal).catch(() => waitFor({ endsAt: NEVER, signal }));
+    }
+  }
+
+  async withdraw(): Promise<void> {
+    this.stop.abort(new StoreError("the announcement was withdrawn", { code: "cancelled" }));
+    await Promise.all([this.lease, ...this.lost].map((lease) => lease?.release()));
+  }
+
+  private async repair(): Promise<Published | undefined> {
+    const { signal } = this.stop;
+    for (let failures = 0, hasWarned = false; !signal.aborted; failures++) {
+      try {
+        return await this.publish({ signal, isBackground: true });
+      } catch (error) {
+        if (!hasWarned && !signal.aborted && !isPassing(error)) {
+          hasWarned = true;
+          this.core.warn(error);
+        }
+        await backOff(failures, { endsAt: NEVER, signal });
+      }
+    }
+    return undefined;
+  }
+
+  private async put(value: Uint8Array, options: CallOptions): Promise<Published> {
+    const lease = await this.liveLease(options);
+    try {
+      const { header } = await this.core.caller.write(KV.put, { key: this.key, value, lease: lease.id }, options);
+      this.value = value;
+      for (const old of this.lost.splice(0)) {
+        void old.release({ isBackground: true });
+      }
+      return { lease, revision: header.revision };
+    } catch (error) {
+      if (hasCode(error, "lost")) {
+        lease.lose("the store does not have it any more");
+      }
+      throw error;
+    }
+  }
+
+  private async liveLease(options: CallOptions): Promise<HeldLease> {
+    this.stop.signal.throwIfAborted();
+    if (this.lease === undefined || this.lease.signal.aborted) {
+      const fresh = await grantLease(this.core, this.key, { ...options, ttlSeconds: this.ttlSeconds });
+      if (this.stop.signal.aborted) {
+        void fresh.release();
+        throw this.stop.signal.reason;
+      }
+      this.lost.push(...(this.lease === undefined ? [] : [this.lease]));
+      this.lease = fresh;
+    }
+    return this.lease;
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * A lease that is renewed in the background. Its signal must abort before any server can have ended it, so its time counts from the
+ * sending of a renewal, and ends early by a margin.
+ */
+import type { Held, HoldOptions } from "../api.js";
+import { boundsOf, type CallOptions } from "../calls/caller.js";
+import { checkWhole, hasCode } from "../checks.js";
+import type { Core } from "../core.js";
+import { StoreError } from "../error.js";
+import { leaseText } from "../scope.js";
+import { backOff, linkedTo, NEVER, timerAt, waitFor } from "../waiting.js";
+import { KV, Lease } from "../wire/etcd.js";
+
+const DEFAULT_TTL_SECONDS = 15;
+/** The share of a lease's time that its holder counts on. The rest covers clock drift, late timers, and stopping the work. */
+const TRUSTED_SHARE = 0.9;
+const RENEW_AFTER_SHARE = 1 / 3;
+
+/** A grant or renewal that was answered. */
+type Renewal = { readonly sentAt: number; readonly ttlMs: number };
+
+/** Grants a lease and keeps it alive. `readableKey` is a key that the user may read, if the store has users. */
+export async function grantLease(core: Core, readableKey: Uint8Array, options: HoldOptions & CallOptions): Promise<HeldLease> {
+  const ttl = checkWhole("ttlSeconds", options.ttlSeconds, 1) ?? DEFAULT_TTL_SECONDS;
+  const bounded = { ...options, ...boundsOf(options) };
+  for (let isFirst = true; ; isFirst = false) {
+    const sentAt = performance.now();
+    // A grant that arrives twice only leaves an empty lease, which ends by itself.
+    const granted = await core.caller.read(Lease.grant, { ttl }, bounded);
+    const ttlMs = granted.ttl * 1000;
+    // After a slow failover too little is left of the first lease.
+    if (!isFirst || performance.now() - sentAt < ttlMs / 2) {
+      return new HeldLease(core, { id: granted.id, readableKey }, { sentAt, ttlMs });
+    }
+  }
+}
+
+export class HeldLease {
+  readonly id: bigint;
+  /** The holder gave it back before it was lost. */
+  isReleased = false;
+  private readonly core: Core;
+  private readonly readableKey: Uint8Array;
+  private readonly controller: AbortController;
+  /** On the clock of `performance.now`. */
+  private trustedUntil = 0;
+  private expiry: NodeJS.Timeout | undefined;
+  private revoked: Promise<void> | undefined;
+
+  constructor(core: Core, { id, readableKey }: { readonly id: bigint; readonly readableKey: Uint8Array }, grant: Renewal) {
+    this.id = id;
+    this.core = core;
+    this.readableKey = readableKey;
+    this.controller = linkedTo(core.closing);
+    core.leases.add(this);
+    this.extend(grant);
+    void this.keepRenewing(grant);
+  }
+
+  /** See `Held.signal`. Reading it looks at the clock, because no timer fires while the event loop is blocked. */
+  get signal(): AbortSignal {
+    if (performance.now() >= this.trustedUntil) {
+      this.lose("it could not be renewed in time");
+    }
+    return this.controller.signal;
+  }
+
+  /** The user's side of the lease, with `more` fields. `signal` must abort whenever that of the lease does. */
+  handle<More extends object>(more: More, signal = this.controller.signal): Held & More {
+    const release = (): Promise<void> => this.release();
+    const checkClock = (): AbortSignal => this.signal;
+    return {
+      ...more,
+      lease: leaseText(this.id),
+      get signal() {
+        checkClock();
+        return signal;
+      },
+      release,
+      [Symbol.asyncDispose]: release,
+    };
+  }
+
+  /** Aborts the signal and stops renewing. The lease is not revoked: the holder may need the rest of its time to stop. */
+  lose(why: string): void {
+    if (!this.controller.signal.aborted) {
+      this.core.leases.delete(this);
+      this.report("lease-lost");
+      this.abort(`is lost: ${why}`);
+    }
+  }
+
+  /** See `Held.release`. */
+  release(options: CallOptions = {}): Promise<void> {
+    if (!this.signal.aborted) {
+      this.isReleased = true;
+      this.abort("was released");
+    }
+    this.revoked ??= this.revoke(options);
+    return this.revoked;
+  }
+
+  private abort(what: string): void {
+    this.controller.abort(new StoreError(`the lease ${leaseText(this.id)} ${what}`, { code: "lost" }));
+  }
+
+  private async revoke(options: CallOptions): Promise<void> {
+    await this.core.caller.writeIdempotent(Lease.revoke, { id: this.id }, options).catch(() => undefined); // it ends by itself then
+    this.core.leases.delete(this);
+  }
+
+  private extend({ sentAt, ttlMs }: Renewal): void {
+    this.trustedUntil = Math.max(this.trustedUntil, sentAt + ttlMs * TRUSTED_SHARE);
+    this.watchClock();
+  }
+
+  private watchClock(): void {
+    clearTimeout(this.expiry);
+    if (!this.signal.aborted) {
+      this.expiry = timerAt(this.trustedUntil, () => this.watchClock());
+    }
+  }
+
+  /** Never rejects: the clock decides when failures have gone on for too long. */
+  private async keepRenewing(grant: Renewal): Promise<void> {
+    const { signal } = this.controller;
+    for (let last = grant, failures = 0; !signal.aborted; ) {
+      await waitFor({ endsAt: last.sentAt + last.ttlMs * RENEW_AFTER_SHARE, signal });
+      const renewal = await this.renew(grant.ttlMs).catch(() => undefined);
+      if (renewal?.ttlMs === 0) {
+        this.lose("the store does not have it any more");
+      } else if (renewal !== undefined) {
+        this.extend(renewal);
+        this.report("lease-renewed");
+        [last, failures] = [renewal, 0];
+      } else {
+        this.report("lease-late");
+        await backOff(failures++, { endsAt: NEVER, signal });
+      }
+    }
+    clearTimeout(this.expiry);
+  }
+
+  /**
+   * Undefined if the answer cannot be trusted. A deposed leader of etcd 3.4 still answers renewals that its successor never hears of. A
+   * linearizable read in the same term proves that there was no successor yet.
+   */
+  private async renew(grantedMs: number): Promise<Renewal | undefined> {
+    const { caller } = this.core;
+    const options = { timeoutMs: Math.min(caller.settings.timeoutMs, grantedMs / 2), signal: this.signal, isBackground: true };
+    const sentAt = performance.now();
+    const { ttl, header } = await caller.read(Lease.keepAlive, { id: this.id }, options);
+    const renewal = { sentAt, ttlMs: Math.max(0, ttl) * 1000 };
+    try {
+      const later = ttl > 0 ? await caller.read(KV.range, { key: this.readableKey, countOnly: true }, options) : { header };
+      return later.header.raftTerm === header.raftTerm ? renewal : undefined;
+    } catch (error) {
+      return hasCode(error, "permission-denied") ? renewal : undefined; // the server had a quorum, and does not tell this user more
+    }
+  }
+
+  private report(kind: "lease-renewed" | "lease-late" | "lease-lost"): void {
+    if (!this.controller.signal.aborted) {
+      const remainingMs = kind === "lease-lost" ? 0 : Math.max(0, this.trustedUntil - performance.now());
+      this.core.caller.settings.observe?.({ kind, lease: leaseText(this.id), remainingMs });
+    }
+  }
+}

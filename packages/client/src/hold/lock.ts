@@ -1,0 +1,44 @@
+/** The three ways to take a lock. It must never give a lock back while the user's work may still run. */
+import type { HoldOptions, Lock } from "../api.js";
+import { boundsOf } from "../calls/caller.js";
+import { messageOf } from "../checks.js";
+import { StoreError } from "../error.js";
+import type { Scope } from "../scope.js";
+import { keepAlive } from "../waiting.js";
+import { acquire, join, lockOf, queueOf } from "./queue.js";
+
+/** See `Store.lock`. */
+export async function lock<V>(scope: Scope<V>, name: string, options: HoldOptions): Promise<Lock> {
+  return lockOf(await acquire({ core: scope.core, queue: queueOf(scope, name) }, options));
+}
+
+/** See `Store.tryLock`. */
+export async function tryLock<V>(scope: Scope<V>, name: string, options: HoldOptions): Promise<Lock | undefined> {
+  const ticket = await join({ core: scope.core, queue: queueOf(scope, name) }, { ...options, ...boundsOf(options) });
+  if (ticket.isFirst) {
+    return lockOf(ticket);
+  }
+  await ticket.lease.release();
+  return undefined;
+}
+
+/** See `Store.lock` with work. */
+export async function withLock<V, T>(scope: Scope<V>, name: string, work: (lock: Lock) => Promise<T>, options: HoldOptions): Promise<T> {
+  const ticket = await acquire({ core: scope.core, queue: queueOf(scope, name) }, options);
+  const { lease } = ticket;
+  const run = async (): Promise<T> => await work(lockOf(ticket, options.signal));
+  const [result] = await keepAlive(Promise.allSettled([run()]));
+  const wasAborted = options.signal?.aborted === true;
+  await lease.release();
+  if (wasAborted) {
+    throw options.signal?.reason;
+  }
+  if (!lease.isReleased) {
+    const message = `the lock '${name}' was lost before the work was done: ${messageOf(lease.signal.reason)}`;
+    throw new StoreError(message, { code: "lost", outcome: "unknown" }, result.status === "rejected" ? result.reason : undefined);
+  }
+  if (result.status === "rejected") {
+    throw result.reason;
+  }
+  return result.value;
+}

@@ -1,0 +1,118 @@
+/**
+ * The queue behind locks and elections, as etcdctl and Go's client keep it. Each waiter puts the key `NAME/LEASE`, and the oldest key holds.
+ * A waiter must never be told that it holds unless one read showed both its own key and no older one.
+ */
+import type { HoldOptions, Lock } from "../api.js";
+import { boundsOf, type CallOptions } from "../calls/caller.js";
+import { hasCode, invalid, isPassing } from "../checks.js";
+import type { Core } from "../core.js";
+import { StoreError } from "../error.js";
+import type { Scope } from "../scope.js";
+import { backOff, insist, keepAlive, linkedTo, NEVER, timedOut, timerAt } from "../waiting.js";
+import { createdAt } from "../wire/compares.js";
+import { KV, SORT_ORDER, SORT_TARGET } from "../wire/etcd.js";
+import { asBuffer, prefixSpan, type Span } from "../wire/keys.js";
+import { grantLease, type HeldLease } from "./lease.js";
+
+/** A queue, and the value of our key in it. */
+export type Claim = { readonly core: Core; readonly queue: Required<Span>; readonly value?: Uint8Array };
+/** Our key in a queue. `fence` is the revision that created it. */
+export type Ticket = { readonly lease: HeldLease; readonly key: Uint8Array; readonly fence: number; readonly isFirst: boolean };
+
+/** The part of a Range request that finds the holder. */
+export const OLDEST = { sortTarget: SORT_TARGET.create, sortOrder: SORT_ORDER.ascend, limit: 1 };
+
+/** The keys of the lock or election `name`. */
+export function queueOf<V>(scope: Scope<V>, name: string): Required<Span> {
+  if (typeof name !== "string" || name === "") {
+    throw invalid("the name", name, "a string of at least one character");
+  }
+  return prefixSpan(scope.key(`${name}/`));
+}
+
+/** The user's side of a ticket that holds. Its signal also aborts with `signal`, while the lease is kept until the release. */
+export function lockOf({ lease, key, fence }: Ticket, signal?: AbortSignal): Lock {
+  return lease.handle({ fence, keyBytes: new Uint8Array(key) }, linkedTo(lease.signal, signal).signal);
+}
+
+/** Joins the queue without waiting. */
+export async function join({ core, queue, value }: Claim, options: HoldOptions & CallOptions): Promise<Ticket> {
+  const lease = await grantLease(core, queue.key, options);
+  const key = Buffer.concat([queue.key, Buffer.from(lease.id.toString(16))]);
+  const reads = [{ requestRange: { key, keysOnly: true } }, { requestRange: { ...queue, ...OLDEST, keysOnly: true } }];
+  const request = { compare: [createdAt(key, 0)], success: [{ requestPut: { key, value, lease: lease.id } }, ...reads], failure: reads };
+  try {
+    const { responses } = await core.caller.writeIdempotent(KV.txn, request, options);
+    const [fence, oldest] = responses.slice(-2).map(({ responseRange }) => responseRange?.kvs[0]?.createRevision);
+    lease.signal.throwIfAborted();
+    if (fence === undefined) {
+      throw new StoreError("the server did not return the key of the lock", { code: "internal", outcome: "unknown" });
+    }
+    // An operator may delete the key or revoke its lease. If this watch fails, the lease still guards the lock.
+    core.watches.untilDeleted(key, fence, lease.signal).then(
+      () => lease.lose(`its key '${key}' was deleted`),
+      () => undefined,
+    );
+    return { lease, key, fence, isFirst: fence === oldest };
+  } catch (error) {
+    void lease.release();
+    throw error;
+  }
+}
+
+/**
+ * Joins the queue and waits until we hold, joining again if the lease is lost meanwhile. It waits for servers too, except at the very
+ * start, where a wrong address should show; `hasReachedStore` skips that.
+ */
+export async function acquire(claim: Claim, options: HoldOptions, hasReachedStore = false): Promise<Ticket> {
+  const bounds = boundsOf(options);
+  const stop = linkedTo(bounds.signal, claim.core.closing);
+  const timer = timerAt(bounds.endsAt, () => stop.abort(timedOut(`the holder of '${asBuffer(claim.queue.key).subarray(0, -1)}'`)));
+  const { signal } = stop;
+  try {
+    for (let round = 0; ; round++) {
+      try {
+        const ticket = await join(claim, { ttlSeconds: options.ttlSeconds, signal });
+        return ticket.isFirst ? ticket : await keepAlive(waitForTurn(claim, ticket, signal));
+      } catch (error) {
+        signal.throwIfAborted();
+        const isUnreachable = !hasReachedStore && round === 0 && hasCode(error, "connection");
+        if (isUnreachable || !(isPassing(error) || hasCode(error, "lost"))) {
+          throw error;
+        }
+        await keepAlive(backOff(round, { endsAt: NEVER, signal }));
+      }
+    }
+  } finally {
+    clearTimeout(timer);
+    stop.abort(null);
+  }
+}
+
+/** Each waiter watches only the key before its own, so a release wakes one waiter. Leaves the queue if it fails. */
+async function waitForTurn({ core, queue }: Claim, ticket: Ticket, given: AbortSignal): Promise<Ticket> {
+  const { lease, key, fence } = ticket;
+  const stop = linkedTo(given, lease.signal);
+  const { signal } = stop;
+  const before = { ...queue, ...OLDEST, sortOrder: SORT_ORDER.descend, maxCreateRevision: fence - 1, keysOnly: true };
+  const request = { compare: [createdAt(key, fence)], success: [{ requestRange: before }] };
+  try {
+    for (;;) {
+      const { succeeded, responses, header } = await insist(() => core.caller.read(KV.txn, request, { signal }), signal);
+      if (!succeeded) {
+        lease.lose("its key was deleted");
+      }
+      lease.signal.throwIfAborted();
+      const predecessor = responses[0]?.responseRange?.kvs[0];
+      if (predecessor === undefined) {
+        return ticket;
+      }
+      await core.watches.untilDeleted(predecessor.key, header.revision, signal);
+    }
+  } catch (error) {
+    void lease.release();
+    throw error;
+  } finally {
+    stop.abort(null);
+  }
+}

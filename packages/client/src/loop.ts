@@ -1,0 +1,40 @@
+/** The endless loops of the API (`watch`, `elect`, `leaders`) all stop in the same ways. */
+import { linkedTo } from "./waiting.js";
+
+/**
+ * Iterates `generate`, whose signal aborts when the loop has to stop. The user's `signal` makes the loop throw its reason. `closing` and
+ * `return()` end it quietly, even during a wait, which a plain generator would finish first.
+ */
+export function stoppable<T>(
+  generate: (stop: AbortSignal) => AsyncIterable<T>,
+  { signal, closing }: { readonly signal: AbortSignal | undefined; readonly closing: AbortSignal },
+): AsyncIterableIterator<T> {
+  let stop: AbortController | undefined;
+  async function* run(): AsyncGenerator<T, undefined> {
+    stop = linkedTo(signal, closing);
+    try {
+      for await (const item of generate(stop.signal)) {
+        stop.signal.throwIfAborted();
+        yield item;
+      }
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (!stop.signal.aborted) {
+        throw error;
+      }
+    } finally {
+      stop.abort();
+    }
+  }
+  const items = run();
+  return {
+    next: () => items.next(),
+    return() {
+      stop?.abort();
+      return items.return(undefined);
+    },
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+  };
+}

@@ -1,0 +1,149 @@
+/** Translates between a view's keys and values and the stored bytes, and checks them. It must never let a key leave its namespace. */
+import type { Change, Codec, Entry, Key, LeaseId, PutOptions, Range } from "./api.js";
+import { invalid, messageOf } from "./checks.js";
+import type { Core } from "./core.js";
+import { StoreError } from "./error.js";
+import { EVENT_TYPE, type Event, type KeyValue } from "./wire/etcd.js";
+import { asBuffer, prefixSpan, type Span, spanBetween } from "./wire/keys.js";
+
+/** A prefix and a codec on one client. */
+export class Scope<V> {
+  readonly core: Core;
+  readonly prefix: Uint8Array;
+  readonly codec: Codec<V>;
+
+  constructor(core: Core, prefix: Uint8Array, codec: Codec<V>) {
+    if (typeof codec?.encode !== "function" || typeof codec.decode !== "function") {
+      throw invalid("the codec", codec, "an object with encode and decode, such as json()");
+    }
+    this.core = core;
+    this.prefix = prefix;
+    this.codec = codec;
+  }
+
+  /** The stored form of one key. */
+  key(key: Key): Uint8Array {
+    const stored = this.prefixed("the key", key);
+    if (stored.length === 0) {
+      throw invalid("the key", "", "at least one character");
+    }
+    return stored;
+  }
+
+  /** The stored form of a key with its value. */
+  pair(name: Key, value: V): { readonly key: Uint8Array; readonly value: Uint8Array } {
+    const key = this.key(name);
+    return { key, value: this.encode(key, value) };
+  }
+
+  /** A stored key without the prefix. Throws if it lies outside of the namespace. */
+  inside(key: Uint8Array): Uint8Array {
+    if (Buffer.compare(key.subarray(0, this.prefix.length), this.prefix) !== 0) {
+      throw invalid("the key of the entry", `${asBuffer(key)}`, `a key in the namespace '${asBuffer(this.prefix)}'`);
+    }
+    return key.subarray(this.prefix.length);
+  }
+
+  /** The prefix and then `part`, in new memory. `name` is for the error. */
+  prefixed(name: string, part: Key): Uint8Array {
+    const bytes = bytesOf(name, part);
+    return this.prefix.length === 0 && bytes !== part ? bytes : Buffer.concat([this.prefix, bytes]);
+  }
+
+  /** The stored form of a range. */
+  span(range: Range): Required<Span> {
+    if (typeof range !== "object" || range === null || "prefix" in range === "from" in range) {
+      throw invalid("the range", range, "{ prefix } or { from, to }");
+    }
+    if ("prefix" in range) {
+      return prefixSpan(this.prefixed("prefix", range.prefix));
+    }
+    const from = this.prefixed("from", range.from);
+    return range.to === undefined
+      ? { key: prefixSpan(from).key, rangeEnd: prefixSpan(this.prefix).rangeEnd }
+      : spanBetween(from, this.prefixed("to", range.to));
+  }
+
+  /** The stored form of a key or a range. */
+  keyOrSpan(what: Key | Range): Span {
+    return typeof what === "string" || ArrayBuffer.isView(what) ? { key: this.key(what) } : this.span(what);
+  }
+
+  /** A stored key as the user knows it. */
+  nameOf(key: Uint8Array): string {
+    return asBuffer(key).toString("utf8", this.prefix.length);
+  }
+
+  /** The stored form of a value, in new memory: the user may change theirs while the write waits. */
+  encode(key: Uint8Array, value: V): Uint8Array {
+    try {
+      const encoded = this.codec.encode(value);
+      const bytes = bytesOf("it", encoded);
+      return bytes === encoded ? Buffer.from(bytes) : bytes;
+    } catch (error) {
+      throw badValue(key, "stored", error);
+    }
+  }
+
+  decode({ key, value }: Pick<KeyValue, "key" | "value">): V {
+    try {
+      return this.codec.decode(value);
+    } catch (error) {
+      throw badValue(key, "read", error);
+    }
+  }
+
+  entryOf(pair: KeyValue): Entry<V> {
+    const { key, modRevision: revision, createRevision, version, lease } = pair;
+    const entry = { key: this.nameOf(key), value: this.decode(pair), revision, createRevision, version, keyBytes: new Uint8Array(key) };
+    return lease === 0n ? entry : { ...entry, lease: leaseText(lease) };
+  }
+
+  changeOf({ type, kv, prevKv }: Event): Change<V> {
+    const entry = type === EVENT_TYPE.put ? this.entryOf(kv) : undefined;
+    return changeTo(entry ?? { key: this.nameOf(kv.key), revision: kv.modRevision }, prevKv && this.entryOf(prevKv));
+  }
+}
+
+/** The put that led to an entry, or the deletion of a key. */
+export function changeTo<V>(now: Entry<V> | Pick<Entry<V>, "key" | "revision">, previous: Entry<V> | undefined): Change<V> {
+  const { key, revision } = now;
+  const change: Change<V> =
+    "value" in now ? { type: "put", key, revision, value: now.value, entry: now } : { type: "delete", key, revision };
+  return previous === undefined ? change : { ...change, previous };
+}
+
+/** A lease as etcdctl prints it. */
+export function leaseText(id: bigint): LeaseId {
+  return BigInt.asUintN(64, id).toString(16).padStart(16, "0");
+}
+
+/** The id of a lease that the user named; 0 for none. */
+export function leaseIdOf(lease: PutOptions["lease"]): bigint {
+  if (lease === undefined) {
+    return 0n;
+  }
+  const text = typeof lease === "string" ? lease : lease?.lease;
+  if (typeof text !== "string" || !/^[0-9a-f]{1,16}$/i.test(text)) {
+    throw invalid("lease", lease, "the result of `await db.lease()`, or up to 16 hex digits");
+  }
+  return BigInt(`0x${text}`);
+}
+
+function bytesOf(name: string, given: Key): Uint8Array {
+  if (ArrayBuffer.isView(given) && given.BYTES_PER_ELEMENT === 1) {
+    return given;
+  }
+  if (typeof given !== "string") {
+    throw invalid(name, given, "a string or a Uint8Array");
+  }
+  // UTF-8 has no form for half a surrogate pair: it would come back as another character.
+  if (!given.isWellFormed()) {
+    throw new StoreError(`${name} is not valid Unicode: it holds half of a surrogate pair`, { code: "invalid-argument" });
+  }
+  return Buffer.from(given);
+}
+
+function badValue(key: Uint8Array, action: string, cause: unknown): StoreError {
+  return new StoreError(`the value of '${asBuffer(key)}' cannot be ${action}: ${messageOf(cause)}`, { code: "bad-value" }, cause);
+}

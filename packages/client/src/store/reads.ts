@@ -1,0 +1,105 @@
+/** Reads of keys, ranges and histories. All pages of one read must show the same revision. */
+import type { ListOptions, Pages, ReadOptions } from "../api.js";
+import type { Caller, CallOptions } from "../calls/caller.js";
+import { checkWhole, hasCode } from "../checks.js";
+import { type KeyValue, KV, type RangeRequest, type RangeResponse, SORT_ORDER } from "../wire/etcd.js";
+import { FIRST_KEY, type Span } from "../wire/keys.js";
+
+/** Pages are sized for this many bytes, judged by the page before. */
+const PAGE_BYTES = 1024 * 1024;
+const FIRST_PAGE_KEYS = 128;
+/** About the size of a pair without its key and value. */
+const PAIR_BYTES = 32;
+
+/** Some pairs of a range, and the revision at which they were read. */
+export type Page = { readonly pairs: readonly KeyValue[]; readonly revision: number };
+
+/** One Range call with the user's options. */
+export function readRange(caller: Caller, request: RangeRequest, options: ReadOptions & CallOptions): Promise<RangeResponse> {
+  return caller.read(KV.range, { revision: checkWhole("at", options.at, 1), serializable: options.stale === true, ...request }, options);
+}
+
+/** The pairs of a range, page by page. Yields at least one page unless `limit` is 0. */
+export async function* readPages(
+  caller: Caller,
+  range: Required<Span> & Pick<RangeRequest, "keysOnly">,
+  options: ListOptions & CallOptions,
+): AsyncGenerator<Page, void> {
+  let request: RangeRequest = { ...range, sortOrder: options.reverse === true ? SORT_ORDER.descend : SORT_ORDER.none };
+  let left = checkWhole("limit", options.limit, 0) ?? Number.POSITIVE_INFINITY;
+  let pageKeys = FIRST_PAGE_KEYS;
+  while (left > 0) {
+    const { kvs, more, header } = await readPage(caller, request, Math.min(left, pageKeys), options);
+    const revision = request.revision ?? options.at ?? header.revision;
+    yield { pairs: kvs, revision };
+    const last = kvs.at(-1)?.key;
+    if (!more || last === undefined) {
+      return;
+    }
+    request = { ...request, revision, ...(options.reverse === true ? { rangeEnd: last } : { key: Buffer.concat([last, FIRST_KEY]) }) };
+    left -= kvs.length;
+    pageKeys = Math.ceil((PAGE_BYTES * kvs.length) / kvs.reduce((sum, { key, value }) => sum + key.length + value.length + PAIR_BYTES, 0));
+  }
+}
+
+/** Asks for fewer keys for as long as the answer would be too large. */
+async function readPage(caller: Caller, request: RangeRequest, keysMax: number, options: ReadOptions): Promise<RangeResponse> {
+  for (let limit = keysMax; ; limit = Math.ceil(limit / 8)) {
+    try {
+      return await readRange(caller, { ...request, limit }, options);
+    } catch (error) {
+      if (limit === 1 || !hasCode(error, "too-large")) {
+        throw error;
+      }
+    }
+  }
+}
+
+/** The versions of a key, newest first unless `reverse` is set. */
+export async function* readHistory(caller: Caller, key: Uint8Array, options: ListOptions): AsyncGenerator<Pick<Page, "pairs">, void> {
+  const limit = checkWhole("limit", options.limit, 0) ?? Number.POSITIVE_INFINITY;
+  const collected: KeyValue[] = [];
+  let pair = (await readRange(caller, { key }, options)).kvs[0];
+  for (let count = 0; pair !== undefined && count < limit; pair = count < limit ? await readBefore(caller, pair, options) : undefined) {
+    if (options.reverse === true) {
+      collected.push(pair);
+    } else {
+      count++;
+      yield { pairs: [pair] };
+    }
+  }
+  yield { pairs: collected.reverse().slice(0, limit) };
+}
+
+async function readBefore(caller: Caller, { key, version, modRevision }: KeyValue, options: ReadOptions): Promise<KeyValue | undefined> {
+  try {
+    return version === 1 ? undefined : (await readRange(caller, { key, revision: modRevision - 1 }, options)).kvs[0];
+  } catch (error) {
+    if (hasCode(error, "compacted")) {
+      return undefined;
+    }
+    throw error;
+  }
+}
+
+/** The items of the pages that `read` fetches. Each iteration reads again. */
+export function pagesOf<T>(read: () => AsyncIterable<Pick<Page, "pairs">>, itemOf: (pair: KeyValue) => T): Pages<T> {
+  return {
+    async *[Symbol.asyncIterator]() {
+      for await (const { pairs } of read()) {
+        for (const pair of pairs) {
+          yield itemOf(pair);
+        }
+      }
+    },
+    async toArray() {
+      const items: T[] = [];
+      for await (const { pairs } of read()) {
+        for (const pair of pairs) {
+          items.push(itemOf(pair));
+        }
+      }
+      return items;
+    },
+  };
+}

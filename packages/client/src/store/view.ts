@@ -1,0 +1,183 @@
+/** The methods of `Store`, which api.ts documents. Each translates its arguments and hands over to the room that does the work. */
+import type * as Api from "../api.js";
+import { boundsOf } from "../calls/caller.js";
+import { checkWhole, invalid } from "../checks.js";
+import { announce } from "../hold/announcement.js";
+import { elect, followLeaders, readLeader } from "../hold/election.js";
+import { grantLease } from "../hold/lease.js";
+import { lock, tryLock, withLock } from "../hold/lock.js";
+import { stoppable } from "../loop.js";
+import { Scope } from "../scope.js";
+import { LiveMap } from "../watch/live-map.js";
+import { Mirror } from "../watch/mirror.js";
+import { createdAt } from "../wire/compares.js";
+import { type KeyValue, KV } from "../wire/etcd.js";
+import { plannerOf, runPlan, type ScopeOf, unchanged } from "./plan.js";
+import { pagesOf, readHistory, readPages, readRange } from "./reads.js";
+import { transact } from "./transact.js";
+import { put, putIf, update } from "./writes.js";
+
+const ALL: Api.Range = { prefix: "" };
+type Steps = ReadonlyArray<Api.Step<unknown>>;
+
+export class View<V> implements Api.Store<V> {
+  /** Hidden at run time too: a client that is logged must not print its keys and secrets. */
+  readonly #scope: Scope<V>;
+
+  constructor(scope: Scope<V>) {
+    this.#scope = scope;
+  }
+
+  namespace(prefix: string): Api.Store<V> {
+    const scope = this.#scope;
+    return new View(new Scope(scope.core, scope.prefixed("the namespace", prefix), scope.codec));
+  }
+
+  as<W>(codec: Api.Codec<W>): Api.Store<W> {
+    return new View(new Scope(this.#scope.core, this.#scope.prefix, codec));
+  }
+
+  async get(key: Api.Key, options: Api.ReadOptions = {}): Promise<V | undefined> {
+    const [pair] = (await readRange(this.#caller, { key: this.#scope.key(key) }, options)).kvs;
+    return pair && this.#scope.decode(pair);
+  }
+
+  async entry(key: Api.Key, options: Api.ReadOptions = {}): Promise<Api.Entry<V> | undefined> {
+    const [pair] = (await readRange(this.#caller, { key: this.#scope.key(key) }, options)).kvs;
+    return pair && this.#scope.entryOf(pair);
+  }
+
+  async put(key: Api.Key, value: V, options: Api.PutOptions = {}): Promise<Api.Revision> {
+    return await put(this.#scope.core, this.#scope.pair(key, value), options);
+  }
+
+  async create(key: Api.Key, value: V, options: Api.PutOptions = {}): Promise<Api.Revision | undefined> {
+    const pair = this.#scope.pair(key, value);
+    return await putIf(this.#scope.core, createdAt(pair.key, 0), pair, options);
+  }
+
+  async replace(
+    entry: Pick<Api.Entry<unknown>, "keyBytes" | "revision">,
+    value: V,
+    options: Api.PutOptions = {},
+  ): Promise<Api.Revision | undefined> {
+    const condition = unchanged(entry);
+    return await putIf(this.#scope.core, condition, this.#scope.pair(this.#scope.inside(entry.keyBytes), value), options);
+  }
+
+  async update<R extends V | undefined>(key: Api.Key, change: (current: V | undefined) => R, options: Api.PutOptions = {}): Promise<R> {
+    return await update(this.#scope, this.#scope.key(key), change, options);
+  }
+
+  async delete(key: Api.Key, options: Api.RequestOptions = {}): Promise<boolean> {
+    return (await this.#caller.write(KV.deleteRange, { key: this.#scope.key(key) }, options)).deleted > 0;
+  }
+
+  history(key: Api.Key, options: Api.ListOptions = {}): Api.Pages<Api.Entry<V>> {
+    const read = () => readHistory(this.#caller, this.#scope.key(key), options);
+    return pagesOf(read, (pair) => this.#scope.entryOf(pair));
+  }
+
+  list(range = ALL, options: Api.ListOptions = {}): Api.Pages<Api.Entry<V>> {
+    const read = () => readPages(this.#caller, this.#scope.span(range), options);
+    return pagesOf(read, (pair) => this.#scope.entryOf(pair));
+  }
+
+  keys(range = ALL, options: Api.ListOptions = {}): Api.Pages<string> {
+    const read = () => readPages(this.#caller, { ...this.#scope.span(range), keysOnly: true }, options);
+    return pagesOf(read, ({ key }) => this.#scope.nameOf(key));
+  }
+
+  async getAll(range = ALL, options: Api.ListOptions = {}): Promise<Map<string, V>> {
+    const read = () => readPages(this.#caller, this.#scope.span(range), { ...options, ...boundsOf(options) });
+    const itemOf = (pair: KeyValue) => [this.#scope.nameOf(pair.key), this.#scope.decode(pair)] as const;
+    return new Map(await pagesOf(read, itemOf).toArray());
+  }
+
+  async count(range = ALL, options: Api.ReadOptions = {}): Promise<number> {
+    return (await readRange(this.#caller, { ...this.#scope.span(range), countOnly: true }, options)).count;
+  }
+
+  async deleteRange(range: Api.Range, options: Api.RequestOptions = {}): Promise<number> {
+    return (await this.#caller.write(KV.deleteRange, this.#scope.span(range), options)).deleted;
+  }
+
+  watch(what: Api.Key | Api.Range = ALL, { after, previous, signal }: Api.WatchOptions = {}): AsyncIterable<Api.Change<V>> {
+    const scope = this.#scope;
+    const { watches, closing } = scope.core;
+    const startRevision = (checkWhole("after", after, 0) ?? -1) + 1;
+    const follow = watches.prepare({ ...scope.keyOrSpan(what), startRevision, prevKv: previous === true }, boundsOf({ signal }));
+    async function* changes(stop: AbortSignal): AsyncGenerator<Api.Change<V>> {
+      for await (const { events } of follow({ signal: stop, isResumed: after !== undefined })) {
+        for (const event of events) {
+          yield scope.changeOf(event);
+        }
+      }
+    }
+    return stoppable(changes, { signal, closing });
+  }
+
+  async live(range = ALL, options: Api.RequestOptions = {}): Promise<Api.Live<V>> {
+    return new LiveMap(await Mirror.open(this.#scope, this.#scope.span(range), options));
+  }
+
+  transact<T>(body: (tx: Api.Transaction<V>) => Promise<T> | T, options: Api.RequestOptions = {}): Promise<T> {
+    return transact(this.#scope, this.#scopeOf, body, options);
+  }
+
+  async txn<const Do extends Steps, const Else extends Steps = readonly []>(
+    plan: (step: Api.Planner<V>) => Api.Plan<Do, Else>,
+    options: Api.RequestOptions = {},
+  ): Promise<Api.Done<Do, Else>> {
+    return (await runPlan(this.#scope, plan(plannerOf(this.#scope, this.#scopeOf)), options)) as Api.Done<Do, Else>;
+  }
+
+  announce(key: Api.Key, value: V, options: Api.HoldOptions = {}): Promise<Api.Announcement<V>> {
+    return announce(this.#scope, key, value, options);
+  }
+
+  lock(name: string, options?: Api.HoldOptions): Promise<Api.Lock>;
+  lock<T>(name: string, work: (lock: Api.Lock) => Promise<T>, options?: Api.HoldOptions): Promise<T>;
+  lock<T>(
+    name: string,
+    second: Api.HoldOptions | ((lock: Api.Lock) => Promise<T>) = {},
+    options: Api.HoldOptions = {},
+  ): Promise<Api.Lock | T> {
+    return typeof second === "function" ? withLock(this.#scope, name, second, options) : lock(this.#scope, name, second);
+  }
+
+  tryLock(name: string, options: Api.HoldOptions = {}): Promise<Api.Lock | undefined> {
+    return tryLock(this.#scope, name, options);
+  }
+
+  elect(name: string, value: V, options: Api.HoldOptions = {}): AsyncIterable<Api.Term<V>> {
+    return this.#loop((signal) => elect(this.#scope, name, value, { ...options, signal }), options);
+  }
+
+  leader(name: string, options: Api.ReadOptions = {}): Promise<V | undefined> {
+    return readLeader(this.#scope, name, options);
+  }
+
+  leaders(name: string, options: Api.RequestOptions = {}): AsyncIterable<V | undefined> {
+    return this.#loop((signal) => followLeaders(this.#scope, name, { ...options, signal }), options);
+  }
+
+  async lease(options: Api.HoldOptions = {}): Promise<Api.Held> {
+    return (await grantLease(this.#scope.core, this.#scope.span(ALL).key, options)).handle({});
+  }
+
+  get #caller() {
+    return this.#scope.core.caller;
+  }
+
+  #loop<T>(generate: (stop: AbortSignal) => AsyncIterable<T>, options: Api.RequestOptions): AsyncIterable<T> {
+    return stoppable(generate, { signal: boundsOf(options).signal, closing: this.#scope.core.closing });
+  }
+
+  readonly #scopeOf: ScopeOf = (view) => {
+    if (!(view instanceof View) || view.#scope.core !== this.#scope.core) {
+      throw invalid("the view", view, "a view of the same client");
+    }
+    return view.#scope;
+  };
+}

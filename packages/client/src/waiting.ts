@@ -1,0 +1,108 @@
+/**
+ * Waiting within bounds, and what keeps the process alive meanwhile. Sockets and timers of the client never do: only `keepAlive` does, so
+ * work in the background cannot stop a program from ending.
+ */
+import { onAbort } from "../../../src/grpc/abort.js";
+import { TIMEOUT_MS_MAX } from "../../../src/grpc/deadlines.js";
+import { isPassing } from "./checks.js";
+import { StoreError } from "./error.js";
+
+/** A deadline on the clock of `performance.now`, and a signal that ends the wait earlier. */
+export type Bounds = { readonly endsAt: number; readonly signal?: AbortSignal | undefined };
+
+/** A deadline that does not come. */
+export const NEVER = Number.POSITIVE_INFINITY;
+const PAUSE_MS_MIN = 20;
+const PAUSE_MS_MAX = 500;
+
+let holders = 0;
+let anchor: NodeJS.Timeout | undefined;
+
+/** Keeps the process alive until `work` is over. */
+export async function keepAlive<T>(work: Promise<T>): Promise<T> {
+  if (holders++ === 0) {
+    anchor = anchor?.ref() ?? setInterval(() => {}, TIMEOUT_MS_MAX);
+  }
+  try {
+    return await work;
+  } finally {
+    if (--holders === 0) {
+      anchor?.unref();
+    }
+  }
+}
+
+/** Calls `action` at the time `at`, or after 24 days if that is earlier. */
+export function timerAt(at: number, action: () => void): NodeJS.Timeout | undefined {
+  return at === NEVER ? undefined : setTimeout(action, Math.min(TIMEOUT_MS_MAX, Math.max(1, Math.ceil(at - performance.now())))).unref();
+}
+
+/** Resolves at the deadline, at an abort, or when `subscribe` calls back, whichever is first. */
+export async function waitFor({ endsAt, signal }: Bounds, subscribe?: (wake: () => void) => void): Promise<void> {
+  let cleanUp = (): void => {};
+  await new Promise<void>((wake) => {
+    const timer = timerAt(endsAt, wake);
+    const stopListening = onAbort(signal, wake);
+    cleanUp = () => {
+      clearTimeout(timer);
+      stopListening();
+    };
+    subscribe?.(wake);
+  });
+  cleanUp();
+}
+
+/** The result of `work`, which goes on if the bounds end first. `what` completes "timed out waiting for". */
+export async function within<T>(work: Promise<T>, bounds: Bounds, what: string): Promise<T> {
+  let isOver = false;
+  await waitFor(bounds, (wake) => {
+    const over = (): void => {
+      isOver = true;
+      wake();
+    };
+    work.then(over, over);
+  });
+  bounds.signal?.throwIfAborted();
+  if (!isOver) {
+    throw timedOut(what);
+  }
+  return work;
+}
+
+/** The error of a wait that ended before anything was sent. */
+export function timedOut(what: string): StoreError {
+  return new StoreError(`timed out waiting for ${what}`, { code: "timeout" });
+}
+
+/** Pauses after the failure number `round`, from 0: longer each time, and a little at random so that clients do not come back together. */
+export function backOff(round: number, { endsAt, signal }: Bounds): Promise<void> {
+  const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** round) * (1 - Math.random() / 2);
+  return waitFor({ endsAt: Math.min(endsAt, performance.now() + pauseMs), signal });
+}
+
+/** Repeats `ask` for as long as the servers are away. Rejects with the signal's reason, or with an error that waiting does not cure. */
+export async function insist<T>(ask: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  for (let round = 0; ; round++) {
+    signal.throwIfAborted();
+    try {
+      return await ask();
+    } catch (error) {
+      if (!isPassing(error)) {
+        throw error;
+      }
+      await backOff(round, { endsAt: NEVER, signal });
+    }
+  }
+}
+
+/** An AbortController that also aborts with its parents. Aborting it unlinks it, which `AbortSignal.any` of Node 20 never does. */
+export function linkedTo(...parents: ReadonlyArray<AbortSignal | undefined>): AbortController {
+  const controller = new AbortController();
+  for (const parent of parents) {
+    onAbort(
+      controller.signal,
+      onAbort(parent, () => controller.abort(parent?.reason)),
+    );
+  }
+  return controller;
+}

@@ -1,0 +1,58 @@
+/** The result of `Store.live`: a real Map of the values in a `Mirror`. A listener that throws must never stop it. */
+import type { Change, Live, RequestOptions, Revision } from "../api.js";
+import type { Mirror } from "./mirror.js";
+
+export class LiveMap<V> extends Map<string, V> implements Live<V> {
+  readonly #mirror: Mirror<V>;
+
+  constructor(mirror: Mirror<V>) {
+    super([...mirror.entries.values()].flatMap((entry) => (entry === undefined ? [] : [[entry.key, entry.value] as const])));
+    this.#mirror = mirror;
+    mirror.listeners.add((changes) => {
+      for (const change of changes) {
+        if (change.type === "put") {
+          this.set(change.key, change.value);
+        } else {
+          this.delete(change.key);
+        }
+      }
+    });
+  }
+
+  get revision(): Revision {
+    return this.#mirror.revision;
+  }
+
+  get isCurrent(): boolean {
+    return this.#mirror.isCurrent;
+  }
+
+  catchUp(revision?: Revision, options: RequestOptions = {}): Promise<void> {
+    return this.#mirror.catchUp(revision, options);
+  }
+
+  onChange(listener: (changes: ReadonlyArray<Change<V>>) => void): () => void {
+    const guarded: typeof listener = (changes) => {
+      try {
+        if (changes.length > 0) {
+          listener(changes);
+        }
+      } catch (error) {
+        // An uncaught exception, as from any other event listener.
+        queueMicrotask(() => {
+          throw error;
+        });
+      }
+    };
+    this.#mirror.listeners.add(guarded);
+    return () => void this.#mirror.listeners.delete(guarded);
+  }
+
+  async close(): Promise<void> {
+    this.#mirror.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

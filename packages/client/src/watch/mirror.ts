@@ -1,0 +1,181 @@
+/**
+ * A copy of a range that follows the store. If the store has compacted changes that the copy missed, it reads the range again and reports
+ * the difference. It must never show half of a revision, nor go back to an earlier one.
+ */
+import type { Change, Entry, RequestOptions } from "../api.js";
+import { boundsOf, type CallOptions } from "../calls/caller.js";
+import { checkWhole, hasCode, invalid, isPassing } from "../checks.js";
+import { StoreError } from "../error.js";
+import { changeTo, type Scope } from "../scope.js";
+import { readPages } from "../store/reads.js";
+import { type Bounds, backOff, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.js";
+import { EVENT_TYPE, type Event, type KeyValue, KV, SORT_ORDER, SORT_TARGET } from "../wire/etcd.js";
+import { idOf, type Span } from "../wire/keys.js";
+
+/** Called after each step of the mirror. A step that only met refused values has no changes. */
+type Listener<V> = (changes: ReadonlyArray<Change<V>>) => void;
+type Snapshot = { readonly pairs: ReadonlyMap<string, KeyValue>; readonly revision: number };
+
+export class Mirror<V> {
+  /** By `idOf` the key. Undefined stands for a value that the codec refused. */
+  readonly entries = new Map<string, Entry<V> | undefined>();
+  readonly listeners = new Set<Listener<V>>();
+  revision: number;
+  private readonly scope: Scope<V>;
+  private readonly span: Required<Span>;
+  private readonly stop: AbortController;
+  private needsReload = false;
+
+  private constructor(scope: Scope<V>, span: Required<Span>, { pairs, revision }: Snapshot) {
+    this.scope = scope;
+    this.span = span;
+    this.revision = revision;
+    for (const [id, pair] of pairs) {
+      this.entries.set(id, scope.entryOf(pair));
+    }
+    this.stop = linkedTo(scope.core.closing);
+  }
+
+  /** Reads the range and starts to follow it in the background. The options bound only the first read. */
+  static async open<V>(scope: Scope<V>, span: Required<Span>, options: RequestOptions): Promise<Mirror<V>> {
+    const mirror = new Mirror(scope, span, await readSnapshot(scope, span, boundsOf(options)));
+    void mirror.follow();
+    return mirror;
+  }
+
+  /** See `Live.isCurrent`. */
+  get isCurrent(): boolean {
+    return !this.stop.signal.aborted && !this.needsReload && !this.scope.core.watches.isInterrupted;
+  }
+
+  /**
+   * See `Live.catchUp`. Old versions of etcd cannot be trusted to report a watch's progress, so this asks for the range's newest write and
+   * its number of keys. A mirror that has seen that write and has as many keys equals the store.
+   */
+  async catchUp(revision: number | undefined, options: RequestOptions): Promise<void> {
+    const { caller } = this.scope.core;
+    const bounds = caller.withDeadline(boundsOf(options));
+    if ((checkWhole("revision", revision, 0) ?? NEVER) <= this.revision) {
+      return;
+    }
+    const newestFirst = { sortTarget: SORT_TARGET.mod, sortOrder: SORT_ORDER.descend, minModRevision: this.revision + 1 };
+    const { kvs, count, header } = await caller.read(KV.range, { ...this.span, ...newestFirst, limit: 1, keysOnly: true }, bounds);
+    if (revision !== undefined && revision > header.revision) {
+      throw invalid("revision", revision, `at most ${header.revision}, the store's newest`);
+    }
+    const isCaughtUp = (): boolean =>
+      this.revision >= header.revision || (this.revision >= (kvs[0]?.modRevision ?? 0) && this.entries.size === count);
+    await this.until(isCaughtUp, bounds);
+    this.revision = Math.max(this.revision, header.revision);
+  }
+
+  /** Waits until `holds` is true after a step of the mirror. */
+  async until(holds: () => boolean, { endsAt, signal }: Bounds): Promise<void> {
+    const stop = linkedTo(signal, this.stop.signal);
+    let wake = (): void => {};
+    const listener = (): void => wake();
+    this.listeners.add(listener);
+    try {
+      while (!holds()) {
+        stop.signal.throwIfAborted();
+        if (performance.now() >= endsAt) {
+          throw timedOut("the map to catch up");
+        }
+        await keepAlive(
+          waitFor({ endsAt, signal: stop.signal }, (resolve) => {
+            wake = resolve;
+          }),
+        );
+      }
+    } finally {
+      this.listeners.delete(listener);
+      stop.abort(null);
+    }
+  }
+
+  close(): void {
+    this.stop.abort(new StoreError("the map is closed", { code: "cancelled" }));
+  }
+
+  /** Never rejects. A lasting failure, such as a lost permission, is reported once and tried again. */
+  private async follow(): Promise<void> {
+    const { core } = this.scope;
+    const options = { signal: this.stop.signal, isBackground: true };
+    let hasWarned = false;
+    for (let failures = 0; !options.signal.aborted; failures++) {
+      try {
+        if (this.needsReload) {
+          this.replace(await readSnapshot(this.scope, this.span, options));
+        }
+        for await (const { events } of core.watches.from({ ...this.span, startRevision: this.revision + 1 }, options)) {
+          this.apply(events);
+          failures = 0;
+          hasWarned = false;
+        }
+      } catch (error) {
+        this.needsReload = true;
+        if (!hasWarned && !options.signal.aborted && !isPassing(error) && !hasCode(error, "compacted")) {
+          hasWarned = true;
+          core.warn(error);
+        }
+        await backOff(failures, { endsAt: NEVER, signal: options.signal });
+      }
+    }
+  }
+
+  private apply(events: readonly Event[]): void {
+    const fresh = events.filter(({ kv }) => kv.modRevision > this.revision); // `catchUp` may have gone ahead
+    const changes = fresh.flatMap(({ type, kv }) => (type === EVENT_TYPE.put ? this.put(kv) : this.delete(idOf(kv.key), kv.modRevision)));
+    this.advance(fresh.at(-1)?.kv.modRevision ?? this.revision, changes);
+  }
+
+  private replace({ pairs, revision }: Snapshot): void {
+    this.needsReload = false;
+    if (revision > this.revision) {
+      const written = [...pairs.values()]
+        .filter(({ modRevision }) => modRevision > this.revision)
+        .sort((a, b) => a.modRevision - b.modRevision);
+      const gone = [...this.entries.keys()].filter((id) => !pairs.has(id));
+      this.advance(revision, [...written.flatMap((pair) => this.put(pair)), ...gone.flatMap((id) => this.delete(id, revision))]);
+    }
+  }
+
+  private put(pair: KeyValue): Array<Change<V>> {
+    const id = idOf(pair.key);
+    try {
+      const entry = this.scope.entryOf(pair);
+      const change = changeTo(entry, this.entries.get(id));
+      this.entries.set(id, entry);
+      return [change];
+    } catch (error) {
+      this.scope.core.warn(error);
+      const changes = this.delete(id, pair.modRevision);
+      this.entries.set(id, undefined);
+      return changes;
+    }
+  }
+
+  private delete(id: string, revision: number): Array<Change<V>> {
+    const previous = this.entries.get(id);
+    this.entries.delete(id);
+    return previous === undefined ? [] : [changeTo({ key: previous.key, revision }, previous)];
+  }
+
+  private advance(revision: number, changes: ReadonlyArray<Change<V>>): void {
+    this.revision = revision;
+    for (const listener of [...this.listeners]) {
+      listener(changes);
+    }
+  }
+}
+
+async function readSnapshot<V>({ core }: Scope<V>, span: Required<Span>, options: CallOptions): Promise<Snapshot> {
+  const snapshot = { pairs: new Map<string, KeyValue>(), revision: 0 };
+  for await (const { pairs, revision } of readPages(core.caller, span, options)) {
+    snapshot.revision = revision;
+    for (const pair of pairs) {
+      snapshot.pairs.set(idOf(pair.key), pair);
+    }
+  }
+  return snapshot;
+}

@@ -1,0 +1,36 @@
+/** Keys and ranges of keys as etcd's API spells them. */
+
+/** One key, or all keys from `key` up to but excluding `rangeEnd`. */
+export type Span = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
+
+/** The lowest key. As `rangeEnd` it means that the range has no end. */
+export const FIRST_KEY: Uint8Array = Uint8Array.of(0);
+const NO_KEYS: Required<Span> = { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(1) };
+
+/** All keys that begin with `prefix`. */
+export function prefixSpan(prefix: Uint8Array): Required<Span> {
+  const last = prefix.findLastIndex((byte) => byte < 0xff);
+  const rangeEnd = last < 0 ? FIRST_KEY : Uint8Array.from(prefix.subarray(0, last + 1), (byte, at) => (at === last ? byte + 1 : byte));
+  return { key: prefix.length === 0 ? FIRST_KEY : prefix, rangeEnd };
+}
+
+/** The keys from `from` up to `to`. An empty range never keeps its `to`: etcd would read "" as one key and "\0" as all keys. */
+export function spanBetween(from: Uint8Array, to: Uint8Array): Required<Span> {
+  const key = from.length === 0 ? FIRST_KEY : from;
+  return Buffer.compare(key, to) < 0 ? { key, rangeEnd: to } : NO_KEYS;
+}
+
+/** Whether `key` lies in `span`. */
+export function contains({ key: from, rangeEnd }: Required<Span>, key: Uint8Array): boolean {
+  return Buffer.compare(from, key) <= 0 && (Buffer.compare(rangeEnd, FIRST_KEY) === 0 || Buffer.compare(key, rangeEnd) < 0);
+}
+
+/** A string for use in a Map. It differs for different keys, even if they are not text, and sorts as they do. */
+export function idOf(key: Uint8Array): string {
+  return asBuffer(key).toString("latin1");
+}
+
+/** The same memory with Buffer's methods. */
+export function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}

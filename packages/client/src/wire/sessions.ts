@@ -1,0 +1,12 @@
+/** Synod's methods for exactly-once sessions, from proto/keyvaluestore.proto. etcd answers them with UNIMPLEMENTED. */
+import { Empty } from "./etcd.js";
+import { message, method } from "./protobuf.js";
+
+export const Sessions = {
+  register: method(
+    "/keyvaluestore.KeyValueStore/RegisterSession",
+    Empty,
+    message({ session: [1, "bytes"], outstandingMax: [2, "number"] }),
+  ),
+  close: method("/keyvaluestore.KeyValueStore/CloseSession", message({ session: [1, "bytes"] }), Empty),
+};
