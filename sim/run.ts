@@ -15,7 +15,7 @@ import { Cluster } from "./cluster/cluster.js";
 import { heal } from "./cluster/healing.js";
 import { Nemesis } from "./cluster/nemesis.js";
 import type { Failure } from "./cluster/watchers.js";
-import { Engine } from "./engine/engine.js";
+import { Engine, MICROS_A_MILLI } from "./engine/engine.js";
 import { Tally } from "./engine/tally.js";
 import type { Observer } from "./observer.js";
 import { recoverNowAndThen } from "./recovery/operator.js";
@@ -44,7 +44,6 @@ export type RunResult = {
   readonly operations: readonly Operation[];
 };
 
-const MICROS_A_MILLI = 1000;
 /** The servers start within so long of each other. */
 const START_MS = 500;
 

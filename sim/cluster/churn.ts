@@ -6,6 +6,7 @@ import { unreachable } from "../../src/base/assert.js";
 import { type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import type { MembershipChange } from "../../src/paxos/terms/message.js";
 import type { ChangeOutcome } from "../../src/server/requests/changes.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
 import type { MemberFault, Victim } from "../scenario/faults.js";
 import { isWhole, LEFT_DEAD, NOT_THERE } from "./census.js";
@@ -15,8 +16,6 @@ import { OneByOne } from "./one-by-one.js";
 
 type End = () => void;
 const NOTHING: End = () => {};
-
-const MICROS_A_MILLI = 1000;
 
 /** How long an operator waits for an answer, and between two steps of a replacement. */
 const PATIENCE_MS = 5000;

@@ -26,6 +26,9 @@ import { Watchers } from "./watchers.js";
 /** What a log keeps for those that lag, as segments: each start copies it anew, and the slowest disks take half a second for a segment. */
 export const SEGMENTS_KEPT = 8;
 
+/** The part of a scenario that describes the machines. */
+export type Layout = Pick<Scenario, "servers" | "spares" | "settings" | "speeds">;
+
 export type ClusterOptions = {
   /** Everyone who watches: checkers that know one log must leave out whom `isOutsider` names. */
   readonly observers: readonly Observer[];
@@ -35,6 +38,8 @@ export type ClusterOptions = {
   readonly history?: History;
   /** Whether a server runs on a disk of another lineage: what it does is right by another log. Nobody does where it is left out. */
   readonly isOutsider?: (server: number) => boolean;
+  /** Overrides what the scenario tells the servers. */
+  readonly config?: Partial<ServerConfig>;
 };
 
 export class Cluster {
@@ -49,7 +54,7 @@ export class Cluster {
   /** The first so many machines found the cluster; the others are spares. */
   readonly founders: number;
 
-  constructor(scenario: Scenario, prng: Prng, { world, observers, history, isOutsider }: ClusterOptions) {
+  constructor(scenario: Layout, prng: Prng, { world, observers, history, isOutsider, config }: ClusterOptions) {
     this.engine = world.engine;
     this.tally = world.tally;
     this.addresses = serverAddresses(scenario.servers + scenario.spares);
@@ -76,7 +81,7 @@ export class Cluster {
         new Machine({
           index,
           address: own,
-          config: configOf(scenario, addresses, index),
+          config: { ...configOf(scenario, addresses, index), ...config },
           isRemoved: () => this.census.isRemoved(index),
           sessions: { ...SESSION_LIMITS, sessions: scenario.settings.sessionsMax },
           engine,
@@ -181,7 +186,7 @@ export class Cluster {
   }
 }
 
-function configOf({ settings, servers }: Scenario, addresses: readonly Address[], index: number): ServerConfig {
+function configOf({ settings, servers }: Layout, addresses: readonly Address[], index: number): ServerConfig {
   const listen = { host: "127.0.0.1", port: 1 };
   const defaults = Object.fromEntries(Object.entries(LIMITS).map(([name, limit]) => [name, limit.default])) as {
     -readonly [K in keyof typeof LIMITS]: number;

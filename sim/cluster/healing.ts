@@ -8,6 +8,7 @@ import type { Prng } from "../../src/base/prng.js";
 import type { ReplicaState } from "../../src/paxos/replica.js";
 import { hasIdentity, isFounded } from "../../src/paxos/safety/peers.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
 import type { Fault } from "../scenario/faults.js";
 import type { Scenario } from "../scenario/scenario.js";
@@ -18,8 +19,6 @@ import type { Machine } from "./machine.js";
 import type { Nemesis } from "./nemesis.js";
 import { chooseLeft, leaveBehind } from "./survivors.js";
 import { coreOf, introduce, restlessness, restMs, startAll, type Ward } from "./ward.js";
-
-const MICROS_A_MILLI = 1000;
 
 /** Start, catch-up and back-offs of what was down or unreachable, on top of ten election waits. The slowest of hundreds of seeds took 7 s in all. */
 const SLACK_MS = 15_000;

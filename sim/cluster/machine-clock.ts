@@ -4,10 +4,10 @@
  */
 import type { Clock } from "../../src/ports/clock.js";
 import type { Engine } from "../engine/engine.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Host } from "../engine/host.js";
 
 const MILLION = 1_000_000;
-const MICROS_A_MILLI = 1000;
 
 export class MachineClock {
   private readonly engine: Engine;

@@ -21,6 +21,7 @@ import type { DiskPast } from "../checkers/recovered.js";
 import type { SimDisk } from "../disk/sim-disk.js";
 import { SimFileSystem } from "../disk/sim-file-system.js";
 import type { Engine } from "../engine/engine.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Host } from "../engine/host.js";
 import type { Tally } from "../engine/tally.js";
 import type { SimNetwork } from "../network/sim-network.js";
@@ -72,6 +73,8 @@ export class Machine {
   isHung = false;
   /** No message that carries values reaches it from now on, as on a path that lets small packets through alone. */
   isStarved = false;
+  /** Lets a test hold back chosen messages on arrival, for some milliseconds or for ever. */
+  delayOf: (from: Address, message: Message) => number | "lost" = () => 0;
   /** What to do when the process has died by a planned crash or by itself. */
   onDeath: (how: string) => void = () => {};
 
@@ -205,7 +208,7 @@ export class Machine {
       network: {
         dial: (peer) => port.dial(peer),
         forget: (peer) => port.forget(peer),
-        start: (peers, events) => port.start(peers, this.starving(events)),
+        start: (peers, events) => port.start(peers, this.filtered(host, events)),
         stop: () => port.stop(),
         send: (to, header, message) => {
           if (host.alive) {
@@ -242,14 +245,17 @@ export class Machine {
     await server.start();
   }
 
-  private starving(events: PeerEvents): PeerEvents {
+  private filtered(host: Host, events: PeerEvents): PeerEvents {
     return {
       onConnected: (peer) => events.onConnected(peer),
       onGone: (peer) => events.onGone(peer),
       onRefused: (peer, reason) => events.onRefused(peer, reason),
       onMessage: (peer, header, message) => {
-        if (!this.isStarved || !CARRIES_VALUES.has(message.kind)) {
+        const delayMs = this.isStarved && CARRIES_VALUES.has(message.kind) ? "lost" : this.delayOf(peer, message);
+        if (delayMs === 0) {
           events.onMessage(peer, header, message);
+        } else if (delayMs !== "lost") {
+          host.after(delayMs * MICROS_A_MILLI, () => events.onMessage(peer, header, message));
         }
       },
     };

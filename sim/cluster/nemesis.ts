@@ -3,6 +3,7 @@
  * happens is written in the scenario.
  */
 import { unreachable } from "../../src/base/assert.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import {
   type ClockFault,
   type DiskFault,
@@ -18,7 +19,6 @@ import { Churn } from "./churn.js";
 import type { Cluster } from "./cluster.js";
 import { CRASHED, type Machine } from "./machine.js";
 
-const MICROS_A_MILLI = 1000;
 /** A process that ended by itself is started again after so long, as a supervisor of processes does. */
 const SUPERVISED_MS = 1000;
 /** Deaths that a fault brought about, and whose end the fault decides. */

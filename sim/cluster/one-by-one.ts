@@ -2,12 +2,12 @@
  * One server after another is taken away, the next as soon as `status` shows that the change before is settled and a write got through: what
  * the cluster promises to survive (PROTOCOL §4.5). That it comes to a stand before it should is a violation.
  */
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
 import type { OneByOneFault } from "../scenario/faults.js";
 import type { Cluster } from "./cluster.js";
 import type { Machine } from "./machine.js";
 
-const MICROS_A_MILLI = 1000;
 const LOOK_MS = 100;
 /** A cluster that lost its quorum has come to rest after so long, and must stay so for as long again. */
 const BLOCKED_MS = 4000;

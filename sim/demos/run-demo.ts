@@ -3,7 +3,6 @@
  * exists only in a copy of the program into which it was planted as a bug, and this file is then run from that copy. Unlike other
  * runs, this one goes on after a promise is broken: what becomes of it is the point.
  */
-
 import { unreachable } from "../../src/base/assert.js";
 import { seedPrng, splitPrng } from "../../src/base/prng.js";
 import { newFound } from "../../src/kv/model.js";
@@ -11,7 +10,7 @@ import { checkHistory } from "../../src/linearizability/check.js";
 import type { Operation } from "../../src/linearizability/operation.js";
 import { Cluster } from "../cluster/cluster.js";
 import { Nemesis } from "../cluster/nemesis.js";
-import { Engine } from "../engine/engine.js";
+import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
 import { Tally } from "../engine/tally.js";
 import { describeAnswer, describeTime, nameServer } from "../narrate/words.js";
 import { serverAddresses } from "../scenario/addresses.js";
@@ -34,7 +33,6 @@ export type DemoOptions = {
 /** What came of it. */
 export type DemoEnd = { readonly isLinearizable: boolean; readonly disagreement: number | null };
 
-const MICROS_A_MILLI = 1000;
 const START_MS = 500;
 /** A client waits so long beyond what it gave the server. */
 const GRACE_MS = 500;

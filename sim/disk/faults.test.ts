@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextInt, seedPrng } from "../../src/base/prng.js";
 import { StorageFailure } from "../../src/storage/storage-failure.js";
+import { accept } from "../../src/storage/testing/storage-world.js";
 import type { DiskFault } from "../scenario/faults.js";
 import { Inode } from "./inode.js";
 import { DiskWorld, fingerprint, pause } from "./testing/disk-world.js";
@@ -21,7 +22,7 @@ test("a stalled disk ends nothing, and everything once it goes on", async () => 
   const more = world.scribble(life, storage, 30).then(() => {
     over = true;
   });
-  const operations = (): number => world.disk.operations;
+  const operations = (): number => world.disk.changes;
   // Free space is looked at every two seconds, and then waited for.
   await world.engine.run(world.engine.now + 3_000_000);
   const stuckAt = operations();
@@ -40,10 +41,10 @@ test("a slow disk takes longer, as long as it is slow", async () => {
   const { life, storage } = await world.reopen("new");
   const take = async (): Promise<number> => {
     const before = world.engine.now;
-    const { operations } = world.disk;
+    const { changes } = world.disk;
     await world.during(life, world.scribble(life, storage, 40));
     await world.during(life, pause(life, 50));
-    return (world.engine.now - before) / (world.disk.operations - operations);
+    return (world.engine.now - before) / (world.disk.changes - changes);
   };
   const fast = await take();
   const end = world.disk.begin({ ...window, kind: "slow", byMs: 50 });
@@ -58,7 +59,7 @@ test("a full disk refuses growth alone, and the storage says so; nothing acknowl
   const { life, storage } = await world.reopen("new");
   await world.during(life, world.scribble(life, storage, 3));
   const end = world.disk.begin({ ...window, kind: "full" });
-  await world.during(life, world.scribble(life, storage, 200));
+  await world.during(life, world.commit(life, storage, [accept(100, 100, new Uint8Array(100_000))]));
   assert.equal(life.failures[0]?.kind, "full");
   assert.ok(world.disk.faulty && !world.disk.damaged);
   assert.ok(world.tally.of("disk full") > 0);

@@ -4,95 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { DirectoryLock, File, FileSystem, OpenOptions } from "../../src/ports/file.js";
+import type { File } from "../../src/ports/file.js";
 import { fileSystemConformance } from "../../src/storage/testing/file-system-conformance.js";
-import type { Engine } from "../engine/engine.js";
+import { TestDisk } from "../testing/test-disk.js";
 import { DiskWorld, fingerprint, type Life } from "./testing/disk-world.js";
 
-/** Runs virtual time whenever somebody waits, for tests that know nothing of it. */
-class RunningFileSystem implements FileSystem {
-  private readonly engine: Engine;
-  private readonly inner: FileSystem;
-  private waiting = 0;
-  private running = false;
-
-  constructor(engine: Engine, inner: FileSystem) {
-    this.engine = engine;
-    this.inner = inner;
-  }
-
-  list(directory: string): Promise<readonly string[]> {
-    return this.during(this.inner.list(directory));
-  }
-
-  makeDirectory(directory: string): Promise<void> {
-    return this.during(this.inner.makeDirectory(directory));
-  }
-
-  async open(path: string, options: OpenOptions): Promise<File> {
-    const file = await this.during(this.inner.open(path, options));
-    return {
-      write: (position, bytes, done) => {
-        const written = new Promise<Error | null>((resolve) => file.write(position, bytes, resolve));
-        this.during(written).then(done);
-      },
-      read: (position, length) => this.during(file.read(position, length)),
-      sync: () => this.during(file.sync()),
-      size: () => this.during(file.size()),
-      truncate: (size) => this.during(file.truncate(size)),
-      close: () => this.during(file.close()),
-    };
-  }
-
-  rename(from: string, to: string): Promise<void> {
-    return this.during(this.inner.rename(from, to));
-  }
-
-  remove(path: string): Promise<void> {
-    return this.during(this.inner.remove(path));
-  }
-
-  syncDirectory(directory: string): Promise<void> {
-    return this.during(this.inner.syncDirectory(directory));
-  }
-
-  freeBytes(path: string): Promise<number> {
-    return this.during(this.inner.freeBytes(path));
-  }
-
-  async lock(directory: string): Promise<DirectoryLock> {
-    const lock = await this.during(this.inner.lock(directory));
-    return { release: () => this.during(lock.release()) };
-  }
-
-  private async during<T>(work: Promise<T>): Promise<T> {
-    this.waiting++;
-    this.run().catch((error: unknown) => {
-      throw error;
-    });
-    try {
-      return await work;
-    } finally {
-      this.waiting--;
-    }
-  }
-
-  private async run(): Promise<void> {
-    if (this.running) {
-      return;
-    }
-    this.running = true;
-    while (this.waiting > 0) {
-      await this.engine.run(this.engine.now + 1000, () => this.waiting === 0);
-    }
-    this.running = false;
-  }
-}
-
-fileSystemConformance("simulated disk", async () => {
-  const world = new DiskWorld(1);
-  return { fileSystem: new RunningFileSystem(world.engine, world.begin().fileSystem), directory: "/d" };
-});
+fileSystemConformance("simulated", async () => ({ fileSystem: new TestDisk().fileSystem(), directory: "/data" }));
 
 async function fileIn(world: DiskWorld, life: Life, durable: boolean): Promise<File> {
   const file = await world.during(
@@ -212,7 +129,7 @@ test("the same seed gives the same disk, another seed another", async () => {
     const world = new DiskWorld(seed);
     const life = world.begin({ boundary: null, count: 60, after: false }, true);
     assert.equal(await world.during(life, world.script(life)), null);
-    return `${world.engine.now} ${world.disk.operations} ${JSON.stringify([...world.tally.counts])}\n${fingerprint(world.disk)}`;
+    return `${world.engine.now} ${world.disk.changes} ${JSON.stringify([...world.tally.counts])}\n${fingerprint(world.disk)}`;
   };
   const first = await run(7);
   assert.equal(await run(7), first);

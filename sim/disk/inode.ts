@@ -160,10 +160,10 @@ export class Inode {
     return true;
   }
 
-  /** Decay of one bit, on the disk and in what the system sees of it. */
-  flip(position: number, bit: number): void {
+  /** Flips the bits of `mask` in one byte, on the disk and in the cache. */
+  rot(position: number, mask: number): void {
     assert(position < this.seenSize, "only what is there decays");
-    this.bytes[position] = (this.bytes[position] ?? 0) ^ (1 << bit);
+    this.bytes[position] = (this.bytes[position] ?? 0) ^ mask;
   }
 
   /** Keeps what the disk holds in the range, before it is changed. */

@@ -97,7 +97,7 @@ test("the same seed tells the same story", async () => {
   for (const seed of [3, 11, 12]) {
     const story = async (): Promise<string> => {
       const { engine, disk, tally } = await liveAll(seed, [...HARMLESS, ...DAMAGING]);
-      return `${engine.now} ${engine.events} ${disk.operations} ${JSON.stringify([...tally.counts])}\n${fingerprint(disk)}`;
+      return `${engine.now} ${engine.events} ${disk.changes} ${JSON.stringify([...tally.counts])}\n${fingerprint(disk)}`;
     };
     assert.equal(await story(), await story());
   }

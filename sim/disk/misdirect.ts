@@ -71,7 +71,7 @@ export function rot(prng: Prng, names: ReadonlyMap<string, Inode>, what: "log" |
   }
   for (let i = 0; i < flips; i++) {
     const { inode, position, bytes } = synced[nextInt(prng, 0, synced.length)] as LogItem;
-    inode.flip(position + nextInt(prng, 0, bytes), nextInt(prng, 0, 8));
+    inode.rot(position + nextInt(prng, 0, bytes), 1 << nextInt(prng, 0, 8));
   }
   return true;
 }

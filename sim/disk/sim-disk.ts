@@ -6,15 +6,16 @@
 import { assert } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
 import type { Engine } from "../engine/engine.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Boundary, Host } from "../engine/host.js";
 import type { Tally } from "../engine/tally.js";
 import type { DiskFault } from "../scenario/faults.js";
 import type { Speeds } from "../scenario/scenario.js";
 import { BegunFaults } from "./begun-faults.js";
-import { Directory } from "./directory.js";
 import { attempt, DiskError } from "./disk-error.js";
 import { Inode } from "./inode.js";
 import { misdirect, rot, type WriteRequest } from "./misdirect.js";
+import { type DiskCopy, Volume } from "./volume.js";
 
 export type SimDiskOptions = {
   readonly engine: Engine;
@@ -23,21 +24,18 @@ export type SimDiskOptions = {
   /** How long each operation takes, uniform in [diskMin, diskMax] microseconds. */
   readonly speeds: Pick<Speeds, "diskMin" | "diskMax">;
   readonly tally: Tally;
-  /** Bytes that all files together may take; no bound where it is left out. */
-  readonly capacity?: number;
+
   /** Asked before anything on it is lost or damaged: whether the others can do without it. They always can where it is left out. */
   readonly bearsLoss?: () => boolean;
   /** It is empty from now on. */
   readonly onWiped?: () => void;
 };
 
-/** All files of a disk as a backup has them: the content by name, by directory. */
-export type DiskCopy = ReadonlyMap<string, ReadonlyMap<string, Uint8Array>>;
-
 /** One operation of a process. */
 export type Operation = {
   readonly host: Host;
   readonly boundary: Boundary | null;
+  readonly path: string;
   /** Operations of one file end in their order. */
   readonly inode: Inode | null;
   /** What it does; all at once, when its time is over. Throws a DiskError that the process is told. */
@@ -48,20 +46,20 @@ export type Operation = {
   readonly settle: (error: DiskError | null) => void;
 };
 
-const MICROS_A_MILLI = 1000;
 const NOTHING = (): void => {};
 const FREE_BYTES_MAX = 2 ** 40;
 /** How likely the system has forgotten what it falsely holds for written when the next process looks. */
 const EVICTED = 0.25;
 
-export class SimDisk {
-  /** Operations that processes asked for. */
-  operations = 0;
+export class SimDisk extends Volume {
+  /** Counts the operations that were to change the disk. */
+  changes = 0;
+  /** Lets a test fail chosen changes: returns a POSIX error name, or null to let the change happen. */
+  refuse: (boundary: Boundary, path: string) => string | null = () => null;
   private readonly options: SimDiskOptions;
   private readonly timing: Prng;
   private readonly fate: Prng;
-  private readonly directories = new Map<string, Directory>();
-  private readonly locks = new Set<string>();
+
   /** Under way: at most one for each file. */
   private readonly flying = new Set<Operation>();
   /** What waits for its turn, for each file with an operation under way. */
@@ -80,6 +78,7 @@ export class SimDisk {
   private refusedLife = false;
 
   constructor(options: SimDiskOptions) {
+    super();
     this.options = options;
     this.timing = splitPrng(options.prng);
     this.fate = splitPrng(options.prng);
@@ -107,6 +106,9 @@ export class SimDisk {
 
   /** From now on it serves this process. The process before has left. */
   serve(host: Host): void {
+    if (host === this.host) {
+      return;
+    }
     assert(this.host === null || !this.host.alive, "a disk serves one process at a time");
     if (this.host !== null) {
       this.left();
@@ -185,13 +187,6 @@ export class SimDisk {
     this.options.onWiped?.();
   }
 
-  /** All files as the system sees them now. */
-  copy(): DiskCopy {
-    const copyOf = ({ names }: Directory): ReadonlyMap<string, Uint8Array> =>
-      new Map([...names].map(([name, inode]) => [name, inode.read(0, inode.size)]));
-    return new Map([...this.directories].map(([path, directory]) => [path, copyOf(directory)]));
-  }
-
   /** Every file is as in `copy`, and no others are there; all of it on disk. Only while no process runs. */
   restore(copy: DiskCopy): void {
     for (const [path, directory] of this.directories) {
@@ -202,12 +197,6 @@ export class SimDisk {
     this.isRestored = true;
     this.logDamaged = false;
     this.options.tally.add("disk restored");
-  }
-
-  /** Files that were brought here from another disk, in a directory of their own, all of them on disk. Only while no process runs. */
-  place(path: string, files: ReadonlyMap<string, Uint8Array>): void {
-    this.makeDirectory(path);
-    this.directoryOf(path).replace(new Map([...files].map(([name, content]) => [name, Inode.of(content)])));
   }
 
   /** A copy will be wanted by a `restoreOld` of this moment: it is taken when the moment comes. Others need no announcement. */
@@ -254,7 +243,7 @@ export class SimDisk {
     if (!host.alive || host !== this.host) {
       return;
     }
-    this.operations++;
+    this.changes += operation.boundary === null ? 0 : 1;
     if (inode !== null) {
       const queue = this.queues.get(inode);
       if (queue !== undefined) {
@@ -271,42 +260,8 @@ export class SimDisk {
     this.options.engine.stir();
   }
 
-  directoryOf(path: string): Directory {
-    const found = this.directories.get(path);
-    if (found === undefined) {
-      throw new DiskError("ENOENT", path);
-    }
-    return found;
-  }
-
-  makeDirectory(path: string): void {
-    if (!this.directories.has(path)) {
-      this.directories.set(path, new Directory());
-    }
-  }
-
-  /** Takes the lock of a directory; false where it is held. */
-  lock(path: string): boolean {
-    if (this.locks.has(path)) {
-      return false;
-    }
-    this.locks.add(path);
-    return true;
-  }
-
-  unlock(path: string): void {
-    this.locks.delete(path);
-  }
-
   freeBytes(): number {
-    if (this.faults.full) {
-      return 0;
-    }
-    let used = 0;
-    for (const inode of this.inodes()) {
-      used += inode.size;
-    }
-    return Math.max(0, Math.min(FREE_BYTES_MAX, (this.options.capacity ?? Number.POSITIVE_INFINITY) - used));
+    return this.faults.full ? 0 : Math.max(0, Math.min(FREE_BYTES_MAX, this.capacity - this.used()));
   }
 
   /** Whether a file may grow by so many bytes; a refusal is counted. */
@@ -367,7 +322,7 @@ export class SimDisk {
   }
 
   private finish(operation: Operation): void {
-    const { host, boundary, inode, settle } = operation;
+    const { host, boundary, path, inode, settle } = operation;
     if (this.faults.stalled && this.flying.has(operation)) {
       this.held.push(operation);
       this.options.tally.add("disk stall");
@@ -378,7 +333,8 @@ export class SimDisk {
       return;
     }
     this.flying.delete(operation);
-    const error = attempt(operation.effect);
+    const refusal = boundary === null ? null : this.refuse(boundary, path);
+    const error = refusal === null ? attempt(operation.effect) : new DiskError(refusal, path);
     if (boundary !== null) {
       host.crossed(boundary);
     }
@@ -425,16 +381,5 @@ export class SimDisk {
         this.options.tally.add("disk rot");
       }
     }
-  }
-
-  /** Each file once, in the order of its names. */
-  private inodes(): Set<Inode> {
-    const inodes = new Set<Inode>();
-    for (const { names } of this.directories.values()) {
-      for (const inode of names.values()) {
-        inodes.add(inode);
-      }
-    }
-    return inodes;
   }
 }

@@ -8,9 +8,11 @@ import type { Boundary, Host } from "../engine/host.js";
 import { attempt, DiskError } from "./disk-error.js";
 import { Inode, PAGE_BYTES } from "./inode.js";
 import type { SimDisk } from "./sim-disk.js";
+import { splitPath } from "./volume.js";
 
 type Request<T> = {
   readonly boundary?: Boundary;
+  readonly path?: string;
   readonly inode?: Inode;
   readonly effect: () => T;
 };
@@ -26,7 +28,7 @@ class Access {
   }
 
   /** An operation whose end a promise tells. One that changes the disk happens or not when its process dies meanwhile. */
-  ask<T>({ boundary, inode, effect }: Request<T>): Promise<T> {
+  ask<T>({ boundary, path = "", inode, effect }: Request<T>): Promise<T> {
     this.disk.stir();
     return new Promise((resolve, reject) => {
       let tell: (() => void) | null = null;
@@ -37,6 +39,7 @@ class Access {
       this.disk.start({
         host: this.host,
         boundary: boundary ?? null,
+        path,
         inode: inode ?? null,
         effect: whole,
         interrupted: boundary === undefined ? null : (fate) => void (nextChance(fate, 0.5) && attempt(whole)),
@@ -67,10 +70,11 @@ export class SimFileSystem implements FileSystem {
     const { directory, name } = splitPath(path);
     const opened = (inode: Inode): File => new SimFile(this.access, { inode, path, mode, durable });
     if (mode !== "create") {
-      return this.access.ask({ effect: () => opened(this.inode(path)) });
+      return this.access.ask({ effect: () => opened(this.access.disk.inode(path)) });
     }
     return this.access.ask({
       boundary: "create",
+      path,
       effect: () => {
         const into = this.access.disk.directoryOf(directory);
         if (into.names.has(name)) {
@@ -87,7 +91,9 @@ export class SimFileSystem implements FileSystem {
     const { directory, name } = splitPath(from);
     return this.access.ask({
       boundary: "rename",
-      effect: () => this.access.disk.directoryOf(directory).change({ name: splitPath(to).name, inode: this.inode(from), from: name }),
+      path: to,
+      effect: () =>
+        this.access.disk.directoryOf(directory).change({ name: splitPath(to).name, inode: this.access.disk.inode(from), from: name }),
     });
   }
 
@@ -95,8 +101,9 @@ export class SimFileSystem implements FileSystem {
     const { directory, name } = splitPath(path);
     return this.access.ask({
       boundary: "remove",
+      path,
       effect: () => {
-        this.inode(path);
+        this.access.disk.inode(path);
         this.access.disk.directoryOf(directory).change({ name, inode: null, from: null });
       },
     });
@@ -108,6 +115,7 @@ export class SimFileSystem implements FileSystem {
     const known = attempt(() => disk.directoryOf(directory)) === null ? disk.directoryOf(directory).changes : 0;
     return this.access.ask({
       boundary: "syncDirectory",
+      path: directory,
       effect: () => {
         const synced = disk.directoryOf(directory);
         if (disk.takeFailure()) {
@@ -134,15 +142,6 @@ export class SimFileSystem implements FileSystem {
       },
     });
   }
-
-  private inode(path: string): Inode {
-    const { directory, name } = splitPath(path);
-    const inode = this.access.disk.directoryOf(directory).names.get(name);
-    if (inode === undefined) {
-      throw new DiskError("ENOENT", path);
-    }
-    return inode;
-  }
 }
 
 type Opened = { readonly inode: Inode; readonly path: string; readonly mode: OpenMode; readonly durable: boolean };
@@ -167,6 +166,7 @@ class SimFile implements File {
     access.disk.start({
       host: access.host,
       boundary: "write",
+      path: this.opened.path,
       inode,
       effect: () => {
         if (refused) {
@@ -230,7 +230,7 @@ class SimFile implements File {
         },
       });
     }
-    return this.access.ask({ ...request, inode: this.inode });
+    return this.access.ask({ ...request, path: this.opened.path, inode: this.inode });
   }
 
   private writeWhole(position: number, bytes: Uint8Array): void {
@@ -255,9 +255,4 @@ class SimFile implements File {
       inode.write(position, copied, false);
     }
   }
-}
-
-function splitPath(path: string): { readonly directory: string; readonly name: string } {
-  const at = path.lastIndexOf("/");
-  return { directory: path.slice(0, at), name: path.slice(at + 1) };
 }

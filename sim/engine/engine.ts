@@ -11,6 +11,9 @@ export interface Scheduled {
   cancel(): void;
 }
 
+/** The engine counts in microseconds, scenarios and settings in milliseconds. */
+export const MICROS_A_MILLI = 1000;
+
 /** Turns that one event may ask for before it counts as a loop without end. */
 const TURNS_MAX = 100_000;
 
@@ -65,19 +68,39 @@ export class Engine {
           this.endTurn();
         }
       }
-      const next = this.heap.peek();
-      if (next === undefined || next.at > end || isDone()) {
+      if (isDone() || !this.step(end)) {
         break;
       }
-      this.heap.pop();
-      assert(next.at >= this.micros, "time does not go back");
-      this.micros = next.at;
-      this.events++;
-      next.run();
     }
     if (!isDone()) {
       this.micros = Math.max(this.micros, end);
     }
+  }
+
+  /** Runs the next event without waiting for its promises. Returns false if none is due by `end`. */
+  step(end: number): boolean {
+    const next = this.heap.peek();
+    if (next === undefined || next.at > end) {
+      return false;
+    }
+    this.heap.pop();
+    assert(next.at >= this.micros, "time does not go back");
+    this.micros = next.at;
+    this.events++;
+    next.run();
+    return true;
+  }
+
+  /** Runs until `work` settles, and returns its result. Returns null if `isDone` holds or time `end` comes first. */
+  async finish<T>(work: Promise<T>, end: number, isDone: () => boolean): Promise<T | null> {
+    let isSettled = false;
+    const settle = (): void => {
+      isSettled = true;
+    };
+    work.then(settle, settle);
+    this.stir();
+    await this.run(end, () => isSettled || isDone());
+    return isSettled ? work : null;
   }
 
   private endTurn(): void {

@@ -5,13 +5,12 @@
 import { assert, unreachable } from "../../src/base/assert.js";
 import { type Prng, splitPrng } from "../../src/base/prng.js";
 import type { Engine, Scheduled } from "../engine/engine.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
 import type { Links, NetworkFault } from "../scenario/faults.js";
 import type { Receiver } from "./connection.js";
 import { Intruder } from "./intruder.js";
 import type { Link } from "./link.js";
-
-const MICROS_A_MILLI = 1000;
 
 /** What faults may touch. */
 export interface FaultyNetwork {

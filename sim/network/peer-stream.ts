@@ -3,12 +3,12 @@
  * the I/O line: whoever changes one changes the other. It must repeat no message and judge none.
  */
 import type { Scheduled } from "../engine/engine.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Host } from "../engine/host.js";
 import type { Tally } from "../engine/tally.js";
 import { Connection, type Dialler, type ReturnStream } from "./connection.js";
 import type { Link } from "./link.js";
 
-const MICROS_A_MILLI = 1000;
 /** The wait before dialling again: from the first to the last, doubling. */
 export const REDIAL_MS_FIRST = 20;
 export const REDIAL_MS_LAST = 500;

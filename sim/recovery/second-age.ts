@@ -18,6 +18,7 @@ import { heal } from "../cluster/healing.js";
 import { DIRECTORY } from "../cluster/machine.js";
 import { Nemesis } from "../cluster/nemesis.js";
 import type { Failure } from "../cluster/watchers.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import { type Observer, Violation } from "../observer.js";
 import { range, shuffled } from "../scenario/random.js";
 import type { Scenario } from "../scenario/scenario.js";
@@ -35,7 +36,6 @@ export type FirstAge = {
   readonly earlier?: Earlier;
 };
 
-const MICROS_A_MILLI = 1000;
 /** How likely the new server is killed once. */
 const KILL_CHANCE = 0.4;
 /** How long others are about, on top of so many grants, and until the new server is killed. Milliseconds. */

@@ -16,6 +16,7 @@ import { MachineClock } from "../cluster/machine-clock.js";
 import { SimDisk } from "../disk/sim-disk.js";
 import { SimFileSystem } from "../disk/sim-file-system.js";
 import type { Engine } from "../engine/engine.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Host } from "../engine/host.js";
 import type { Tally } from "../engine/tally.js";
 import { Violation } from "../observer.js";
@@ -44,7 +45,6 @@ export type Bench = { readonly engine: Engine; readonly tally: Tally; readonly p
 
 /** How long the tool may take. */
 const TOOL_MS = 60_000;
-const MICROS_A_MILLI = 1000;
 const SPEEDS = { diskMin: 20, diskMax: 200 };
 /** How likely the power goes while the new directory is made, and after how many effects at most. */
 const POWER_CHANCE = 0.4;
@@ -162,25 +162,13 @@ class Tool {
   private async finish<T>(work: Promise<T>): Promise<T | null> {
     const { engine } = this.bench;
     const { host } = this.run;
-    let value: T | null = null;
-    let isOver = false;
-    let failure: unknown = null;
-    work.then(
-      (result) => {
-        value = result;
-        isOver = true;
-      },
-      (error: unknown) => {
-        failure = error;
-        isOver = true;
-      },
-    );
-    engine.stir();
-    await engine.run(engine.now + TOOL_MS * MICROS_A_MILLI, () => isOver || !host.alive);
-    if (failure !== null && host.alive) {
-      throw failure instanceof Violation ? failure : new Violation("recover", `the tool fails: ${String(failure)}`);
-    }
-    if (!isOver && host.alive) {
+    const end = engine.now + TOOL_MS * MICROS_A_MILLI;
+    const value = await engine
+      .finish(work, end, () => !host.alive)
+      .catch((error: unknown) => {
+        throw error instanceof Violation ? error : new Violation("recover", `the tool fails: ${String(error)}`);
+      });
+    if (value === null && host.alive) {
       throw new Violation("recover", `the tool is not done within ${TOOL_MS} ms`);
     }
     return host.alive ? value : null;

@@ -10,11 +10,11 @@ import type { KvErrorKind } from "../../src/kv/error.js";
 import type { SessionId } from "../../src/kv/model.js";
 import type { Input, Operation, Output } from "../../src/linearizability/operation.js";
 import type { WriteNumber } from "../../src/server/requests/write.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Workload } from "../scenario/scenario.js";
 import { type Answer, attempt, type Patience, type Request, register, type Servers } from "./attempt.js";
 import { textBytes } from "./texts.js";
 
-const MICROS_A_MILLI = 1000;
 /** How long a client waits beyond its timeout for the server to say that it is over, as a share of it and in microseconds. */
 const GRACE_SHARE = 0.25;
 const GRACE_MICROS = 60_000;

@@ -5,6 +5,7 @@
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
 import { errorText } from "../../src/kv/error.js";
 import type { Operation } from "../../src/linearizability/operation.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
 import { type Observer, Violation } from "../observer.js";
 import type { Workload } from "../scenario/scenario.js";
@@ -40,7 +41,6 @@ const READ_MS = 2000;
 const AGAIN_MICROS = 20_000;
 /** The last reads are over by then. */
 const READ_ALL_MS = 60_000;
-const MICROS_A_MILLI = 1000;
 
 export class Clients {
   private readonly cluster: World;

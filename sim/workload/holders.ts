@@ -13,11 +13,11 @@ import type { Server } from "../../src/server/server.js";
 import { LeaseChecker } from "../checkers/leases.js";
 import { LOCK, type Replay } from "../checkers/replay.js";
 import type { Cluster } from "../cluster/cluster.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
 import { pick } from "../scenario/random.js";
 import { type Answer, enter } from "./attempt.js";
 
-const MICROS_A_MILLI = 1000;
 const MICROS_A_SECOND = 1_000_000;
 const MILLION = 1_000_000;
 /** The error that a clock may have, and the share of the time that a holder leaves out for it. */

@@ -1,12 +1,12 @@
 /** The clients of a run that watch, and the demand that in the end each has heard of everything. */
 import { type Prng, splitPrng } from "../../src/base/prng.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
 import { Onlooker, type Scenery } from "./onlooker.js";
 
 const ONLOOKERS = 3;
 /** How long the last of them may take at the end. Virtual milliseconds. */
 const CONCLUDE_MS = 30_000;
-const MICROS_A_MILLI = 1000;
 
 export class Onlookers {
   private readonly scenery: Scenery;

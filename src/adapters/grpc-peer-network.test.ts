@@ -1,7 +1,7 @@
 /** What the network makes of the streams of its peers, with connections and streams played by the test: whom it hears, whom it greets, whom it refuses. */
-
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
+import { TestClock } from "../../sim/testing/test-clock.js";
 import { present } from "../base/assert.js";
 import { concatBytes } from "../base/bytes.js";
 import { callerOf } from "../grpc/caller.js";
@@ -13,7 +13,6 @@ import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../pax
 import { GrpcPeerNetwork } from "./grpc-peer-network.js";
 import { encodePeerFrame } from "./peer-frame.js";
 import { DEAF_CHECKS, SILENCE_CHECKS } from "./peer-link.js";
-import { HandClock } from "./testing/hand-clock.js";
 
 const PEER = address("127.0.0.1:9001");
 const HEADER: Header = { clusterId: clusterId(1n), lineage: { number: 1, random: 2n }, from: replicaId(2), epoch: 0 };
@@ -41,7 +40,7 @@ const PING: Message = {
 };
 
 async function harness() {
-  const clock = new HandClock();
+  const clock = new TestClock();
   const seen: string[] = [];
   const dials: ChannelEvents[] = [];
   const network = new GrpcPeerNetwork({

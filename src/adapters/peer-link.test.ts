@@ -1,15 +1,15 @@
 /** Dialling, redialling and the difference between gone and unreachable, with connections played by the test. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
+import { TestClock } from "../../sim/testing/test-clock.js";
 import { present } from "../base/assert.js";
 import { EMPTY_BYTES } from "../base/bytes.js";
 import type { Channel, ChannelEvents, ClientStreamEvents } from "../grpc/channel.js";
 import { address } from "../paxos/terms/ids.js";
 import { PeerLink, REDIAL_MS_LAST, SILENCE_CHECKS, SILENCE_MS_MIN, STRAY_END_MS, SUSPECTS_SILENT } from "./peer-link.js";
-import { HandClock } from "./testing/hand-clock.js";
 
 function harness(suspectMs = 600) {
-  const clock = new HandClock();
+  const clock = new TestClock();
   const seen: string[] = [];
   const dials: ChannelEvents[] = [];
   let stream: ClientStreamEvents | null = null;

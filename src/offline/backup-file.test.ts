@@ -4,8 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { TestClock } from "../../sim/testing/test-clock.js";
+import { TestDisk } from "../../sim/testing/test-disk.js";
 import { chainHash, hashBytes, ZERO_HASH } from "../base/hash64.js";
-import { seedPrng } from "../base/prng.js";
 import { utf8Encode } from "../base/utf8.js";
 import { NO_SESSION } from "../kv/model.js";
 import { BatchBuilder } from "../kv/operations/batch.js";
@@ -14,9 +15,6 @@ import { Store } from "../kv/store.js";
 import { address, slot } from "../paxos/terms/ids.js";
 import { loadStore } from "../server/upkeep/load-store.js";
 import { hashChunk } from "../storage/snapshots/snapshot-file.js";
-import { ManualClock } from "../storage/testing/manual-clock.js";
-import { MemoryDisk } from "../storage/testing/memory-disk.js";
-import { type FaultPlan, MemoryFileSystem } from "../storage/testing/memory-file-system.js";
 import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.js";
 import { type BackupParts, readBackup, restoreBackup, writeBackup } from "./backup-file.js";
 
@@ -60,15 +58,15 @@ async function* streamOf(parts: readonly BackupParts[], failure?: Error): AsyncG
   }
 }
 
-function newDisk(): MemoryDisk {
-  const disk = new MemoryDisk();
+function newDisk(): TestDisk {
+  const disk = new TestDisk();
   disk.makeDirectory("/backups");
   return disk;
 }
 
-const tools = (disk: MemoryDisk, plan?: FaultPlan) => ({
-  fileSystem: new MemoryFileSystem(disk, plan),
-  clock: new ManualClock(),
+const tools = (disk: TestDisk) => ({
+  fileSystem: disk.fileSystem(),
+  clock: new TestClock(),
   random: seededRandom(5),
   segmentBytes: SMALL_SEGMENT,
 });
@@ -105,7 +103,7 @@ test("what was written is read back, and begins a cluster with the same state, f
 test("every bit of damage and every cut is refused, with the file and a remedy", async () => {
   const disk = newDisk();
   await writeBackup(tools(disk).fileSystem, FILE, streamOf(partsOf(store(3))));
-  const { length } = disk.inode(FILE).data;
+  const { length } = disk.inode(FILE).view();
   for (let at = 0; at < length; at++) {
     const damaged = disk.clone();
     damaged.inode(FILE).rot(at, 1 << (at % 8));
@@ -118,7 +116,7 @@ test("every bit of damage and every cut is refused, with the file and a remedy",
     const cut = disk.clone();
     cut.inode(FILE).truncate(at);
     await assert.rejects(restoreBackup({ ...tools(cut), path: FILE, to: "/new", address: ADDRESS }), /^StorageFailure: \/backups\/b: /);
-    assert.throws(() => cut.directory("/new"), "nothing is made of it");
+    assert.throws(() => cut.directoryOf("/new"), "nothing is made of it");
   }
   await assert.rejects(readBackup(tools(disk).fileSystem, "/backups/none"), /there is no such file/);
   const closed = tools(disk).fileSystem;
@@ -133,7 +131,7 @@ test("every bit of damage and every cut is refused, with the file and a remedy",
   for (const text of ["", "SY", "# Notes\n\nWhat a person wrote, longer than the tail of a backup.\n"]) {
     const other = disk.clone();
     other.inode(FILE).truncate(0);
-    other.inode(FILE).write(0, utf8Encode(text));
+    other.inode(FILE).write(0, utf8Encode(text), true);
     await assert.rejects(readBackup(tools(other).fileSystem, FILE), { kind: "foreign", finding: "this is not a backup of Synod" });
   }
 });
@@ -154,23 +152,21 @@ test("a stream that is not whole leaves no file", async () => {
   for (const [stream, expected] of broken) {
     const disk = newDisk();
     await assert.rejects(writeBackup(tools(disk).fileSystem, FILE, stream), expected);
-    assert.deepEqual([...disk.directory("/backups").names.keys()], []);
+    assert.deepEqual([...disk.directoryOf("/backups").names.keys()], []);
   }
 });
 
 test("a power cut at any step leaves the whole backup under its name, or none", async () => {
   const parts = partsOf(store(30));
-  const whole = tools(newDisk());
-  await writeBackup(whole.fileSystem, FILE, streamOf(parts));
-  const { steps } = whole.fileSystem;
+  const whole = newDisk();
+  await writeBackup(whole.fileSystem(), FILE, streamOf(parts));
+  const steps = whole.changes;
   const ends = { none: 0, whole: 0 };
   for (let step = 1; step <= steps; step++) {
-    for (const [variant, survival] of [0, 0.5, 1].entries()) {
-      const disk = newDisk();
-      const { fileSystem } = tools(disk, ({ number }) => (number === step ? "cut" : "go"));
-      await Promise.race([writeBackup(fileSystem, FILE, streamOf(parts)), fileSystem.whenCut]);
-      disk.crash(seedPrng(step * 3 + variant), survival);
-      const isThere = disk.directory("/backups").names.has("b");
+    for (let variant = 0; variant < 6; variant++) {
+      const disk = newDisk().clone(step * 6 + variant);
+      await disk.losePowerAt(step, () => writeBackup(disk.fileSystem(), FILE, streamOf(parts)));
+      const isThere = disk.directoryOf("/backups").names.has("b");
       ends[isThere ? "whole" : "none"]++;
       if (isThere) {
         await readBackup(tools(disk).fileSystem, FILE);

@@ -4,7 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { seedPrng } from "../base/prng.js";
+import { TestClock } from "../../sim/testing/test-clock.js";
+import { TestDisk } from "../../sim/testing/test-disk.js";
 import { BatchCursor } from "../kv/operations/batch.js";
 import { decodeCommand } from "../kv/operations/command.js";
 import { ballot } from "../paxos/terms/ballot.js";
@@ -14,9 +15,6 @@ import { address, diskId, replicaId, slot } from "../paxos/terms/ids.js";
 import type { WalRecord } from "../paxos/terms/record.js";
 import { openStorage } from "../storage/storage.js";
 import type { StorageFailure } from "../storage/storage-failure.js";
-import { ManualClock } from "../storage/testing/manual-clock.js";
-import { MemoryDisk } from "../storage/testing/memory-disk.js";
-import { type FaultPlan, MemoryFileSystem } from "../storage/testing/memory-file-system.js";
 import {
   accept,
   CONFIGURATION,
@@ -39,8 +37,8 @@ const bytesOf = (at: number): Uint8Array => new Uint8Array(BYTES).fill(at);
 const identity = (replica: number): WalRecord => ({ ...IDENTITY, replica: replicaId(replica) }) as WalRecord;
 
 /** Two of three servers: the first has a snapshot of slot 4 and knows up to 5, the other goes on to slot 30, of which 29 is missing. */
-async function survivors(): Promise<MemoryDisk> {
-  const disk = new MemoryDisk();
+async function survivors(): Promise<TestDisk> {
+  const disk = new TestDisk();
   const first = await openWorld(disk, 1, { directory: "/one" });
   await commit(first.storage, [identity(1)]);
   for (let at = 1; at <= 5; at++) {
@@ -59,28 +57,24 @@ async function survivors(): Promise<MemoryDisk> {
   return disk;
 }
 
-function options(
-  disk: MemoryDisk,
-  changes: Partial<RecoveryOptions> = {},
-  plan?: FaultPlan,
-): RecoveryOptions & { fileSystem: MemoryFileSystem } {
+function options(disk: TestDisk, changes: Partial<RecoveryOptions> = {}): RecoveryOptions {
   return {
     from: ["/one", "/two"],
     to: "/new",
     address: address("127.0.0.1:9002"),
-    clock: new ManualClock(),
+    clock: new TestClock(),
     random: seededRandom(3),
     segmentBytes: SMALL_SEGMENT,
     ...changes,
-    fileSystem: new MemoryFileSystem(disk, plan),
+    fileSystem: disk.fileSystem(),
   };
 }
 
 /** The content of every file of the directories that are only read. */
-function contents(disk: MemoryDisk): string {
+function contents(disk: TestDisk): string {
   return ["/one", "/two"]
     .flatMap((path) =>
-      [...disk.directory(path).names].map(([name, inode]) => `${path}/${name} ${Buffer.from(inode.data).toString("base64")}`),
+      [...disk.directoryOf(path).names].map(([name, inode]) => `${path}/${name} ${Buffer.from(inode.view()).toString("base64")}`),
     )
     .join("\n");
 }
@@ -94,10 +88,10 @@ const refusal = (prepared: Promise<unknown>): Promise<string> =>
 test("two directories become one, and neither is written to", async () => {
   const disk = await survivors();
   const before = contents(disk);
-  const given = options(disk);
-  const recovery = await prepareRecovery(given);
-  assert.equal(given.fileSystem.steps, 0, "nothing is written before it is carried out");
-  assert.throws(() => disk.directory("/new"));
+  const { changes } = disk;
+  const recovery = await prepareRecovery(options(disk));
+  assert.equal(disk.changes, changes, "nothing is written before it is carried out");
+  assert.throws(() => disk.directoryOf("/new"));
   const report = recoveryReport(recovery, "/new", "127.0.0.1:9002");
   assert.match(report.join("\n"), /\/two: replica 2 \(127\.0\.0\.1:9002\), knows slots up to 0 to be decided, holds values up to slot 30/);
   assert.match(report.join("\n"), /Kept: everything up to slot 28\.\n {2}Not known to be decided, and kept all the same: slots 5 to 28\./);
@@ -173,7 +167,7 @@ test("what is in use, damaged, missing, empty or foreign is refused, and nothing
   assert.match(await refusal(prepareRecovery(options(disk, { to: "/two" }))), /^\/two: not empty/);
 
   const damaged = disk.clone();
-  const [segment] = [...damaged.directory("/two").names.keys()].filter((name) => name.startsWith("wal")).sort();
+  const [segment] = [...damaged.directoryOf("/two").names.keys()].filter((name) => name.startsWith("wal")).sort();
   damaged.inode(`/two/${segment}`).rot(2 * 4096 + 200, 1);
   assert.match(
     await refusal(prepareRecovery(options(damaged))),
@@ -183,7 +177,7 @@ test("what is in use, damaged, missing, empty or foreign is refused, and nothing
   rotten.inode(`/one/snapshot-${String(SNAPSHOT_AT).padStart(16, "0")}.snap`).rot(20, 1);
   assert.match(await refusal(prepareRecovery(options(rotten))), /snapshot-0+4\.snap: the chunk at byte 16 is damaged.*: leave it out\. /);
   disk.makeDirectory("/other-files");
-  await new MemoryFileSystem(disk).open("/other-files/photo", { mode: "create", durable: false });
+  await disk.fileSystem().open("/other-files/photo", { mode: "create", durable: false });
   assert.match(
     await refusal(prepareRecovery(options(disk, { from: ["/one", "/other-files"] }))),
     /^\/other-files: not empty and not a data directory.*\. Leave it out\.$/,
@@ -194,7 +188,7 @@ test("what is in use, damaged, missing, empty or foreign is refused, and nothing
   await other.storage.close();
   assert.match(await refusal(prepareRecovery(options(disk, { from: ["/one", "/other"] }))), /a forced recovery lies between them/);
   assert.deepEqual([...disk.locks], []);
-  assert.throws(() => disk.directory("/new"));
+  assert.throws(() => disk.directoryOf("/new"));
 });
 
 test("an address that no member has: told, and refused where it would be a member more than there may be", async () => {
@@ -211,7 +205,7 @@ test("an address that no member has: told, and refused where it would be a membe
   );
   assert.doesNotMatch(await reportOf("127.0.0.1:9002"), /No member was/);
 
-  const full = new MemoryDisk();
+  const full = new TestDisk();
   const members = Array.from({ length: MEMBERS_MAX }, (_, i) => ({
     address: address(`127.0.0.1:${9001 + i}`),
     diskId: diskId(`${i}`.padStart(32, "0")),
@@ -228,19 +222,17 @@ test("an address that no member has: told, and refused where it would be a membe
 
 test("a power cut at any step leaves nothing that a server starts on, until the last one", async () => {
   const original = await survivors();
-  const whole = options(original.clone());
-  const recovery = await prepareRecovery(whole);
+  const whole = original.clone();
+  const recovery = await prepareRecovery(options(whole));
   await recovery.carryOut();
-  const { steps } = whole.fileSystem;
+  const steps = whole.changes;
   assert.ok(steps > 30, `${steps} steps`);
   const ends = { unmade: 0, empty: 0, made: 0 };
   for (let step = 1; step <= steps; step++) {
-    for (const [variant, survival] of [0, 0.5, 1].entries()) {
-      const disk = original.clone();
-      const cut = options(disk, {}, ({ number }) => (number === step ? "cut" : "go"));
-      const prepared = await prepareRecovery(cut);
-      await Promise.race([prepared.carryOut(), cut.fileSystem.whenCut]);
-      disk.crash(seedPrng(step * 3 + variant), survival);
+    for (let variant = 0; variant < 4; variant++) {
+      const disk = original.clone(step * 4 + variant);
+      const prepared = await prepareRecovery(options(disk));
+      await disk.losePowerAt(step, () => prepared.carryOut());
       ends[await start(disk)]++;
     }
   }
@@ -248,10 +240,10 @@ test("a power cut at any step leaves nothing that a server starts on, until the 
 });
 
 /** How a server finds the directory that a cut-off recovery was making. */
-async function start(disk: MemoryDisk): Promise<"unmade" | "empty" | "made"> {
+async function start(disk: TestDisk): Promise<"unmade" | "empty" | "made"> {
   const opened = await openStorage({
-    fileSystem: new MemoryFileSystem(disk),
-    clock: new ManualClock(),
+    fileSystem: disk.fileSystem(),
+    clock: new TestClock(),
     random: seededRandom(9),
     directory: "/new",
     segmentBytes: SMALL_SEGMENT,

@@ -8,6 +8,7 @@
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { TestClock } from "../../sim/testing/test-clock.js";
 import { assert, present } from "../base/assert.js";
 import { EMPTY_BYTES } from "../base/bytes.js";
 import { nextInt, type Prng, seedPrng } from "../base/prng.js";
@@ -22,7 +23,6 @@ import { RequestMeter } from "./meters/request-meter.js";
 import { Proposals } from "./requests/proposals.js";
 import type { WriteNumber } from "./requests/write.js";
 import { randomOf } from "./testing/random-of.js";
-import { VirtualClock } from "./testing/virtual-clock.js";
 
 const SERVERS = 3;
 const SEEDS = 200;
@@ -130,7 +130,7 @@ class Swarm {
       caps: { bytes: 4096, commands: 3 },
       clock: { nowMicros: () => this.now },
       random: randomOf(() => this.nonces++), // successive: the ids of Forwards of different lives do meet
-      meter: new RequestMeter(new VirtualClock()),
+      meter: new RequestMeter(new TestClock()),
       recorder: { proposing: () => {} },
       notices: { unreadable: (peer) => assert(false, `${peer} sends what can be read`) },
       driver: {

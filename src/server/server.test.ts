@@ -1,13 +1,13 @@
 /** Whole servers in virtual time: founding, reads and writes through every server, take-over, loss of the quorum, restarts, snapshots. */
 import { deepEqual, equal, fail, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { TestCluster } from "../../sim/testing/test-cluster.js";
 import { present } from "../base/assert.js";
 import { utf8Encode } from "../base/utf8.js";
 import { OPEN_END } from "../kv/model.js";
 import { encodePlainPut } from "../kv/operations/command.js";
 import { ANSWER_BYTES_A_TURN } from "./requests/reads.js";
 import { COMMAND_BYTES_MAX } from "./server.js";
-import { TestCluster } from "./testing/cluster.js";
 import { isKept } from "./testing/is-kept.js";
 
 test("three servers found a cluster; each takes writes and reads what the others wrote", async () => {
@@ -41,10 +41,10 @@ test("the commands of a turn share a batch, and reads of a turn share a round", 
   const writes = Array.from({ length: 500 }, (_, i) => cluster.put(at, `k${i}`, "v"));
   await cluster.until(() => writes.every(({ outcome }) => outcome !== null));
   equal(cluster.server(at).status().applied, slots + 1);
-  const pings = cluster.hub.sent.get("ping") ?? 0;
+  const pings = cluster.sent.of("ping");
   const reads = Array.from({ length: 500 }, (_, i) => cluster.get(at, `k${i}`));
   await cluster.until(() => reads.every(({ outcome }) => outcome !== null), 50);
-  ok((cluster.hub.sent.get("ping") ?? 0) - pings <= 4);
+  ok(cluster.sent.of("ping") - pings <= 4);
 });
 
 test("writes in flight through every server when the coordinator dies are applied exactly once", async () => {
@@ -70,34 +70,30 @@ test("a late answer to a server's former life does not acknowledge a write of it
   const [b, c] = [0, 1, 2].filter((i) => i !== a) as [number, number];
   const [addressA, addressB, addressC] = [a, b, c].map((i) => present(cluster.addresses[i], "it is of the cluster"));
   equal(await cluster.outcomeOf(cluster.put(b, "first", "v")), "ok");
-  cluster.disk(a).stalled = true;
-  cluster.disk(c).stalled = true;
+  cluster.lose = (_from, _to, { kind }) => kind === "accepted";
   cluster.put(b, "theirs", "v"); // the second command of this life's session
   await cluster.run(3);
   cluster.kill(b);
   await cluster.start(b);
   await cluster.run(5);
   let arrivesAt = 0;
-  cluster.hub.delay = (from, to, message) => {
+  cluster.delay = (from, to, message) => {
     const isIt = arrivesAt === 0 && message.kind === "forwardReply" && !message.refused && from === addressA && to === addressB;
-    arrivesAt = isIt ? cluster.clock.nowMicros() + LATE_MS * 1000 : arrivesAt;
-    return isIt ? LATE_MS : 0.25;
+    arrivesAt = isIt ? cluster.engine.now + LATE_MS * 1000 : arrivesAt;
+    return isIt ? LATE_MS : 0;
   };
-  cluster.disk(a).release();
-  cluster.disk(c).release();
+  cluster.lose = () => false;
   await cluster.until(() => arrivesAt > 0);
-  cluster.hub.lose = (from, to) => from === addressA || to === addressA;
+  cluster.lose = (from, to) => from === addressA || to === addressA;
   await cluster.until(() => [b, c].some((i) => cluster.server(i).replicaStatus().role === "coordinator"));
   cluster.server(b).elect(present(addressC, "it is of the cluster"));
   await cluster.until(() => cluster.server(b).coordinator === addressC);
   equal(await cluster.outcomeOf(cluster.put(b, "second", "v")), "ok");
-  cluster.disk(b).stalled = true;
-  cluster.disk(c).stalled = true;
+  const releaseBC = cluster.breakDisks("stall", b, c);
   const write = cluster.put(b, "precious", "v", 60_000); // the second command again, of another session; no disk has it
-  await cluster.until(() => cluster.clock.nowMicros() > arrivesAt + 1000);
+  await cluster.until(() => cluster.engine.now > arrivesAt + 1000);
   equal(write.outcome, null);
-  cluster.disk(b).release();
-  cluster.disk(c).release();
+  releaseBC();
   equal(await cluster.outcomeOf(write), "ok");
   equal(await cluster.outcomeOf(cluster.get(b, "precious")), "v");
 });
@@ -253,7 +249,7 @@ test("a follower's watcher hears of a write as soon as that is decided, and not 
   const at = present(cluster.coordinator(), "there is a coordinator");
   const everything = { key: OPEN_END, rangeEnd: OPEN_END, puts: true, deletes: true, withPrevious: false };
   const times: number[] = [];
-  const onEvents = (): boolean => times.push(cluster.clock.nowMicros()) > 0;
+  const onEvents = (): boolean => times.push(cluster.engine.now) > 0;
   for (const i of [at, (at + 1) % 3]) {
     cluster.server(i).watches.watch(everything, 0, { onEvents, onCompacted: () => {}, onEnd: () => {} });
   }
@@ -268,7 +264,7 @@ test("reads that a turn leaves over, and those that an answer leads to, wait for
   for (const size of [1, 3]) {
     const cluster = await TestCluster.started(size);
     const server = cluster.server(present(cluster.coordinator(), "there is a coordinator"));
-    const deadline = cluster.clock.nowMicros() + 3_000_000;
+    const deadline = cluster.engine.now + 3_000_000;
     let answers = 0;
     const read = (next: () => void): void =>
       server.read({

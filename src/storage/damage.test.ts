@@ -5,23 +5,22 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { TestDisk } from "../../sim/testing/test-disk.js";
 import { nextInt, seedPrng } from "../base/prng.js";
 import { ballot } from "../paxos/terms/ballot.js";
 import { slot } from "../paxos/terms/ids.js";
 import type { WalRecord } from "../paxos/terms/record.js";
 import { BLOCK_BYTES } from "./limits.js";
 import { StorageFailure } from "./storage-failure.js";
-import { MemoryDisk } from "./testing/memory-disk.js";
-import { MemoryFileSystem } from "./testing/memory-file-system.js";
 import { accept, commit, DIRECTORY, IDENTITY, Model, openWorld, payload, SMALL_SEGMENT, textOf, trimTo } from "./testing/storage-world.js";
 import { decodeBatchHeader } from "./wal/batch-header.js";
 import { recoverLog } from "./wal/recovery.js";
 
-type Log = { readonly disk: MemoryDisk; readonly model: Model; readonly numbers: readonly number[] };
+type Log = { readonly disk: TestDisk; readonly model: Model; readonly numbers: readonly number[] };
 
 /** A log of several segments and two lives; sealed at its end or not. */
 async function smallLog(sealed: boolean): Promise<Log> {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const prng = seedPrng(4);
   const model = new Model();
   const commits: WalRecord[][] = [
@@ -44,7 +43,7 @@ async function smallLog(sealed: boolean): Promise<Log> {
     }
   }
   disk.kill();
-  const names = await new MemoryFileSystem(disk).list(DIRECTORY);
+  const names = await disk.fileSystem().list(DIRECTORY);
   const numbers = names.flatMap((name) => (name.startsWith("wal-") ? [Number(name.slice(4, -4))] : [])).sort((a, b) => a - b);
   return { disk, model, numbers };
 }
@@ -54,7 +53,7 @@ const pathOf = (number: number): string => `${DIRECTORY}/wal-${String(number).pa
 /** The recovered state as text, or the failure. */
 async function recover(log: Log): Promise<string | StorageFailure> {
   try {
-    const recovered = await recoverLog(new MemoryFileSystem(log.disk), DIRECTORY, log.numbers);
+    const recovered = await recoverLog(log.disk.fileSystem(), DIRECTORY, log.numbers);
     return recovered === null ? "nothing" : textOf(recovered.durable);
   } catch (error) {
     assert.ok(error instanceof StorageFailure, `expected a StorageFailure, got ${String(error)}`);
@@ -85,7 +84,7 @@ for (const sealed of [true, false]) {
     const seen = { exact: 0, cut: 0, refused: 0 };
     for (const number of log.numbers) {
       const inode = log.disk.inode(pathOf(number));
-      for (const at of interesting(inode.data)) {
+      for (const at of interesting(inode.view())) {
         const mask = nextInt(prng, 1, 256);
         inode.rot(at, mask);
         const result = await recover(log);
@@ -110,11 +109,10 @@ test("everything behind each byte of the newest segment zeroed: a prefix of the 
   const log = await smallLog(false);
   const newest = (await newestNumber(log)) ?? 0;
   const inode = log.disk.inode(pathOf(newest));
-  const original = inode.data.slice();
+  const original = inode.view().slice();
   const seen = new Set<number>();
   for (let cut = 0; cut < original.length; cut += cut % BLOCK_BYTES < 400 ? 1 : 61) {
-    inode.data = original.slice();
-    inode.data.fill(0, cut);
+    inode.write(0, original.slice().fill(0, cut), true);
     if (cut === 0) {
       assert.ok((await recover(log)) instanceof StorageFailure, "the loss of the whole newest segment is noticed");
     }
@@ -132,9 +130,10 @@ test("a segment cut at any length is refused: it had its full size before its he
   const log = await smallLog(true);
   const newest = (await newestNumber(log)) ?? 0;
   const inode = log.disk.inode(pathOf(newest));
-  const original = inode.data.slice();
+  const original = inode.view().slice();
   for (let length = 4096; length < original.length; length += 97) {
-    inode.data = original.slice(0, length);
+    inode.write(0, original, true);
+    inode.truncate(length);
     assert.ok((await recover(log)) instanceof StorageFailure, `cut at ${length}`);
   }
 });
@@ -144,8 +143,8 @@ test("a damaged body before later data names the slots that could be fetched aga
   const newest = (await newestNumber(log)) ?? 0;
   const inode = log.disk.inode(pathOf(newest));
   let checked = 0;
-  for (let at = 0; at < inode.data.length; at += BLOCK_BYTES) {
-    const header = decodeBatchHeader(inode.data.subarray(at));
+  for (let at = 0; at < inode.view().length; at += BLOCK_BYTES) {
+    const header = decodeBatchHeader(inode.view().subarray(at));
     if (header === null || header.bodyBytes === 0 || header.last === 0) {
       continue;
     }
@@ -167,32 +166,28 @@ test("blocks written to a wrong place are noticed", async () => {
   const log = await smallLog(true);
   const newest = (await newestNumber(log)) ?? 0;
   const inode = log.disk.inode(pathOf(newest));
-  const original = inode.data.slice();
+  const original = inode.view().slice();
   const full = log.model.texts.at(-1);
   const prng = seedPrng(1);
   for (let round = 0; round < 200; round++) {
-    inode.data = original.slice();
     const blocks = SMALL_SEGMENT / BLOCK_BYTES;
     const [from, to] = [nextInt(prng, 0, blocks) * BLOCK_BYTES, nextInt(prng, 0, blocks) * BLOCK_BYTES];
-    inode.data.copyWithin(to, from, from + BLOCK_BYTES);
+    inode.write(0, original.slice().copyWithin(to, from, from + BLOCK_BYTES), true);
     const result = await recover(log);
     assert.ok(result === full || result instanceof StorageFailure, `block at ${from} written to ${to}`);
   }
 });
 
 /** A disk whose second segment begins with the batches of `commits`, and that segment's file. */
-async function secondSegment(
-  seed: number,
-  commits: readonly WalRecord[],
-): Promise<{ disk: MemoryDisk; number: number; numbers: number[] }> {
-  const disk = new MemoryDisk();
+async function secondSegment(seed: number, commits: readonly WalRecord[]): Promise<{ disk: TestDisk; number: number; numbers: number[] }> {
+  const disk = new TestDisk();
   const { storage } = await openWorld(disk, seed);
   await commit(storage, [IDENTITY]);
   for (const record of commits) {
     await commit(storage, [record]);
   }
   disk.kill();
-  const names = (await new MemoryFileSystem(disk).list(DIRECTORY)).filter((name) => name.startsWith("wal-"));
+  const names = (await disk.fileSystem().list(DIRECTORY)).filter((name) => name.startsWith("wal-"));
   const numbers = names.map((name) => Number(name.slice(4, -4)));
   return { disk, number: (await newestNumber({ disk, numbers })) ?? 0, numbers };
 }
@@ -205,14 +200,14 @@ test("a client's value that looks like later batches of the log is none, even in
     accept(2, 1, payload(prng, 50)),
     accept(3, 1, payload(prng, 50)),
   ]);
-  const image = other.disk.inode(pathOf(other.number)).data;
+  const image = other.disk.inode(pathOf(other.number)).view();
   const value = new Uint8Array(3 * BLOCK_BYTES);
   // Header of the batch and of the record before the value: with it the copied blocks lie on block boundaries of the file.
   const before = 111;
   value.set(image.subarray(3 * BLOCK_BYTES, 5 * BLOCK_BYTES), BLOCK_BYTES - before);
   const victim = await secondSegment(5, [accept(1, 1, value)]);
   const inode = victim.disk.inode(pathOf(victim.number));
-  assert.ok((decodeBatchHeader(inode.data.subarray(2 * BLOCK_BYTES))?.lsn ?? 0) > 3, "the value does look like a later batch");
+  assert.ok((decodeBatchHeader(inode.view().subarray(2 * BLOCK_BYTES))?.lsn ?? 0) > 3, "the value does look like a later batch");
   inode.rot(BLOCK_BYTES + 150, 0xff);
   const result = await recover({ disk: victim.disk, model: new Model(), numbers: victim.numbers });
   assert.equal(typeof result, "string", String(result));
@@ -222,7 +217,7 @@ test("a client's value that looks like later batches of the log is none, even in
 async function newestNumber({ disk, numbers }: Omit<Log, "model">): Promise<number | undefined> {
   let best: { readonly number: number; readonly generation: number } | undefined;
   for (const number of numbers) {
-    const { data } = disk.inode(pathOf(number));
+    const data = disk.inode(pathOf(number)).view();
     for (let at = 0; at < data.length; at += BLOCK_BYTES) {
       const header = decodeBatchHeader(data.subarray(at));
       if (header !== null && header.generation > (best?.generation ?? 0)) {

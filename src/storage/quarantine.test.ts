@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { TestDisk } from "../../sim/testing/test-disk.js";
 import { crc32c } from "../base/crc32c.js";
 import { seedPrng } from "../base/prng.js";
 import { utf8Encode } from "../base/utf8.js";
@@ -13,8 +14,6 @@ import type { WalRecord } from "../paxos/terms/record.js";
 import { FORMAT_FILE, pathIn, segmentName, writeAt } from "./directory/layout.js";
 import { BLOCK_BYTES } from "./limits.js";
 import { FORMAT_3 } from "./testing/format-3.js";
-import { MemoryDisk } from "./testing/memory-disk.js";
-import { MemoryFileSystem } from "./testing/memory-file-system.js";
 import { accept, commit, DIRECTORY, IDENTITY, Model, openWorld, payload, takeSnapshot, textOf, trimTo } from "./testing/storage-world.js";
 import { BATCH_HEADER_BYTES, decodeBatchHeader, encodeBatchHeader } from "./wal/batch-header.js";
 import { viewOf } from "./wal/block.js";
@@ -22,13 +21,13 @@ import { viewOf } from "./wal/block.js";
 const MARK: WalRecord = { kind: "quarantine", slot: slot(4096), cause: "state" };
 
 test("the mark is there after the segment that it was written to is used again, a snapshot is installed, and the power goes", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, clock } = await openWorld(disk, 1);
   await commit(storage, [IDENTITY]);
   await commit(storage, [MARK]);
   for (let at = 1; at <= 60; at++) {
     await commit(storage, [accept(at, 1, payload(seedPrng(at), 2000)), trimTo(at - 1)]);
-    await clock.advance(20);
+    await clock.run(20);
   }
   await commit(storage, [{ kind: "snapshotInstalled", meta: await takeSnapshot(storage.snapshots, 70) }]);
   for (let life = 2; life < 5; life++) {
@@ -39,9 +38,9 @@ test("the mark is there after the segment that it was written to is used again, 
 });
 
 /** A disk with the directory that format 3 left. */
-async function diskOfFormat3(): Promise<MemoryDisk> {
-  const disk = new MemoryDisk();
-  const fileSystem = new MemoryFileSystem(disk);
+async function diskOfFormat3(): Promise<TestDisk> {
+  const disk = new TestDisk();
+  const fileSystem = disk.fileSystem();
   await fileSystem.makeDirectory(DIRECTORY);
   for (const [name, compressed] of Object.entries(FORMAT_3)) {
     const file = await fileSystem.open(pathIn(DIRECTORY, name), { mode: "create", durable: true });
@@ -52,8 +51,8 @@ async function diskOfFormat3(): Promise<MemoryDisk> {
 }
 
 /** Makes the segments of a directory of format 3 what an earlier one had: another checksum of bodies and, in the first, headers that end eight bytes earlier. */
-async function takeBack(disk: MemoryDisk, numbers: readonly number[], version: number): Promise<void> {
-  const fileSystem = new MemoryFileSystem(disk);
+async function takeBack(disk: TestDisk, numbers: readonly number[], version: number): Promise<void> {
+  const fileSystem = disk.fileSystem();
   const format = await fileSystem.open(pathIn(DIRECTORY, FORMAT_FILE), { mode: "update", durable: true });
   await writeAt(format, 0, utf8Encode(`synod data directory\nformat ${version}\n`));
   for (const number of numbers) {

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { TestDisk } from "../../sim/testing/test-disk.js";
 import { present } from "../base/assert.js";
 import { MalformedBytes, toHex } from "../base/bytes.js";
 import { slot } from "../paxos/terms/ids.js";
@@ -12,8 +13,6 @@ import { SNAPSHOT_CHUNK_MAX, SNAPSHOT_SERVED_KEEP_MS } from "./limits.js";
 import { hashChunk, hashChunks } from "./snapshots/snapshot-file.js";
 import { openStorage } from "./storage.js";
 import { StorageFailure } from "./storage-failure.js";
-import { MemoryDisk } from "./testing/memory-disk.js";
-import { MemoryFileSystem } from "./testing/memory-file-system.js";
 import {
   accept,
   checkSnapshot,
@@ -28,8 +27,8 @@ import {
   worldParts,
 } from "./testing/storage-world.js";
 
-async function snapshotFiles(disk: MemoryDisk): Promise<readonly string[]> {
-  return (await new MemoryFileSystem(disk).list(DIRECTORY)).filter((name) => name.startsWith("snapshot")).sort();
+async function snapshotFiles(disk: TestDisk): Promise<readonly string[]> {
+  return (await disk.fileSystem().list(DIRECTORY)).filter((name) => name.startsWith("snapshot")).sort();
 }
 
 const fileOf = (index: number): string => `snapshot-${String(index).padStart(16, "0")}.snap`;
@@ -42,7 +41,7 @@ function offered(index: number): SnapshotMeta {
 }
 
 test("a snapshot is written, named, loaded; the one before goes once the record is on disk", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, clock } = await openWorld(disk, 1);
   await commit(storage, [IDENTITY]);
   for (const index of [5, 9]) {
@@ -51,7 +50,7 @@ test("a snapshot is written, named, loaded; the one before goes once the record 
     await commit(storage, [{ kind: "snapshot", meta }]);
     assert.deepEqual(storage.snapshots.latest(), meta);
   }
-  await clock.advance(1);
+  await clock.run(1);
   assert.deepEqual(await snapshotFiles(disk), [fileOf(9)]);
   assert.ok(storage.snapshots.diskBytes() > 0);
   await storage.close();
@@ -61,7 +60,7 @@ test("a snapshot is written, named, loaded; the one before goes once the record 
 });
 
 test("an empty state and chunks of the largest size", async () => {
-  const { storage } = await openWorld(new MemoryDisk(), 1);
+  const { storage } = await openWorld(new TestDisk(), 1);
   const empty = await (await storage.snapshots.create(snapshotBase(1))).finish();
   assert.deepEqual([empty.chunks, empty.bytes], [0, 0]);
   const writer = await storage.snapshots.create(snapshotBase(2));
@@ -78,7 +77,7 @@ test("an empty state and chunks of the largest size", async () => {
 });
 
 test("given up, it leaves nothing; without a record, it is gone at the next start", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   const writer = await storage.snapshots.create(snapshotBase(3));
   await writer.push(Uint8Array.of(1));
@@ -97,22 +96,22 @@ test("given up, it leaves nothing; without a record, it is gone at the next star
 });
 
 test("a superseded snapshot stays while a peer reads it", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, clock } = await openWorld(disk, 1);
   await commit(storage, [{ kind: "snapshot", meta: await takeSnapshot(storage.snapshots, 5) }]);
   assert.deepEqual(await storage.snapshots.readChunk(slot(5), 0), chunksAt(5)[0]);
   await commit(storage, [{ kind: "snapshot", meta: await takeSnapshot(storage.snapshots, 9) }]);
-  await clock.advance(SNAPSHOT_SERVED_KEEP_MS / 2);
+  await clock.run(SNAPSHOT_SERVED_KEEP_MS / 2);
   assert.deepEqual(await storage.snapshots.readChunk(slot(5), 1), chunksAt(5)[1]);
-  await clock.advance(SNAPSHOT_SERVED_KEEP_MS);
+  await clock.run(SNAPSHOT_SERVED_KEEP_MS);
   assert.deepEqual(await snapshotFiles(disk), [fileOf(5), fileOf(9)]);
-  await clock.advance(SNAPSHOT_SERVED_KEEP_MS * 2);
+  await clock.run(SNAPSHOT_SERVED_KEEP_MS * 2);
   assert.deepEqual(await snapshotFiles(disk), [fileOf(9)]);
   assert.equal(await storage.snapshots.readChunk(slot(5), 0), null);
 });
 
 test("received in any order, installed with the live tail in one new segment", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, clock } = await openWorld(disk, 1);
   await commit(storage, [IDENTITY]);
   for (let at = 1; at <= 12; at++) {
@@ -130,7 +129,7 @@ test("received in any order, installed with the live tail in one new segment", a
   }
   assert.deepEqual(loaded, chunksAt(10).map(toHex), "it can be loaded before the log names it");
   await commit(storage, [{ kind: "snapshotInstalled", meta }]);
-  await clock.advance(30);
+  await clock.run(30);
   disk.kill();
   const again = await openWorld(disk, 2);
   const { durable } = again.storage;
@@ -139,7 +138,7 @@ test("received in any order, installed with the live tail in one new segment", a
 });
 
 test("what does not make up the offered snapshot is refused", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   const meta = offered(10);
   const receiver = await storage.snapshots.receive(meta);
@@ -160,7 +159,7 @@ test("what does not make up the offered snapshot is refused", async () => {
 });
 
 test("giving up waits for the write under way, and after the end changes nothing", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   const first = await storage.snapshots.create(snapshotBase(3));
   const pushed = first.push(Uint8Array.of(1));
@@ -180,7 +179,7 @@ test("giving up waits for the write under way, and after the end changes nothing
 });
 
 test("a new reception replaces the one before", async () => {
-  const { storage } = await openWorld(new MemoryDisk(), 1);
+  const { storage } = await openWorld(new TestDisk(), 1);
   const first = await storage.snapshots.receive(offered(10));
   const second = await storage.snapshots.receive(offered(11));
   await assert.rejects(first.storeChunk(0, Uint8Array.of(1)), /takes chunks until/);
@@ -191,12 +190,12 @@ test("a new reception replaces the one before", async () => {
 });
 
 test("every byte of a snapshot flipped: loaded as written or refused", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   await commit(storage, [IDENTITY]);
   await commit(storage, [{ kind: "snapshot", meta: await takeSnapshot(storage.snapshots, 5) }, trimTo(5)]);
   await storage.close();
-  const { length } = disk.inode(`${DIRECTORY}/${fileOf(5)}`).data;
+  const { length } = disk.inode(`${DIRECTORY}/${fileOf(5)}`).view();
   let refused = 0;
   for (let at = 0; at < length; at += at < 40 || at > length - 200 ? 1 : 7) {
     const copy = disk.clone();
@@ -212,7 +211,7 @@ test("every byte of a snapshot flipped: loaded as written or refused", async () 
 });
 
 test("a rotten snapshot: an older one from which the log goes on, else the whole log, else a refusal", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   await commit(storage, [IDENTITY, accept(1, 1, Uint8Array.of(1))]);
   await commit(storage, [{ kind: "snapshot", meta: await takeSnapshot(storage.snapshots, 5) }]);
@@ -225,8 +224,8 @@ test("a rotten snapshot: an older one from which the log goes on, else the whole
       // The start deletes the older snapshot unless it is put back, as a crash before its removal would leave it.
       await commit(between.storage, [trimTo(trimmed)]);
       await between.storage.close();
-      const file = await new MemoryFileSystem(disk).open(`${DIRECTORY}/${fileOf(5)}`, { mode: "read", durable: false });
-      const target = await new MemoryFileSystem(copy).open(`${DIRECTORY}/${fileOf(5)}`, { mode: "create", durable: false });
+      const file = await disk.fileSystem().open(`${DIRECTORY}/${fileOf(5)}`, { mode: "read", durable: false });
+      const target = await copy.fileSystem().open(`${DIRECTORY}/${fileOf(5)}`, { mode: "create", durable: false });
       const bytes = await file.read(0, 1e6);
       await new Promise<void>((resolve) => target.write(0, bytes, () => resolve()));
     }
@@ -257,9 +256,9 @@ test("a rotten snapshot: an older one from which the log goes on, else the whole
 const isFull = (error: unknown): boolean => error instanceof StorageFailure && error.kind === "full";
 
 test("a snapshot that finds no space for its first bytes leaves nothing behind, and the next may begin", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, clock, failures } = await openWorld(disk, 1);
-  await clock.advance(100);
+  await clock.run(100);
   const { snapshots } = storage;
   disk.capacity = disk.used();
   await assert.rejects(snapshots.create(snapshotBase(3)), isFull);
@@ -272,9 +271,9 @@ test("a snapshot that finds no space for its first bytes leaves nothing behind, 
 });
 
 test("a chunk that found no space is taken when it comes again", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, clock } = await openWorld(disk, 1);
-  await clock.advance(100);
+  await clock.run(100);
   const receiver = await storage.snapshots.receive(offered(3));
   disk.capacity = disk.used();
   const [first, ...others] = chunksAt(3);
@@ -288,9 +287,9 @@ test("a chunk that found no space is taken when it comes again", async () => {
 });
 
 test("a full disk is survivable: the snapshot is given up, the log goes on", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, failures, clock } = await openWorld(disk, 1);
-  await clock.advance(100);
+  await clock.run(100);
   const writer = await storage.snapshots.create(snapshotBase(3));
   disk.capacity = disk.used() + 10;
   await assert.rejects(writer.push(new Uint8Array(1000)), (error: unknown) => error instanceof StorageFailure && error.kind === "full");

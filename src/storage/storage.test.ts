@@ -4,6 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { drain } from "../../sim/testing/drain.js";
+import { TestDisk } from "../../sim/testing/test-disk.js";
 import { seedPrng } from "../base/prng.js";
 import { utf8Encode } from "../base/utf8.js";
 import { ballot } from "../paxos/terms/ballot.js";
@@ -14,9 +16,6 @@ import { segmentName, writeAt } from "./directory/layout.js";
 import { FORMAT_VERSION, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "./limits.js";
 import { openStorage } from "./storage.js";
 import { StorageFailure, type StorageFailureKind } from "./storage-failure.js";
-import { drain } from "./testing/manual-clock.js";
-import { MemoryDisk } from "./testing/memory-disk.js";
-import { MemoryFileSystem } from "./testing/memory-file-system.js";
 import {
   accept,
   CONFIGURATION,
@@ -42,12 +41,12 @@ const isFailure = (kind: StorageFailureKind, text?: RegExp) => (error: unknown) 
   return true;
 };
 
-function names(disk: MemoryDisk): Promise<readonly string[]> {
-  return new MemoryFileSystem(disk).list(DIRECTORY);
+function names(disk: TestDisk): Promise<readonly string[]> {
+  return disk.fileSystem().list(DIRECTORY);
 }
 
 test("every kind of record comes back, the boot count rises, the disk keeps its name", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const prng = seedPrng(1);
   const model = new Model();
   const commits: WalRecord[][] = [
@@ -82,7 +81,7 @@ test("every kind of record comes back, the boot count rises, the disk keeps its 
 });
 
 test("the callback comes later, in order, and may commit again", async () => {
-  const { storage } = await openWorld(new MemoryDisk(), 1);
+  const { storage } = await openWorld(new TestDisk(), 1);
   const order: string[] = [];
   await new Promise<void>((resolve) => {
     storage.wal.commit([{ kind: "promise", ballot: ballot(1, 1) }], () => {
@@ -103,7 +102,7 @@ test("the callback comes later, in order, and may commit again", async () => {
 });
 
 test("trimmed segments are used again: the disk stops growing, and old batches in them are never data", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, clock } = await openWorld(disk, 1);
   const prng = seedPrng(2);
   const model = new Model();
@@ -117,7 +116,7 @@ test("trimmed segments are used again: the disk stops growing, and old batches i
     await run([accept(at, 1, payload(prng, 300 + (at % 7) * 400))]);
     if (at % 5 === 0) {
       await run([trimTo(at - 3)]);
-      await clock.advance(20);
+      await clock.run(20);
     }
     largest = Math.max(largest, storage.wal.diskBytes());
   }
@@ -129,20 +128,20 @@ test("trimmed segments are used again: the disk stops growing, and old batches i
 });
 
 test("deleting every file that the log calls dead changes nothing that recovery returns", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, clock } = await openWorld(disk, 1);
   await commit(storage, [IDENTITY]);
   for (let at = 1; at <= 40; at++) {
     await commit(storage, [accept(at, 1, payload(seedPrng(at), 2000))]);
     await commit(storage, [trimTo(Math.max(1, at - 2))]);
   }
-  await clock.advance(20);
+  await clock.run(20);
   disk.kill();
   const expected = textOf((await openWorld(disk.clone(), 2)).storage.durable);
   let removable = 0;
   for (const name of (await names(disk)).filter((one) => one.startsWith("wal-"))) {
     const copy = disk.clone();
-    await new MemoryFileSystem(copy).remove(`${DIRECTORY}/${name}`);
+    await copy.fileSystem().remove(`${DIRECTORY}/${name}`);
     const parts = worldParts(copy, 3);
     const opened = await openStorage(parts.options).catch((error: unknown) => error);
     if (opened instanceof Error) {
@@ -155,7 +154,7 @@ test("deleting every file that the log calls dead changes nothing that recovery 
 });
 
 test("a commit larger than a segment gets one of its own size, which is not kept as a spare", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, clock } = await openWorld(disk, 1);
   const model = new Model();
   const commits: WalRecord[][] = [
@@ -172,44 +171,39 @@ test("a commit larger than a segment gets one of its own size, which is not kept
   const second = await openWorld(disk, 2);
   assert.equal(textOf(second.storage.durable), model.texts.at(-1));
   await commit(second.storage, [trimTo(3)]);
-  await second.clock.advance(50);
-  await clock.advance(0);
+  await second.clock.run(50);
+  await clock.run(0);
   await second.storage.close();
   const third = await openWorld(disk, 3);
-  await third.clock.advance(50);
+  await third.clock.run(50);
   assert.ok(third.storage.wal.diskBytes() <= 4 * SMALL_SEGMENT, `${third.storage.wal.diskBytes()}`);
 });
 
 test("after 10 ms of quiet the last batch is sealed; a commit that meets a seal waits for it", async () => {
-  const disk = new MemoryDisk();
-  let hold: Promise<void> | null = null;
-  const parts = worldParts(disk, 1, ({ kind }) => (kind === "write" && hold !== null ? hold : "go"));
+  const disk = new TestDisk();
+  const parts = worldParts(disk, 1);
   const storage = await openStorage(parts.options);
   await commit(storage, [IDENTITY]);
-  await parts.clock.advance(100);
-  const prefilled = parts.fileSystem.steps;
-  await parts.clock.advance(1000);
-  assert.equal(parts.fileSystem.steps, prefilled, "what is sealed is not sealed again");
+  await parts.clock.run(100);
+  const prefilled = disk.changes;
+  await parts.clock.run(1000);
+  assert.equal(disk.changes, prefilled, "what is sealed is not sealed again");
   const last = accept(1, 1, payload(seedPrng(3), 100));
   await commit(storage, [last]);
   assert.equal(await survivesRot(disk, last), true, "not sealed: it looks torn");
-  await parts.clock.advance(10);
+  await parts.clock.run(10);
   assert.equal(await survivesRot(disk, last), false, "sealed: it is damage");
   await commit(storage, [{ kind: "promise", ballot: ballot(1, 1) }]);
-  let release = (): void => {};
-  hold = new Promise((resolve) => {
-    release = resolve;
-  });
-  await parts.clock.advance(20);
+  const release = disk.begin({ kind: "stall", at: 0, forMs: 0, server: 0 });
+  await parts.clock.run(20);
   let done = false;
   storage.wal.commit([{ kind: "promise", ballot: ballot(2, 1) }], () => {
     done = true;
   });
   await drain();
   assert.equal(done, false);
-  hold = null;
+
   release();
-  await drain();
   await drain();
   assert.equal(done, true);
   await storage.close();
@@ -217,12 +211,12 @@ test("after 10 ms of quiet the last batch is sealed; a commit that meets a seal 
 });
 
 /** Whether a copy of the disk still opens with a byte of the value of `record` rotten in the log. */
-async function survivesRot(disk: MemoryDisk, record: WalRecord): Promise<boolean> {
+async function survivesRot(disk: TestDisk, record: WalRecord): Promise<boolean> {
   assert.ok(record.kind === "accept");
   const copy = disk.clone();
   for (const name of (await names(copy)).filter((one) => one.startsWith("wal-"))) {
     const inode = copy.inode(`${DIRECTORY}/${name}`);
-    const at = Buffer.from(inode.data).indexOf(record.batch.payload);
+    const at = Buffer.from(inode.view()).indexOf(record.batch.payload);
     if (at >= 0) {
       inode.rot(at + 5, 1);
     }
@@ -236,21 +230,23 @@ async function survivesRot(disk: MemoryDisk, record: WalRecord): Promise<boolean
 for (const kind of ["write", "sync"] as const) {
   test(`a failed ${kind} is reported once, and no commit is called back after it`, async () => {
     let broken = false;
-    const parts = worldParts(new MemoryDisk(), 1, (step) => (broken && step.kind === kind ? "fail" : "go"));
+    const disk = new TestDisk();
+    disk.refuse = (boundary) => (broken && boundary === kind ? "EIO" : null);
+    const parts = worldParts(disk, 1);
     const storage = await openStorage(parts.options);
     await commit(storage, [IDENTITY]);
-    await parts.clock.advance(100);
+    await parts.clock.run(100);
     broken = true;
     let called = 0;
     storage.wal.commit([accept(1, 1, payload(seedPrng(1), kind === "sync" ? 2 * SMALL_SEGMENT : 10))], () => {
       called += 1;
     });
-    await parts.clock.advance(100);
+    await parts.clock.run(100);
     broken = false;
     storage.wal.commit([trimTo(1)], () => {
       called += 1;
     });
-    await parts.clock.advance(3000);
+    await parts.clock.run(3000);
     assert.equal(called, 0);
     assert.deepEqual(
       parts.failures.map((failure) => failure.kind),
@@ -261,21 +257,21 @@ for (const kind of ["write", "sync"] as const) {
 }
 
 test("a full disk: space is low before it hurts, the ballast gives a segment, then the failure says full", async () => {
-  const disk = new MemoryDisk();
-  const parts = worldParts(disk, 1, undefined, { ballastBytes: SMALL_SEGMENT, reserveBytes: SMALL_SEGMENT });
+  const disk = new TestDisk();
+  const parts = worldParts(disk, 1, { ballastBytes: SMALL_SEGMENT, reserveBytes: SMALL_SEGMENT });
   const storage = await openStorage(parts.options);
   await commit(storage, [IDENTITY]);
-  await parts.clock.advance(5000);
+  await parts.clock.run(5000);
   assert.equal(storage.spaceLow(), false);
   assert.ok((await names(disk)).includes("ballast"));
   disk.capacity = disk.used();
-  await parts.clock.advance(5000);
+  await parts.clock.run(5000);
   assert.equal(storage.spaceLow(), true);
   assert.equal(storage.freeBytes(), 0);
   let at = 0;
   for (; at < 100 && parts.failures.length === 0; at++) {
     storage.wal.commit([accept(at + 1, 1, payload(seedPrng(at), 3000))], () => {});
-    await settle();
+    await drain();
   }
   assert.equal(parts.failures[0]?.kind, "full");
   assert.ok(at >= 5, `${at} more accepts found their place`);
@@ -289,18 +285,17 @@ test("a full disk: space is low before it hurts, the ballast gives a segment, th
 test("a share of the disk that is used up is a full disk: what is made ahead of need is not made, and nothing ends", async () => {
   for (const kind of ["create", "write", "sync"] as const) {
     let denied = true;
-    const disk = new MemoryDisk();
-    const parts = worldParts(disk, 1, (step) => (denied && step.kind === kind && /ballast|wal-0*[3-9]/.test(step.path) ? "quota" : "go"), {
-      ballastBytes: SMALL_SEGMENT,
-    });
+    const disk = new TestDisk();
+    disk.refuse = (boundary, path) => (denied && boundary === kind && /ballast|wal-0*[3-9]/.test(path) ? "EDQUOT" : null);
+    const parts = worldParts(disk, 1, { ballastBytes: SMALL_SEGMENT });
     const storage = await openStorage(parts.options);
     await commit(storage, [IDENTITY]);
-    await parts.clock.advance(5000);
+    await parts.clock.run(5000);
     assert.deepEqual(parts.failures, [], kind);
     assert.equal(storage.spaceLow(), true, kind);
     assert.equal((await names(disk)).filter((name) => /ballast|wal/.test(name)).length, 2, kind);
     denied = false;
-    await parts.clock.advance(5000);
+    await parts.clock.run(5000);
     assert.equal(storage.spaceLow(), false, kind);
     assert.ok((await names(disk)).includes("ballast"), kind);
     await storage.close();
@@ -308,7 +303,7 @@ test("a share of the disk that is used up is a full disk: what is made ahead of 
 });
 
 test("on a full disk promises are kept for ever: segments that hold nothing else are used again", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, failures } = await openWorld(disk, 1, { ballastBytes: SMALL_SEGMENT });
   await commit(storage, [IDENTITY]);
   disk.capacity = disk.used();
@@ -321,7 +316,7 @@ test("on a full disk promises are kept for ever: segments that hold nothing else
 });
 
 test("dead segments are kept for the log that follows, and given back where space is low", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage, clock } = await openWorld(disk, 1, { reserveBytes: SMALL_SEGMENT });
   const segments = async (): Promise<number> => (await names(disk)).filter((name) => name.startsWith("wal-")).length;
   await commit(storage, [IDENTITY]);
@@ -331,56 +326,50 @@ test("dead segments are kept for the log that follows, and given back where spac
   }
   await commit(storage, [trimTo(slots)]);
   await commit(storage, [{ kind: "promise", ballot: ballot(2, 1) }]);
-  await clock.advance(100);
+  await clock.run(100);
   assert.ok((await segments()) > SPARE_SEGMENTS_MAX);
   disk.capacity = disk.used();
-  await clock.advance(2500);
+  await clock.run(2500);
   assert.equal(await segments(), 1 + SPARE_SEGMENTS_LOW);
   await storage.close();
 });
 
 test("space that comes back ends low, and the ballast is written again", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   disk.capacity = 3 * SMALL_SEGMENT;
   const { storage, clock } = await openWorld(disk, 1, { ballastBytes: SMALL_SEGMENT, reserveBytes: SMALL_SEGMENT * 3 });
   assert.equal(storage.spaceLow(), true);
   disk.capacity = 100 * SMALL_SEGMENT;
-  await clock.advance(2500);
+  await clock.run(2500);
   assert.equal(storage.spaceLow(), false);
   assert.ok((await names(disk)).includes("ballast"));
   assert.ok(storage.diskBytes() >= 2 * SMALL_SEGMENT);
 });
 
 test("the bounds of the size of a segment; another size than last time", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   for (const segmentBytes of [0, 32 * 1024 - 1, 2 ** 30 + 4096]) {
-    await assert.rejects(openStorage(worldParts(disk, 1, undefined, { segmentBytes }).options), /within its bounds/);
+    await assert.rejects(openStorage(worldParts(disk, 1, { segmentBytes }).options), /within its bounds/);
   }
   for (const segmentBytes of [2 * SMALL_SEGMENT + 1, SMALL_SEGMENT, 3 * SMALL_SEGMENT]) {
     const { storage, clock } = await openWorld(disk, 1, { segmentBytes });
     await commit(storage, [accept(storage.durable.boot, 1, payload(seedPrng(1), 40_000))]);
     assert.equal(storage.durable.accepted.size, storage.durable.boot - 1);
-    await clock.advance(50);
+    await clock.run(50);
     await storage.close();
   }
 });
 
 test("a locked directory is refused until the other lets go", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   await assert.rejects(openStorage(worldParts(disk, 2).options), isFailure("locked"));
   await storage.close();
   await openWorld(disk, 3);
 });
 
-async function settle(): Promise<void> {
-  for (let i = 0; i < 20; i++) {
-    await drain();
-  }
-}
-
-async function put(disk: MemoryDisk, name: string, text: string): Promise<void> {
-  const fileSystem = new MemoryFileSystem(disk);
+async function put(disk: TestDisk, name: string, text: string): Promise<void> {
+  const fileSystem = disk.fileSystem();
   await fileSystem.makeDirectory(DIRECTORY);
   await fileSystem.remove(`${DIRECTORY}/${name}`).catch(() => {});
   const file = await fileSystem.open(`${DIRECTORY}/${name}`, { mode: "create", durable: false });
@@ -388,18 +377,18 @@ async function put(disk: MemoryDisk, name: string, text: string): Promise<void> 
 }
 
 test("a directory with other files is refused and left as it is", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   await put(disk, "photo.jpg", "x");
   await put(disk, "lost+found", "");
   await assert.rejects(openStorage(worldParts(disk, 1).options), isFailure("foreign", /photo\.jpg/));
   assert.deepEqual([...(await names(disk))].sort(), ["lost+found", "photo.jpg"]);
-  const empty = new MemoryDisk();
+  const empty = new TestDisk();
   await put(empty, "lost+found", "");
   assert.equal((await openWorld(empty, 1)).storage.isNew, true);
 });
 
 test("a later format is refused by name", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   await (await openWorld(disk, 1)).storage.close();
   await put(disk, "synod-format", `synod data directory\nformat ${FORMAT_VERSION + 1}\n`);
   await assert.rejects(openStorage(worldParts(disk, 2).options), isFailure("newer-format", new RegExp(`format ${FORMAT_VERSION + 1}`)));
@@ -408,7 +397,7 @@ test("a later format is refused by name", async () => {
 });
 
 test("missing parts are noticed: the format file, the log, a segment, the snapshot", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   await commit(storage, [IDENTITY]);
   for (let at = 1; at <= 9; at++) {
@@ -417,10 +406,10 @@ test("missing parts are noticed: the format file, the log, a segment, the snapsh
   await commit(storage, [{ kind: "snapshot", meta: await takeSnapshot(storage.snapshots, 4) }]);
   await commit(storage, [trimTo(2)]);
   await storage.close();
-  const without = async (pattern: RegExp): Promise<MemoryDisk> => {
+  const without = async (pattern: RegExp): Promise<TestDisk> => {
     const copy = disk.clone();
     for (const name of (await names(copy)).filter((one) => pattern.test(one))) {
-      await new MemoryFileSystem(copy).remove(`${DIRECTORY}/${name}`);
+      await copy.fileSystem().remove(`${DIRECTORY}/${name}`);
     }
     return copy;
   };
@@ -432,20 +421,20 @@ test("missing parts are noticed: the format file, the log, a segment, the snapsh
 });
 
 test("an interrupted creation is begun anew, but a lone log that lived is not taken for one", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   await storage.close();
-  const fileSystem = new MemoryFileSystem(disk);
+  const fileSystem = disk.fileSystem();
   await fileSystem.remove(`${DIRECTORY}/synod-format`);
   await assert.rejects(openStorage(worldParts(disk.clone(), 2).options), isFailure("corrupt"), "it was sealed: it lived");
-  const fresh = new MemoryDisk();
+  const fresh = new TestDisk();
   await put(fresh, segmentName(1), "half a header");
   await put(fresh, "synod-format.tmp", "synod");
   assert.equal((await openWorld(fresh, 3)).storage.isNew, true);
 });
 
 test("large batches of commands share no memory with what was read", async () => {
-  const disk = new MemoryDisk();
+  const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   const bytes = payload(seedPrng(5), 500);
   await commit(storage, [{ kind: "learn", slot: slot(1), batch: commandsBatch(bytes) }]);

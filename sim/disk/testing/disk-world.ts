@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { hashBytes } from "../../../src/base/hash64.js";
-import { nextInt, type Prng, seedPrng, splitPrng } from "../../../src/base/prng.js";
+import { nextChance, nextInt, type Prng, seedPrng, splitPrng } from "../../../src/base/prng.js";
 import { ballot } from "../../../src/paxos/terms/ballot.js";
 import { commandsBatch } from "../../../src/paxos/terms/batch.js";
 import { slot } from "../../../src/paxos/terms/ids.js";
@@ -16,6 +16,7 @@ import { openStorage, type Storage } from "../../../src/storage/storage.js";
 import { StorageFailure } from "../../../src/storage/storage-failure.js";
 import {
   accept,
+  checkSnapshot,
   chunksAt,
   commit,
   DIRECTORY,
@@ -29,6 +30,7 @@ import {
   textOf,
   trimTo,
 } from "../../../src/storage/testing/storage-world.js";
+import { MachineClock } from "../../cluster/machine-clock.js";
 import { Engine } from "../../engine/engine.js";
 import { type CrashPlan, Host } from "../../engine/host.js";
 import { Tally } from "../../engine/tally.js";
@@ -41,7 +43,7 @@ const FOREVER_MICROS = 3_600_000_000;
 /** One process: its end, and what its storage said of the disk. */
 export type Life = { readonly host: Host; readonly fileSystem: FileSystem; readonly clock: Clock; readonly failures: StorageFailure[] };
 
-export type WorldOptions = Partial<Pick<SimDiskOptions, "speeds" | "capacity">> & { readonly segmentBytes?: number };
+export type WorldOptions = Partial<Pick<SimDiskOptions, "speeds">> & { readonly capacity?: number; readonly segmentBytes?: number };
 
 export class DiskWorld {
   readonly engine = new Engine(drain);
@@ -57,7 +59,7 @@ export class DiskWorld {
 
   constructor(seed: number, options: WorldOptions = {}) {
     this.prng = seedPrng(seed);
-    const { segmentBytes = SMALL_SEGMENT, ...others } = options;
+    const { segmentBytes = SMALL_SEGMENT, capacity = Number.POSITIVE_INFINITY, ...others } = options;
     this.segmentBytes = segmentBytes;
     this.disk = new SimDisk({
       engine: this.engine,
@@ -66,25 +68,15 @@ export class DiskWorld {
       tally: this.tally,
       ...others,
     });
+    this.disk.capacity = capacity;
   }
 
   /** A process begins. `power`: a planned crash takes the power with it. */
   begin(plan: CrashPlan | null = null, power = false): Life {
     this.lives++;
     const host: Host = new Host(this.engine, { index: 0, life: this.lives }, () => this.end(host, power));
-    const clock: Clock = {
-      nowMicros: () => this.engine.now,
-      wallMillis: () => Math.floor(this.engine.now / 1000),
-      after: (millis, callback) =>
-        host.after(millis * 1000, () => {
-          callback();
-          this.engine.stir();
-        }),
-      endOfTurn: (callback) => host.endOfTurn(callback),
-    };
-    if (plan !== null) {
-      host.planCrash(plan);
-    }
+    const clock = new MachineClock(this.engine, { mono: 0, wall: 0 }).portOf(host);
+    host.planCrash(plan);
     return { host, clock, fileSystem: new SimFileSystem(this.disk, host), failures: [] };
   }
 
@@ -117,30 +109,11 @@ export class DiskWorld {
   }
 
   /** Runs until `work` is over or the process died; null in that case, as where the storage refused the disk. */
-  async during<T>(life: Life, work: Promise<T>): Promise<T | StorageFailure | null> {
-    let result: T | StorageFailure | null = null;
-    let over = false;
-    let failed: unknown = null;
-    work.then(
-      (value) => {
-        over = true;
-        result = value;
-      },
-      (error: unknown) => {
-        over = true;
-        if (error instanceof StorageFailure) {
-          result = error;
-        } else {
-          failed = error;
-        }
-      },
-    );
-    this.engine.stir();
-    await this.engine.run(this.engine.now + FOREVER_MICROS, () => over || !life.host.alive || life.failures.length > 0);
-    if (failed !== null) {
-      throw failed;
-    }
-    return result;
+  during<T>(life: Life, work: Promise<T>): Promise<T | StorageFailure | null> {
+    const isOver = (): boolean => !life.host.alive || life.failures.length > 0;
+    return this.engine
+      .finish(work, this.engine.now + FOREVER_MICROS, isOver)
+      .catch((error: unknown) => (error instanceof StorageFailure ? error : Promise.reject(error)));
   }
 
   /** Opens in a new life and checks that every acknowledged commit is there; the storage, and its life. */
@@ -149,7 +122,7 @@ export class DiskWorld {
     const storage = await this.during(life, this.open(life));
     assert.ok(storage !== null && !(storage instanceof StorageFailure), `${what}: ${storage}`);
     this.check(storage, what);
-    assert.equal(await this.during(life, checkSnapshotOf(storage)), true, what);
+    assert.equal(await this.during(life, checkSnapshot(storage)), undefined, what);
     return { life, storage };
   }
 
@@ -208,30 +181,41 @@ export class DiskWorld {
     if (durable.replica === 0) {
       await this.commit(life, storage, [IDENTITY]);
     }
-    let top = Math.max(durable.trimmed, durable.snapshot?.index ?? 0, ...durable.accepted.keys(), ...durable.learned.keys());
     for (let i = 0; i < count; i++) {
-      const { trimmed, promised } = this.model.durable;
-      const index = storage.snapshots.latest()?.index ?? 0;
-      switch (nextInt(prng, 0, 8)) {
-        case 0:
-          await pause(life, nextInt(prng, 1, 20));
-          break;
-        case 1:
-          if (top > index) {
-            await this.commit(life, storage, [{ kind: "snapshot", meta: await takeSnapshot(storage.snapshots, top) }]);
-          }
-          break;
-        case 2:
-          if (index > trimmed) {
-            await this.commit(life, storage, [trimTo(nextInt(prng, trimmed + 1, index + 1))]);
-          }
-          break;
-        default:
-          top++;
-          await this.commit(life, storage, [accept(top, promised.round + nextInt(prng, 0, 2), payload(prng, nextInt(prng, 0, 5000)))]);
-      }
+      await this.randomOperation(life, storage, prng);
     }
     return true;
+  }
+
+  private async randomOperation(life: Life, storage: Storage, prng: Prng): Promise<void> {
+    const { durable } = this.model;
+    const top = Math.max(durable.trimmed, durable.snapshot?.index ?? 0, ...durable.accepted.keys(), ...durable.learned.keys());
+    const index = storage.snapshots.latest()?.index ?? 0;
+    const go = (records: readonly WalRecord[]): Promise<void> => this.commit(life, storage, records);
+    const round = durable.promised.round + nextInt(prng, 0, 2);
+    switch (nextInt(prng, 0, 10)) {
+      case 0:
+        return await go([{ kind: "promise", ballot: ballot(round, 1) }]);
+      case 1:
+        return await go([
+          { kind: "learn", slot: slot(nextInt(prng, durable.trimmed + 1, top + 3)), batch: commandsBatch(payload(prng, 50)) },
+        ]);
+      case 2:
+        return await go([{ kind: "decided", slot: slot(nextInt(prng, 0, top + 1)) }]);
+      case 3:
+        return top > index ? await go([{ kind: "snapshot", meta: await takeSnapshot(storage.snapshots, top) }]) : undefined;
+      case 4:
+        return index > durable.trimmed ? await go([trimTo(nextInt(prng, durable.trimmed + 1, index + 1))]) : undefined;
+      case 5:
+        return nextChance(prng, 0.3) ? await go([{ kind: "snapshotInstalled", meta: await install(storage, top + 2) }]) : undefined;
+      case 6:
+        return await pause(life, nextInt(prng, 1, 40));
+      default: {
+        const count = nextInt(prng, 1, 4);
+        const bytes = nextChance(prng, 0.05) ? 20_000 : nextInt(prng, 0, 4000);
+        return await go(Array.from({ length: count }, (_, i) => accept(top + 1 + i, round, payload(prng, bytes))));
+      }
+    }
   }
 }
 
@@ -248,19 +232,6 @@ export function fingerprint(disk: SimDisk): string {
     }
   }
   return parts.join("\n");
-}
-
-async function checkSnapshotOf(storage: Storage): Promise<true> {
-  const meta = storage.snapshots.latest();
-  assert.deepEqual(meta, storage.durable.snapshot);
-  if (meta !== null) {
-    const chunks: Uint8Array[] = [];
-    for await (const chunk of storage.snapshots.chunks(meta.index)) {
-      chunks.push(chunk);
-    }
-    assert.deepEqual(chunks, chunksAt(meta.index));
-  }
-  return true;
 }
 
 async function install(storage: Storage, index: number): Promise<SnapshotMeta> {

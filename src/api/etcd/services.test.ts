@@ -4,6 +4,7 @@ import { EventEmitter, on } from "node:events";
 import { type TestContext, test } from "node:test";
 import { create, createFileRegistry, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
+import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import {
   HealthCheckResponse_ServingStatus as Health,
   HealthCheckRequestSchema,
@@ -17,7 +18,6 @@ import type { Handlers } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import { type Address, address } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../../server/config.js";
-import { TestCluster } from "../../server/testing/cluster.js";
 import { randomOf } from "../../server/testing/random-of.js";
 import { authService } from "./auth-service.js";
 import { clusterService } from "./cluster-service.js";

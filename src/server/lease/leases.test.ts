@@ -4,13 +4,13 @@
  */
 import { deepEqual, equal, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
+import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { leaseId } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
 import type { Reply } from "../../kv/operations/reply.js";
 import type { ServerConfig } from "../config.js";
-import { TestCluster } from "../testing/cluster.js";
 import { readQuestions, writeAnswers } from "./lease-messages.js";
 
 const LEASE = leaseId(7n);
@@ -88,7 +88,7 @@ test("an answer that cannot be read ends nothing; what fails while one is handle
   const coordinator = present(cluster.addresses[at], "");
   const answer = (payload: Uint8Array): void => leases.onMessage(coordinator, { kind: "leaseAnswer", payload });
   const asked: number[] = [];
-  cluster.hub.lose = (_from, _to, message) => {
+  cluster.lose = (_from, _to, message) => {
     asked.push(...(message.kind === "leaseAsk" ? readQuestions(message.payload).map(({ number }) => number) : []));
     return message.kind === "leaseAsk";
   };
@@ -158,12 +158,12 @@ test("a new coordinator answers no renewal before its take-over entry is decided
   const { cluster, at, others } = await withLease(3);
   await cluster.run(500);
   cluster.kill(at);
-  cluster.hub.lose = (_from, _to, { kind }) => kind === "propose";
+  cluster.lose = (_from, _to, { kind }) => kind === "propose";
   await cluster.until(() => cluster.coordinator() !== undefined);
   const box = ask(cluster, others[0] ?? 0, true);
   await cluster.run(300);
   equal(box.value, undefined);
-  cluster.hub.lose = () => false;
+  cluster.lose = () => false;
   equal(await answerTo(cluster, box), 2);
 });
 
@@ -171,7 +171,7 @@ test("a coordinator that is cut off answers no renewal", async () => {
   const { cluster, at } = await withLease(3);
   equal(await answerTo(cluster, ask(cluster, at, true)), 2);
   const cut = cluster.addresses[at];
-  cluster.hub.lose = (from, to) => from === cut || to === cut;
+  cluster.lose = (from, to) => from === cut || to === cut;
   const box = ask(cluster, at, true, 1500);
   ok(String(await answerTo(cluster, box)).startsWith("The lease's coordinator did not answer in time"));
 });
@@ -182,7 +182,7 @@ test("an End that a deposed coordinator alone accepted does nothing when the nex
   const first = cluster.addresses[at];
   await cluster.run(TTL_MS);
   // Slots that only the first coordinator accepts, the End the last of them: above the take-over entry that comes.
-  cluster.hub.lose = (from, _, { kind }) => from === first && (kind === "propose" || kind === "catchUpReply");
+  cluster.lose = (from, _, { kind }) => from === first && (kind === "propose" || kind === "catchUpReply");
   for (let i = 0; i < 10; i++) {
     cluster.put(at, `unheard ${i}`, "v");
     await cluster.run(5);
@@ -191,7 +191,7 @@ test("an End that a deposed coordinator alone accepted does nothing when the nex
   const before = proposals();
   await cluster.until(() => proposals() > before, 1000);
   ok(isHeld(cluster, at));
-  cluster.hub.lose = (from, to) => from === first || to === first;
+  cluster.lose = (from, to) => from === first || to === first;
   await cluster.until(
     () => cluster.server(one).replicaStatus().role === "coordinator" || cluster.server(other).replicaStatus().role === "coordinator",
   );
@@ -199,7 +199,7 @@ test("an End that a deposed coordinator alone accepted does nothing when the nex
   const third = second === one ? other : one;
   equal(await answerTo(cluster, ask(cluster, third, true)), 2);
   cluster.kill(second);
-  cluster.hub.lose = () => false;
+  cluster.lose = () => false;
   const decided = cluster.server(third).status().applied;
   await cluster.until(() => cluster.server(third).store.get(utf8Encode("unheard 9")) !== undefined, 2000);
   await cluster.until(() => cluster.server(third).status().applied > decided + 9, 1000);

@@ -4,12 +4,13 @@
  */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
+import type { Outcome } from "../../../sim/testing/test-cluster.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
 import { hashBytes } from "../../base/hash64.js";
 import { OPEN_END } from "../../kv/model.js";
 import type { ReplicaState } from "../../paxos/replica.js";
 import { replicaId, slot } from "../../paxos/terms/ids.js";
-import { type Outcome, TestCluster } from "../testing/cluster.js";
 import { EXIT_STATUS } from "./exit-status.js";
 
 /** Longer than a removed server stays for its farewell, ms. */
@@ -29,7 +30,7 @@ for (const who of ["a follower", "the coordinator"]) {
       await cluster.run(1);
     }
     await cluster.until(() => cluster.exits.length > 0);
-    deepEqual(cluster.exits, [EXIT_STATUS.halted]);
+    deepEqual(cluster.exits, [`ends with exit status ${EXIT_STATUS.halted}`]);
     deepEqual(ends, ["This server was removed from its cluster."]);
     const failed = boxes.filter(({ outcome }) => outcome === null || outcome.error !== null);
     deepEqual(
@@ -53,7 +54,7 @@ test("a removed server that cannot be answered waits for drainMs, and then goes"
   await cluster.run(LONGER_THAN_FAREWELL_MS);
   deepEqual(cluster.exits, [], "it still waits");
   await cluster.until(() => cluster.exits.length > 0, 10_000);
-  deepEqual(cluster.exits, [EXIT_STATUS.halted]);
+  deepEqual(cluster.exits, [`ends with exit status ${EXIT_STATUS.halted}`]);
   equal(box.outcome?.error?.code, "unavailable");
 });
 
@@ -71,6 +72,7 @@ test("a server whose state differs from the majority's serves nobody any more, s
   const cluster = await TestCluster.started(3);
   equal(await cluster.outcomeOf(cluster.put(2, "key", "value")), "ok");
   const ends = watchAt(cluster, 2);
+  cluster.unchecked.add(2);
   for (const i of [0, 1, 2]) {
     // As after slot 4,096, without writing so many.
     const state = cluster.server(i).replicaState as ReplicaState;

@@ -1,10 +1,10 @@
 /** How a server ends: by a bug, by its disk, by a halt; each once, with its own status, and nothing runs after it. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { TestClock } from "../../../sim/testing/test-clock.js";
 import { assert } from "../../base/assert.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
 import { EventRing } from "../loop/event-ring.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
 import { EXIT_STATUS } from "./exit-status.js";
 import { CLOSE_MS, Lifecycle } from "./lifecycle.js";
 
@@ -12,7 +12,7 @@ function harness(close: () => Promise<void> = async () => {}) {
   const lines: string[] = [];
   const statuses: number[] = [];
   const ring = new EventRing();
-  const clock = new VirtualClock();
+  const clock = new TestClock();
   ring.add({ kind: "tick", now: 7 }, []);
   const life = new Lifecycle({
     clock,

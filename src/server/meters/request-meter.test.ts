@@ -1,7 +1,7 @@
 /** What is counted of requests, in which piece of time, and what is a gap; on a clock that the test moves. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { VirtualClock } from "../testing/virtual-clock.js";
+import { TestClock } from "../../../sim/testing/test-clock.js";
 import { BUCKETS, FIRST_BUCKET_US } from "./durations.js";
 import { GAPS_MAX } from "./gaps.js";
 import { PIECE_MS, PIECES_MAX } from "./piece-ring.js";
@@ -9,7 +9,7 @@ import { RequestMeter } from "./request-meter.js";
 
 /** A meter whose clock stands at the beginning of piece 4. */
 function harness() {
-  const clock = new VirtualClock();
+  const clock = new TestClock();
   const meter = new RequestMeter(clock);
   /** One write that takes so long while `others` wait, too. */
   const write = (millis: number, others = 0): void => {

@@ -1,17 +1,17 @@
 /** What is counted of a server's own work, with a log, an applier and peers that the test plays. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
+import { TestClock } from "../../../sim/testing/test-clock.js";
 import { ballot } from "../../paxos/terms/ballot.js";
 import { type Address, address, slot } from "../../paxos/terms/ids.js";
 import { NEVER } from "../../paxos/terms/state.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
 import { WorkMeter } from "./work-meter.js";
 
 const A = address("127.0.0.1:9000");
 const B = address("127.0.0.1:9001");
 
 function harness() {
-  const clock = new VirtualClock();
+  const clock = new TestClock();
   const meter = new WorkMeter(clock);
   const peers = new Map<Address, { lastPong: number; roundTrip: number }>();
   const look = (applied: number, backlog: number): void => meter.look(clock.nowMicros(), { applied: slot(applied), backlog }, peers);

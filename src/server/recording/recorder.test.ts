@@ -1,9 +1,9 @@
 /** Whole servers in virtual time: what each of them recorded of a write, and of an election. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
 import { SLOT_ZERO, slot } from "../../paxos/terms/ids.js";
-import { TestCluster } from "../testing/cluster.js";
 import type { SlotTrace } from "./moment.js";
 import type { Subject } from "./recorder.js";
 
@@ -52,7 +52,9 @@ test("a write goes the way of PROTOCOL 1.5, at the coordinator and at another vo
     "received inform 1",
     "decided",
   ]);
-  deepEqual(cluster.server(0).recorder.trace({ kind: "slowest" }), trace);
+  const slowest = present(cluster.server(0).recorder.trace({ kind: "slowest" }), "a write is the slowest");
+  deepEqual({ ...slowest, wallMs: trace.wallMs }, trace);
+  equal(Math.abs(slowest.wallMs - trace.wallMs) <= 1, true, "the wall times differ only by rounding");
 });
 
 test("nothing is recorded while nobody looks, and what was asked for is told again", async () => {
@@ -129,7 +131,7 @@ test("to be recorded changes nothing of what servers do", async () => {
       }
       await cluster.outcomeOf(cluster.put(n % 3, "apple", `${n}`));
     }
-    return [cluster.clock.nowMicros(), ...[0, 1, 2].map((i) => cluster.server(i).replicaStatus())];
+    return [cluster.engine.now, ...[0, 1, 2].map((i) => cluster.server(i).replicaStatus())];
   };
   deepEqual(await run(true), await run(false));
 });

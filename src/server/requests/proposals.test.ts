@@ -1,6 +1,7 @@
 /** When batches are cut, where commands go, and what happens when the coordinator changes, with replica and network played by the test. */
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
+import { TestClock } from "../../../sim/testing/test-clock.js";
 import { assert, present } from "../../base/assert.js";
 import { ByteWriter } from "../../base/bytes.js";
 import { NO_LEASE, NO_SESSION, revision, sessionId } from "../../kv/model.js";
@@ -11,7 +12,6 @@ import { type Address, address } from "../../paxos/terms/ids.js";
 import type { Forward, ForwardReply } from "../../paxos/terms/message.js";
 import { RequestMeter } from "../meters/request-meter.js";
 import { randomOf } from "../testing/random-of.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
 import { REPLY_BYTES_MAX } from "./forwards.js";
 import { FORWARD_RETRY_MS, Proposals } from "./proposals.js";
 
@@ -41,7 +41,7 @@ function harness(nonce = 5n) {
     clock: { nowMicros: () => state.now },
     random: randomOf(() => nonce),
     notices: { unreadable: () => seen.push("unreadable") },
-    meter: new RequestMeter(new VirtualClock()),
+    meter: new RequestMeter(new TestClock()),
     recorder: { proposing: () => {} },
     driver: {
       get canPropose() {

@@ -4,6 +4,7 @@
  */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
+import { TestClock } from "../../../sim/testing/test-clock.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { type KvErrorKind, kvError } from "../../kv/error.js";
 import { SESSION_OUTSTANDING_MAX } from "../../kv/limits.js";
@@ -14,7 +15,6 @@ import type { Reply } from "../../kv/operations/reply.js";
 import { address } from "../../paxos/terms/ids.js";
 import { RequestMeter } from "../meters/request-meter.js";
 import { isKept } from "../testing/is-kept.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
 import { SCAN_WAITING_MIN } from "./abandoned-scan.js";
 import { readForward } from "./forwards.js";
 import { type BatchCaps, WRITES_WAITING_BYTES_MAX, WRITES_WAITING_MAX, WriteQueue } from "./write-queue.js";
@@ -47,7 +47,7 @@ class World {
   readonly writes = new WriteQueue({
     nonce: NONCE,
     driver: { wantTurn: () => {} },
-    meter: new RequestMeter(new VirtualClock()),
+    meter: new RequestMeter(new TestClock()),
     replies: { add: ({ id }, { session, seq }) => this.told.push(`forward ${id}: ${session}.${seq}`) },
   });
 

@@ -1,17 +1,17 @@
 /** Full and hanging disks, as clients and operators of a whole cluster in virtual time hear of them. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../testing/cluster.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.js";
+import { SPACE_POLL_MS } from "../../storage/limits.js";
 
 const ALL = [0, 1, 2] as const;
 /** Between a disk that fills up and the moment when every server has heard of it. */
-const HEARD_MS = 300;
+const HEARD_MS = SPACE_POLL_MS + 300;
 
 test("all disks full: a write is refused at once and for certain, and the error names the disks and the remedy", async () => {
   const cluster = await TestCluster.started(3);
-  for (const i of ALL) {
-    cluster.disk(i).full = true;
-  }
+  const freeTwo = cluster.breakDisks("full", 0, 2);
+  cluster.breakDisks("full", 1);
   await cluster.run(HEARD_MS);
   for (const i of ALL) {
     const put = cluster.put(i, "key", "value");
@@ -21,31 +21,27 @@ test("all disks full: a write is refused at once and for certain, and the error 
       text,
       /^No write can be stored\. The disks of 127\.0\.0\.1:9000, 127\.0\.0\.1:9001, 127\.0\.0\.1:9002 are full: free space there\./,
     );
-    match(text, /The disk of \/memory has 0 MiB free, and new values need 64 MiB: free space there\. Nothing was written\.$/);
+    match(text, /The disk of \/data has 0 MiB free, and new values need 64 MiB: free space there\. Nothing was written\.$/);
     const { blocked, warnings } = cluster.server(i).status();
     match(blocked ?? "", /^No write can be stored/);
-    match(warnings.join(), /The disk of \/memory has 0 MiB free/);
+    match(warnings.join(), /The disk of \/data has 0 MiB free/);
   }
   equal(await cluster.outcomeOf(cluster.get(1, "key")), "absent", "reads go on");
 
-  cluster.disk(0).full = false;
-  cluster.disk(2).full = false;
+  freeTwo();
   await cluster.run(HEARD_MS);
   equal(await cluster.outcomeOf(cluster.put(1, "key", "value")), "ok", "two disks of three have space again");
 });
 
 test("a write that waited when the disks filled up is refused as soon as that is known, if it was never sent", async () => {
-  const cluster = await TestCluster.started(3);
-  const coordinator = cluster.coordinator() ?? 0;
-  cluster.disk(coordinator).full = true;
-  await cluster.until(() => cluster.coordinator() !== coordinator);
-  await cluster.until(() => cluster.coordinator() !== undefined);
-  const next = cluster.coordinator() ?? 0;
-  for (const i of ALL) {
-    cluster.disk(i).full = true;
-  }
-  await cluster.run(30); // the coordinator knows of its own disk, and not yet of the last one
-  const put = cluster.put(next, "key", "value");
+  const cluster = await TestCluster.started(3, { windowSlots: 1 });
+  cluster.lose = (_from, _to, { kind }) => kind === "propose";
+  cluster.put(cluster.coordinator() ?? 0, "first", "fills the window");
+  await cluster.run(30);
+  const put = cluster.put(cluster.coordinator() ?? 0, "key", "value");
+  await cluster.run(30);
+  equal(put.outcome === null, true, "it waits for the window");
+  cluster.breakDisks("full", ...ALL);
   await cluster.run(HEARD_MS);
   deepEqual([put.outcome?.error?.code, put.outcome?.error?.outcome], ["no-space", "not-applied"]);
 });
@@ -54,8 +50,8 @@ test("one disk full, another hangs: every server knows whose and why, and writes
   const cluster = await TestCluster.started(5);
   const coordinator = cluster.coordinator() ?? 0;
   const [full = 0, hung = 0] = [0, 1, 2, 3, 4].filter((i) => i !== coordinator);
-  cluster.disk(full).full = true;
-  cluster.disk(hung).stalled = true;
+  cluster.breakDisks("full", full);
+  cluster.breakDisks("stall", hung);
   equal(await cluster.outcomeOf(cluster.put(coordinator, "key", "value")), "ok");
   await cluster.run(3000);
   const { members, blocked } = cluster.server(coordinator).replicaStatus();
@@ -68,5 +64,5 @@ test("one disk full, another hangs: every server knows whose and why, and writes
     ].sort(),
   );
   equal(blocked, null);
-  match(cluster.server(hung).status().warnings.join(), /The disk of \/memory has not answered for [1-9]\d* s: check the hardware/);
+  match(cluster.server(hung).status().warnings.join(), /The disk of \/data has not answered for [1-9]\d* s: check the hardware/);
 });

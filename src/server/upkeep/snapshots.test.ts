@@ -4,18 +4,21 @@
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
+import type { SimDisk } from "../../../sim/disk/sim-disk.js";
+import { TestClock } from "../../../sim/testing/test-clock.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.js";
+import { TestDisk } from "../../../sim/testing/test-disk.js";
 import { present } from "../../base/assert.js";
-import { hashBytes, ZERO_HASH } from "../../base/hash64.js";
+import { ZERO_HASH } from "../../base/hash64.js";
 import { Store } from "../../kv/store.js";
 import { createReplica } from "../../paxos/replica.js";
 import { genesisConfiguration } from "../../paxos/terms/configuration.js";
 import { address, diskId, slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
+import { hashChunks } from "../../storage/snapshots/snapshot-file.js";
+import { openWorld } from "../../storage/testing/storage-world.js";
 import { SILENT_LOGGER } from "../logger.js";
 import { Applier } from "../loop/applier.js";
-import { TestCluster } from "../testing/cluster.js";
-import { MemoryDisk } from "../testing/memory-disk.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
 import { Snapshots } from "./snapshots.js";
 
 const SELF = address("127.0.0.1:9000");
@@ -26,13 +29,13 @@ const META: SnapshotMeta = {
   configuration: genesisConfiguration([{ address: SELF, diskId: diskId("1".repeat(32)) }]),
   chunks: 0,
   bytes: 0,
-  hash: hashBytes(new Uint8Array(0)),
+  hash: hashChunks([]),
 };
 
 /** What a server does with a snapshot that is said to be `meta`, and holds the empty state of slot 3. */
 async function load(meta: SnapshotMeta): Promise<readonly string[]> {
   const seen: string[] = [];
-  const clock = new VirtualClock();
+  const clock = new TestClock();
   const received = Store.empty();
   for (let at = 1; at <= 3; at++) {
     received.skipSlot(at);
@@ -68,7 +71,7 @@ async function load(meta: SnapshotMeta): Promise<readonly string[]> {
     clock,
     life: { guard: (work) => work(), fatal: (error) => seen.push(String(error)) },
     network: { send: () => {} },
-    storage: new MemoryDisk(clock, 1).open().storage,
+    storage: (await openWorld(new TestDisk(), 1)).storage,
     log: SILENT_LOGGER,
     driver: { replica, deliver: (event) => seen.push(event.kind === "snapshotLoaded" ? `${event.kind} ${event.ok}` : event.kind) },
     applier,
@@ -77,9 +80,7 @@ async function load(meta: SnapshotMeta): Promise<readonly string[]> {
   });
   snapshots.onEffect({ kind: "receiveSnapshot", meta });
   snapshots.onEffect({ kind: "loadSnapshot", meta });
-  for (let k = 0; k < 50; k++) {
-    await Promise.resolve();
-  }
+  await clock.run(0);
   return seen;
 }
 
@@ -92,8 +93,26 @@ test("a snapshot that holds another state than its sender named is refused, and 
   deepEqual(await load({ ...META, stateHash: ZERO_HASH }), ["snapshotLoaded false"]);
 });
 
-for (const call of ["create", "push", "finish"] as const) {
-  test(`a disk without space at ${call} costs the snapshot, not the server, and the next one comes when there is space`, async () => {
+const STAGES = ["its creation", "a chunk", "its end"] as const;
+
+/** Gives snapshot files no space at `stage`, and counts the refusals. */
+function refuseSnapshots(disk: SimDisk, stage: (typeof STAGES)[number]): { count: number } {
+  const refused = { count: 0 };
+  let writes = 0;
+  disk.refuse = (boundary, path) => {
+    if (!path.includes("snapshot")) {
+      return null;
+    }
+    writes = boundary === "write" ? writes + 1 : 0; // the first write is the file's head
+    const isRefused = { "its creation": boundary === "create", "a chunk": writes > 1, "its end": boundary === "rename" }[stage];
+    refused.count += isRefused ? 1 : 0;
+    return isRefused ? "ENOSPC" : null;
+  };
+  return refused;
+}
+
+for (const stage of STAGES) {
+  test(`a disk without space at ${stage} costs the snapshot, not the server, and the next one comes when there is space`, async () => {
     const cluster = await TestCluster.started(1, { snapshotEverySlots: 10 });
     const disk = cluster.disk(0);
     const putAll = async (count: number): Promise<void> => {
@@ -101,19 +120,19 @@ for (const call of ["create", "push", "finish"] as const) {
         equal(await cluster.outcomeOf(cluster.put(0, `k${k}`, "v")), "ok");
       }
     };
-    disk.refuses.add(call);
+    const refused = refuseSnapshots(disk, stage);
     await putAll(50); // each snapshot that fails is still being given up when the next is due
-    ok(disk.refused >= 2);
+    ok(refused.count >= 2);
     equal(cluster.server(0).replicaStatus().snapshotSlot, 0);
-    disk.refuses.clear();
+    disk.refuse = () => null;
     await putAll(50);
     await cluster.until(() => cluster.server(0).replicaStatus().snapshotSlot > 50);
     deepEqual(cluster.exits, []);
   });
 }
 
-for (const call of ["receive", "storeChunk", "place"] as const) {
-  test(`a disk without space at ${call} delays the snapshot that a server needs from another, and ends nobody`, async () => {
+for (const stage of STAGES) {
+  test(`a disk without space at ${stage} delays the snapshot that a server needs from another, and ends nobody`, async () => {
     const cluster = await TestCluster.started(3, { snapshotEverySlots: 20, keepSlots: 5, keepBytes: 0 });
     const at = present(cluster.coordinator(), "there is a coordinator");
     const away = at === 0 ? 1 : 0;
@@ -123,11 +142,11 @@ for (const call of ["receive", "storeChunk", "place"] as const) {
     }
     await cluster.until(() => cluster.server(at).replicaStatus().trimmed > 50);
     const disk = cluster.disk(away);
-    disk.refuses.add(call);
+    const refused = refuseSnapshots(disk, stage);
     await cluster.start(away);
-    await cluster.until(() => disk.refused >= 2);
+    await cluster.until(() => refused.count >= 2);
     deepEqual(cluster.exits, []);
-    disk.refuses.clear();
+    disk.refuse = () => null;
     equal(await cluster.outcomeOf(cluster.get(away, "k99", 30_000)), "v99");
     deepEqual(cluster.exits, []);
   });

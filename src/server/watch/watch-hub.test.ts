@@ -5,6 +5,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Model } from "../../../sim/model/model.js";
+import { TestClock } from "../../../sim/testing/test-clock.js";
 import { compareBytes } from "../../base/bytes.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.js";
 import type { KvStore } from "../../kv/kv-store.js";
@@ -15,7 +16,6 @@ import { Store } from "../../kv/store.js";
 import { randomCommand, randomKey } from "../../kv/testing/generate.js";
 import { bytes, chunksOf, DEAF, payloadOf, restoreFrom } from "../../kv/testing/kit.js";
 import { StoreError } from "../requests/store-error.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
 import type { Interest } from "./interest.js";
 import { REVISIONS_BEHIND_MAX, WatchHub } from "./watch-hub.js";
 import { type WatchClient, Watcher } from "./watcher.js";
@@ -28,7 +28,7 @@ function revisionOf(event: HistoryEvent): number {
 
 /** A state machine, the hub over it, and the clock that both wait for. */
 class World {
-  readonly clock = new VirtualClock();
+  readonly clock = new TestClock();
   readonly applier: { store: KvStore } = { store: Store.empty() };
   readonly hub: WatchHub;
 
@@ -276,7 +276,7 @@ test("a revision with more events than a turn bears comes in one piece, and so d
   world.apply({ kind: "deleteRange", key: OPEN_END, rangeEnd: OPEN_END });
   world.put("after");
   deepEqual([world.hub.isBehind, client.events.length], [false, 0]);
-  world.clock.endTurns();
+  world.clock.advance(0);
   deepEqual([client.events.length, client.reached.length], [keys.length + 1, 2]);
 });
 
@@ -291,7 +291,7 @@ test("watchers of one key hear of it in slices, in order; only if very much is b
   world.applier.store.applyBatch(3, payloadOf(Array.from({ length: REVISIONS_BEHIND_MAX }, () => request("b"))), DEAF);
   world.hub.onApplied();
   equal(world.hub.isBehind, true);
-  world.clock.endTurns();
+  world.clock.advance(0);
   deepEqual([world.hub.isBehind, clients.every(({ keys }) => keys === "a a")], [false, true]);
 });
 
@@ -303,7 +303,7 @@ test("writes wait while memory that compaction freed is kept for watchers who ha
   equal(world.hub.isBehind, false);
   world.apply({ kind: "compact", revision: 3 });
   equal(world.hub.isBehind, true);
-  world.clock.endTurns();
+  world.clock.advance(0);
   deepEqual([world.hub.isBehind, clients.every(({ keys }) => keys === "a a")], [false, true]);
 });
 
@@ -390,7 +390,7 @@ test("a snapshot in the middle of a revision that nobody watches any more holds 
   world.applier.store = restoreFrom(chunksOf(world.applier.store.openReadView()));
   world.hub.onApplied();
   const next = world.watch(EVERYTHING);
-  world.clock.endTurns();
+  world.clock.advance(0);
   world.put("after");
   deepEqual([client.events.length, next.keys], [0, "after"]);
 });

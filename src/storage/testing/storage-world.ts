@@ -3,6 +3,8 @@
  * must give back. Each world has its own clock and its own source of "random" bytes, so that a seed tells the whole story.
  */
 import assert from "node:assert/strict";
+import { TestClock } from "../../../sim/testing/test-clock.js";
+import type { TestDisk } from "../../../sim/testing/test-disk.js";
 import { toHex } from "../../base/bytes.js";
 import { hashBytes } from "../../base/hash64.js";
 import { nextInt, type Prng, seedPrng } from "../../base/prng.js";
@@ -16,29 +18,26 @@ import type { SnapshotStore } from "../../ports/snapshot-store.js";
 import { openStorage, type Storage, type StorageOptions } from "../storage.js";
 import type { StorageFailure } from "../storage-failure.js";
 import { copyDurable } from "../wal/live-tail.js";
-import { ManualClock } from "./manual-clock.js";
-import type { MemoryDisk } from "./memory-disk.js";
-import { type FaultPlan, MemoryFileSystem } from "./memory-file-system.js";
 
 export const DIRECTORY = "/data";
 export const SMALL_SEGMENT = 32 * 1024;
 
 export type World = {
   readonly storage: Storage;
-  readonly fileSystem: MemoryFileSystem;
-  readonly clock: ManualClock;
+
+  readonly clock: TestClock;
   readonly failures: StorageFailure[];
 };
 
 /** The parts of a world before its storage is open. */
 export type WorldParts = Omit<World, "storage"> & { readonly options: StorageOptions };
 
-export function worldParts(disk: MemoryDisk, seed: number, plan?: FaultPlan, extra: Partial<StorageOptions> = {}): WorldParts {
-  const clock = new ManualClock();
-  const fileSystem = new MemoryFileSystem(disk, plan);
+export function worldParts(disk: TestDisk, seed: number, extra: Partial<StorageOptions> = {}): WorldParts {
+  const clock = new TestClock();
+
   const failures: StorageFailure[] = [];
   const options: StorageOptions = {
-    fileSystem,
+    fileSystem: disk.fileSystem(),
     clock,
     random: seededRandom(seed),
     directory: DIRECTORY,
@@ -48,11 +47,11 @@ export function worldParts(disk: MemoryDisk, seed: number, plan?: FaultPlan, ext
     onFailure: (failure) => failures.push(failure),
     ...extra,
   };
-  return { clock, fileSystem, failures, options };
+  return { clock, failures, options };
 }
 
-export async function openWorld(disk: MemoryDisk, seed: number, extra: Partial<StorageOptions> = {}): Promise<World> {
-  const parts = worldParts(disk, seed, undefined, extra);
+export async function openWorld(disk: TestDisk, seed: number, extra: Partial<StorageOptions> = {}): Promise<World> {
+  const parts = worldParts(disk, seed, extra);
   return { ...parts, storage: await openStorage(parts.options) };
 }
 

@@ -13,14 +13,9 @@ import { DiskWorld } from "./testing/disk-world.js";
 async function boundariesOfScript(): Promise<number> {
   const world = new DiskWorld(1);
   const life = world.begin();
-  let crossed = 0;
-  const { crosses } = life.host;
-  life.host.crosses = (boundary) => {
-    crossed++;
-    return crosses.call(life.host, boundary);
-  };
+
   assert.equal(await world.during(life, world.script(life)), true);
-  return crossed;
+  return world.disk.changes;
 }
 
 for (const power of [false, true]) {
@@ -50,7 +45,7 @@ for (const power of [false, true]) {
 
 test("random lives, ended at any instant", async () => {
   const tally = new Tally();
-  for (let seed = 1; seed <= 40; seed++) {
+  for (let seed = 1; seed <= 60; seed++) {
     const prng = seedPrng(seed);
     const world = new DiskWorld(seed, { speeds: { diskMin: 20, diskMax: nextInt(prng, 21, 3000) } });
     for (let number = 0; number < 5; number++) {
@@ -58,6 +53,9 @@ test("random lives, ended at any instant", async () => {
       const power = nextChance(prng, 0.6);
       world.engine.after(nextInt(prng, 0, 60_000), () => world.end(life.host, power));
       await world.during(life, world.scribble(life, storage, 20));
+      if (nextChance(prng, 0.3)) {
+        await world.during(life, storage.close());
+      }
       assert.deepEqual(life.failures, []);
       world.end(life.host, power);
     }

@@ -1,0 +1,170 @@
+/**
+ * The simulator's cluster for tests that script one case by hand. It has no clients or faults of its own.
+ * The protocol's invariants are checked as in any seed, and a violation fails the test.
+ */
+import { present } from "../../src/base/assert.js";
+import { seedPrng } from "../../src/base/prng.js";
+import { utf8Decode, utf8Encode } from "../../src/base/utf8.js";
+import { newFound } from "../../src/kv/model.js";
+import type { Reply } from "../../src/kv/operations/reply.js";
+import type { Address } from "../../src/paxos/terms/ids.js";
+import type { Message } from "../../src/paxos/terms/message.js";
+import type { ServerConfig } from "../../src/server/config.js";
+import type { StoreError } from "../../src/server/requests/store-error.js";
+import type { Server } from "../../src/server/server.js";
+import { Cluster } from "../cluster/cluster.js";
+import type { SimDisk } from "../disk/sim-disk.js";
+import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
+import { Tally } from "../engine/tally.js";
+import type { Observer } from "../observer.js";
+import type { Speeds } from "../scenario/scenario.js";
+import { PLAIN_SETTINGS } from "../shrink/plainer.js";
+import { drain } from "./drain.js";
+
+/** How a request ended: its value or "ok", or an error's code, outcome and text. */
+export type Outcome = { readonly text: string; readonly error: StoreError | null };
+
+const SPEEDS: Speeds = { linkMin: 250, linkMax: 250, diskMin: 125, diskMax: 125 };
+
+/** Production servers on simulated machines, numbered from 0. */
+export class TestCluster {
+  readonly engine = new Engine(drain);
+  readonly addresses: readonly Address[];
+  /** How servers ended by themselves, such as "ends with exit status 4". */
+  readonly exits: string[] = [];
+  /** The number of messages sent, by kind. */
+  readonly sent = new Tally();
+  /** Servers whose state the test falsifies, so that the invariants do not apply to them. */
+  readonly unchecked = new Set<number>();
+  /** Chooses messages to lose. */
+  lose: (from: Address, to: Address, message: Message) => boolean = () => false;
+  /** Chooses messages to hold back, in milliseconds. */
+  delay: (from: Address, to: Address, message: Message) => number = () => 0;
+  private readonly cluster: Cluster;
+
+  constructor(servers: number, config: Partial<ServerConfig> = {}) {
+    const observer: Observer = {
+      sent: (_at, _server, _to, _header, { kind }) => this.sent.add(kind),
+      ended: (_at, _server, how) => how === "loses power" || this.exits.push(how),
+    };
+    const world = { engine: this.engine, tally: new Tally() };
+    this.cluster = new Cluster({ servers, spares: 0, settings: PLAIN_SETTINGS, speeds: SPEEDS }, seedPrng(1), {
+      world,
+      observers: [observer],
+      isOutsider: (i) => this.unchecked.has(i),
+      config,
+    });
+    this.addresses = this.cluster.addresses;
+    for (const [i, to] of this.addresses.entries()) {
+      this.cluster.machine(i).delayOf = (from, message) => (this.lose(from, to, message) ? "lost" : this.delay(from, to, message));
+    }
+  }
+
+  /** Starts all servers and lets them found the cluster and elect. */
+  static async started(size: number, overrides: Partial<ServerConfig> = {}): Promise<TestCluster> {
+    const cluster = new TestCluster(size, overrides);
+    for (let i = 0; i < size; i++) {
+      await cluster.start(i);
+    }
+    await cluster.until(() => cluster.coordinator() !== undefined);
+    return cluster;
+  }
+
+  disk(i: number): SimDisk {
+    return this.cluster.machine(i).disk;
+  }
+
+  /** Stalls or fills the disks of `servers` until the result is called. */
+  breakDisks(kind: "stall" | "full", ...servers: readonly number[]): () => void {
+    const ends = servers.map((server) => this.disk(server).begin({ kind, server, at: 0, forMs: 0 }));
+    return () => {
+      for (const end of ends) {
+        end();
+      }
+    };
+  }
+
+  server(i: number): Server {
+    return present(this.cluster.server(i), `server ${i} runs`);
+  }
+
+  coordinator(): number | undefined {
+    return this.cluster.coordinator() ?? undefined;
+  }
+
+  /** Starts server `i` and waits until it listens. */
+  async start(i: number): Promise<void> {
+    this.cluster.machine(i).start();
+    await this.until(() => this.cluster.server(i) !== null);
+  }
+
+  /** Cuts the power of server `i`. */
+  kill(i: number): void {
+    this.cluster.machine(i).losePower();
+  }
+
+  /** Lets `millis` of virtual time pass. */
+  async run(millis: number): Promise<void> {
+    this.engine.stir();
+    await this.cluster.run(this.engine.now + millis * MICROS_A_MILLI);
+    const { failure } = this.cluster.watchers;
+    if (failure !== null) {
+      throw new Error(failure.message);
+    }
+  }
+
+  /** Runs until `reached`; fails after a minute of virtual time. */
+  async until(reached: () => boolean, withinMs = 60_000): Promise<void> {
+    for (let i = 0; i < withinMs && !reached(); i++) {
+      await this.run(1);
+    }
+    if (!reached()) {
+      throw new Error(`not reached within ${withinMs} ms`);
+    }
+  }
+
+  /** Begins a put at server `i`; the result appears in the returned box. */
+  put(i: number, key: string, value: string, timeoutMs = 5000): { outcome: Outcome | null } {
+    const box: { outcome: Outcome | null } = { outcome: null };
+    const server = this.server(i);
+    server.submit(
+      { kind: "put", key: utf8Encode(key), value: utf8Encode(value) },
+      {
+        deadline: server.nowMicros() + timeoutMs * 1000,
+        done: (reply: Reply) => this.settle(box, { text: reply.kind === "error" ? reply.error.kind : "ok", error: null }),
+        fail: (error) => this.settle(box, { text: error.message, error }),
+      },
+    );
+    return box;
+  }
+
+  get(i: number, key: string, timeoutMs = 5000): { outcome: Outcome | null } {
+    const box: { outcome: Outcome | null } = { outcome: null };
+    const server = this.server(i);
+    server.read({
+      deadline: server.nowMicros() + timeoutMs * 1000,
+      answer: () => {
+        const found = newFound();
+        const there = server.store.find(utf8Encode(key), found);
+        const text = there ? (utf8Decode(found.bytes.subarray(found.valueFrom, found.valueEnd)) ?? "?") : "absent";
+        this.settle(box, { text, error: null });
+        return text.length;
+      },
+      fail: (error) => this.settle(box, { text: error.message, error }),
+    });
+    return box;
+  }
+
+  /** The outcome of a request, after as much time as it takes. */
+  async outcomeOf(box: { readonly outcome: Outcome | null }): Promise<string> {
+    await this.until(() => box.outcome !== null);
+    return box.outcome?.text ?? "";
+  }
+
+  private settle(box: { outcome: Outcome | null }, outcome: Outcome): void {
+    if (box.outcome !== null) {
+      throw new Error("a request was answered twice");
+    }
+    box.outcome = outcome;
+  }
+}
