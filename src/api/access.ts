@@ -73,7 +73,7 @@ const REASONS: Readonly<Record<Rule, string>> = {
 
 /** For every call that a web page may not make. */
 const PAGE_REASON =
-  "This page may only read: it has no token, or its token is over. Open the address that `synod console` prints. Nothing was changed.";
+  "This page may only read: it has no token, or its token has expired. Open the address that `synod console` prints. Nothing was changed.";
 
 function isAllowed(rule: Rule, { proof, token, isPage }: Caller): boolean {
   switch (rule) {

@@ -206,7 +206,7 @@ test("a client that takes no more is waited for with one part in hand, and after
   assert.deepEqual([stream.parts.at(-1), server.handedOut, stream.status], ["chunk 4", 5, null], "its patience begins anew");
   pass(MANY_MS);
   assert.deepEqual([stream.status, server.closed], [GRPC_STATUS.ABORTED, 1]);
-  assert.match(stream.text, /took nothing for too long/);
+  assert.match(stream.text, /stopped reading/);
 });
 
 test("the end waits for room as well, and is said once", () => {

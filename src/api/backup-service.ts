@@ -185,7 +185,7 @@ class BackupCall implements ReadWaiter {
   }
 
   private giveUp(): void {
-    this.stream.end(GRPC_STATUS.ABORTED, "The backup was given up: its client took nothing for too long.");
+    this.stream.end(GRPC_STATUS.ABORTED, "The backup was aborted: its client stopped reading.");
     this.finish();
   }
 

@@ -77,7 +77,7 @@ export async function electCoordinator(
     } else {
       const reply = await call(ask, ELECT_PATH, encodeElect(successor), [[ASKED_BY_SERVER, self]]);
       if (reply.status !== GRPC_STATUS.OK) {
-        return { status: reply.status, text: `${ask} was asked to give way: ${reply.statusMessage}` };
+        return { status: reply.status, text: `${ask} was asked to hand over: ${reply.statusMessage}` };
       }
     }
   }

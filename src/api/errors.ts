@@ -71,7 +71,7 @@ export function ofKvError(error: KvError, isDoubtful: boolean): Refused {
     case "stale-sequence":
       return {
         status: GRPC_STATUS.ABORTED,
-        text: `${STALE_SEQ}: seq is below a first_unacked that was sent before, by which its client gave it up. It is not applied any more; it may have been applied before. Read, and use a higher seq.`,
+        text: `${STALE_SEQ}: seq is below a first_unacked that this client sent earlier. The write will not be applied now; it may have been applied before. Read, and use a higher seq.`,
         outcome: "unknown",
       };
     default:

@@ -66,7 +66,7 @@ export class FieldReader {
     const outer = this.end;
     this.end = this.at + length;
     if (this.end > outer) {
-      throw new MalformedBytes("a message beyond the one that it is in");
+      throw new MalformedBytes("a nested message that overruns its parent");
     }
     this.depth++;
     const message = read(this);

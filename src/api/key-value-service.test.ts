@@ -209,11 +209,15 @@ test("a number in bad order is refused before anything is written, with what is 
     ["too far ahead", { session, seq: 4097n, firstUnacked: 1n }, /^8 seq is 4096 above first_unacked, and less than 4096 is allowed/],
     ["half a session", { session: session.subarray(12), seq: 1n }, /^3 session is not one of 24 bytes/],
     ["session 0", { session: token(0), seq: 1n }, /^3 session is not one of 24 bytes/],
-    ["another cluster's", { session: token(1, { cluster: 1n }), seq: 1n }, /^9 SESSION_EXPIRED: The session is not of this store/],
-    ["another lineage's", { session: token(1, { lineage: 9n }), seq: 1n }, /^9 SESSION_EXPIRED: The session is not of this store/],
-    ["a guessed one", { session: token(1, { secret: SECRET.map((byte) => byte ^ 1) }), seq: 1n }, /^9 SESSION_EXPIRED: The session is not/],
-    ["a server's own", { session: token(2, { secret: new Uint8Array(8) }), seq: 1n }, /^9 SESSION_EXPIRED: The session is not/],
-    ["one from before there were secrets", { session: session.subarray(0, 16), seq: 1n }, /^9 SESSION_EXPIRED: The session is not/],
+    ["another cluster's", { session: token(1, { cluster: 1n }), seq: 1n }, /^9 SESSION_EXPIRED: The session does not belong to this store/],
+    ["another lineage's", { session: token(1, { lineage: 9n }), seq: 1n }, /^9 SESSION_EXPIRED: The session does not belong to this store/],
+    [
+      "a guessed one",
+      { session: token(1, { secret: SECRET.map((byte) => byte ^ 1) }), seq: 1n },
+      /^9 SESSION_EXPIRED: The session does not/,
+    ],
+    ["a server's own", { session: token(2, { secret: new Uint8Array(8) }), seq: 1n }, /^9 SESSION_EXPIRED: The session does not/],
+    ["one from before there were secrets", { session: session.subarray(0, 16), seq: 1n }, /^9 SESSION_EXPIRED: The session does not/],
     ["one that is not applied here yet", { session: token(3), seq: 1n }, /^14 This server has not heard of the session yet: ask again/],
   ];
   for (const [name, more, expected] of table) {

@@ -38,7 +38,7 @@ export function memberHandlers(options: MemberServiceOptions): { change: UnaryHa
       const request = decoded(ChangeMembersRequestSchema, message);
       const change = request === undefined ? null : changeOf(request.change);
       if (change === null) {
-        const text = "The request names no change: allowed is promote, remove or move_tie_break with a ReplicaId above 0.";
+        const text = "The request names no change: expected promote, remove or move_tie_break with a ReplicaId above 0.";
         responder.fail(stream, GRPC_STATUS.INVALID_ARGUMENT, text);
         return;
       }
@@ -125,6 +125,6 @@ function successorOf(server: MemberServiceOptions["server"], named: string): Add
   }
   return {
     status: GRPC_STATUS.FAILED_PRECONDITION,
-    text: blocked ?? "No other voter answers, which could coordinate: start one, or add one with `synod member add`.",
+    text: blocked ?? "No other voter answers, so none can take over: start one, or add one with `synod member add`.",
   };
 }

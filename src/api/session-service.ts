@@ -99,9 +99,12 @@ function readToken(message: Uint8Array): Uint8Array {
 function problemOf(problem: TokenProblem): ApiError {
   switch (problem) {
     case "malformed":
-      return invalid(`session is not one of ${SESSION_TOKEN_BYTES} bytes that RegisterSession gave: give it back as it came.`);
+      return invalid(`session is not one of ${SESSION_TOKEN_BYTES} bytes that RegisterSession returned: pass it unchanged.`);
     case "foreign":
-      return { status: GRPC_STATUS.FAILED_PRECONDITION, text: `${SESSION_EXPIRED}: The session is not of this store. ${REGISTER_ANEW}` };
+      return {
+        status: GRPC_STATUS.FAILED_PRECONDITION,
+        text: `${SESSION_EXPIRED}: The session does not belong to this store. ${REGISTER_ANEW}`,
+      };
     case "unseen":
       return { status: GRPC_STATUS.UNAVAILABLE, text: "This server has not heard of the session yet: ask again. Nothing was written." };
     case "homeless":

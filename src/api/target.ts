@@ -13,7 +13,7 @@ export type Here = { readonly clusterId: ClusterId; readonly configuration: { re
  */
 export function targetProblem({ clusterId, configuration }: Here, target: Target | undefined): ApiError | null {
   if (target === undefined || target.clusterId === "") {
-    const text = "The request names no target: give the cluster_id and the configuration's epoch that Status told. Nothing was changed.";
+    const text = "The request names no target: give the cluster_id and the configuration's epoch from Status. Nothing was changed.";
     return { status: GRPC_STATUS.INVALID_ARGUMENT, text };
   }
   const here = formatClusterId(clusterId);
@@ -22,7 +22,7 @@ export function targetProblem({ clusterId, configuration }: Here, target: Target
     return { status: GRPC_STATUS.FAILED_PRECONDITION, text };
   }
   if (configuration !== null && target.epoch < BigInt(configuration.epoch)) {
-    const text = `The members have changed: this is configuration ${configuration.epoch}, and the request was made for ${target.epoch}. Look at them, then ask again. Nothing was changed.`;
+    const text = `The members have changed: this is configuration ${configuration.epoch}, and the request was made for ${target.epoch}. Check the members, then try again. Nothing was changed.`;
     return { status: GRPC_STATUS.FAILED_PRECONDITION, text };
   }
   return null;

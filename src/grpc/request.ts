@@ -143,7 +143,7 @@ function scan(fields: HeaderFields, seen: Seen): string | undefined {
       return `pseudo-header ${name} is unknown or comes after other headers`;
     }
     if (CONNECTION_SPECIFIC.has(name) || (name === "te" && value !== "trailers")) {
-      return `header ${name} has no place in HTTP/2`;
+      return `header ${name} is not allowed in HTTP/2`;
     }
     if (key !== undefined) {
       if (seen[key] !== undefined) {

@@ -12,7 +12,7 @@ const SETTING_BYTES = 6;
 /** Calls `apply` for each setting of a payload in order; stops at the first that is not allowed. */
 export function readSettings(payload: Buffer, apply: (setting: number, value: number) => void): ConnectionFault | undefined {
   if (payload.length % SETTING_BYTES !== 0) {
-    return { code: ERROR.FRAME_SIZE_ERROR, text: "SETTINGS of a length that is no multiple of six" };
+    return { code: ERROR.FRAME_SIZE_ERROR, text: "SETTINGS of a length that is not a multiple of six" };
   }
   for (let at = 0; at < payload.length; at += SETTING_BYTES) {
     const setting = payload.readUInt16BE(at);

@@ -210,7 +210,7 @@ export class Session implements FrameSink {
   /** Counts a stream that the peer reset, or made us reset. Both waste the work that we started (CVE-2025-8671). */
   spendReset(): void {
     if (!this.resetGuard.spend(1)) {
-      this.cutOff("too many calls taken back, broken or above the limit");
+      this.cutOff("too many calls cancelled, broken or above the limit");
     }
   }
 

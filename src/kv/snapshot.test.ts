@@ -156,5 +156,5 @@ test("a snapshot of a newer program, and a file that is none, say so", () => {
   assert.throws(() => restoreFrom([newer]), /format 9, this program reads up to format 3/);
   const foreign = chunk.slice();
   foreign[5] = 0x21;
-  assert.throws(() => restoreFrom([foreign]), /this is no snapshot of a store/);
+  assert.throws(() => restoreFrom([foreign]), /this is not a snapshot of a store/);
 });

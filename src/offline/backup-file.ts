@@ -159,7 +159,7 @@ async function stateOf(fileSystem: FileSystem, path: string): Promise<KvStore> {
   return restore.finish();
 }
 
-/** What is wrong with a backup, with the remedy of one: it is no data directory that others could make up for. */
+/** What is wrong with a backup, with the remedy of one: it is not a data directory that others could make up for. */
 async function aboutBackup<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();

@@ -163,7 +163,7 @@ test("what is in use, damaged, missing, empty or foreign is refused, and nothing
   closed.fileSystem.lock = () => Promise.reject(Object.assign(new Error("listen EACCES: permission denied"), { code: "EACCES" }));
   assert.match(await refusal(prepareRecovery(closed)), /^\/one: cannot be locked: listen EACCES: .* Run this as the user of the servers/);
   disk.makeDirectory("/empty");
-  assert.match(await refusal(prepareRecovery(options(disk, { from: ["/empty"] }))), /^\/empty: empty: it is no data directory of Synod/);
+  assert.match(await refusal(prepareRecovery(options(disk, { from: ["/empty"] }))), /^\/empty: empty: it is not a data directory of Synod/);
   assert.match(await refusal(prepareRecovery(options(disk, { to: "/two" }))), /^\/two: not empty/);
 
   const damaged = disk.clone();
@@ -171,7 +171,7 @@ test("what is in use, damaged, missing, empty or foreign is refused, and nothing
   damaged.inode(`/two/${segment}`).rot(2 * 4096 + 200, 1);
   assert.match(
     await refusal(prepareRecovery(options(damaged))),
-    /^\/two\/wal-\d+\.log: damaged at byte 8192.*: leave it out\. What it alone held is lost then\.$/,
+    /^\/two\/wal-\d+\.log: damaged at byte 8192.*: leave it out\. Data that only it held is then lost\.$/,
   );
   const rotten = disk.clone();
   rotten.inode(`/one/snapshot-${String(SNAPSHOT_AT).padStart(16, "0")}.snap`).rot(20, 1);
@@ -215,7 +215,7 @@ test("an address that no member has: told, and refused where it would be a membe
   await one.storage.close();
   assert.match(
     await refusal(prepareRecovery(options(full, { from: ["/one"], address: to }))),
-    /^There are 64 members, the most there may be, and none at 127\.0\.0\.1:9999: give the address of one of them\.$/,
+    /^There are 64 members, which is the limit, and none at 127\.0\.0\.1:9999: give the address of one of them\.$/,
   );
   assert.equal(await refusal(prepareRecovery(options(full, { from: ["/one"] }))), "prepared");
 });

@@ -104,7 +104,7 @@ function quarantineText({ directory, durable: { quarantinedAt } }: ReadDirectory
 function refuseOneTooMany({ configuration: { roster } }: Merged, address: Address): void {
   if (roster.length >= MEMBERS_MAX && !roster.some((entry) => entry.address === address)) {
     throw new RecoveryRefused(
-      `There are ${roster.length} members, the most there may be, and none at ${address}: give the address of one of them.`,
+      `There are ${roster.length} members, which is the limit, and none at ${address}: give the address of one of them.`,
     );
   }
 }

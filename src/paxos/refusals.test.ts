@@ -140,7 +140,7 @@ const propose = (batch: Batch): Message => {
 test("a coordinator that proposes two values in one slot and ballot is refused", () => {
   const state = acquainted(LINEAGE);
   hear(state, propose(FORGED));
-  assert.match(refusedText(state, propose(NOOP_BATCH)), /another value .*invariants 1 and 6/);
+  assert.match(refusedText(state, propose(NOOP_BATCH)), /contradicts a value .*invariants 1 and 6/);
   assert.equal(state.durable.accepted.get(slot(1))?.batch, FORGED);
 });
 
@@ -159,7 +159,7 @@ test("a Promise that contradicts this server's log, itself, or what it promises 
     return text;
   };
   assert.equal(wrong({}, {}), "");
-  assert.match(wrong({}, { batch: NOOP_BATCH }), /another value/);
+  assert.match(wrong({}, { batch: NOOP_BATCH }), /contradicts a value/);
   assert.match(wrong({ trimmed: slot(1), decided: slot(1) }, { slot: slot(2) }), /other parts/);
   assert.match(wrong({}, { acceptedAt: ballot(3, 1) }), /its promise rules out/);
   assert.match(wrong({}, { slot: slot(2 ** 50) }), /its promise rules out/);

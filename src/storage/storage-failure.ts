@@ -73,9 +73,10 @@ const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {
   ENOENT: "Choose a data_dir on an ordinary file system: none can be made here.",
   EACCES: "Choose a data_dir that this user may write to, or give the user that right.",
   EPERM: "Choose a data_dir that this user may write to, or give the user that right.",
-  EROFS: "Choose a data_dir that can be written. If this one could, see the system's log: a file system with errors is made read-only.",
+  EROFS:
+    "Choose a data_dir that can be written. If this one used to be writable, see the system's log: a file system with errors is made read-only.",
   ENAMETOOLONG: "Choose a data_dir with a shorter path.",
-  ELOOP: "Choose a data_dir whose path has no links in a circle.",
+  ELOOP: "Choose a data_dir whose path has no symbolic link loop.",
 };
 
 /** The failure for a data directory that cannot be created or used at this path. Falls back to `failureOf` if the path is not the cause. */

@@ -65,7 +65,10 @@ function contains(file: DescFile, symbol: string): boolean {
 
 function answerWith(file: DescFile | undefined): Answer {
   if (file === undefined) {
-    return { case: "errorResponse", value: { errorCode: GRPC_STATUS.NOT_FOUND, errorMessage: "This server knows nothing of that name." } };
+    return {
+      case: "errorResponse",
+      value: { errorCode: GRPC_STATUS.NOT_FOUND, errorMessage: "This server has no file or symbol of that name." },
+    };
   }
   const fileDescriptorProto = [...new Set(withImports(file))].map(({ proto }) => toBinary(FileDescriptorProtoSchema, proto));
   return { case: "fileDescriptorResponse", value: { fileDescriptorProto } };

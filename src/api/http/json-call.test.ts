@@ -19,7 +19,7 @@ test("a body may be compressed with gzip, and is bounded by what it unpacks to",
   equal(status, 400);
   match(text, /request is too large/);
   match((await send('{"key":"YQ=="}'))[1], /the body is not gzip/);
-  match((await send("{}", "br"))[1], /content-encoding is 'br'; allowed is gzip/);
+  match((await send("{}", "br"))[1], /content-encoding is 'br'; expected gzip/);
   equal((await send("{}", "identity"))[0], 200);
 });
 

@@ -122,12 +122,12 @@ function textOf(body: Buffer, { encoding = "identity", bytesMax }: Packing): str
     return body.toString();
   }
   if (encoding !== "gzip") {
-    return failure(GRPC_STATUS.INVALID_ARGUMENT, `content-encoding is '${encoding}'; allowed is gzip, or none`);
+    return failure(GRPC_STATUS.INVALID_ARGUMENT, `content-encoding is '${encoding}'; expected gzip or no encoding`);
   }
   try {
     return gunzipSync(body, { maxOutputLength: bytesMax }).toString();
   } catch (error) {
     const isTooLong = error instanceof Error && "code" in error && error.code === "ERR_BUFFER_TOO_LARGE";
-    return isTooLong ? null : failure(GRPC_STATUS.INVALID_ARGUMENT, "the body is not gzip, as its content-encoding says");
+    return isTooLong ? null : failure(GRPC_STATUS.INVALID_ARGUMENT, "the body is not gzip, although its content-encoding says so");
   }
 }

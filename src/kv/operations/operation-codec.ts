@@ -94,7 +94,7 @@ export function readDeleteRange(reader: ByteReader): DeleteRangeRequest {
 export function readInteger(reader: ByteReader): number {
   const value = reader.f64();
   if (!Number.isSafeInteger(value)) {
-    throw new MalformedBytes(`${value} is no safe integer`);
+    throw new MalformedBytes(`${value} is not a safe integer`);
   }
   return value;
 }

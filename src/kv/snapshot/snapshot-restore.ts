@@ -52,7 +52,7 @@ export type RestoredState = {
 function readHeader(reader: ByteReader): Header {
   const magic = reader.text();
   if (magic !== SNAPSHOT_MAGIC) {
-    throw new SnapshotFailure(`this is no snapshot of a store: it begins with ${JSON.stringify(magic)}`);
+    throw new SnapshotFailure(`this is not a snapshot of a store: it begins with ${JSON.stringify(magic)}`);
   }
   const version = reader.varint();
   if (version < 1 || version > SNAPSHOT_VERSION) {

@@ -30,7 +30,7 @@ export function onPing(state: ReplicaState, out: Outbox, peer: Peer, ping: Ping)
   const ballot = ping.coordinator?.inform.ballot ?? BALLOT_ZERO;
   if (counted && ping.coordinator !== null) {
     state.highestRound = Math.max(state.highestRound, ballot.round);
-    stepDownIfBelow(state, out, ballot, "another coordinates a higher ballot");
+    stepDownIfBelow(state, out, ballot, "another server coordinates a higher ballot");
     if (ping.coordinator.wantGrant && compareBallots(ballot, state.durable.promised) >= 0) {
       renewGrant(state, ballot);
     }

@@ -52,7 +52,7 @@ export function onChangeRequest(
       kind: "changeDone",
       id,
       slot: SLOT_ZERO,
-      refusal: `${requests.length} changes wait already, the most there may be: try again later.`,
+      refusal: `${requests.length} changes wait already, which is the limit: try again later.`,
       isOpen: false,
     });
     return;
@@ -254,7 +254,7 @@ function promotionLag(state: ReplicaState, replica: ReplicaId): string | null {
   }
   return Number.isFinite(peer.lag) && peer.lag > state.options.windowSlots
     ? `Replica ${replica} (${address}) has not caught up yet: it is ${peer.lag} slots behind. Try again when it has.`
-    : `Replica ${replica} (${address}) has not answered the coordinator lately: how far it has got is not known. Try again in a moment.`;
+    : `Replica ${replica} (${address}) has not answered the coordinator lately: its progress is not known. Try again in a moment.`;
 }
 
 /** The configuration changed: if that is the change that was asked for, its request is answered. */

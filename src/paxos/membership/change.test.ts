@@ -148,7 +148,7 @@ test("refused: a member more than MEMBERS_MAX", () => {
     current = next(current, { kind: "join", address: at(n), diskId: disk(n), electable: false });
   }
   const result = applyChange(current, { kind: "join", address: at(999), diskId: disk(999), electable: false }, ONE);
-  assert.match(result.kind === "refused" ? result.text : "", new RegExp(`has ${MEMBERS_MAX} members, the most there may be`));
+  assert.match(result.kind === "refused" ? result.text : "", new RegExp(`has ${MEMBERS_MAX} members, which is the limit`));
 });
 
 test("refused: the vote of a disk that was lost, once another has its place", () => {

@@ -44,7 +44,7 @@ function join(
   if (kept.length >= MEMBERS_MAX) {
     return {
       kind: "refused",
-      text: `The cluster has ${kept.length} members, the most there may be: remove one with \`synod member remove\` first.`,
+      text: `The cluster has ${kept.length} members, which is the limit: remove one with \`synod member remove\` first.`,
     };
   }
   const wasElectable = current.roster.some((entry) => entry.address === address && entry.electable);

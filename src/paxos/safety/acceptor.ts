@@ -90,7 +90,7 @@ export function onPropose(state: ReplicaState, out: Outbox, peer: Peer, propose:
     nack(state, out, peer, { ballot, reason: refusal, slot });
     return false;
   }
-  stepDownIfBelow(state, out, ballot, "another coordinates a higher ballot");
+  stepDownIfBelow(state, out, ballot, "another server coordinates a higher ballot");
   peer.decided = asSlot(Math.max(peer.decided, propose.inform.decided));
   accept(state, out, peer, propose);
   onInform(state, out, propose.inform);

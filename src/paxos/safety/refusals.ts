@@ -17,14 +17,14 @@ const REFUSALS = {
   sender: null,
   /** The message is a reply, but we have no matching request open with its sender. */
   unasked: null,
-  ballot: "bears the ballot of another replica",
+  ballot: "uses the ballot of another replica",
   round:
-    "names a round far above all that are known here. If it does so since its last start, its disk holds that round for good: " +
+    "names a round far above all that are known here. If this persists after its restart, its disk holds that round for good: " +
     "set its data directory aside and start it with an empty one",
-  value: "gives a slot another value than it has already, decided or in the same ballot (invariants 1 and 6)",
+  value: "contradicts a value that was decided, or proposed in the same ballot (invariants 1 and 6)",
   parts: "contradicts the other parts of the same Promise (invariant 32)",
   entry: "reports a value that its promise rules out (invariant 34)",
-  nack: "refuses a ballot for the sake of a lower one",
+  nack: "refuses a ballot in favour of a lower one",
 } as const satisfies Record<string, string | null>;
 
 export type Refusal = keyof typeof REFUSALS;

@@ -23,7 +23,7 @@ export function kinshipOf(own: Origin, other: Origin): Kinship {
 
 const WIPE =
   "Stop it, set its data directory aside, and start it again with an empty one: it joins by itself. " +
-  "Only if recoveries were made apart from each other it may be the branch that is to go on: choose before you do.";
+  "If the cluster was recovered more than once independently, first decide which branch to keep.";
 
 /** Explains why the server at `address` is turned away, and the remedy; null if it is not. `self` is our own address. */
 export function kinshipText(kinship: Kinship, self: string, address: string): string | null {
@@ -37,7 +37,7 @@ export function kinshipText(kinship: Kinship, self: string, address: string): st
     case "rival":
       return (
         `${address} comes from another forced recovery of this cluster than this server, ${self}, made apart from it: the two never mix. ` +
-        "Choose which one is to go on; stop the servers of the other, set their data directories aside, and start them again with empty ones."
+        "Choose which one to keep; stop the servers of the other, set their data directories aside, and start them again with empty ones."
       );
     case "otherCluster":
       return `${address} belongs to another cluster: it is not counted. Check its data directory and the lists of replicas.`;

@@ -85,7 +85,7 @@ export class Lifecycle {
       log.log(
         "fatal",
         "close-stuck",
-        `The disk has not let go within ${CLOSE_MS} ms: the process ends by force. Nothing acknowledged is lost.`,
+        `The disk did not close within ${CLOSE_MS} ms: the process ends by force. Nothing acknowledged is lost.`,
       );
       onStuck();
     }
@@ -136,7 +136,7 @@ export class Lifecycle {
   }
 
   /** Ends the server with an exit status of its own; the reason was logged. `why` is for the clients whose requests end with it. */
-  halt(status: number, failure: Error, why = "This server stopped on a failure of its own."): void {
+  halt(status: number, failure: Error, why = "This server stopped after an internal failure."): void {
     const { log, onFatal } = this.options;
     this.failure ??= failure;
     this.end(why)

@@ -111,7 +111,7 @@ export class Notices {
       this.options.log.log(
         "warn",
         "refusals-untold",
-        "Streams between servers are refused for many reasons: no more are told for a minute.",
+        "Streams between servers are refused for many reasons: no more are logged for a minute.",
       );
     }
   }

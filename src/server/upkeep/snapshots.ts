@@ -249,7 +249,7 @@ export class Snapshots {
       if (store.appliedSlot === meta.index && store.stateHash() === meta.stateHash) {
         return store;
       }
-      this.refuse(meta, "it holds another state than its sender named");
+      this.refuse(meta, "its state differs from the one that its sender announced");
     } catch (error) {
       if (!(error instanceof SnapshotFailure)) {
         throw error;

@@ -44,7 +44,7 @@ export type Inventory =
 export async function takeInventory(fileSystem: FileSystem, directory: string): Promise<Inventory> {
   const names = (await listContent(fileSystem, directory)).slice().sort();
   if (names.includes(UNFINISHED_FILE)) {
-    throw new StorageFailure("foreign", "a recovery or a restore into this directory was interrupted: it is no data directory", {
+    throw new StorageFailure("foreign", "a recovery or a restore into this directory was interrupted: it is not a data directory", {
       path: directory,
       remedy: "Remove the directory, and run that command again.",
     });

@@ -75,7 +75,7 @@ export async function refuseOccupied(fileSystem: FileSystem, directory: string):
     throw error instanceof StorageFailure ? failureOfPlace(error.cause, directory, "read the data directory") : error;
   }
   if (names.length > 0) {
-    throw new StorageFailure("foreign", "not empty: a new data directory is made here only where nothing is", {
+    throw new StorageFailure("foreign", "not empty: a new data directory needs an empty or missing folder", {
       path: directory,
       remedy: "Name a directory that does not exist yet.",
     });

@@ -51,7 +51,7 @@ export async function readDirectory(fileSystem: FileSystem, directory: string): 
 
 /** Replaces the remedy for a damaged directory, because no server is going to run on it. */
 function damagedHere(failure: StorageFailure): StorageFailure {
-  const remedy = "Nothing of a damaged directory counts: leave it out. What it alone held is lost then.";
+  const remedy = "A damaged directory cannot be used: leave it out. Data that only it held is then lost.";
   return failure.kind === "corrupt"
     ? new StorageFailure("corrupt", failure.finding, { path: failure.path, remedy, cause: failure })
     : failure;
@@ -97,7 +97,7 @@ async function checkNotAbove(fileSystem: FileSystem, directory: string): Promise
   const names = await fileSystem.list(directory);
   const inner = pathIn(directory, "data");
   if (!names.includes(FORMAT_FILE) && names.includes("data") && (await fileSystem.list(inner)).includes(FORMAT_FILE)) {
-    throw new StorageFailure("foreign", "no data directory of Synod, but it holds one", { path: directory, remedy: `Name ${inner}.` });
+    throw new StorageFailure("foreign", "not a data directory of Synod, but it holds one", { path: directory, remedy: `Name ${inner}.` });
   }
 }
 
@@ -107,7 +107,7 @@ async function readState(fileSystem: FileSystem, directory: string): Promise<Pic
     throw leftOut(failureOf(error, directory, "read the data directory"));
   });
   if (inventory.kind === "empty") {
-    throw new StorageFailure("foreign", "empty: it is no data directory of Synod", { path: directory, remedy: "Leave it out." });
+    throw new StorageFailure("foreign", "empty: it is not a data directory of Synod", { path: directory, remedy: "Leave it out." });
   }
   const log = await recoverLog(fileSystem, directory, inventory.segments);
   if (log === null) {

@@ -90,7 +90,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     const placed = this.placed.get(index);
     const path = pathIn(this.options.directory, snapshotName(index));
     if (placed === undefined) {
-      throw damaged(path, "there is no snapshot at this slot");
+      throw damaged(path, "there is not a snapshot at this slot");
     }
     placed.readers += 1;
     try {

@@ -64,7 +64,7 @@ async function examine(
   try {
     const { meta } = await readContent(file, path);
     if (expected !== null && !equalBytes(encoded(meta), encoded(expected))) {
-      throw damaged(path, "is another snapshot than the log names");
+      throw damaged(path, "is not the snapshot that the log names");
     }
     if (whole) {
       await verifySnapshot(fileSystem, path, meta);

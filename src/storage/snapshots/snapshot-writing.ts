@@ -133,7 +133,7 @@ export async function verifySnapshot(fileSystem: FileSystem, path: string, meta:
   try {
     const content = await readContent(file, path);
     if (content.meta.index !== meta.index || content.meta.hash !== meta.hash || content.meta.chain !== meta.chain) {
-      throw damaged(path, "holds another snapshot than its name and the log say");
+      throw damaged(path, "does not hold the snapshot that its name and the log state");
     }
     for (const place of content.chunks) {
       await readPlace(file, path, place);

@@ -206,7 +206,7 @@ function replayBatch(durable: Durable, { header, body, position }: ScannedBatch,
     applyRecord(durable, record);
   }
   if (compareBallots(durable.promised, header.promised) !== 0) {
-    throw corrupt(path, `the batch at byte ${position} states another promise than its records make`);
+    throw corrupt(path, `the batch at byte ${position} states a promise that differs from its records`);
   }
 }
 

@@ -17,14 +17,14 @@ function agreement({ status: { replica, applied }, counts: { work, waiting, fail
   return [
     gauge("etcd_server_has_leader", "1 if this server knows a coordinator.", replica.coordinator !== null),
     gauge("etcd_server_is_leader", "1 if this server coordinates.", replica.role === "coordinator"),
-    counter("etcd_server_leader_changes_seen_total", "Coordinators that began, as this server saw it.", work.coordinators),
+    counter("etcd_server_leader_changes_seen_total", "Changes of coordinator that this server has seen.", work.coordinators),
     counter("etcd_server_proposals_committed_total", "Slots that are decided. One holds many writes.", replica.decided),
     counter("etcd_server_proposals_applied_total", "Slots that this server applied.", applied),
     gauge("etcd_server_proposals_pending", "Writes of this server's clients that wait for their answer.", waiting),
     counter("etcd_server_proposals_failed_total", "Writes that ended without an answer of the cluster.", failedWrites),
     counter("etcd_server_slow_apply_total", "Slots that were applied over 100 ms after they were decided.", work.slowApplies),
     histogram("etcd_disk_wal_fsync_duration_seconds", "Time to write a group of records to the log and sync it.", work.commits),
-    histogram("etcd_disk_backend_commit_duration_seconds", "The same: the log is all that a commit writes.", work.commits),
+    histogram("etcd_disk_backend_commit_duration_seconds", "Same as the WAL's fsync duration: a commit writes only the log.", work.commits),
   ];
 }
 

@@ -37,7 +37,7 @@ function agreement({ status, counts: { work } }: Facts): readonly Family[] {
     gauge("synod_warnings", "Warnings that `synod status` shows.", warnings.length),
     gauge("synod_coordinates", "1 while this server coordinates.", role === "coordinator"),
     gauge("synod_has_coordinator", "1 while this server knows a coordinator.", coordinator !== null),
-    counter("synod_coordinator_changes_total", "Coordinators that began, as this server saw it.", work.coordinators),
+    counter("synod_coordinator_changes_total", "Changes of coordinator that this server has seen.", work.coordinators),
     gauge("synod_voters", "Servers that vote.", voters.length),
     gauge("synod_voters_live", "Voters that answer this server, itself included.", voters.filter(({ live }) => live).length),
     gauge("synod_ballot_round", "Round of the highest ballot that this server promised.", promised.round),
