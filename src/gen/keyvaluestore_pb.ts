@@ -86,8 +86,8 @@ export type PutRequest = Message<"keyvaluestore.PutRequest"> & {
   session: Uint8Array;
 
   /**
-   * The client's number of this write, from 1 on; the same in each repetition, and only there. A number is applied once, and every
-   * call with it gets the reply of that once. ABORTED "STALE_SEQ: ..." when it is below a first_unacked that was sent before.
+   * The client's number of this write, from 1 on; the same in each repetition, and only there. A number is applied once, and every call
+   * with it gets the same reply. ABORTED "STALE_SEQ: ..." when it is below a first_unacked that was sent before.
    *
    * @generated from field: uint64 seq = 4;
    */
@@ -150,7 +150,7 @@ export type CompareAndSetRequest = Message<"keyvaluestore.CompareAndSetRequest">
   key: string;
 
   /**
-   * What to store.
+   * The value to store.
    *
    * @generated from field: string value = 2;
    */
@@ -172,7 +172,7 @@ export type CompareAndSetRequest = Message<"keyvaluestore.CompareAndSetRequest">
   firstUnacked: bigint;
 
   /**
-   * What the key must have; not given: the key must be absent.
+   * The value that the key must have. If not given, the key must be absent.
    *
    * @generated from field: optional string expected = 6;
    */
@@ -198,7 +198,7 @@ export type CompareAndSetResponse = Message<"keyvaluestore.CompareAndSetResponse
   swapped: boolean;
 
   /**
-   * What the key had instead, where it was not stored; not given: the key was absent.
+   * The key's actual value if the new one was not stored. Not given if the key was absent.
    *
    * @generated from field: optional string current = 2;
    */
@@ -314,7 +314,7 @@ export const ElectCoordinatorRequestSchema: GenMessage<ElectCoordinatorRequest> 
   messageDesc(file_keyvaluestore, 11);
 
 /**
- * One protocol message, encoded by src/paxos/codec.ts; the first of a stream is a Hello, which begins with the protocol version.
+ * One protocol message, encoded by src/paxos/codec; the first of a stream is a Hello, which begins with the protocol version.
  *
  * @generated from message keyvaluestore.PeerFrame
  */
@@ -403,7 +403,7 @@ export const KeyValueStore: GenService<{
   serviceDesc(file_keyvaluestore, 0);
 
 /**
- * What servers ask of each other, and what an operator may ask by hand.
+ * The calls between servers. An operator can also make some of them by hand.
  *
  * @generated from service keyvaluestore.MultiPaxos
  */

@@ -198,7 +198,7 @@ export type Writes = Message<"synod.Writes"> & {
   lost: bigint;
 
   /**
-   * What shows the last loss, in a sentence.
+   * The evidence for the last loss, in a sentence.
    *
    * @generated from field: string evidence = 6;
    */
@@ -252,7 +252,7 @@ export type Cost = Message<"synod.Cost"> & {
   result: string;
 
   /**
-   * The longest while without an answered write.
+   * The longest period without an answered write.
    *
    * @generated from field: uint64 gap_from_ms = 5;
    */
@@ -264,14 +264,14 @@ export type Cost = Message<"synod.Cost"> & {
   gapUs: number;
 
   /**
-   * Whether the while goes on.
+   * Whether that period is still running.
    *
    * @generated from field: bool is_open = 7;
    */
   isOpen: boolean;
 
   /**
-   * The same by hand.
+   * The equivalent shell commands.
    *
    * @generated from field: repeated string commands = 8;
    */
@@ -336,7 +336,7 @@ export const FaultResponseSchema: GenMessage<FaultResponse> = /*@__PURE__*/
  */
 export type TrialHistoryRequest = Message<"synod.TrialHistoryRequest"> & {
   /**
-   * What the last answer named as `next`; 0: from the beginning of what is kept.
+   * The `next` of the previous answer; 0 starts at the oldest operation kept.
    *
    * @generated from field: uint64 from = 1;
    */
@@ -401,7 +401,7 @@ export const Trial: GenService<{
     output: typeof FaultResponseSchema;
   },
   /**
-   * What the client asked and was told, for `synod check-history`, in parts.
+   * The client's history, in parts, for `synod check-history`.
    *
    * @generated from rpc synod.Trial.History
    */
