@@ -1,4 +1,4 @@
-/** Why a call of the page has no answer. It must never say that nothing happened where that is not known. */
+/** The error of a failed call. It must never claim that nothing happened if that is not known. */
 
 /** Status codes of gRPC that the page tells apart. */
 export const CODE = { unavailable: 14, unauthenticated: 16 } as const;

@@ -6,7 +6,7 @@ function rankOf({ status }: ServerRow): number {
   return status === undefined ? 2 : status.blocked === "" && status.coordinator !== "" ? 0 : 1;
 }
 
-/** The endpoints that can be asked, the best one first, `current` before its equals. */
+/** The endpoints that can be asked, the best one first, `current` first among equals. */
 export function inOrder(rows: readonly ServerRow[], current: string): readonly string[] {
   return rows
     .filter(({ endpoint }) => endpoint !== "")

@@ -7,7 +7,7 @@ import type { Cluster, Members } from "./members.js";
 export const MembersContext = createContext<Members | undefined>(undefined);
 export const ClusterContext = createContext<Cluster | undefined>(undefined);
 
-/** For calls. */
+/** The object through which components call the cluster. */
 export function useMembers(): Members {
   return present(useContext(MembersContext), "the shell gives it");
 }

@@ -69,7 +69,7 @@ async function post(url: string, init: RequestInit): Promise<Answer> {
   }
 }
 
-/** Not every answer of a server that refuses is JSON. */
+/** A refusing server does not always answer with JSON. */
 function jsonOf(text: string): Answer["body"] {
   try {
     return JSON.parse(text);

@@ -1,4 +1,7 @@
-/** One streaming call to one server: a request, and answers as lines of JSON. It must never go on at another server: its caller knows from where. */
+/**
+ * One streaming call to one server: a request, and answers as lines of JSON. It must never fail over by itself: only its caller knows where
+ * to resume.
+ */
 import { type DescMessage, type DescMethod, fromJson, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
 import { CallError, CODE } from "./call-error.js";
 import { contentOf } from "./http-call.js";
@@ -37,7 +40,7 @@ export async function* streamAt<I extends DescMessage, O extends DescMessage>(
 async function* linesOf(body: ReadableStream<Uint8Array>): AsyncGenerator<string, undefined> {
   const reader = body.getReader();
   const decoder = new TextDecoder();
-  /** Of the line that has not ended yet: a value of a megabyte comes in many pieces. */
+  /** The pieces of the current line. A value of a megabyte comes in many. */
   const parts: string[] = [];
   try {
     for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {

@@ -23,11 +23,11 @@ export type Cluster = {
   readonly atMs: number;
 };
 
-/** A server that is silent for so long counts as not answering. */
+/** A server that is silent for this long counts as not answering. */
 const STATUS_MS_MAX = 1000;
 /** A read tries the next server after this. */
 const READ_MS_MAX = 2000;
-/** A server that stands still does not end its streams: the page leaves them when it leaves the server. */
+/** A frozen server does not end its streams, so the page checks this often whether it has moved to another server. */
 const LOOK_EVERY_MS = 250;
 
 export class Members {
@@ -107,8 +107,8 @@ export class Members {
   }
 
   /**
-   * The answers of a streaming call to the server behind the page. They end when that server ends them, and when the page moves to another one:
-   * the caller then asks on from where it is.
+   * The answers of a streaming call to the server behind the page. They end when that server ends them, and when the page moves to another
+   * one: the caller then resumes.
    */
   async *stream<I extends DescMessage, O extends DescMessage>(
     method: StreamMethod<I, O>,

@@ -1,12 +1,12 @@
-/** Asks again and again while somebody looks. It must never ask from a hidden tab, nor twice at once. */
+/** Polls while the page is visible. It must never poll from a hidden tab, nor twice at once. */
 import { useEffect, useRef, useState } from "preact/hooks";
 
-/** The newest answer, kept while later ones fail; `error` is that of the last time. */
+/** The newest answer, kept while later ones fail; `error` is from the latest attempt. */
 export type Polled<T> = { readonly value: T | undefined; readonly error: unknown };
 
 /**
- * Calls `ask` every `everyMs`, from the begin of one call to that of the next, while the tab is visible. `subject`: another one begins anew,
- * without the old answer.
+ * Calls `ask` every `everyMs`, measured from start to start, while the tab is visible. A new `subject` restarts it and drops the old
+ * answer.
  */
 export function usePoll<T>(everyMs: number, ask: (signal: AbortSignal) => Promise<T>, subject = ""): Polled<T> {
   const [polled, setPolled] = useState<Polled<T> & { readonly subject: string }>({ value: undefined, error: undefined, subject });

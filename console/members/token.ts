@@ -1,5 +1,5 @@
 /**
- * The proof that the page may change things: a token made from the cluster's secret, told in the fragment of the page's address, which
+ * The proof that the page may change things: a token made from the cluster's secret, passed in the fragment of the page's address, which
  * browsers send to nobody. It must never stay in the address bar, where people copy it, nor outlive the tab.
  */
 

@@ -67,7 +67,7 @@ export function spanText(ms: number): string {
 
 const US_A_MS = 1000;
 
-/** A length of time in microseconds, with two or three digits that say something: `0.51 ms`, `8.4 ms`, `38 ms`, `9.5 s`. */
+/** A length of time in microseconds, with two or three significant digits: `0.51 ms`, `8.4 ms`, `38 ms`, `9.5 s`. */
 export function duration(us: number): string {
   const ms = us / US_A_MS;
   if (ms < 1) {

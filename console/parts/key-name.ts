@@ -1,6 +1,6 @@
 /**
- * Keys as the page holds and shows them. A key is bytes, often text, and must never be changed by being shown: so the page holds a string with
- * one character for each byte, which sorts as the store does, and shows bytes that are no text as `\x00`.
+ * Keys as the page holds and shows them. A key is bytes, often text, and must never be changed by being shown: so the page holds a string
+ * with one character for each byte, which sorts as the store does, and shows bytes that are not text as `\x00`.
  */
 import type { Brand } from "../../src/base/brand.js";
 import { utf8Decode, utf8Encode } from "../../src/base/utf8.js";
@@ -11,7 +11,7 @@ export type KeyName = Brand<string, "KeyName">;
 /** The beginning of every key. */
 export const ROOT = "" as KeyName;
 
-/** So many arguments a function takes in every browser. */
+/** Every browser allows this many arguments in a call. */
 const CHUNK_BYTES = 8192;
 
 export function nameOf(bytes: Uint8Array): KeyName {

@@ -1,4 +1,4 @@
-/** So many of the voters have it; the bar stands where the quorum is. */
+/** Shows how many voters have accepted or promised. The bar marks the quorum. */
 import type { JSX } from "preact";
 
 const STEP = 14;

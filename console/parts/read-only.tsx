@@ -1,4 +1,4 @@
-/** For people who only got the address of a server: why the buttons of a view do nothing, and what helps. */
+/** Tells a visitor without a token why a view's buttons are disabled, and how to get one. */
 import type { JSX } from "preact";
 import { useMembers } from "../members/context.js";
 

@@ -1,4 +1,7 @@
-/** A server's part as a shape, which tells as much as its colour: ring = coordinates, disc = votes, empty = no vote, bars = stands still, cross = no answer. */
+/**
+ * Shows a server's role by shape as well as by colour: ring = coordinates, disc = votes, empty = no vote, bars = stands still, cross = no
+ * answer.
+ */
 import type { JSX } from "preact";
 import type { ServerRow } from "../../src/operator/gather.js";
 

@@ -3,7 +3,7 @@ import { useRef } from "preact/hooks";
 
 const EVERY_MS = 1000;
 
-/** `value` as it was a second ago at most. `atMs`: when it was told; the first one is shown at once. */
+/** `value` as it was a second ago at most. `atMs`: when it was reported; the first one is shown at once. */
 export function useCalm<T>(value: T, atMs: number): T {
   const shown = useRef({ value, atMs });
   const { current } = shown;

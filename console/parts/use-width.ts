@@ -2,7 +2,7 @@
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
-/** In CSS pixels; 0 before the first look. */
+/** In CSS pixels; 0 before the first measurement. */
 export function useWidth<E extends HTMLElement>(): readonly [RefObject<E>, number] {
   const ref = useRef<E>(null);
   const [width, setWidth] = useState(0);

@@ -1,4 +1,4 @@
-/** The top of the page: views, the server behind the page, and how the cluster is, in one word. */
+/** The top of the page: views, the server behind the page, and the cluster's health, in one word. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { useCluster } from "../members/context.js";
@@ -48,7 +48,7 @@ export function Header({ views, shown, onHelp }: Props): JSX.Element {
   );
 }
 
-/** A page may only ask the servers that were members when it came: browsers bar it from others. Nobody is reloaded who has a draft. */
+/** The browser lets the page call only servers that were members when it was loaded. It never reloads by itself over an unsaved draft. */
 function Newcomers(): JSX.Element | null {
   const [isBarred, setBarred] = useState(false);
   useEffect(() => {

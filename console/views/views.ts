@@ -1,4 +1,4 @@
-/** The views of the page, in the order of the header. A view's place in it is its line here, and its folder. */
+/** The views of the page, in the order of the header. A new view needs a line here and a folder. */
 import type { FunctionComponent } from "preact";
 import type { Cluster } from "../members/members.js";
 import { BreakItView } from "./break-it/break-it.js";

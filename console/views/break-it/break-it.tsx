@@ -15,7 +15,7 @@ import { Servers } from "./servers.js";
 import "./break-it.css";
 
 const EVERY_MS = 250;
-/** A server that stands still is left for the next after this. */
+/** Timeout after which the next server is tried. */
 const ANSWER_MS_MAX = 500;
 
 export function BreakItView(): JSX.Element {
@@ -82,7 +82,7 @@ function Trials(): JSX.Element | null {
 
 const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-/** For people who only got the address of a server. */
+/** Shown to visitors without a token. */
 function Closed(): JSX.Element {
   return (
     <p class="note hot">

@@ -1,4 +1,4 @@
-/** What each fault cost, and what people take with them: the commands that do the same, and the client's history. */
+/** Shows the cost of each fault, and exports the equivalent commands and the client's history. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type Cost, Trial } from "../../../src/gen/trial_pb.js";

@@ -1,13 +1,12 @@
 /**
- * The last half minute of writes: how long they took, and the whiles without one. It must never show two whiles where there was one: several
- * faults may share it.
+ * The last half minute of writes: their latencies, and the gaps without any. It must never show one gap twice: several faults may share it.
  */
 import type { Cost, ProgressResponse } from "../../../src/gen/trial_pb.js";
 
 /** As `synod up` counts: a twentieth of a second. */
 export const PIECE_MS = 50;
 export const SHOWN_PIECES = 600;
-/** Shorter ones are nothing that a fault did. */
+/** A shorter gap is not caused by a fault. */
 const GAP_US_MIN = 20_000;
 const MICROS_A_MILLI = 1000;
 
@@ -19,7 +18,7 @@ export const NO_LATENCIES: Latencies = { slowestUs: [], end: 0 };
 
 export const endMsOf = ({ end }: Latencies): number => end * PIECE_MS;
 
-/** What `kept` and the newest answer say together. */
+/** Merges the newest answer into `kept`. */
 export function added(kept: Latencies, { slowestUs, firstPiece }: Pick<ProgressResponse, "slowestUs" | "firstPiece">): Latencies {
   const first = Number(firstPiece);
   const before = first === kept.end ? kept.slowestUs : [];

@@ -1,4 +1,4 @@
-/** Every write as a mark, as high as it took long, on a scale of powers of ten; whiles without one, and the moments of the faults. */
+/** Plots each write's latency on a logarithmic scale, with the gaps and the moments of the faults. */
 import type { JSX } from "preact";
 import type { Cost } from "../../../src/gen/trial_pb.js";
 import { duration } from "../../parts/format.js";
@@ -14,7 +14,7 @@ const HIGH_US = 3_000_000;
 const GRID_US = [1000, 10_000, 100_000, 1_000_000];
 const SPAN_MS = SHOWN_PIECES * PIECE_MS;
 const MICROS_A_MILLI = 1000;
-/** A while of milliseconds has no width; it is drawn as wide as this. */
+/** The minimum width of a gap, so that one of a few milliseconds is still visible. */
 const GAP_WIDTH_MIN = 3;
 /** Room for `waits for 1.2 s`. */
 const NAME_WIDTH = 100;

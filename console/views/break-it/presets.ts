@@ -31,7 +31,7 @@ export function choicesOf({ number, process, cutOff, slowDisk }: State): readonl
 export function presetsOf(servers: readonly State[]): readonly Choice[] {
   const running = servers.filter(({ process }) => process === "running").map(({ number }) => number);
   const coordinator = servers.find(({ coordinates }) => coordinates)?.number;
-  // The coordinator and those behind it: what hits it is worth seeing.
+  // Start with the coordinator, because faults that hit it are the most interesting.
   const from = Math.max(0, running.indexOf(coordinator ?? 0));
   const inOrder = [...running.slice(from), ...running.slice(0, from)];
   const minority = Math.floor((servers.length - 1) / 2);

@@ -1,4 +1,4 @@
-/** What the writing client found so far, in four figures. "Lost" is the checker's word; without a checked write there is none. */
+/** The writing client's results so far, in four figures. "Lost" comes from the checker, and is shown only once a write was checked. */
 import type { JSX } from "preact";
 import type { Writes } from "../../../src/gen/trial_pb.js";
 import { countText, duration } from "../../parts/format.js";

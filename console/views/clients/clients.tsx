@@ -1,4 +1,4 @@
-/** What clients of all servers hold and hear: locks, watches, leases. Servers are asked only while somebody looks. */
+/** The locks, watches and leases of all servers' clients. Servers are polled only while the view is visible. */
 import type { JSX } from "preact";
 import { Clients } from "../../../src/gen/clients_pb.js";
 import { useCluster, useMembers } from "../../members/context.js";

@@ -17,7 +17,7 @@ export type ClientsNow = {
 
 type Told = { readonly endpoint: string; readonly answer: ListClientsResponse };
 
-/** Leases and locks stand in one answer: they are the same everywhere. */
+/** Leases and locks are taken from one answer: they are the same everywhere. */
 export function joined(all: readonly Told[]): ClientsNow {
   const watches = all.flatMap(({ endpoint, answer }) => answer.watches.map((watch) => ({ ...watch, endpoint })));
   const answers = all.map(({ answer }) => answer);
@@ -52,7 +52,7 @@ export function leaseText(lease: bigint): string {
   return BigInt.asUintN(64, lease).toString(16);
 }
 
-/** Candidates of an election say who they are; of a lock's client only its lease is known. */
+/** Election candidates give their names. For a lock's client, only the lease is known. */
 export function claimText({ lease, value }: Pick<LockClaim, "lease" | "value">): string {
   return value.length === 0 ? `lease ${leaseText(lease)}` : bytesText(value);
 }

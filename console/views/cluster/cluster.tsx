@@ -1,4 +1,4 @@
-/** How the cluster is: in sentences, in one write drawn from its real trace, in numbers, and in what happened lately. */
+/** The cluster view: a verdict, the trace of one write, rates, and recent events. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCluster } from "../../members/context.js";

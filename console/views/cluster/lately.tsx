@@ -1,4 +1,4 @@
-/** What happened lately, in the servers' own sentences. */
+/** Recent events, as the servers logged them. */
 import type { JSX } from "preact";
 import { type Happening, Recording } from "../../../src/gen/recording_pb.js";
 import { useMembers } from "../../members/context.js";

@@ -49,7 +49,7 @@ export function VerdictView({ cluster }: { readonly cluster: Cluster }): JSX.Ele
   );
 }
 
-/** When `headline` came up, while this page was open; undefined for what was so before. */
+/** When `headline` first appeared; undefined if it already applied when the page was opened. */
 function useBegin(headline: string, atMs: number): number | undefined {
   const first = useRef(headline);
   const seen = useRef({ headline, sinceMs: atMs });

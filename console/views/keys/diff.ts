@@ -5,13 +5,13 @@
 
 export type DiffLine = {
   readonly kind: "same" | "added" | "removed" | "skipped";
-  /** Of a skipped one: how many lines it stands for. */
+  /** For a skipped stretch, the number of lines in it. */
   readonly text: string;
 };
 
 /** Equal lines shown beside a difference. */
 const CONTEXT = 3;
-/** Lines of both texts multiplied, without what they begin and end with in common; above it no common lines are looked for. */
+/** Limit on the product of both line counts, after removing the common start and end. Above it, common lines are not searched for. */
 const PAIRS_MAX = 1_000_000;
 /** Lines of one difference that are shown. */
 const STRETCH_MAX = 200;

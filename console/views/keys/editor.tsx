@@ -1,4 +1,7 @@
-/** The three steps of a change: write it, see the difference, and where somebody was faster, see both. Nothing is saved without a difference shown. */
+/**
+ * The three steps of a change: write it, see the difference, and after a conflicting write, see both. Nothing is saved without a difference
+ * shown.
+ */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { utf8Decode, utf8Encode } from "../../../src/base/utf8.js";
@@ -14,7 +17,7 @@ import { formsOf } from "./value-forms.js";
 type Props = {
   readonly name: KeyName;
   readonly draft: Draft;
-  /** What the key is now. */
+  /** The key's current state. */
   readonly log: KeyLog | undefined;
   /** Undefined gives the draft up. */
   readonly onChange: (draft: Draft | undefined) => void;

@@ -13,7 +13,7 @@ import { type Found, NOTHING_FOUND, search } from "./search.js";
 import type { Row } from "./tree.js";
 
 const REFRESH_EVERY_MS = 1000;
-/** A search begins when a person has stopped typing for so long. */
+/** A search begins when a person has stopped typing for this long. */
 const TYPING_MS = 200;
 
 type Props = {

@@ -16,9 +16,9 @@ const TELL_EVERY_MS = 250;
 
 export type Follower = {
   readonly signal: AbortSignal;
-  /** Makes the next log of the present one. */
+  /** Updates the log. */
   readonly change: (next: (log: KeyLog | undefined) => KeyLog | undefined) => void;
-  /** Why nothing is heard; undefined once something is again. */
+  /** Reports why the watch is failing, or undefined once it works again. */
   readonly fail: (error: unknown) => void;
 };
 
@@ -26,7 +26,7 @@ export type Follower = {
 export async function followKey(members: Pick<Members, "read" | "stream">, name: KeyName, follower: Follower): Promise<void> {
   const { signal, change, fail } = follower;
   const key = bytesOf(name);
-  /** All up to it is told; undefined: begin with the history. */
+  /** The last revision delivered; undefined means start from the history. */
   let revision: bigint | undefined;
   while (!signal.aborted) {
     await visible();

@@ -8,7 +8,7 @@ const INDENT = "  ";
 /** A list without lists or objects in it takes one line up to this. */
 const LINE_CHARACTERS = 72;
 
-/** `text` in lines; undefined where it is no object and no list. */
+/** `text` in lines; undefined where it is neither an object nor a list. */
 export function linesOfJson(text: string): string | undefined {
   if (!/^\s*[[{]/.test(text) || !isJson(text)) {
     return undefined;

@@ -1,6 +1,6 @@
 /**
- * What is known of one key: its versions, newest first, as the history tells them and as the watch goes on with them. Pure. It must never miss
- * a version between the two, nor tell one twice: each says up to which revision it speaks.
+ * The versions of one key, newest first: from its history, then from a watch. Pure. It must never miss or repeat a version between the two,
+ * so each source states the revision that it covers.
  */
 import { type Event, Event_EventType } from "../../../src/gen/etcd/data_pb.js";
 import type { HistoryResponse, KeyVersion } from "../../../src/gen/keyspace_pb.js";

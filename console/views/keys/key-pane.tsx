@@ -118,7 +118,7 @@ function Facts({ newest }: { readonly newest: Version | undefined }): JSX.Elemen
   );
 }
 
-/** The box for texts of a browser stands still for seconds with a megabyte. */
+/** A browser's text area freezes for seconds on a megabyte. */
 const EDITED_BYTES_MAX = 200_000;
 
 type PresentProps = {

@@ -8,7 +8,7 @@ import { pause } from "../../members/poll.js";
 import { bytesOf, type KeyName, nameOf, ROOT } from "../../parts/key-name.js";
 import { entryOf, type Listing, merged, type Page, type Row, rowsOf, stretchesOf } from "./tree.js";
 
-/** The share of the time in which it may have a server work. */
+/** The largest share of time for which the tree may keep a server busy. */
 const WORK_SHARE = 0.05;
 const REST_MS_MAX = 30_000;
 

@@ -1,6 +1,6 @@
 /**
- * Rows of keys and folders, walked by arrows as a tree. There may be a hundred thousand of them, so only those in view are elements of the page:
- * the focus stays on the table, which names the row that is meant.
+ * Rows of keys and folders, walked by arrows as a tree. There may be a hundred thousand of them, so only those in view are elements of the
+ * page: the focus stays on the table, which names the active row.
  */
 import type { JSX, TargetedKeyboardEvent } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
@@ -16,7 +16,7 @@ const ROW_PX = 28;
 const INDENT_PX = 16;
 /** Rows drawn above and below the view. */
 const SPARE_ROWS = 8;
-/** A change is marked for so long. */
+/** A change is marked for this long. */
 const NEWS_MS = 4000;
 
 type EntryRow = Extract<Row, { readonly kind: "entry" }>;
@@ -56,7 +56,7 @@ export function RowTable({ label, rows, selected, drafts, marked, onOpen, onView
   }, []);
   useEffect(() => onView(shown), [rows, first, end]);
 
-  /** Means another row, and brings it into view. */
+  /** Makes another row active, and scrolls it into view. */
   const move = (to: number): void => {
     const next = Math.max(0, Math.min(rows.length - 1, to));
     setActive(next);
@@ -142,7 +142,7 @@ function isUnsaved(drafts: Drafts, name: KeyName): boolean {
 
 type Place = { readonly rows: readonly Row[]; readonly at: number /** Rows in view. */; readonly page: number };
 
-/** The row that a key leads to, or that it opens the present one; undefined for other keys. */
+/** The row that a key press moves to, or "open" if it opens the current row; undefined for other keys. */
 function stepOf(key: string, { rows, at, page }: Place): number | "open" | undefined {
   const row = rows[at];
   const isFolder = row?.kind === "entry" && row.entry.folder !== undefined;

@@ -1,6 +1,6 @@
 /**
- * The keys as a tree of folders, of which the page has loaded a part. Pure: answers of the server go in, rows come out. It must never lose a
- * place: a newer answer replaces just the stretch of keys that it speaks of.
+ * The keys as a tree of folders, of which the page has loaded a part. Pure: answers of the server go in, rows come out. It must never lose
+ * a place: a newer answer replaces just the stretch of keys that it covers.
  */
 import type { KeyEntry } from "../../../src/gen/keyspace_pb.js";
 import { joined, type KeyName, nameOf, ROOT } from "../../parts/key-name.js";
@@ -20,7 +20,7 @@ export type Entry = {
   readonly changedMs: number;
 };
 
-/** What is loaded of a folder: everything before `next`, "" where that is all of it. */
+/** The loaded part of a folder: everything before `next`, which is "" if the folder is complete. */
 export type Listing = { readonly entries: readonly Entry[]; readonly next: KeyName };
 export type Listings = ReadonlyMap<KeyName, Listing>;
 
@@ -71,7 +71,7 @@ export type Row = { readonly depth: number } & (
   | {
       readonly kind: "entry";
       readonly entry: Entry;
-      readonly isOpen: boolean /** What the row shows of the name. */;
+      readonly isOpen: boolean /** The part of the name that is shown. */;
       readonly label: KeyName;
     }
   | { readonly kind: "more"; readonly prefix: KeyName }

@@ -6,7 +6,7 @@ import { usePoll } from "../../members/poll.js";
 
 const ASK_EVERY_MS = 5000;
 const SECOND = 1000;
-/** Rows on a screen. Others of more leases wait until they come into view. */
+/** About one screen of rows. Further leases wait until they come into view. */
 const LEASES_MAX = 60;
 
 export type Remaining = {

@@ -4,10 +4,10 @@ import { linesOfJson } from "./json-text.js";
 
 export type Form = "text" | "json" | "hex";
 
-/** What a value can be shown as; `best` is chosen until a person chooses. */
+/** The forms in which a value can be shown. `best` is the default. */
 export type Forms = {
   readonly best: Form;
-  /** Undefined where the bytes are no text. */
+  /** Undefined where the bytes are not text. */
   readonly text: string | undefined;
   /** In lines; undefined where it is not JSON, or only a number or a string. */
   readonly json: string | undefined;

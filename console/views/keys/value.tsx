@@ -1,4 +1,4 @@
-/** A value as text, JSON or bytes. Of a long one the beginning is shown: a megabyte at once would stop the page. */
+/** A value as text, JSON or bytes. Only the start of a long one is shown: a megabyte at once would stop the page. */
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { sizeText } from "../../parts/format.js";
@@ -12,7 +12,7 @@ const FORMS: ReadonlyArray<readonly [Form, string]> = [
 /** Shown first, and added by each click. */
 const PART_BYTES = 50_000;
 
-type Props = { readonly value: Uint8Array /** What else can be done with it. */; readonly children?: JSX.Element };
+type Props = { readonly value: Uint8Array /** Further actions on the value. */; readonly children?: JSX.Element };
 
 export function Value({ value, children }: Props): JSX.Element {
   const [chosen, setChosen] = useState<Form | undefined>(undefined);

@@ -1,4 +1,7 @@
-/** The servers of the cluster, and how to change them. Each change tells what it means before the click; whether it may be is the coordinator's to say. */
+/**
+ * The servers of the cluster, and how to change them. Each change is explained before the click; the coordinator decides whether it is
+ * allowed.
+ */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { newest } from "../../../src/operator/health.js";

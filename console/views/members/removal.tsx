@@ -1,4 +1,4 @@
-/** What the removal of a member means, and the button that does it. */
+/** The consequences of removing a member, and the button that does it. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import type { Member, StatusResponse } from "../../../src/gen/admin_pb.js";

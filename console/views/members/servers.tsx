@@ -10,10 +10,10 @@ import type { Changes } from "./use-changes.js";
 type Props = {
   readonly rows: readonly ServerRow[];
   readonly coordinator: ServerRow | undefined;
-  /** What the coordinator says or, without one, the server that knows most. */
+  /** The status from the coordinator or, without one, from the most advanced server. */
   readonly view: StatusResponse;
   readonly changes: Changes;
-  /** The member whose removal is being thought about. */
+  /** The member whose removal awaits confirmation. */
   readonly leaving: bigint | undefined;
   readonly onLeave: (replicaId: bigint | undefined) => void;
 };

@@ -8,7 +8,7 @@ import { useMembers } from "../../members/context.js";
 const ANSWER_MS_MAX = 10_000;
 
 export type Changes = {
-  /** Of the last change; no text before the first. */
+  /** The outcome of the last change; no text before the first. */
   readonly outcome: { readonly text: string; readonly isProblem: boolean };
   /** One change at a time, and only with a token. */
   readonly isOpen: boolean;

@@ -8,7 +8,7 @@ import { useCalm } from "../../../parts/use-calm.js";
 import { added, lastSecond, seriesOf, type Told } from "./series.js";
 import { nameOfLatency, nameOfRate, Strip } from "./strip.js";
 
-/** Lines move so often, numbers once a second. */
+/** Lines move this often, numbers once a second. */
 const EVERY_MS = 250;
 
 /** `elections`: when they were. */

@@ -13,7 +13,7 @@ export const SHOWN_PIECES = 480;
 const FIRST_BUCKET_US = 64;
 const HALF = 0.5;
 const P99 = 0.99;
-/** Where one client writes to slow disks, each write is a while without an answer. A gap is longer than so many common writes. */
+/** A gap must be longer than this many typical writes. Otherwise each write of a single client on slow disks would count as one. */
 const GAP_WRITES = 4;
 /** On a busy machine there are many. The longest are what clients felt; more marks would hide the lines. */
 const PAUSES_MAX = 5;
@@ -35,7 +35,7 @@ export type Point = {
   readonly medianUs: number | undefined;
   readonly p99Us: number | undefined;
 };
-/** A while without an answered write, although one waited. */
+/** A period in which writes waited and none was answered. */
 export type Pause = { readonly fromMs: number; readonly endMs: number; readonly isOpen: boolean };
 
 export type Series = {
@@ -45,7 +45,7 @@ export type Series = {
   readonly pauses: readonly Pause[];
 };
 
-/** What `kept` and the newest answer of the same server say together. */
+/** Merges a server's newest answer into `kept`. */
 export function added(kept: Told | undefined, { pieces, gaps, newest, waitingMs }: ObserveResponse): Told {
   const oldest = newest - BigInt(SHOWN_PIECES);
   const oldestMs = Number(oldest) * PIECE_MS;
@@ -58,7 +58,7 @@ export function added(kept: Told | undefined, { pieces, gaps, newest, waitingMs 
   };
 }
 
-/** `lists` are those of all servers. A server that died is behind the others, and what it told stays. */
+/** `lists` come from all servers. A dead server's list ends early, but is still used. */
 export function seriesOf(lists: readonly Told[]): Series {
   const newest = lists.reduce((most, one) => (one.newest > most ? one.newest : most), 0n);
   const byPlace = Array.from({ length: SHOWN_PIECES }, (): Piece[] => []);
@@ -69,7 +69,7 @@ export function seriesOf(lists: readonly Told[]): Series {
   return { points: byPlace.map(pointOf), endMs, pauses: pausesOf(lists, newest, endMs) };
 }
 
-/** Of the pieces of one time, or of several. */
+/** Combines pieces, from one interval or several, into a point. */
 export function pointOf(pieces: readonly Piece[]): Point {
   const writes = pieces.reduce((sum, piece) => sum + piece.writes, 0);
   return { writes, medianUs: quantile(pieces, HALF), p99Us: quantile(pieces, P99) };
@@ -81,7 +81,7 @@ export function lastSecond(lists: readonly Told[]): Point {
   return pointOf(lists.flatMap(({ pieces }) => pieces.filter(({ number }) => newest - number < PIECES_A_SECOND)));
 }
 
-/** So much of the writes took less. Between the ends of a bucket, it takes them to be spread evenly. */
+/** The latency below which `share` of the writes lie, interpolated within a bucket. */
 function quantile(pieces: readonly Piece[], share: number): number | undefined {
   const buckets: number[] = [];
   for (const { latencies } of pieces) {
@@ -104,7 +104,7 @@ function quantile(pieces: readonly Piece[], share: number): number | undefined {
   return longestUs;
 }
 
-/** Servers tell of the same one: the longest is what clients felt. */
+/** Several servers report the same gap. The longest report is what clients felt. */
 function pausesOf(lists: readonly Told[], newest: bigint, endMs: number): readonly Pause[] {
   const over = lists.flatMap(({ gaps }) =>
     gaps.map(({ fromMs, lengthMs }): Pause => ({ fromMs: Number(fromMs), endMs: Number(fromMs) + lengthMs, isOpen: false })),
@@ -125,7 +125,7 @@ function pausesOf(lists: readonly Told[], newest: bigint, endMs: number): readon
       kept.push(pause);
     }
   }
-  // The longest are first. One that goes on is always told.
+  // The longest come first. An ongoing gap is always shown.
   return kept.filter(({ isOpen }, index) => isOpen || index < PAUSES_MAX).sort((a, b) => a.fromMs - b.fromMs);
 }
 

@@ -12,7 +12,7 @@ const HEIGHT = 84;
 const ROOM = 18;
 /** A gap of milliseconds in two minutes has no width; it is drawn as wide as this. */
 const GAP_WIDTH_MIN = 3;
-/** A wider one is drawn as a place, not as a line. */
+/** A wider one is drawn as an area, not as a line. */
 const GAP_WIDTH_LINE = 8;
 /** About the width of one letter of a gap's name. */
 const LETTER = 7;
@@ -24,7 +24,7 @@ type Props = {
   readonly label: string;
   /** The first is the strong one. */
   readonly lines: readonly Line[];
-  /** The name of a height. */
+  /** The label of a value on the vertical axis. */
   readonly nameOf: (value: number) => string;
   readonly endMs: number;
   readonly pauses: readonly Pause[];
@@ -78,7 +78,7 @@ function placeOf({ fromMs, endMs }: Pause, xOf: (ms: number) => number, width: n
   return { x, size: Math.max(GAP_WIDTH_MIN, Math.min(xOf(endMs), width) - x) };
 }
 
-/** The names that have room: first of the gap that goes on, then of the longest. */
+/** The labels that fit: first that of the ongoing gap, then those of the longest. */
 function namedOf(pauses: readonly Pause[], xOf: (ms: number) => number, width: number): ReadonlyMap<Pause, Name> {
   const names = new Map<Pause, Name>();
   const taken: Array<readonly [from: number, end: number]> = [];

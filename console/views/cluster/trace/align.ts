@@ -15,7 +15,7 @@ export type Offset = {
 export function offsetsFrom(reference: TraceResponse, traces: readonly TraceResponse[]): ReadonlyMap<bigint, Offset> {
   const bounds = traces.map((trace) => ({ id: trace.replicaId, ...boundsOf(reference, trace) }));
   const whole = bounds.filter(({ low, high }) => Number.isFinite(low) && Number.isFinite(high));
-  /** What a message takes at most, mostly: the best guess for a server that is known from one side. */
+  /** A typical upper bound on a message's travel time: the best guess for a server with messages in one direction only. */
   const wayUs = whole.length === 0 ? 0 : Math.min(...whole.map(({ low, high }) => Math.abs(high - low) / 2));
   const offsets = new Map<bigint, Offset>([[reference.replicaId, { us: 0, errorUs: 0 }]]);
   for (const { id, low, high } of bounds) {

@@ -19,7 +19,7 @@ const LOOK_MS = 1000;
 /** The slowest write and the last election change rarely. */
 const KEPT_EVERY_MS = 5000;
 
-/** `onElection`: one was found, that was at this time. */
+/** `onElection` is called with the time of an election that was found. */
 export function Follow({ onElection }: { readonly onElection: (atMs: number) => void }): JSX.Element {
   const members = useMembers();
   const cluster = useCluster();

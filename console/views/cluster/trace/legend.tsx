@@ -1,4 +1,4 @@
-/** What the lines of the diagram mean. */
+/** The legend of the diagram. */
 import type { JSX } from "preact";
 import { isSlow, type Picture } from "./picture.js";
 

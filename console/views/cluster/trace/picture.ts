@@ -1,11 +1,11 @@
 /**
- * What the space-time diagram draws: messages and disks of all servers on one axis, from what each recorded of its own part. It must never
- * draw what nobody recorded as if it had been seen.
+ * The model of the space-time diagram: the messages and disk writes of all servers on one axis, from each server's own recording. It must
+ * never present a guess as if it had been recorded.
  */
 import type { Moment, TraceResponse } from "../../../../src/gen/recording_pb.js";
 import { isSentTo, offsetsFrom } from "./align.js";
 
-/** All times are microseconds from the begin of the picture; servers are ReplicaIds. */
+/** All times are microseconds from the start of the picture; servers are ReplicaIds. */
 export type Arrow = {
   readonly message: string;
   readonly from: bigint;
@@ -46,7 +46,7 @@ export type Picture = {
   readonly lengthUs: number;
   /** From the request to the answer; of an election, how long no write was answered. 0 where nobody knows. */
   readonly totalUs: number;
-  /** By so much, at most, a server's line may be shifted against the coordinator's; null where one of them may be shifted further. */
+  /** The most that a server's line may be shifted against the coordinator's; null if there is no bound for one of them. */
   readonly errorUs: number | null;
   /** When it happened, by the wall clock of the coordinator. */
   readonly atMs: number;
@@ -86,7 +86,7 @@ export function sceneOf(reference: TraceResponse, others: readonly TraceResponse
   };
 }
 
-/** From the message that asked for it, or from the own proposal, until it is stored. */
+/** Each disk write, from the message or local proposal that caused it until it is stored. */
 export function disksOf({ moments }: Scene): readonly Disk[] {
   const begun = new Map<bigint, number>();
   const disks: Disk[] = [];

@@ -9,10 +9,10 @@ export type Playback = {
   readonly isPlaying: boolean;
   /** The step that is shown, from 0 on. */
   readonly step: number;
-  /** How much slower than it was. */
+  /** The slow-motion factor. */
   readonly slowness: number;
   readonly toggle: () => void;
-  /** So many steps further, or back. */
+  /** Moves forward or back by `steps`. */
   readonly move: (steps: number) => void;
 };
 

@@ -6,7 +6,7 @@ import { electionStory } from "./election-story.js";
 import type { Picture } from "./picture.js";
 import { writeStory } from "./write-story.js";
 
-/** What can be followed. */
+/** The things that can be followed. */
 export type Subject = "newest" | "slowest" | "election";
 
 type Request = MessageInitShape<typeof TraceRequestSchema>;

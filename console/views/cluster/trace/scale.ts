@@ -1,7 +1,7 @@
-/** Where a time stands in the picture. An election is mostly waiting: a long while in which nothing happens is drawn short, and says so. */
+/** Maps times to positions in the picture. An election is mostly waiting, so long idle periods are shortened and labelled. */
 import type { Picture } from "./picture.js";
 
-/** A while in which nothing happens; `fromUs` and `endUs` on the axis of time. */
+/** An idle period; `fromUs` and `endUs` on the axis of time. */
 export type Rest = { readonly fromUs: number; readonly endUs: number };
 
 export type Scale = {
@@ -14,11 +14,11 @@ export type Scale = {
   readonly ticksUs: readonly number[];
 };
 
-/** A while longer than this share of the picture is shortened ... */
+/** An idle period longer than this share of the picture is shortened ... */
 const REST_SHARE = 0.25;
 /** ... to this. */
 const REST_PLACE = 0.1;
-/** So much of it stays as it is on each side. */
+/** This share is left unshortened on each side. */
 const AIR_SHARE = 0.005;
 const TICKS = 5;
 

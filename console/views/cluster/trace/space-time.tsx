@@ -1,6 +1,6 @@
 /**
- * The space-time diagram: each server is a line, messages go between them, bars are disks at work. What has happened by now is drawn strongly,
- * the rest faintly. Only the line of the present is drawn anew in each frame.
+ * The space-time diagram: each server is a line, messages go between them, bars are disks at work. The past is drawn strongly, the future
+ * faintly. Only the line of the present is drawn anew in each frame.
  */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
@@ -11,7 +11,7 @@ import { type Arrow, type Disk, isSlow, type Mark, type Picture } from "./pictur
 
 /** Below this the page is a phone's, and time runs down. */
 const TALL_BELOW = 600;
-/** A lost message is drawn up to here on its way, and its time is as that of others. */
+/** A lost message is drawn for this share of its way, at the speed of the others. */
 const LOST_AT = 0.7;
 /** The name of a mark is no wider. */
 const LABEL_ROOM = 80;
@@ -62,7 +62,7 @@ function Drawing({ picture, servers, away, place, width }: Props & { readonly wi
   );
 }
 
-/** Axis, lines of the servers, and whiles in which nothing happened. */
+/** Axis, lines of the servers, and idle periods. */
 function Ground({ geometry, picture, servers, away }: Omit<Props, "place"> & { readonly geometry: Geometry }): JSX.Element {
   const { width, height, isTall, scale, along, at, lane } = geometry;
   const band = lane(picture.coordinator);
@@ -211,7 +211,7 @@ function line([ax, ay]: Point, [bx, by]: Point): string {
   return `M${ax.toFixed(1)} ${ay.toFixed(1)}L${bx.toFixed(1)} ${by.toFixed(1)}`;
 }
 
-/** Round times need no digits that say nothing. */
+/** Formats a round time without trailing zeros. */
 function tickText(us: number): string {
   return `${Number((us / 1000).toPrecision(4))} ms`;
 }

@@ -3,7 +3,7 @@ import type { TraceResponse } from "../../../../src/gen/recording_pb.js";
 import { countText, duration } from "../../../parts/format.js";
 import { arrowsOf, disksOf, type Mark, type Picture, type Scene, type Seen, type Step, sceneOf } from "./picture.js";
 
-/** After the answer comes little that is worth the room: so much of the picture is for it. */
+/** The share of the picture for the time after the answer, in which little happens. */
 const TAIL_SHARE = 0.3;
 /** One part of the way is to blame where it took more than this share of the whole. */
 const BLAME_SHARE = 0.5;
@@ -96,7 +96,9 @@ export function majorityOf(voters: number): number {
 
 type Ways = Pick<Picture, "arrows" | "disks" | "totalUs"> & { readonly scene: Scene; readonly voters: number; readonly sentUs: number };
 
-/** What took most of the time: the turn, the disk or the way of the server whose acceptance made the quorum. Empty where nothing did. */
+/**
+ * Names the step that took most of the time: queueing, or the disk or network of the server that completed the quorum. Empty if none did.
+ */
 function blame({ scene, voters, arrows, disks, sentUs, totalUs }: Ways): string {
   const self = scene.reference.replicaId;
   const last = quorumOf(scene, voters).at(-1);
