@@ -1,6 +1,6 @@
 /**
- * A peer network that can be cut off from some of the peers, as if a cable were pulled, for people who try out what their cluster bears.
- * Nothing passes in either direction, whatever the other side knows of it. It must never change or delay what passes.
+ * A peer network that can be cut off from some of the peers, as if a cable were pulled, for trying out faults. Nothing passes in either
+ * direction, whatever the other side knows of it. It must never change or delay what passes.
  */
 import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
@@ -8,7 +8,7 @@ import type { PeerEvents, PeerNetwork } from "../ports/peer-network.js";
 
 export class CutNetwork implements PeerNetwork {
   private readonly inner: PeerNetwork;
-  /** Whom the server wants to be connected to. */
+  /** The peers that the server wants to be connected to. */
   private readonly wanted = new Set<Address>();
   private away: ReadonlySet<string> = new Set();
   private isStarted = false;

@@ -6,7 +6,10 @@
 
 /** A flush up to this is short, and shows that the disk is quick. Milliseconds. */
 export const SHORT_FLUSH_MS = 0.3;
-/** After so much time in flushes without a short one the disk counts as slow: that is how long it can hold up the event loop. Milliseconds. */
+/**
+ * After this much time in flushes without a short one the disk counts as slow: that is how long it can hold up the event loop.
+ * Milliseconds.
+ */
 export const SLOW_FLUSHES_MS_MAX = 500;
 /** Larger writes always go to the thread pool. Bytes. */
 export const SHORT_WRITE_BYTES_MAX = 64 * 1024;

@@ -67,7 +67,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
 
   /** Somebody at `caller` could not prove to be one of our servers. */
   turnedAway(caller: string, reason: string): void {
-    const host = caller.slice(0, caller.lastIndexOf(":")); // without the port: the same reason is not told for each attempt
+    const host = caller.slice(0, caller.lastIndexOf(":")); // omit the port, so that repeated attempts are logged once
     this.events?.onRefused(null, `${reason} (from ${host})`);
   }
 
@@ -78,7 +78,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
     }
   }
 
-  /** What went to each peer and came from it. */
+  /** The bytes sent to and received from each peer. */
   get traffic(): ReadonlyMap<Address, Readonly<Pick<PeerLink, "sentBytes" | "receivedBytes" | "dropped">>> {
     return this.links;
   }

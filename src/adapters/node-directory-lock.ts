@@ -1,12 +1,12 @@
 /**
- * One process per data directory, without locks that Node cannot take (flock) and without trusting process ids, which are
- * used again: the holder listens on a Unix socket in the directory, and who listens is alive. The kernel ends that with the
- * process, however it ends, so what a dead process left is recognised by a refused connection.
+ * One process per data directory, without locks that Node cannot take (flock) and without trusting process ids, which are used again: the
+ * holder listens on a Unix socket in the directory, which proves that it is alive. The kernel ends that with the process, however it ends,
+ * so what a dead process left is recognised by a refused connection.
  *
- * Each contender listens under a name of its own and appears in the directory only then (by a rename), and looks at the
- * others only after that. Of two, the later one therefore sees the earlier: two can never both hold. A name is never used
- * twice, so a dead one can be removed without a race. Holds for all processes of one machine, containers included; a
- * directory shared by machines over a network is not protected.
+ * Each contender listens under a name of its own and appears in the directory only then (by a rename), and looks at the others only after
+ * that. Of two, the later one therefore sees the earlier: two can never both hold. A name is never used twice, so a dead one can be removed
+ * without a race. Holds for all processes of one machine, containers included; a directory shared by machines over a network is not
+ * protected.
  */
 import { randomBytes } from "node:crypto";
 import { mkdtemp, readdir, rename, rm, symlink, unlink } from "node:fs/promises";
@@ -15,7 +15,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import type { DirectoryLock } from "../ports/file.js";
 
-/** lock.<process id>.<time><random>: a contender or holder. Of two contenders the lower name gives way to nobody. */
+/** lock.<process id>.<time><random>: a contender or holder. Of two contenders, the lower name wins. */
 const LOCK_NAME = /^lock\.(\d+)\.[0-9a-f]{24}$/;
 /** A socket's path has 108 bytes on Linux, 104 on macOS; the name takes some. */
 const SOCKET_PATH_MAX = 100;
@@ -117,7 +117,7 @@ class Contender {
   }
 }
 
-/** What the process behind a socket says; silence counts as holding. */
+/** Asks the process behind a socket for its state. Silence counts as holding the lock. */
 function ask(path: string): Promise<Neighbour> {
   return new Promise((done, fail) => {
     let text = "";

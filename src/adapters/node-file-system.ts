@@ -21,7 +21,7 @@ const FILE_MODE = 0o600;
 const SYNCS_ON_WRITE = process.platform === "linux";
 
 export class NodeFileSystem implements FileSystem {
-  /** Of durable writes: the log's, one after another. */
+  /** The pace of durable writes, which are the log's and run one at a time. */
   private readonly pace: FlushPace;
 
   constructor(pace = new FlushPace()) {

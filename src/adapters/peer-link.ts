@@ -19,12 +19,12 @@ export const REDIAL_MS_FIRST = 20;
 export const REDIAL_MS_LAST = 500;
 /** From dialling to an answer; a machine that drops packets is given up after this. */
 export const CONNECT_TIMEOUT_MS = 2000;
-/** A peer not heard for so long, at least, has its stream replaced. Servers ping each other several times in SUSPECTS_SILENT suspicions. */
+/** A peer's stream is replaced after a silence of SUSPECTS_SILENT × suspectMs, which spans several Pings, but at least this long. */
 export const SILENCE_MS_MIN = 2000;
 export const SUSPECTS_SILENT = 3;
-/** How often silence is looked at within its limit; so many looks later a stream is given up. */
+/** The silence limit is divided into this many checks. A stream that is silent for all of them is dropped. */
 export const SILENCE_CHECKS = 4;
-/** Looks without a word after which a new stream of the peer means that ours leads nowhere. */
+/** If the peer opens a new stream after this many silent checks, our own stream is presumed dead. */
 export const DEAF_CHECKS = 2;
 /** How long the end of a stream that looks like a lost connection waits for the connection's own end. */
 export const STRAY_END_MS = 100;
@@ -61,7 +61,7 @@ export class PeerLink {
   private timer: TimerHandle | null = null;
   private readonly checkMs: number;
   private watch: TimerHandle | null = null;
-  /** Looks at this stream since the peer was last heard. Counted, not timed: a pause of our own is no silence of the peer's. */
+  /** Checks since the peer was last heard. They are counted, not timed, so that our own pause does not look like the peer's silence. */
   private silentChecks = 0;
   /** Messages that found a full queue, over the life of the link. */
   dropped = 0;
@@ -108,8 +108,8 @@ export class PeerLink {
   }
 
   /**
-   * The peer said Hello: it is there, so there is no reason to wait. `isNewStream`: it has dialled us anew; if it was silent
-   * before that, our stream is of the time before, when its machine or the network went away.
+   * The peer sent a Hello, so it is up and can be dialled at once. `isNewStream`: it has redialled us. If it was silent before that, our
+   * own stream predates the outage and is dead.
    */
   greeted(isNewStream: boolean): void {
     if (this.channel === null) {
@@ -178,11 +178,11 @@ export class PeerLink {
       this.leaveAlone();
       return;
     }
-    // A lost connection, which the channel itself reports; or a stream that ended by itself, for want of room or by a proxy's word.
+    // Either the connection was lost, which the channel will report, or just the stream ended, because of a limit or a proxy.
     this.timer = this.options.clock.after(STRAY_END_MS, () => this.leaveAlone());
   }
 
-  /** One of us does not accept the proof of the other: it is asked again after a while, since a person may mend that. */
+  /** Authentication failed on one side. We retry later, because an operator may fix it. */
   private onStranger(reason: string): void {
     this.options.onRefused(reason);
     this.leaveAlone();
@@ -195,9 +195,9 @@ export class PeerLink {
     this.onLost(false);
   }
 
-  /** Whoever was on the other side of this connection is not there any more: another is dialled at once. */
+  /** Drops a connection whose other end is gone, and dials again at once. */
   private giveUp(): void {
-    this.channel?.abort(); // nothing of what is queued is worth anything by now
+    this.channel?.abort(); // the queued messages are stale by now
     this.redialMs = REDIAL_MS_FIRST;
     this.onLost(false);
   }

@@ -73,7 +73,7 @@ const scratch = new DataView(new ArrayBuffer(8));
  */
 export class ByteWriter {
   private buffer: Uint8Array;
-  /** Ours is what lies between `from` and `end`, and written is what lies before `at`. */
+  /** This writer owns [from, end) of the buffer, and has written up to `at`. */
   private from = 0;
   private at = 0;
   private end: number;
@@ -158,14 +158,14 @@ export class ByteWriter {
     return this;
   }
 
-  /** Leaves out so many bytes, which hold anything: the caller writes them later. */
+  /** Skips `count` uninitialised bytes, which the caller writes later. */
   skip(count: number): this {
     this.reserve(count);
     this.at += count;
     return this;
   }
 
-  /** So many zeros, whatever stood there before. */
+  /** Writes `count` zeros. */
   zeros(count: number): this {
     this.reserve(count);
     this.buffer.fill(0, this.at, this.at + count);
@@ -183,10 +183,10 @@ export class ByteWriter {
     return this.shortText(text) ? this : this.bytes(utf8Encode(text));
   }
 
-  /** What was written, without a copy. */
+  /** The bytes written, without a copy. */
   finish(): Uint8Array {
     if (this.buffer === slab && this.end === slabUsed) {
-      slabUsed = this.at; // what was not needed is the next writer's
+      slabUsed = this.at; // return the unused room to the slab
       this.end = this.at;
     }
     return this.buffer.subarray(this.from, this.at);

@@ -6,7 +6,7 @@ const NOTHING = (): void => {};
 class Item {
   readonly at: number;
   readonly order: number;
-  /** What to do when its time has come. */
+  /** The action to run when it is due. */
   run: () => void;
 
   constructor(at: number, order: number, run: () => void) {

@@ -9,7 +9,7 @@ declare const process: { getBuiltinModule?(name: "node:zlib"): { readonly crc32?
 /** Below this, clearing costs less than the second object that Node's way needs. */
 const CLEARED_MAX = 4096;
 
-/** A new array of `length` bytes that hold anything: for a caller that writes all of them before anybody reads one. */
+/** A new array of `length` uninitialised bytes, for a caller that writes all of them before anybody reads one. */
 export function uncleared(length: number): Uint8Array {
   if (length <= CLEARED_MAX || typeof Buffer === "undefined") {
     return new Uint8Array(length);

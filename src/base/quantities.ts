@@ -18,7 +18,7 @@ export type DurationOptions = {
   readonly bareIsMs: boolean;
 };
 
-/** Milliseconds of a duration in Go's form (`500ms`, `1m30s`, `1.5h`); undefined where `text` is none. */
+/** Milliseconds of a duration in Go's form (`500ms`, `1m30s`, `1.5h`); undefined where `text` is not one. */
 export function parseDuration(text: string, options: DurationOptions): number | undefined {
   if (/^[0-9]+(\.[0-9]+)?$/.test(text)) {
     return options.bareIsMs || Number(text) === 0 ? Number(text) : undefined;
@@ -33,7 +33,7 @@ export function parseDuration(text: string, options: DurationOptions): number | 
   return Number.isNaN(total) ? undefined : total;
 }
 
-/** Bytes of a size such as `1048576`, `64KiB`, `1.5 MiB` or `2GB` (a thousand million); undefined where `text` is none. */
+/** Bytes of a size such as `1048576`, `64KiB`, `1.5 MiB` or `2GB` (a thousand million); undefined where `text` is not one. */
 export function parseBytes(text: string): number | undefined {
   const match = /^([0-9]+(?:\.[0-9]+)?)\s*([a-z]*)$/i.exec(text);
   const unit = (match?.[2] ?? "").toLowerCase();

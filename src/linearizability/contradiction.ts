@@ -1,7 +1,7 @@
 /**
- * The smallest contradiction it can find in one key's bad history: a few operations that no order explains, whatever the others
- * did. Only steps that keep the proof are taken: an operation is forgotten, in part or whole, only where every history that is
- * linearizable with it is linearizable without it too. So what is left condemns the whole.
+ * The smallest contradiction it can find in one key's bad history: a few operations that no order explains, whatever the others did. Only
+ * steps that keep the proof are taken: an operation is forgotten, in part or whole, only where every history that is linearizable with it
+ * is linearizable without it too. The remainder therefore proves the whole history wrong.
  */
 
 import { countUpTo } from "./lost-read.js";
@@ -118,12 +118,12 @@ function isCertainWrite(operation: Operation): boolean {
 
 const endOf = ({ outcome, end }: Operation): number => (outcome === "ok" && end !== null ? end : Number.POSITIVE_INFINITY);
 
-/** Who can see which write. */
+/** Determines which writes other operations may have seen. */
 class Visibility {
   private readonly lookers = new Map<string | null, Operation[]>();
   /** By value, in order of start. */
   private readonly writers = new Map<string | null, Operation[]>();
-  /** They met another value than some one, so any write may matter to them. */
+  /** Operations that saw "anything but" some value, so that any write may matter to them. */
   private readonly opponents: Operation[] = [];
   /** Certain writes in order of start, and the earliest end of any from there on. */
   private readonly certainStarts: number[] = [];
@@ -222,7 +222,7 @@ class Shrinking {
         goodBefore = middle + 1;
       }
     }
-    // Where the limits ended a search this may be no bad prefix of the shortest kind, and the whole must do.
+    // If a limit ended one of the searches, this prefix may not be bad. The whole history is used then.
     const shortest = cutAt(history, answers[badFrom] ?? 0, this.originals);
     return this.isBad(shortest) ? shortest : history;
   }

@@ -1,4 +1,4 @@
-/** Why a contradiction is one, as a sentence. The sentence must say nothing that the history does not show. */
+/** Explains a contradiction in a sentence. It must say nothing that the history does not show. */
 
 import { cutAt } from "./contradiction.js";
 import type { Operation } from "./operation.js";
@@ -76,7 +76,7 @@ function accusation(operation: Operation): string {
   return `client ${client}'s ${askedText(key, input)} ran ${when}${told}`;
 }
 
-/** What is wrong with where the value comes from; undefined where somebody wrote it in time. */
+/** Explains why no write can have produced the value; undefined if one wrote it in time. */
 function originText(value: string, accused: Operation, history: readonly Operation[]): string | undefined {
   const writes = history.filter(({ input }) => (input.op === "put" || input.op === "cas") && input.value === value);
   const possible = writes.filter(({ outcome }) => outcome !== "fail");

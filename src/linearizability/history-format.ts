@@ -15,11 +15,11 @@ const ORIGIN_FROM_NS = 2 ** 51;
 const BIG_TIMES = /"(start_ns|end_ns)"(\s*:\s*)(-?\d{16,})(?=\s*[,}])/g;
 const INTEGER = /^-?\d+$/;
 
-/** A line that is no operation. `line` counts from 1. */
+/** A line that is not an operation. `line` counts from 1. */
 export class HistoryError extends Error {
   override readonly name = "HistoryError";
   readonly line: number;
-  /** What to write instead. */
+  /** The correct form, for the user. */
   readonly remedy: string;
 
   constructor(line: number, message: string, remedy: string) {

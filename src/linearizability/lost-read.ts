@@ -1,6 +1,6 @@
 /**
- * Lies that show at a glance: a read of a value that no write can have left there. Most bad histories have one, and then no order
- * needs to be searched. It must never accuse a history that some order explains.
+ * A quick check for the most common violation: a read of a value that no write can have left there. Most bad histories have one, and then
+ * no order needs to be searched. It must never accuse a history that some order explains.
  */
 import { ABSENT, NONE, type Register } from "./register.js";
 
@@ -24,7 +24,7 @@ export function hasLostRead(register: Register): boolean {
     }
     const from = sources[need];
     const inTime = from === undefined ? 0 : countUpTo(from.starts, register.ends[i] as number);
-    // A read may itself write; what it writes is another value, so it is no source of its own.
+    // A read may itself write; what it writes is another value, so it is not its own source.
     return inTime === 0 || certain.hasWithin(from?.latestEnds[inTime - 1] as number, register.starts[i] as number);
   });
 }

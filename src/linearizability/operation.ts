@@ -1,4 +1,4 @@
-/** What a client asked and what it was told: the one form in which histories are recorded, checked, written to files and drawn. */
+/** A client's request and its answer: the one form in which histories are recorded, checked, written to files and drawn. */
 
 /** get: the value or null. put: the value. delete. cas: sets `value` where the present value is `expected` (null: where the key is absent). */
 export type Input =

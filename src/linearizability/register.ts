@@ -18,9 +18,8 @@ export const UNSEEN = 1;
 const FIRST_SEEN = 2;
 
 /**
- * What an operation asks of the value and makes of it. `need`: the value it must meet. `avoid`: the value it must not meet.
- * `write`: what it leaves. With `isMaybe` it writes where it meets `need` and does nothing elsewhere (a cas that was not told
- * whether it swapped).
+ * How an operation reads and changes the value. `need`: the value it must meet. `avoid`: the value it must not meet. `write`: what it
+ * leaves. With `isMaybe` it writes where it meets `need` and does nothing elsewhere (a cas that was not told whether it swapped).
  */
 export type RegisterAccess = { readonly need: number; readonly avoid: number; readonly write: number; readonly isMaybe: boolean };
 
@@ -109,7 +108,7 @@ class Values {
     return FIRST_SEEN + this.seen.size;
   }
 
-  /** What the operation does; null where it can be left out. */
+  /** The operation's access to the register; null if it can be left out. */
   accessOf({ input, output, outcome }: Operation): RegisterAccess | null {
     if (outcome === "fail") {
       return null;

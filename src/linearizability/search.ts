@@ -1,13 +1,13 @@
 /**
- * Is there an order of one key's operations that explains every answer? The search of Wing and Gong (1993) with Lowe's list and
- * memory of dead states (2017), and five cuts of our own, each of which leaves an order to be found wherever there is one:
+ * Is there an order of one key's operations that explains every answer? The search of Wing and Gong (1993) with Lowe's list and memory of
+ * dead states (2017), and five cuts of our own, each of which leaves an order to be found wherever there is one:
  *
  * 1. A read that fits the value now is taken now. It is minimal (nothing not yet ordered returned before it started) and changes
  *    nothing, so in any order that completes this state it can be moved to the front.
  * 2. Unanswered writes that would do the same are used in order of their start: in any order, those that are used can trade
  *    places so that the earlier stands first, and each still stands after its start.
  * 3. An unanswered write is tried only where it can matter: somebody not yet ordered reads or expects what it writes, or an
- *    operation not yet ordered wants the value of now to be gone (a cas that met something else, a delete that found something).
+ *    operation not yet ordered wants the current value to be gone (a cas that met something else, a delete that found something).
  *    Else take any completing order that begins with it: up to the next write nothing there looks at its value, and nothing
  *    minds the value before it; so the order without it completes too.
  * 4. A value that must still be read, and that nobody left can write, is not overwritten.
@@ -70,13 +70,13 @@ class Search {
   /** By answered operation, its place among the moves of a state. */
   private readonly ranks: Int32Array;
 
-  /** By value, over operations not yet ordered: reads of it; cas that may expect it; who wants it gone; who writes it. */
+  /** By value, over operations not yet ordered: reads of it; cas that may expect it; operations that need another value; writes of it. */
   private readonly readersLeft: Int32Array;
   private readonly lookersLeft: Int32Array;
   private readonly opponentsLeft: Int32Array;
   private readonly writersLeft: Int32Array;
 
-  /** What was ordered, in order; a kind `k` as `-1 - k`. */
+  /** The operations ordered so far; a kind `k` as `-1 - k`. */
   private readonly trail: number[] = [];
   /** Of each move that led here: the move, the length of the trail before it, and the value before it. */
   private readonly moves: number[] = [];
@@ -136,9 +136,9 @@ class Search {
   }
 
   /**
-   * The state into `state`; returns the hash of its exact words. Those are the value and what is ordered: all before the first entry,
-   * which in a list that is not empty is the call of the lowest operation not ordered, and some from its word on. The unanswered
-   * writes follow: who cannot complete with fewer of them used up cannot with more.
+   * The state into `state`; returns the hash of its exact words. Those are the value and what is ordered: all before the first entry, which
+   * in a list that is not empty is the call of the lowest operation not ordered, and some from its word on. The unanswered writes follow: a
+   * state that is dead with fewer of them used is also dead with more.
    */
   private writeState(): number {
     const from = this.events.first >>> 5;

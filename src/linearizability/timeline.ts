@@ -29,7 +29,7 @@ export type TimelineOptions = {
   readonly contradiction: readonly Operation[];
   /** The operations of the key, all of them. */
   readonly history: readonly Operation[];
-  /** What is wrong, in a sentence. */
+  /** The violation, in a sentence. */
   readonly explanation: string;
 };
 

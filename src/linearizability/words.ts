@@ -23,7 +23,7 @@ export function valueText(value: string | null): string {
   return PLAIN.test(value) && value !== "absent" ? cut : JSON.stringify(cut);
 }
 
-/** What was asked: `PUT k1=c2.4`. */
+/** The request: `PUT k1=c2.4`. */
 export function askedText(key: string, input: Input): string {
   const name = valueText(key);
   switch (input.op) {
@@ -38,7 +38,7 @@ export function askedText(key: string, input: Input): string {
   }
 }
 
-/** What came of it: a read's value, `stored`, `swapped`, `found nothing`, ... */
+/** The result: a read's value, `stored`, `swapped`, `found nothing`, ... */
 export function answerText({ input, output, outcome }: Operation): string {
   if (outcome !== "ok") {
     return outcome === "fail" ? "failed, not applied" : "no answer";

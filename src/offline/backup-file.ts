@@ -1,6 +1,6 @@
 /**
- * A backup as a file: a snapshot file as a data directory has them (docs/STORAGE.md §3), wherever a person wants it. Written under another
- * name and renamed when it is whole, synced and read back; read by making the whole state of it; and made the beginning of a new cluster.
+ * A backup file has the format of a snapshot file (docs/STORAGE.md §3). It is written under a temporary name, synced, renamed and read
+ * back. It is verified by loading its whole state, and restored as the start of a new cluster.
  */
 import { chainHash, type Hash64, ZERO_HASH } from "../base/hash64.js";
 import type { KvStats, KvStore } from "../kv/kv-store.js";
@@ -20,13 +20,13 @@ import { codeOf, failureOf, isForbidden, StorageFailure } from "../storage/stora
 import { copySnapshot, draw64, skipRevisions, type Tools } from "./forced-recovery.js";
 import { recordsOfNewLife } from "./new-life.js";
 
-/** What a server sends of a backup, part by part. */
+/** The parts of a backup, as a server sends them. */
 export type BackupParts =
   | { readonly kind: "head"; readonly base: SnapshotBase }
   | { readonly kind: "chunk"; readonly bytes: Uint8Array }
   | { readonly kind: "end"; readonly chunks: number; readonly bytes: number; readonly hash: Hash64 };
 
-/** What a backup holds. */
+/** The content of a backup. */
 export type BackupContent = { readonly meta: SnapshotMeta; readonly stats: KvStats };
 
 /** The stream of a backup was not whole; nothing is kept of it. */
@@ -38,7 +38,7 @@ const REMEDY_BACKUP = "Use another backup; of a damaged one nothing is taken.";
 const REMEDY_PATH = "Check the path.";
 const REMEDY_RIGHTS = "Check the path, and whether this user may use it.";
 
-/** Codes of the File port that speak of a mistaken path and not of the disk, as findings about the file of a backup, and about its directory. */
+/** Texts for the error codes that mean a wrong path rather than a bad disk: for the backup's file, and for its directory. */
 const NO_FILE: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
   ENOTDIR: "there is no such file",
@@ -83,7 +83,7 @@ export async function writeBackup(fileSystem: FileSystem, path: string, parts: A
   }
 }
 
-/** Where the first file cannot even be made, the place is to blame, and no disk. */
+/** If the first file cannot even be created, the path is at fault, not the disk. */
 function aboutDirectory(error: unknown, directory: string): unknown {
   const cause = error instanceof StorageFailure ? error.cause : error;
   const isPlace = isForbidden(cause) || codeOf(cause) === "EROFS" || codeOf(cause) === "ENOENT";
@@ -92,7 +92,7 @@ function aboutDirectory(error: unknown, directory: string): unknown {
     : error;
 }
 
-/** The file gets its name before it is read back: one that does not read well goes again. */
+/** The file is renamed before it is read back, so it is removed if that check fails. */
 async function finish(fileSystem: FileSystem, path: string, writer: DiskSnapshotWriter): Promise<SnapshotMeta> {
   try {
     return await writer.finish();
@@ -159,7 +159,7 @@ async function stateOf(fileSystem: FileSystem, path: string): Promise<KvStore> {
   return restore.finish();
 }
 
-/** What is wrong with a backup, with the remedy of one: it is not a data directory that others could make up for. */
+/** Gives failures the remedy for a backup. Unlike a data directory, a backup cannot be replaced from other servers. */
 async function aboutBackup<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();

@@ -1,6 +1,6 @@
 /**
- * Forced recovery, for when a majority of the voters is lost for good (PROTOCOL §4.7): reads the directories that are left, tells
- * what would come of it, and makes one new directory of them. It must never write to what it reads, and nothing before it was told to.
+ * Forced recovery, for when a majority of the voters is lost for good (PROTOCOL §4.7): reads the directories that are left, reports the
+ * expected result, and makes one new directory of them. It must never write to what it reads, and write nothing before it is confirmed.
  */
 
 import { NO_SESSION } from "../kv/model.js";
@@ -22,7 +22,7 @@ import { onlyVoter, recordsOfNewLife } from "./new-life.js";
 /** How far revisions move forward, so that watchers and caches see that they are not where they were: more than a store writes in a day. */
 export const REVISIONS_SKIPPED = 1_000_000_000;
 
-/** What such a directory is made with. */
+/** The ports needed to create a data directory. */
 export type Tools = { readonly fileSystem: FileSystem; readonly clock: Clock; readonly random: Random; readonly segmentBytes?: number };
 
 export type RecoveryOptions = Tools & {
@@ -39,14 +39,14 @@ export class RecoveryRefused extends Error {
   override readonly name = "RecoveryRefused";
 }
 
-/** What a recovery would do. The directories are locked until `release`. */
+/** The plan of a recovery. The directories are locked until `release`. */
 export type Recovery = {
   readonly merged: Merged;
   readonly clusterId: ClusterId;
   readonly lineage: Lineage;
-  /** Of the new lineage. */
+  /** The ReplicaId in the new lineage. */
   readonly replica: ReplicaId;
-  /** What a person should know about the directories, in sentences. */
+  /** Warnings about the directories, for the operator. */
   readonly warnings: readonly string[];
   /** Makes the new directory; once. */
   carryOut(): Promise<void>;
@@ -93,14 +93,14 @@ async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): P
   };
 }
 
-/** A person must know which state is not the one that a majority had, and when it is used all the same. */
+/** Tells the operator which directory's state differed from the majority's, and whether it is used anyway. */
 function quarantineText({ directory, durable: { quarantinedAt } }: ReadDirectory): readonly string[] {
   return quarantinedAt === SLOT_ZERO
     ? []
     : [`${directory}: the state after slot ${quarantinedAt} is not what the other servers had, and is used only if no other is given.`];
 }
 
-/** A member more than there may be would make a log that nobody can read. */
+/** Exceeding the member limit would produce a log that no server can read. */
 function refuseOneTooMany({ configuration: { roster } }: Merged, address: Address): void {
   if (roster.length >= MEMBERS_MAX && !roster.some((entry) => entry.address === address)) {
     throw new RecoveryRefused(

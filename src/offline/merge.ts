@@ -1,7 +1,7 @@
 /**
- * What the disks that survived know together, for a forced recovery (PROTOCOL §4.7): for each slot the decided value, else the one
- * accepted at the highest ballot, up to the first slot of which nobody holds anything. Pure; it reads, decides, and tells what it
- * could not know. It must never mix clusters or lineages, and never choose between two values that are both said to be decided.
+ * Merges the surviving disks for a forced recovery (PROTOCOL §4.7): for each slot the decided value, else the one accepted at the highest
+ * ballot, up to the first slot of which nobody holds anything. Pure; it reads, decides, and tells what it could not know. It must never mix
+ * clusters or lineages, and never choose between two values that are both said to be decided.
  */
 import { present } from "../base/assert.js";
 import { chainHash, type Hash64 } from "../base/hash64.js";
@@ -16,7 +16,7 @@ import { type Durable, durableDecided } from "../paxos/terms/record.js";
 /** A disk that is left, and how to name it: the path of its directory. */
 export type Survivor = { readonly name: string; readonly durable: Durable };
 
-/** What one survivor knew. */
+/** The extent of one survivor's log. */
 export type Knowledge = {
   readonly name: string;
   readonly replica: ReplicaId;
@@ -32,7 +32,7 @@ export type Merged = {
   readonly kind: "merged";
   /** One of the survivors whose state counts: its cluster and lineage are those of all. */
   readonly survivor: Survivor;
-  /** Whose snapshot the state begins with, and that snapshot; null where the log goes back to the first slot. */
+  /** The snapshot that the state starts from, and its owner; null if the log goes back to the first slot. */
   readonly base: { readonly survivor: Survivor; readonly snapshot: SnapshotMeta } | null;
   /** Governs the slot after the base. */
   readonly baseConfiguration: Configuration;
@@ -48,7 +48,7 @@ export type Merged = {
   readonly knowledge: readonly Knowledge[];
   /** Voters that are not among the survivors, of every configuration that may have been in force since `decided`. */
   readonly absent: readonly RosterEntry[];
-  /** Whether those could have decided something among themselves: only then what was acknowledged can be lost. */
+  /** Whether the absent voters could have decided something on their own. Only then can acknowledged writes be lost. */
   readonly absentQuorum: boolean;
   /** Whether the survivors are a quorum without those in quarantine: their servers can simply be started. */
   readonly canStart: boolean;

@@ -1,8 +1,7 @@
 /**
- * The first records of a disk that begins with a state instead of empty: what a forced recovery makes of the survivors, and a restore
- * of a backup (PROTOCOL §4.7). It is the only voter under a ReplicaId that nobody had, promised above every round that was ever seen,
- * so that nothing of before can be taken for its own. Rounds that no election drew do not count: above them none might be left, and the
- * lineage keeps the two apart by itself. Pure: the caller draws what is random.
+ * The first records of a disk that starts with a state, after a forced recovery or a restore (PROTOCOL §4.7). It is the only voter, has an
+ * unused ReplicaId, and has promised above every round seen, so that no earlier ballot can be mistaken for its own. Forged rounds are
+ * ignored, since none might be left above them; the new lineage already keeps old messages out. Pure: the caller supplies the randomness.
  */
 import { assert } from "../base/assert.js";
 import { ballot, ROUND_ELECTED_MAX } from "../paxos/terms/ballot.js";
@@ -31,7 +30,7 @@ export type NewLife = {
   readonly snapshot: SnapshotMeta | null;
   /** Governs the slot after the snapshot. */
   readonly baseConfiguration: Configuration;
-  /** What is decided in the slots after the snapshot; at their end `replica` is the only voter. */
+  /** The decided values of the slots after the snapshot; at their end `replica` is the only voter. */
   readonly entries: readonly Batch[];
   /** The highest round ever seen. */
   readonly round: number;
@@ -58,8 +57,8 @@ export function recordsOfNewLife(life: NewLife): readonly WalRecord[] {
 }
 
 /**
- * The members that were stay in the roster, but for one at the new address: as observers, of which the voters become electable, so that
- * a server that comes back there with an empty disk joins and votes by itself. Their old disks are of another lineage and never count.
+ * Makes the new server the only voter. Former members, except one at its address, stay as observers, and former voters are electable. A
+ * server that returns with an empty disk thus joins and votes automatically. The old disks belong to another lineage and never count.
  */
 export function onlyVoter(before: Configuration, address: Address, diskId: DiskId): Configuration {
   const replica = before.nextReplicaId;

@@ -1,4 +1,4 @@
-/** What a forced recovery keeps and may lose, in lines for people who must decide. It must say nothing that it does not know. */
+/** The report that tells the operator what a forced recovery keeps and may lose. It must say nothing that it does not know. */
 
 import { formatClusterId } from "../paxos/terms/ids.js";
 import { REVISIONS_SKIPPED, type Recovery } from "./forced-recovery.js";
@@ -30,7 +30,7 @@ export function recoveryReport(
   ];
 }
 
-/** Where the new server is looked for by those that are started with an empty disk. */
+/** Explains where servers started with an empty disk will look for the new server. */
 function addressLines({ configuration: { roster } }: Merged, address: string): readonly string[] {
   return roster.some((entry) => entry.address === address)
     ? []

@@ -81,7 +81,7 @@ function newMembers(rows: readonly ServerRow[], asked: ReadonlyMap<string, Known
   return found;
 }
 
-/** Whom a server knows, without those that are no members and gone: a server that was removed is missed by nobody. */
+/** The servers that this one knows, except non-members that are gone: a removed server is not reported as missing. */
 function membersKnown(status: StatusResponse | undefined) {
   return (status?.members ?? []).filter(({ kind, live }) => kind !== "other" || live);
 }
@@ -132,8 +132,8 @@ function withSilentMembers(rows: readonly ServerRow[]): ServerRow[] {
 }
 
 /**
- * An endpoint that does not answer, and of which nobody says whose it is, may be that of a member whose client address is not known:
- * as two rows one server would be counted twice. Which member it is nobody can tell, so the members' rows stay, and name it.
+ * A silent endpoint of unknown identity may belong to a member whose client address is unknown. To avoid counting that server twice, the
+ * endpoint gets no row, and the rows of those members mention it.
  */
 function countedOnce(rows: readonly ServerRow[]): ServerRow[] {
   const isNobodys = (row: ServerRow): boolean => row.status === undefined && row.paxosAddress === "";

@@ -1,4 +1,4 @@
-/** What the rows of `synod status` come to: one sentence, and what a person should look at. It must never ask a server. */
+/** Summarises the rows of `synod status` as one sentence plus notes. It must never ask a server. */
 import type { StatusResponse } from "../gen/admin_pb.js";
 import type { ServerRow } from "./gather.js";
 import { configurationLine, describeMember, isAble, memberNote, membersOf } from "./members.js";
@@ -8,13 +8,13 @@ export type Health = {
   readonly state: "healthy" | "degraded" | "blocked";
   /** One sentence for all. */
   readonly summary: string;
-  /** The configuration, and what a person should know of members that are no live voters, as the coordinator sees them. */
+  /** The configuration, and notes on members that are not live voters, as the coordinator sees them. */
   readonly members: readonly string[];
   /** Further sentences: who does not answer, what blocks, the servers' own warnings, states that differ. */
   readonly notes: readonly string[];
 };
 
-/** How the note begins that two servers hold different states. */
+/** The start of the note that reports two servers with different states. */
 export const DIFFERENT_DATA = "DIFFERENT DATA";
 
 /** Judges `rows`. */
@@ -94,7 +94,7 @@ function isWhole({ configuration, members, removeAfterMs }: StatusResponse): boo
   return configuration?.settled !== false && !isWaiting;
 }
 
-/** Without a coordinator: whose view reaches furthest. */
+/** The most advanced server's view, for use without a coordinator. */
 export function newest(answers: readonly StatusResponse[]): StatusResponse | undefined {
   return answers.reduce<StatusResponse | undefined>(
     (best, one) => (best === undefined || one.decidedSlot > best.decidedSlot ? one : best),
@@ -127,7 +127,7 @@ function blockedNotes(rows: readonly ServerRow[]): readonly string[] {
   return grouped(rows, (row) => (row.status === undefined || row.status.blocked === "" ? [] : [row.status.blocked]));
 }
 
-/** What blocks a server is told as that. */
+/** Omits warnings that are already shown as the reason for a block. */
 function warningNotes(rows: readonly ServerRow[]): readonly string[] {
   return grouped(rows, ({ status }) =>
     (status?.warnings ?? []).filter((text) => text !== status?.blocked).map((text) => `warning: ${text}`),

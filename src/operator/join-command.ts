@@ -2,12 +2,12 @@
 import type { StatusResponse } from "../gen/admin_pb.js";
 import { membersOf } from "./members.js";
 
-/** At most so many addresses stand in the command to type; one is enough while it answers. */
+/** The most addresses shown in the command. One is enough as long as it answers. */
 const JOIN_ADDRESSES_SHOWN = 3;
 const PORTS_APART = 1000;
 const PORT_MAX = 65_535;
 
-/** What to type on the new machine. */
+/** The command to run on the new machine. */
 export function joinCommand(view: StatusResponse, address: string | undefined, staysObserver: boolean): string {
   const live = membersOf(view).filter((member) => member.live && member.paxosAddress !== address);
   const join = live.slice(0, JOIN_ADDRESSES_SHOWN).map((member) => member.paxosAddress);

@@ -41,7 +41,7 @@ export function configurationLine({ configuration, members, role }: StatusRespon
   return `configuration ${configuration.epoch} ${where}, ${settled}: voters ${list} (* breaks ties)`;
 }
 
-/** What a disk that takes no new values needs, by `Member.disk`. */
+/** The note and remedy for each value of `Member.disk`. */
 const DISK_NOTES: Readonly<Record<string, string>> = {
   full: "its disk is full: free space there",
   stalled: "its disk does not answer: check the hardware, then start that server again",

@@ -1,8 +1,8 @@
-/** What the removal of a member would mean, for people who think about it. Whether the cluster can bear it is the coordinator's to say. */
+/** Describes the consequences of removing a member. The coordinator decides whether the removal is allowed. */
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
 import { spareOf } from "./health.js";
 
-/** Sentences, the weightiest first. `view`: what the coordinator said. */
+/** Sentences, the most important first. `view`: what the coordinator said. */
 export function removalLines(
   view: StatusResponse,
   { replicaId, paxosAddress, kind }: Pick<Member, "replicaId" | "paxosAddress" | "kind">,

@@ -1,6 +1,6 @@
 /**
- * What a person reads first, on the web page and in `synod status`: what is wrong, what clients notice, what to do, and whether it is urgent.
- * It must never ask a server, nor advise what can lose writes: a forced recovery is told of apart.
+ * The verdict shown first on the web page and in `synod status`: what is wrong, what clients notice, what to do, and whether it is urgent.
+ * It must never ask a server, nor advise what can lose writes: a forced recovery is mentioned separately.
  */
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
 import type { ServerRow } from "./gather.js";
@@ -8,15 +8,15 @@ import { DIFFERENT_DATA, type Health, spareOf } from "./health.js";
 import { membersOf } from "./members.js";
 
 export type Verdict = {
-  /** What is wrong, in a sentence or two. */
+  /** The problem, in a sentence or two. */
   readonly headline: string;
   readonly clients: string;
-  /** What is sure of the data, and how many servers more may fail. */
+  /** The state of the data, and how many more servers may fail. */
   readonly data: string;
-  /** What to do; empty where there is nothing. */
+  /** The action to take; empty if none is needed. */
   readonly remedy: string;
   readonly urgency: "none" | "later" | "now";
-  /** What to read where the remedy is out of reach; mostly empty. */
+  /** Further reading if the remedy is not possible; usually empty. */
   readonly otherwise: string;
 };
 
