@@ -1,11 +1,11 @@
 /** One server of Synod and one of etcd, both new and alone, on this machine. */
-import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { Cluster } from "../support/cluster.js";
-import { freePorts, startProgram } from "../support/processes.js";
+import { freePorts } from "../support/processes.js";
+import { EtcdProcess, LACKS_ETCD } from "./etcd-process.js";
 
 /** Whether an etcd can be started here. */
-export const HAS_ETCD = spawnSync("etcd", ["--version"]).status === 0;
+export const HAS_ETCD = LACKS_ETCD === false;
 
 export type Systems = { readonly cluster: Cluster; readonly ports: readonly [synod: number, etcd: number] };
 
@@ -13,14 +13,9 @@ export type Systems = { readonly cluster: Cluster; readonly ports: readonly [syn
 export async function withBothSystems(body: (systems: Systems) => Promise<void>): Promise<void> {
   const cluster = await Cluster.create({ size: 1 });
   const [client = 0, peer = 0] = await freePorts(2);
-  const urls = (port: number): string => `http://127.0.0.1:${port}`;
-  const etcd = startProgram("etcd", [
-    ...["--data-dir", join(cluster.folder, "etcd"), "--log-level", "error"],
-    ...["--listen-client-urls", urls(client), "--advertise-client-urls", urls(client)],
-    ...["--listen-peer-urls", urls(peer), "--initial-advertise-peer-urls", urls(peer), "--initial-cluster", `default=${urls(peer)}`],
-  ]);
-  etcd.stdout.resume();
-  etcd.stderr.resume();
+  const dataDir = join(cluster.folder, "etcd");
+  const etcd = new EtcdProcess({ index: 0, clientAddress: `127.0.0.1:${client}`, peerAddresses: [`127.0.0.1:${peer}`], dataDir });
+  etcd.start();
   try {
     cluster.start();
     await cluster.awaitCoordinator();
@@ -30,7 +25,7 @@ export async function withBothSystems(body: (systems: Systems) => Promise<void>)
     cluster.showLogs();
     throw error;
   } finally {
-    etcd.kill("SIGKILL");
+    await etcd.kill();
     await cluster.close();
   }
 }
