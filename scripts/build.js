@@ -34,7 +34,7 @@ export async function buildCommand() {
 
 /** Makes dist/client, the module `synod/client`. */
 export async function buildClient() {
-  await build({ ...COMMON, entryPoints: ["src/client/index.ts"], outdir: "dist/client", bundle: true, packages: "external" });
+  await build({ ...COMMON, entryPoints: ["packages/client/src/index.ts"], outdir: "dist/client", bundle: true, packages: "external" });
 }
 
 /** Makes dist/console, the web page: a few static files, which a server sends as they are. */
@@ -107,6 +107,6 @@ function licencesOf({ inputs }) {
 if (argv[1] !== undefined && pathToFileURL(argv[1]).href === import.meta.url) {
   await Promise.all([buildCommand(), buildClient(), buildConsole()]);
   const compiler = join(root, "node_modules", "typescript", "bin", "tsc");
-  const { status } = spawnSync(process.execPath, [compiler, "-b", "src/client"], { cwd: root, stdio: "inherit" });
+  const { status } = spawnSync(process.execPath, [compiler, "-b", "packages/client"], { cwd: root, stdio: "inherit" });
   process.exitCode = status ?? 1;
 }

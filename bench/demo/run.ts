@@ -2,15 +2,18 @@
  * The experiment of `npm run demo`: five real servers, a steady rate of writes through all of them, `kill -9` of the coordinator in
  * the middle, and its return. It records every write and must never leave a server or a file behind.
  */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { Caller } from "../../packages/client/src/calls/caller.js";
+import { StoreClient } from "../../packages/client/src/client.js";
+import { AdminClient } from "../../src/cli/admin-client.js";
 import { waitForAgreement } from "../../src/cli/up/agreement.js";
 import { Cluster } from "../../src/cli/up/cluster.js";
 import { planUp, type UpPlan } from "../../src/cli/up/plan.js";
 import { checkPortsFree } from "../../src/cli/up/ports.js";
-import { SynodClient } from "../../src/client/client.js";
 import type { Run, Write } from "./summary.js";
 
 /** The course of the experiment. Milliseconds from the first recorded write. */
@@ -60,12 +63,12 @@ async function planOnFreePorts(dataDir: string): Promise<UpPlan> {
 async function observe(cluster: Cluster, tell: Teller, signal: AbortSignal): Promise<Run> {
   const endpoints = cluster.plan.servers.map((server) => server.clientAddress);
   // One client for each server: it asks the others only when its own does not answer.
-  const clientOf = (index: number): SynodClient =>
-    new SynodClient({ endpoints: [...endpoints.slice(index), ...endpoints.slice(0, index)] });
+  const clientOf = (index: number): StoreClient => new StoreClient(new Caller([...endpoints.slice(index), ...endpoints.slice(0, index)]));
+  using admin = new AdminClient({ endpoints });
   const clients = endpoints.map((_, index) => clientOf(index));
   const spare = clientOf(0);
   try {
-    const first = await coordinatorOf(cluster, spare, signal);
+    const first = await coordinatorOf(cluster, admin, signal);
     const writes = new Writes(endpoints);
     tell(`writing ${1000 / WRITE_EVERY_MS} times a second through all of them`);
     await writes.send(clients, WARM_UP_MS, signal);
@@ -77,7 +80,7 @@ async function observe(cluster: Cluster, tell: Teller, signal: AbortSignal): Pro
     tell(`starting server ${first} again`);
     cluster.start(first);
     const comeBack = async (): Promise<number> => {
-      await coordinatorOf(cluster, spare, signal);
+      await coordinatorOf(cluster, admin, signal);
       const client = clientOf(first - 1);
       await client.put("connected", "");
       clients.splice(first - 1, 1, client);
@@ -85,7 +88,7 @@ async function observe(cluster: Cluster, tell: Teller, signal: AbortSignal): Pro
     };
     const [returnedAtMs] = await Promise.all([comeBack(), writes.send(clients, END_AT_MS, signal)]);
     const recorded = await writes.all();
-    const second = await coordinatorOf(cluster, spare, signal);
+    const second = await coordinatorOf(cluster, admin, signal);
     const lost = await writes.countLost(spare);
     return {
       writes: recorded,
@@ -99,13 +102,13 @@ async function observe(cluster: Cluster, tell: Teller, signal: AbortSignal): Pro
     };
   } finally {
     for (const client of [...clients, spare]) {
-      client.close();
+      await client.close();
     }
   }
 }
 
 /** The number of the server that coordinates, once all that run agree on it. */
-async function coordinatorOf(cluster: Cluster, client: SynodClient, signal: AbortSignal): Promise<number> {
+async function coordinatorOf(cluster: Cluster, client: AdminClient, signal: AbortSignal): Promise<number> {
   const running = (): readonly string[] => cluster.running.map((server) => server.planned.clientAddress);
   const { coordinator } = await waitForAgreement(client, running, { timeoutMs: AGREE_MS_MAX, signal });
   const planned = cluster.plan.servers.find((server) => server.paxosAddress === coordinator);
@@ -140,7 +143,7 @@ class Writes {
   }
 
   /** Sends what is due before `untilMs`, to each of `clients` in turn. */
-  async send(clients: readonly SynodClient[], untilMs: number, signal: AbortSignal): Promise<void> {
+  async send(clients: readonly StoreClient[], untilMs: number, signal: AbortSignal): Promise<void> {
     for (; this.count * WRITE_EVERY_MS < untilMs; this.count++) {
       const client = clients[this.count % clients.length];
       await delay(Math.max(0, this.count * WRITE_EVERY_MS - this.now()), undefined, { signal });
@@ -156,7 +159,7 @@ class Writes {
   }
 
   /** How many acknowledged writes are not in the store. */
-  async countLost(client: SynodClient): Promise<number> {
+  async countLost(client: StoreClient): Promise<number> {
     let lost = 0;
     for (const [key, sent] of this.sent) {
       const { isDone } = await sent;
@@ -165,12 +168,12 @@ class Writes {
     return lost;
   }
 
-  private async record(client: SynodClient, key: string): Promise<Write> {
+  private async record(client: StoreClient, key: string): Promise<Write> {
     const startedMs = this.now();
     const isDone = await client.put(key, key).then(
       () => true,
       () => false,
     );
-    return { startedMs, tookMs: this.now() - startedMs, server: this.endpoints.indexOf(client.endpoint) + 1, isDone };
+    return { startedMs, tookMs: this.now() - startedMs, server: this.endpoints.indexOf(client.core.caller.endpoint) + 1, isDone };
   }
 }

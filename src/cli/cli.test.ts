@@ -10,7 +10,13 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { ServerCredentials, status } from "@grpc/grpc-js";
-import { type FakeBehaviour, FakeFailure, type FakeServer, freePort, startFakeServer } from "../client/testing/fake-server.js";
+import {
+  type FakeBehaviour,
+  FakeFailure,
+  type FakeServer,
+  freePort,
+  startFakeServer,
+} from "../../packages/client/src/testing/fake-server.js";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const LAUNCHER = join(ROOT, "bin", "synod");

@@ -4,10 +4,11 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import type { TlsOptions } from "../../packages/client/src/api.js";
+import { DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS } from "../../packages/client/src/calls/settings.js";
 import { asksForTls, parseAddress } from "../base/address.js";
 import { parseDuration } from "../base/quantities.js";
-import { DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS, SynodClient } from "../client/client.js";
-import type { TlsOptions } from "../client/tls-options.js";
+import { AdminClient } from "./admin-client.js";
 import { clientTls } from "./client-tls.js";
 import { badArgument } from "./errors.js";
 import { type Environment, type Flags, textFlag, variable } from "./flags.js";
@@ -65,8 +66,8 @@ export function operatorOptions(flags: Flags, environment: Environment): ClientO
 }
 
 /** The client that `options` describe. */
-export function makeClient(options: ClientOptions): SynodClient {
-  return new SynodClient(options);
+export function makeClient(options: ClientOptions): AdminClient {
+  return new AdminClient(options);
 }
 
 /** All servers of the cluster that `synod up` runs here: one of them may be dead. */

@@ -1,6 +1,6 @@
 /** The certificates of a client command, under the names of etcdctl: flags, then ETCDCTL_* variables. SYNOD_CERT and SYNOD_KEY are those of a server. */
 import { readFileSync } from "node:fs";
-import type { TlsOptions } from "../client/tls-options.js";
+import type { TlsOptions } from "../../packages/client/src/api.js";
 import { badArgument } from "./errors.js";
 import { type Environment, type Flags, isSet, textFlag, variable } from "./flags.js";
 

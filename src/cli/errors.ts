@@ -3,7 +3,7 @@
  * It must never print a stack to a person who made a mistake, and never hide one of a bug.
  */
 
-import { StoreError } from "../client/error.js";
+import { StoreError } from "../../packages/client/src/error.js";
 import { SettingError } from "../main/config/raw-settings.js";
 import { asTyped } from "./as-typed.js";
 
@@ -103,13 +103,20 @@ function storeExitCode(error: StoreError): number {
   switch (error.code) {
     case "connection":
       return EXIT.badConnection;
+    case "compacted":
+    case "too-large":
+    case "bad-value":
     case "invalid-argument":
       return EXIT.invalidInput;
+    case "unauthenticated":
+    case "permission-denied":
+    case "lost":
     case "refused":
     case "session-expired":
     case "unavailable":
-    case "resource-exhausted":
-    case "unimplemented":
+    case "no-space":
+    case "busy":
+    case "unsupported":
     case "internal":
       return EXIT.serverError;
     case "cancelled":
@@ -150,13 +157,16 @@ function storeHint(error: StoreError): string | undefined {
     return known[1];
   }
   switch (error.code) {
+    case "unauthenticated":
+    case "permission-denied":
+    case "lost":
     case "refused":
       if (/--(cacert|cert|secret-file)\b/.test(error.message)) {
         return undefined; // the server has said it
       }
       return "synod member list\nshows the members; do what the message says, then repeat the command";
     case "connection":
-      return /^(127\.|\[::1\])/.test(error.endpoint)
+      return /^(127\.|\[::1\])/.test(error.endpoint ?? "")
         ? "synod up\nstarts a cluster on this machine; a running one is named by --endpoints HOST:PORT"
         : "the address of a running server: --endpoints HOST:PORT";
     case "unavailable":
@@ -165,12 +175,16 @@ function storeHint(error: StoreError): string | undefined {
         : "synod status\nshows which servers are missing; start them, then repeat the command";
     case "timeout":
       return "synod status\nshows which servers answer; to wait longer, add --command-timeout 30s";
+    case "compacted":
+    case "too-large":
+    case "bad-value":
     case "invalid-argument":
       if (/^tls\b/.test(error.message)) {
         return "--cacert, --cert and --key with files in PEM form that belong together";
       }
       return "a smaller or corrected key or value\nsynod config show lists the limits";
-    case "resource-exhausted":
+    case "no-space":
+    case "busy":
       if (FULL_DISKS.test(error.message)) {
         return "synod status\nshows how much is free; free space on the disks that are named, then repeat the command";
       }
@@ -181,7 +195,7 @@ function storeHint(error: StoreError): string | undefined {
       return "synod get KEY\nshows whether the write was applied; repeat it if not";
     case "cancelled":
       return "the same command again";
-    case "unimplemented":
+    case "unsupported":
       return "--endpoints with the address for clients (my_addr)";
     case "internal":
       return "synod status, and the log of that server";

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { freePort } from "../client/testing/fake-server.js";
+import { freePort } from "../../packages/client/src/testing/fake-server.js";
 
 const LAUNCHER = fileURLToPath(new URL("../../../bin/synod", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "synod-servers-"));

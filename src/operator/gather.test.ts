@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
-import { SynodClient } from "../client/client.js";
-import { FakeFailure, freePort, startFakeServer } from "../client/testing/fake-server.js";
+import { FakeFailure, freePort, startFakeServer } from "../../packages/client/src/testing/fake-server.js";
+import { AdminClient } from "../cli/admin-client.js";
 import { gatherStatus } from "./gather.js";
 import { judge } from "./health.js";
 import { answer, type Init, paxos } from "./testing/answers.js";
@@ -29,7 +29,7 @@ test("one endpoint finds all servers; those that do not answer are rows; nobody 
   members.push({ replicaId: 2n, paxosAddress: paxos(2), clientAddress: two.endpoint });
   members.push({ replicaId: 3n, paxosAddress: paxos(3), clientAddress: `127.0.0.1:${gone}` });
   members.push({ replicaId: 4n, paxosAddress: paxos(4), clientAddress: "" });
-  const client = new SynodClient({ endpoints: [one.endpoint] });
+  const client = new AdminClient({ endpoints: [one.endpoint] });
   cleanups.push(() => {
     client.close();
     one.kill();
@@ -56,7 +56,7 @@ test("a server that is not a member and gone is missed by nobody; one that knock
     { replicaId: 0n, paxosAddress: paxos(8), clientAddress: "", kind: "other", live: true },
   ];
   const fake = await startFakeServer({ status: () => answer(1, { members, voters: [] }) });
-  const client = new SynodClient({ endpoints: [fake.endpoint] });
+  const client = new AdminClient({ endpoints: [fake.endpoint] });
   cleanups.push(() => {
     client.close();
     fake.kill();
@@ -72,7 +72,7 @@ const UNHEARD: Init["members"] = [2, 3].map((id) => ({ replicaId: BigInt(id), pa
 
 test("a server is counted once where the one that answers does not know its client address", async () => {
   const fake = await startFakeServer({ status: () => answer(1, { members: UNHEARD }) });
-  const client = new SynodClient({ endpoints: [fake.endpoint] });
+  const client = new AdminClient({ endpoints: [fake.endpoint] });
   cleanups.push(() => {
     client.close();
     fake.kill();
@@ -102,7 +102,7 @@ test("a server is counted once where the one that answers does not know its clie
 
 test("whose endpoint it is: a caller that knows spares the guess", async () => {
   const fake = await startFakeServer({ status: () => answer(1, { members: UNHEARD }) });
-  const client = new SynodClient({ endpoints: [fake.endpoint] });
+  const client = new AdminClient({ endpoints: [fake.endpoint] });
   cleanups.push(() => {
     client.close();
     fake.kill();
@@ -123,7 +123,7 @@ test("whose endpoint it is: a caller that knows spares the guess", async () => {
 
 test("an endpoint that is nobody's is a row where every member is known", async () => {
   const fake = await startFakeServer({ status: () => answer(1, { members: [], voters: [] }) });
-  const client = new SynodClient({ endpoints: [fake.endpoint] });
+  const client = new AdminClient({ endpoints: [fake.endpoint] });
   cleanups.push(() => {
     client.close();
     fake.kill();
@@ -139,7 +139,7 @@ test("a server given under an address that others do not announce is one row", a
   const fake = await startFakeServer({
     status: () => answer(1, { members: [{ replicaId: 1n, paxosAddress: paxos(1), clientAddress: "10.9.9.9:8000" }], voters: [] }),
   });
-  const client = new SynodClient({ endpoints: [fake.endpoint] });
+  const client = new AdminClient({ endpoints: [fake.endpoint] });
   cleanups.push(() => {
     client.close();
     fake.kill();
@@ -153,7 +153,7 @@ test("why a server does not answer is told as it says that", async () => {
       throw new FakeFailure(status.DEADLINE_EXCEEDED, "synod status took too long");
     },
   });
-  const client = new SynodClient({ endpoints: [fake.endpoint] });
+  const client = new AdminClient({ endpoints: [fake.endpoint] });
   cleanups.push(() => {
     client.close();
     fake.kill();
@@ -175,7 +175,7 @@ test("a caller whom every server turned away is told so, and one that got an ans
     },
   });
   const open = await startFakeServer({ status: () => answer(1, { members: [], voters: [] }) });
-  const client = new SynodClient({ endpoints: [refusing.endpoint] });
+  const client = new AdminClient({ endpoints: [refusing.endpoint] });
   cleanups.push(() => {
     client.close();
     refusing.kill();

@@ -61,7 +61,7 @@ async function ask(client: Asker, endpoint: string, known: Known, refusals: Erro
     const status = await client.status({ endpoint });
     return { endpoint, paxosAddress: status.paxosAddress, replicaId: Number(status.replicaId), status, error: undefined };
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "refused") {
+    if (error instanceof Error && "code" in error && (error.code === "unauthenticated" || error.code === "permission-denied")) {
       refusals.push(error);
     }
     return { endpoint, ...known, status: undefined, error: error instanceof Error ? error.message : String(error) };

@@ -3,8 +3,9 @@
  * failure: the cluster could not bear the change. A change whose fate is not known is asked for again until it is.
  */
 import assert from "node:assert/strict";
-import { StoreError, type SynodClient } from "../../src/client/index.js";
+import { StoreError } from "../../packages/client/src/error.js";
 import type { Cluster } from "../support/cluster.js";
+import type { NativeClient } from "../support/native-client.js";
 import { SECRET } from "../support/processes.js";
 import type { ServerProcess } from "../support/server-process.js";
 import { pause, until } from "../support/wait.js";
@@ -21,7 +22,7 @@ type Answer = "done" | "refused" | "open";
 
 export class Operators {
   private readonly cluster: Cluster;
-  private readonly client: SynodClient;
+  private readonly client: NativeClient;
   private readonly tell: (text: string) => void;
 
   constructor(cluster: Cluster, tell: (text: string) => void) {

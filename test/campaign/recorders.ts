@@ -5,10 +5,11 @@
  * It must leave out nothing that may have happened.
  */
 import assert from "node:assert/strict";
+import { StoreError } from "../../packages/client/src/error.js";
 import { nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
-import { StoreError, type SynodClient } from "../../src/client/index.js";
 import type { Input, Operation, Output } from "../../src/linearizability/operation.js";
 import type { Cluster } from "../support/cluster.js";
+import type { NativeClient } from "../support/native-client.js";
 import { eachOf, pause, until } from "../support/wait.js";
 
 const TIMEOUT_MS = 3000;
@@ -42,7 +43,7 @@ export class Recorders {
   private readonly options: RecordersOptions;
   private readonly cluster: Cluster;
   /** One for each server. */
-  private readonly readers: readonly SynodClient[];
+  private readonly readers: readonly NativeClient[];
   private readonly began = process.hrtime.bigint();
   private readonly work: Promise<unknown>;
   /** In the order in which they ended; times are microseconds of this process's monotonic clock since the recorders began. */
@@ -87,7 +88,7 @@ export class Recorders {
     return { number, operations, last };
   }
 
-  private async readBack(client: SynodClient, server: number, key: string, operations: Operation[]): Promise<Operation | null> {
+  private async readBack(client: NativeClient, server: number, key: string, operations: Operation[]): Promise<Operation | null> {
     const operation = await this.ask(client, { client: this.options.clients + server, key, input: { op: "get" } });
     operations.push(operation);
     return operation.outcome === "ok" ? operation : null;
@@ -97,7 +98,7 @@ export class Recorders {
    * Some clients keep to one server, whatever becomes of it, and so see what one that is cut off says; their writes are asked once. The
    * others go on to the next server, and ask the same write there in the same session.
    */
-  private clientNumber(number: number): SynodClient {
+  private clientNumber(number: number): NativeClient {
     const { endpoints } = this.cluster;
     const first = number % endpoints.length;
     const isFaithful = Math.floor(number / endpoints.length) % 2 === 1;
@@ -135,7 +136,7 @@ export class Recorders {
     }
   }
 
-  private async ask(client: SynodClient, asked: Pick<Operation, "client" | "key" | "input">): Promise<Operation> {
+  private async ask(client: NativeClient, asked: Pick<Operation, "client" | "key" | "input">): Promise<Operation> {
     const start = this.now();
     const [outcome, output] = await perform(client, asked.key, asked.input);
     const kind = `${asked.input.op} ${outcome}${output?.swapped === false ? ", another value" : ""}`;
@@ -181,7 +182,7 @@ function valueAfter({ input, output }: Operation): string | null {
   return input.op === "put" || (input.op === "cas" && output?.swapped === true) ? input.value : (output?.value ?? null);
 }
 
-async function perform(client: SynodClient, key: string, input: Input): Promise<readonly [Operation["outcome"], Output | null]> {
+async function perform(client: NativeClient, key: string, input: Input): Promise<readonly [Operation["outcome"], Output | null]> {
   try {
     switch (input.op) {
       case "get":

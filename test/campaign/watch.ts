@@ -2,7 +2,7 @@
  * Looks at every server several times a second and remembers who coordinated and who voted. What came and went between two looks is
  * missed, so its counts of elections are the least that happened; changes of the configuration have numbers.
  */
-import type { StatusResponse } from "../../src/client/index.js";
+import type { StatusResponse } from "../../src/gen/admin_pb.js";
 import type { Cluster } from "../support/cluster.js";
 import type { ServerProcess } from "../support/server-process.js";
 import { pause } from "../support/wait.js";

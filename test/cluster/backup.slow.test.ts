@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { SynodClient } from "../../src/client/index.js";
 import { withCluster } from "../support/cluster.js";
+import { NativeClient } from "../support/native-client.js";
 import { ending, freePorts, startSynod, synod } from "../support/processes.js";
 import { until } from "../support/wait.js";
 
@@ -74,7 +74,7 @@ test("backup under load, verify, restore, join", async (t) => {
           `${to}-2.log`,
         ),
       ];
-      const restored = new SynodClient({ endpoints: [client2], timeoutMs: 15_000 });
+      const restored = new NativeClient({ endpoints: [client2], timeoutMs: 15_000 });
       try {
         const status = await until(
           "the second server votes",

@@ -6,8 +6,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StoreError, type SynodClient } from "../../src/client/index.js";
+import { StoreError } from "../../packages/client/src/error.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
+import type { NativeClient } from "../support/native-client.js";
 import { PipedPrompt } from "../support/prompt.js";
 import { pause, until } from "../support/wait.js";
 
@@ -26,7 +27,7 @@ class Writers {
   readonly swaps = new Map<string, number>();
   readonly puts = new Map<string, string>();
   private readonly work: Promise<unknown>;
-  private readonly clients: readonly SynodClient[];
+  private readonly clients: readonly NativeClient[];
   private stopping = false;
   private failed = false;
 
@@ -67,7 +68,7 @@ class Writers {
     await this.work;
   }
 
-  private async write(client: SynodClient, at: number): Promise<void> {
+  private async write(client: NativeClient, at: number): Promise<void> {
     for (let n = 0; !this.stopping; n++) {
       await client.put(`unique-${at}-${n}`, `${at}.${n}`);
       this.puts.set(`unique-${at}-${n}`, `${at}.${n}`);

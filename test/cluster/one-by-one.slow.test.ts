@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StoreError } from "../../src/client/index.js";
+import { StoreError } from "../../packages/client/src/error.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import type { Load } from "../support/load.js";
 import type { ServerProcess } from "../support/server-process.js";

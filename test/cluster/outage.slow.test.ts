@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StoreError } from "../../src/client/index.js";
+import { StoreError } from "../../packages/client/src/error.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { RawChannel } from "../support/grpc-call.js";
 import { synod } from "../support/processes.js";

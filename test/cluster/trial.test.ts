@@ -10,7 +10,7 @@ import { utf8Encode } from "../../src/base/utf8.js";
 import { SLOW_DISK_MS } from "../../src/cli/up/faults.js";
 import { processToken } from "../../src/cli/up/processes.js";
 import { KEY_PREFIX } from "../../src/cli/up/trial/writer.js";
-import type { StatusResponse } from "../../src/client/index.js";
+import type { StatusResponse } from "../../src/gen/admin_pb.js";
 import { KV } from "../../src/gen/etcd/rpc_pb.js";
 import { type ProgressResponse, Trial } from "../../src/gen/trial_pb.js";
 import { synod } from "../support/processes.js";

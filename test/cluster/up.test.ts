@@ -7,7 +7,8 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { type StatusResponse, SynodClient } from "../../src/client/index.js";
+import type { StatusResponse } from "../../src/gen/admin_pb.js";
+import { NativeClient } from "../support/native-client.js";
 import { ending, freePorts, spawnSynod, synod } from "../support/processes.js";
 import { until, within } from "../support/wait.js";
 
@@ -30,7 +31,7 @@ function up(args: readonly string[]): Up {
 }
 
 /** Waits until each of `endpoints` follows one coordinator. */
-function agreed(client: SynodClient): Promise<readonly StatusResponse[]> {
+function agreed(client: NativeClient): Promise<readonly StatusResponse[]> {
   return until("the servers of synod up to agree", async () => {
     const statuses = await Promise.all(client.endpoints.map((endpoint) => client.status({ endpoint, timeoutMs: 1000 })));
     return statuses.every((status) => status.coordinator !== "" && status.blocked === "") ? statuses : null;
@@ -43,7 +44,7 @@ test("synod up and synod down, without a terminal", async () => {
   const paxosPort = port + 3;
   const flags = ["--data-dir", dataDir, "--port", String(port), "--paxos-port", String(paxosPort)];
   const endpoints = [0, 1, 2].map((i) => `127.0.0.1:${port + i}`);
-  const client = new SynodClient({ endpoints, timeoutMs: 10_000 });
+  const client = new NativeClient({ endpoints, timeoutMs: 10_000 });
   const started: Up[] = [];
   try {
     const first = up(["3", ...flags]);

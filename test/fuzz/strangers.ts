@@ -6,7 +6,7 @@ import { type Duplex, finished } from "node:stream";
 import { fromBinary } from "@bufbuild/protobuf";
 import { splitAddress } from "../../src/base/address.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { StatusResponse } from "../../src/client/index.js";
+import type { StatusResponse } from "../../src/gen/admin_pb.js";
 import { RegisterSessionResponseSchema } from "../../src/gen/keyvaluestore_pb.js";
 import { secretOf } from "../../src/grpc/secret.js";
 import { openSocket, type Security } from "../../src/grpc/tls-client.js";

@@ -7,8 +7,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { type StatusResponse, SynodClient, type SynodClientOptions } from "../../src/client/index.js";
+import type { StatusResponse } from "../../src/gen/admin_pb.js";
 import { Load, type LoadOptions } from "./load.js";
+import { NativeClient, type NativeOptions } from "./native-client.js";
 import { freePorts } from "./processes.js";
 import { ServerProcess, type Settings } from "./server-process.js";
 import { Hopeless, until } from "./wait.js";
@@ -39,7 +40,7 @@ export type ClusterOptions = {
   /** Whether `withCluster` starts the servers and waits for a coordinator; true by default. */
   readonly starts?: boolean;
   /** What the servers want of a client that asks for their status; nothing by default. */
-  readonly observer?: Partial<SynodClientOptions>;
+  readonly observer?: Partial<NativeOptions>;
   /** By default all servers share the loopback interface. */
   readonly machines?: Machines;
   /** The most files that each server may have open; by default what this process may. */
@@ -52,8 +53,8 @@ export class Cluster {
   readonly folder: string;
   readonly servers: readonly ServerProcess[];
   private readonly founders: number;
-  private readonly observer: SynodClient;
-  private readonly clients: SynodClient[] = [];
+  private readonly observer: NativeClient;
+  private readonly clients: NativeClient[] = [];
   private readonly loads: Load[] = [];
 
   private constructor(folder: string, addresses: readonly string[], options: ClusterOptions) {
@@ -62,7 +63,7 @@ export class Cluster {
     this.founders = founders;
     const clientAddresses = addresses.slice(0, size);
     const paxosAddresses = addresses.slice(size);
-    this.observer = new SynodClient({ endpoints: clientAddresses, ...options.observer });
+    this.observer = new NativeClient({ endpoints: clientAddresses, ...options.observer });
     const founding = paxosAddresses.slice(0, founders);
     this.servers = clientAddresses.map((clientAddress, index) => {
       return new ServerProcess({
@@ -108,14 +109,14 @@ export class Cluster {
   }
 
   /** A client that is closed with the cluster; of all servers by default. */
-  client(options: Partial<SynodClientOptions> = {}): SynodClient {
-    const client = new SynodClient({ endpoints: this.endpoints, timeoutMs: 15_000, ...options });
+  client(options: Partial<NativeOptions> = {}): NativeClient {
+    const client = new NativeClient({ endpoints: this.endpoints, timeoutMs: 15_000, ...options });
     this.clients.push(client);
     return client;
   }
 
   /** A client of server `index` alone. */
-  clientOf(index: number, options: Partial<SynodClientOptions> = {}): SynodClient {
+  clientOf(index: number, options: Partial<NativeOptions> = {}): NativeClient {
     return this.client({ endpoints: [this.server(index).clientAddress], ...options });
   }
 

@@ -3,7 +3,8 @@
  * of every write whether it was acknowledged, may have happened, or did not; afterwards the store must agree.
  */
 import assert from "node:assert/strict";
-import { StoreError, SynodClient } from "../../src/client/index.js";
+import { StoreError } from "../../packages/client/src/error.js";
+import { NativeClient } from "./native-client.js";
 import { eachOf, pause, until } from "./wait.js";
 
 /** Between a failed write and the next: nobody needs a client that spins. */
@@ -40,7 +41,7 @@ export class Load {
   /** Writes that did not happen, with the error of each. */
   readonly refused = new Map<string, StoreError>();
   private readonly options: LoadOptions;
-  private readonly clients: SynodClient[] = [];
+  private readonly clients: NativeClient[] = [];
   private stopping = false;
   private work: Promise<unknown> = Promise.resolve();
 
@@ -51,7 +52,7 @@ export class Load {
     this.work = Promise.all(
       Array.from({ length: writers }, (_, writer) => {
         const first = writer % endpoints.length;
-        const client = new SynodClient({ endpoints: [...endpoints.slice(first), ...endpoints.slice(0, first)] });
+        const client = new NativeClient({ endpoints: [...endpoints.slice(first), ...endpoints.slice(0, first)] });
         this.clients.push(client);
         return this.write(client, writer);
       }),
@@ -74,7 +75,7 @@ export class Load {
   }
 
   /** `verifyContents`, and the store's revision rose by `applied`, which counts each write that is there exactly once. */
-  async verify(client: SynodClient, applied: bigint): Promise<void> {
+  async verify(client: NativeClient, applied: bigint): Promise<void> {
     const present = await this.verifyContents(client);
     assert.equal(
       applied,
@@ -87,7 +88,7 @@ export class Load {
    * Every acknowledged write is in the store, every refused one is not, and the others are there whole or not at all. Returns how many
    * are there; each has a key of its own, so each took one revision.
    */
-  async verifyContents(client: SynodClient): Promise<number> {
+  async verifyContents(client: NativeClient): Promise<number> {
     const { lost, others, present } = await this.compareContents(client);
     assert.deepEqual(lost, [], `load ${this.options.name}: acknowledged writes are lost`);
     assert.deepEqual(others, [], `load ${this.options.name}`);
@@ -95,7 +96,7 @@ export class Load {
   }
 
   /** What `verifyContents` asserts, as a value. */
-  async compareContents(client: SynodClient): Promise<Discrepancies> {
+  async compareContents(client: NativeClient): Promise<Discrepancies> {
     const lost: string[] = [];
     const others: string[] = [];
     let present = this.acknowledged.size;
@@ -119,7 +120,7 @@ export class Load {
     return { lost, others, present };
   }
 
-  private async write(client: SynodClient, writer: number): Promise<void> {
+  private async write(client: NativeClient, writer: number): Promise<void> {
     for (let n = 0; !this.stopping; n++) {
       const key = `${this.options.name}-${writer}-${n}`;
       const value = `value of ${key}`;

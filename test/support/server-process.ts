@@ -1,7 +1,8 @@
 /** One server as a test sees it: its addresses, folder, log and, while it runs, its process. Started by the command line a user types. */
 import type { ChildProcess } from "node:child_process";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
-import type { StatusResponse, SynodClient } from "../../src/client/index.js";
+import type { StatusResponse } from "../../src/gen/admin_pb.js";
+import type { NativeClient } from "./native-client.js";
 import { type Elsewhere, type Ending, ending, startSynod } from "./processes.js";
 import { within } from "./wait.js";
 
@@ -22,7 +23,7 @@ export type ServerOptions = {
   /** Whom a server with an empty disk asks to let it join; empty for one that founds. */
   readonly join: readonly string[];
   readonly settings: Settings;
-  readonly client: SynodClient;
+  readonly client: NativeClient;
   /** Where it runs, if not here. */
   readonly elsewhere?: Elsewhere;
 };

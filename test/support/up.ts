@@ -1,11 +1,13 @@
 /** A cluster as people start it on their own machine, by `synod up`, and calls with its secret. It must leave no process behind. */
+
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { Connection } from "../../src/client/connection.js";
-import { StoreError, SynodClient } from "../../src/client/index.js";
-import { securityOf } from "../../src/client/security.js";
+import { Caller } from "../../packages/client/src/calls/caller.js";
+import { StoreError } from "../../packages/client/src/error.js";
+import { methodOf } from "../../src/cli/admin-client.js";
+import { NativeClient } from "./native-client.js";
 import { ending, freePorts, SECRET, spawnSynod } from "./processes.js";
 import { until, within } from "./wait.js";
 
@@ -19,14 +21,15 @@ export class Up {
   /** Its working directory, removed in the end. */
   readonly folder: string;
   /** The one that answered last comes first. */
-  private readonly connections: Connection[];
+  private readonly order: string[];
+  private readonly caller: Caller;
   private said = "";
 
   private constructor(folder: string, endpoints: readonly string[], args: readonly string[]) {
     this.folder = folder;
     this.endpoints = endpoints;
-    const security = securityOf({ endpoints, secret: SECRET });
-    this.connections = endpoints.map((endpoint) => new Connection(endpoint, typeof security === "string" ? undefined : security));
+    this.order = [...endpoints];
+    this.caller = new Caller(endpoints, { secret: SECRET, timeoutMs: CALL_MS, dialTimeoutMs: CALL_MS });
     this.child = spawnSynod(["up", ...args], { cwd: folder });
     this.child.stdin.end();
     for (const stream of [this.child.stdout, this.child.stderr]) {
@@ -69,8 +72,8 @@ export class Up {
     return new Map(servers.map(({ number, pid }) => [number, pid]));
   }
 
-  client(): SynodClient {
-    return new SynodClient({ endpoints: this.endpoints });
+  client(): NativeClient {
+    return new NativeClient({ endpoints: this.endpoints });
   }
 
   /** One call with the secret, at the first server that answers and is not among `except`, numbers from 1. */
@@ -80,10 +83,10 @@ export class Up {
     except: readonly number[] = [],
   ): Promise<MessageShape<O>> {
     let last: unknown;
-    for (const connection of this.connections.filter(({ endpoint }) => !except.includes(this.endpoints.indexOf(endpoint) + 1))) {
+    for (const endpoint of this.order.filter((one) => !except.includes(this.endpoints.indexOf(one) + 1))) {
       try {
-        const answer = await connection.unary(method, request, { timeoutMs: CALL_MS, dialTimeoutMs: CALL_MS });
-        this.connections.sort((a, b) => Number(b === connection) - Number(a === connection));
+        const answer = await this.caller.at(endpoint, methodOf<I, O>(method), request);
+        this.order.sort((a, b) => Number(b === endpoint) - Number(a === endpoint));
         return answer;
       } catch (error) {
         last = error;
@@ -97,9 +100,7 @@ export class Up {
 
   /** Ends it as Ctrl-C does, and removes its data. */
   async stop(): Promise<void> {
-    for (const connection of this.connections) {
-      connection.close();
-    }
+    await this.caller.close();
     this.child.kill("SIGTERM");
     await within("synod up to end", ending(this.child));
     rmSync(this.folder, { recursive: true, force: true });

@@ -1,11 +1,13 @@
 /** `synod client`: the prompt on a terminal, the same commands from a pipe without one. */
-import { clientOptions, makeClient } from "../client-options.js";
+
+import { clientOptions } from "../client-options.js";
 import { badArgument, EXIT } from "../errors.js";
 import type { Flags } from "../flags.js";
 import { historyPath } from "../repl/history.js";
 import { Interpreter } from "../repl/interpreter.js";
 import { runPiped } from "../repl/piped.js";
 import { Prompt } from "../repl/prompt.js";
+import { openStore } from "../repl/store.js";
 import { runTour } from "../repl/tour.js";
 
 /** `synod client true` is understood too: a tour at the usual address. */
@@ -13,7 +15,7 @@ export async function runClient(address: string | undefined, tour: string | unde
   const isTourOnly = tour === undefined && (address === "true" || address === "false");
   const wantsTour = readTour(isTourOnly ? address : tour);
   const options = clientOptions(flags, process.env, isTourOnly ? undefined : address);
-  await using client = makeClient(options);
+  await using client = openStore(options);
   const interpreter = new Interpreter(client);
   const interrupted = new AbortController();
   let exitCode: number = EXIT.ok;

@@ -3,9 +3,10 @@
  * coordinator's to say; here it is asked for, waited for until it is settled, and told.
  */
 
-import type { MemberChange, StatusResponse } from "../../client/index.js";
+import type { StatusResponse } from "../../gen/admin_pb.js";
 import { joinCommand } from "../../operator/join-command.js";
 import { describeMember, membersOf, newestAt } from "../../operator/members.js";
+import type { MemberChange } from "../admin-client.js";
 import { asTyped } from "../as-typed.js";
 import { operatorOptions, parseTimeout } from "../client-options.js";
 import { CliError, EXIT } from "../errors.js";

@@ -2,9 +2,10 @@
  * `synod up`: several servers on this machine and a prompt to use and break them; without a terminal it runs until it is stopped.
  * It must never leave a server running when it ends, and never remove data.
  */
-import { SynodClient, type SynodClientOptions } from "../../client/client.js";
+
 import { webAddress } from "../../main/web-address.js";
 import { judge } from "../../operator/health.js";
+import { AdminClient, type AdminOptions } from "../admin-client.js";
 import { asTyped } from "../as-typed.js";
 import { dataDirFlag } from "../client-options.js";
 import { CliError, EXIT } from "../errors.js";
@@ -12,6 +13,7 @@ import type { Flags } from "../flags.js";
 import { historyPath } from "../repl/history.js";
 import { Interpreter } from "../repl/interpreter.js";
 import { Prompt } from "../repl/prompt.js";
+import { openStore } from "../repl/store.js";
 import { waitForAgreement } from "../up/agreement.js";
 import { Cluster, describeReady, describeReturn, describeServerEnding } from "../up/cluster.js";
 import { clusterCommands } from "../up/commands.js";
@@ -54,7 +56,6 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
     }
   });
   const options = { endpoints: plan.servers.map((server) => server.clientAddress), secret: secret.plainText ? undefined : secret.text };
-  using client = new SynodClient(options);
   const trial = new Trial(cluster, options);
   cluster.answer = trial.answer;
   let endedAlone = false;
@@ -64,7 +65,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
     const web = webAddress(`${secret.plainText ? "http" : "https"}://${options.endpoints[0]}`, secret.text);
     await reportAgreement(cluster, { ...options, web }, AbortSignal.any([stops.asked.signal, ended.signal]));
     if (!stops.asked.signal.aborted && !ended.signal.aborted) {
-      await serve(cluster, client, { trial, stops, ended: ended.signal, reports });
+      await serve(cluster, options, { trial, stops, ended: ended.signal, reports });
     }
     endedAlone = ended.signal.aborted && !stops.asked.signal.aborted;
   } finally {
@@ -88,14 +89,16 @@ type ServeContext = {
 };
 
 /** The prompt on a terminal; elsewhere waits to be stopped. */
-async function serve(cluster: Cluster, client: SynodClient, context: ServeContext): Promise<void> {
+async function serve(cluster: Cluster, options: AdminOptions, context: ServeContext): Promise<void> {
   const stop = AbortSignal.any([context.stops.asked.signal, ...(process.stdin.isTTY ? [] : [context.ended])]);
   if (!process.stdin.isTTY) {
     process.stdout.write("Running. Press Ctrl-C or send SIGTERM to stop.\n");
     await new Promise<void>((resolve) => stop.addEventListener("abort", () => resolve(), { once: true }));
     return;
   }
-  const interpreter = new Interpreter(client, clusterCommands(cluster, client, context.trial));
+  using admin = new AdminClient(options);
+  await using store = openStore(options);
+  const interpreter = new Interpreter(store, clusterCommands(cluster, admin, context.trial));
   process.stdout.write(
     "Try PUT city Paris, then KILL 1 and GET city. HELP lists all commands. EXIT stops the servers and keeps their data.\n",
   );
@@ -111,10 +114,10 @@ async function serve(cluster: Cluster, client: SynodClient, context: ServeContex
   context.reports.announce = (text) => void process.stdout.write(`${text}\n`);
 }
 
-type AgreementOptions = SynodClientOptions & { readonly web: string };
+type AgreementOptions = AdminOptions & { readonly web: string };
 
 async function reportAgreement(cluster: Cluster, { web, ...options }: AgreementOptions, signal: AbortSignal): Promise<void> {
-  using client = new SynodClient({ ...options, timeoutMs: STATUS_MS });
+  using client = new AdminClient({ ...options, timeoutMs: STATUS_MS });
   const endpoints = (): readonly string[] => cluster.running.map((server) => server.planned.clientAddress);
   const { coordinator, rows } = await waitForAgreement(client, endpoints, {
     timeoutMs: AGREE_MS_MAX,

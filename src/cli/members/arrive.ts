@@ -2,9 +2,11 @@
  * A new server on its way in: the wait until it has joined, caught up and votes. The server asks for
  * its place itself, since the cluster knows a disk and not a name; nothing is written for a server that never comes.
  */
+
+import { StoreError } from "../../../packages/client/src/error.js";
 import { parseAddress } from "../../base/address.js";
 import { formatDuration } from "../../base/quantities.js";
-import { type Member, type StatusResponse, StoreError } from "../../client/index.js";
+import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { joinCommand } from "../../operator/join-command.js";
 import { membersOf, newestAt } from "../../operator/members.js";
 import { CliError, EXIT } from "../errors.js";

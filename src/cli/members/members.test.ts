@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { status } from "@grpc/grpc-js";
-import { FakeFailure, startFakeServer } from "../../client/testing/fake-server.js";
+import { FakeFailure, startFakeServer } from "../../../packages/client/src/testing/fake-server.js";
 import { type MemberSchema, StatusResponseSchema } from "../../gen/admin_pb.js";
 import { joinCommand } from "../../operator/join-command.js";
 import { CliError } from "../errors.js";

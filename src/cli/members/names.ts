@@ -3,7 +3,7 @@
  * names against a server's view. It must never guess between two.
  */
 import { parseAddress } from "../../base/address.js";
-import type { Member, StatusResponse } from "../../client/index.js";
+import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { describeMember, membersOf } from "../../operator/members.js";
 import { CliError, EXIT } from "../errors.js";
 

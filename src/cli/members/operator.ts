@@ -3,8 +3,9 @@
  * member's client address once it was told, so that it goes on when the server it asked first is the one that leaves.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { SynodClient } from "../../client/client.js";
-import { type MemberChange, type OperatorRequestOptions, type StatusResponse, StoreError } from "../../client/index.js";
+import { StoreError } from "../../../packages/client/src/error.js";
+import type { StatusResponse } from "../../gen/admin_pb.js";
+import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../admin-client.js";
 import type { ClientOptions } from "../client-options.js";
 
 /** How often a server is asked while somebody waits. Milliseconds. */
@@ -12,7 +13,7 @@ const POLL_MS = 200;
 
 export class Operator {
   private readonly options: ClientOptions;
-  private readonly client: SynodClient;
+  private readonly client: AdminClient;
   /** As given first, then as members were heard of. */
   private endpoints: readonly string[];
   /** What the changes that are asked for were decided on. */
@@ -20,7 +21,7 @@ export class Operator {
 
   constructor(options: ClientOptions) {
     this.options = options;
-    this.client = new SynodClient(options);
+    this.client = new AdminClient(options);
     this.endpoints = options.endpoints;
   }
 
@@ -115,7 +116,7 @@ export class Operator {
     this.endpoints = [...new Set([...this.endpoints, ...announced.filter((address) => address !== "")])];
   }
 
-  private clientOfAll(): SynodClient {
-    return new SynodClient({ ...this.options, endpoints: this.endpoints });
+  private clientOfAll(): AdminClient {
+    return new AdminClient({ ...this.options, endpoints: this.endpoints });
   }
 }

@@ -2,7 +2,7 @@
  * The language of the prompt: finds the command of a line, checks its words, runs it. Both the prompt and the piped mode use it,
  * and `synod up` adds its own commands. It must never read from a terminal.
  */
-import type { SynodClient } from "../../client/client.js";
+import type { Store } from "../../../packages/client/src/api.js";
 import { CliError, EXIT, toCliError } from "../errors.js";
 import { parseLine } from "./parse.js";
 
@@ -40,7 +40,7 @@ export class Interpreter {
   readonly commands: readonly ReplCommand[];
   private readonly keys = new Set<string>();
 
-  constructor(client: SynodClient, more: readonly ReplCommand[] = []) {
+  constructor(client: Store<string>, more: readonly ReplCommand[] = []) {
     this.commands = [...this.storeCommands(client), ...more, this.helpCommand(), EXIT_COMMAND];
   }
 
@@ -67,7 +67,7 @@ export class Interpreter {
     try {
       return { ...NOTHING, output: await command.run(words, signal) };
     } catch (error) {
-      return { ...NOTHING, error: toCliError(error) };
+      return { ...NOTHING, error: error === signal.reason ? interrupted(command) : toCliError(error) };
     }
   }
 
@@ -109,7 +109,7 @@ export class Interpreter {
     return new CliError(message, { exitCode: EXIT.invalidInput, hint: valid });
   }
 
-  private storeCommands(client: SynodClient): readonly ReplCommand[] {
+  private storeCommands(client: Store<string>): readonly ReplCommand[] {
     return [
       {
         name: "GET",
@@ -187,4 +187,9 @@ const EXIT_COMMAND: ReplCommand = {
 /** More words than a command takes are most often one value with spaces. */
 function quotesHint(command: ReplCommand, words: readonly string[]): string {
   return words.length > command.wordsMax && command.wordsMax > 0 ? ". Put quotes around text with spaces: PUT city 'New York'" : "";
+}
+
+function interrupted({ name }: ReplCommand): CliError {
+  const doubt = name === "PUT" || name === "DELETE" ? "; the write may have been applied, or may be applied later" : "";
+  return new CliError(`the request was cancelled${doubt}`, { exitCode: EXIT.unhealthy, hint: "the same command again" });
 }

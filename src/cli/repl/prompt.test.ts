@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { test } from "node:test";
-import { SynodClient } from "../../client/client.js";
 import { HISTORY_MAX, historyPath, loadHistory, saveHistory } from "./history.js";
 import { Interpreter, type ReplCommand } from "./interpreter.js";
 import { Prompt } from "./prompt.js";
+import { openStore } from "./store.js";
 
 function folder(): string {
   return mkdtempSync(join(tmpdir(), "synod-prompt-"));
@@ -32,7 +32,7 @@ function gate(name: string): Gate {
 function promptOver(more: readonly ReplCommand[]) {
   const input = new PassThrough();
   const output = new PassThrough();
-  const interpreter = new Interpreter(new SynodClient({ endpoints: ["127.0.0.1:1"] }), more);
+  const interpreter = new Interpreter(openStore({ endpoints: ["127.0.0.1:1"] }), more);
   const prompt = new Prompt(interpreter, { prompt: "> ", history: join(folder(), "h"), input, output });
   return { input, prompt, said: () => String(output.read() ?? "") };
 }

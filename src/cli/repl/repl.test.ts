@@ -7,11 +7,11 @@ import { PassThrough, Readable } from "node:stream";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
 import fc from "fast-check";
-import { SynodClient } from "../../client/client.js";
-import { type FakeBehaviour, FakeFailure, type FakeServer, startFakeServer } from "../../client/testing/fake-server.js";
+import { type FakeBehaviour, FakeFailure, type FakeServer, startFakeServer } from "../../../packages/client/src/testing/fake-server.js";
 import { Interpreter, type ReplCommand } from "./interpreter.js";
 import { parseLine, quoteWord } from "./parse.js";
 import { runPiped } from "./piped.js";
+import { openStore } from "./store.js";
 import { runTour, SAMPLE_PAIRS } from "./tour.js";
 
 const cleanups: Array<() => void> = [];
@@ -26,7 +26,7 @@ async function start(
   more: readonly ReplCommand[] = [],
 ): Promise<{ fake: FakeServer; interpreter: Interpreter }> {
   const fake = await startFakeServer(behaviour);
-  const client = new SynodClient({ endpoints: [fake.endpoint] });
+  const client = openStore({ endpoints: [fake.endpoint] });
   cleanups.push(() => {
     client.close();
     fake.kill();

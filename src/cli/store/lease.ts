@@ -1,10 +1,11 @@
 /** `synod lease`: the sentences of etcdctl. It must never let a lease end because one server is gone. */
-import { pause } from "../../client/servers.js";
+import { setTimeout as pause } from "node:timers/promises";
+import { insist, keepAlive } from "../../../packages/client/src/waiting.js";
 import { Lease } from "../../gen/etcd/rpc_pb.js";
 import { clientOptions } from "../client-options.js";
 import { CliError, EXIT } from "../errors.js";
 import { type Flags, isSet } from "../flags.js";
-import { Caller, insist } from "./caller.js";
+import { Caller } from "./caller.js";
 import { leaseOf, wholeNumber } from "./requests.js";
 import { joined, print } from "./views.js";
 
@@ -53,10 +54,8 @@ export async function runTimeToLive(id: string, flags: Flags): Promise<number> {
 export async function runKeepAlive(id: string, flags: Flags): Promise<number> {
   const ID = leaseOf(id);
   await using caller = callerOf(flags);
-  let endsAt = 0;
   for (let isFirst = true; ; isFirst = false) {
-    const askedAt = performance.now();
-    const TTL = await insist(() => renew(caller, ID), endsAt);
+    const TTL = await (isFirst ? renew(caller, ID) : keepAlive(insist(() => renew(caller, ID), new AbortController().signal)));
     if (TTL <= 0) {
       if (isFirst) {
         throw new CliError(`the lease ${nameOf(ID)} is gone`, { exitCode: EXIT.serverError, hint: "synod lease list" });
@@ -68,16 +67,13 @@ export async function runKeepAlive(id: string, flags: Flags): Promise<number> {
     if (isSet(flags, "once")) {
       return EXIT.ok;
     }
-    endsAt = askedAt + TTL * 1000;
-    await pause(TTL * 1000 * RENEW_SHARE, { endsAt });
+    await pause(TTL * 1000 * RENEW_SHARE);
   }
 }
 
 /** The seconds that the lease lives on; 0 where it is gone. */
 async function renew(caller: Caller, ID: bigint): Promise<number> {
-  const { first, rest } = await caller.open(Lease.method.leaseKeepAlive, { ID });
-  await rest.return();
-  return Number(first.TTL);
+  return Number((await caller.read(Lease.method.leaseKeepAlive, { ID })).TTL);
 }
 
 function callerOf(flags: Flags): Caller {

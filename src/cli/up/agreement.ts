@@ -1,7 +1,7 @@
 /** Waits until the servers agree on a coordinator, or a server answers, by asking for their status. It must never wait without an end. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { SynodClient } from "../../client/client.js";
 import { gatherStatus, type ServerRow } from "../../operator/gather.js";
+import type { AdminClient } from "../admin-client.js";
 
 const POLL_MS = 100;
 
@@ -15,7 +15,7 @@ export type WaitOptions = {
 
 /** The coordinator's Paxos address once every server of `endpoints` follows it, or undefined with the last rows when time is up. */
 export async function waitForAgreement(
-  client: SynodClient,
+  client: AdminClient,
   endpoints: () => readonly string[],
   options: WaitOptions,
 ): Promise<{ readonly coordinator: string | undefined; readonly rows: readonly ServerRow[] }> {
@@ -31,7 +31,7 @@ export async function waitForAgreement(
 }
 
 /** Whether the server at `endpoint` answers in time. */
-export async function waitForAnswer(client: SynodClient, endpoint: string, options: WaitOptions): Promise<boolean> {
+export async function waitForAnswer(client: AdminClient, endpoint: string, options: WaitOptions): Promise<boolean> {
   const endsAt = performance.now() + options.timeoutMs;
   while (!options.signal.aborted && performance.now() < endsAt) {
     const isUp = await client.status({ endpoint }).then(

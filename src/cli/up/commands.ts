@@ -1,7 +1,8 @@
 /** The commands that the prompt of `synod up` has besides those of the store: SERVERS, STATUS, KILL, STOP, START. */
-import type { SynodClient } from "../../client/client.js";
+
 import { gatherStatus } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";
+import type { AdminClient } from "../admin-client.js";
 import { CliError, EXIT } from "../errors.js";
 import type { ReplCommand } from "../repl/interpreter.js";
 import { renderStatus } from "../views/status.js";
@@ -16,7 +17,7 @@ import type { Trial } from "./trial/trial.js";
 const START_MS_MAX = 10_000;
 
 /** The commands over `cluster`, in the order of HELP. */
-export function clusterCommands(cluster: Cluster, client: SynodClient, trial: Trial): readonly ReplCommand[] {
+export function clusterCommands(cluster: Cluster, client: AdminClient, trial: Trial): readonly ReplCommand[] {
   const byNumber = (name: string, summary: string, run: (number: number, signal: AbortSignal) => Promise<string>): ReplCommand => ({
     name,
     usage: `${name} number`,
@@ -61,7 +62,7 @@ export function clusterCommands(cluster: Cluster, client: SynodClient, trial: Tr
   ];
 }
 
-async function startedText(server: ServerProcess, client: SynodClient, signal: AbortSignal): Promise<string> {
+async function startedText(server: ServerProcess, client: AdminClient, signal: AbortSignal): Promise<string> {
   const { number } = server.planned;
   const ended = server.ended.then((ending) => ending);
   const answered = waitForAnswer(client, server.planned.clientAddress, { timeoutMs: START_MS_MAX, signal });
@@ -77,7 +78,7 @@ async function startedText(server: ServerProcess, client: SynodClient, signal: A
     : `server ${number} is started but does not answer yet; its log is ${server.planned.logFile}`;
 }
 
-async function statusText(cluster: Cluster, client: SynodClient): Promise<string> {
+async function statusText(cluster: Cluster, client: AdminClient): Promise<string> {
   const rows = await gatherStatus(
     client,
     cluster.plan.servers.map((server) => server.clientAddress),

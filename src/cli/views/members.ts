@@ -1,5 +1,5 @@
 /** How members and changes look: a table, comma-separated lines, or JSON. It must never ask a server. */
-import type { Member, StatusResponse } from "../../client/index.js";
+import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { configurationLine, memberNote, membersOf } from "../../operator/members.js";
 import { type Paint, renderTable } from "./table.js";
 

@@ -1,7 +1,7 @@
 /** How `synod status` looks: a table, two of half the width or blocks where the terminal is narrow, comma-separated lines, or JSON. It must never judge. */
 
 import { formatBytes, formatDuration } from "../../base/quantities.js";
-import type { StatusResponse } from "../../client/index.js";
+import type { StatusResponse } from "../../gen/admin_pb.js";
 import type { ServerRow } from "../../operator/gather.js";
 import type { Health } from "../../operator/health.js";
 import { explain } from "../../operator/verdict.js";

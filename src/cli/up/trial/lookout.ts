@@ -1,6 +1,7 @@
 /** Knows which server coordinates and who votes, by asking all servers again and again while somebody wants to know. It must never wait for one. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { StatusResponse, SynodClient } from "../../../client/index.js";
+import type { StatusResponse } from "../../../gen/admin_pb.js";
+import type { AdminClient } from "../../admin-client.js";
 import type { Cluster } from "../cluster.js";
 
 const LOOK_EVERY_MS = 250;
@@ -12,10 +13,10 @@ export class Lookout {
   /** The server that coordinates, as `synod up` counts them; 0 where none does. */
   coordinator = 0;
   private readonly cluster: Cluster;
-  private readonly client: SynodClient;
+  private readonly client: AdminClient;
   private isLooking = false;
 
-  constructor(cluster: Cluster, client: SynodClient) {
+  constructor(cluster: Cluster, client: AdminClient) {
     this.cluster = cluster;
     this.client = client;
   }

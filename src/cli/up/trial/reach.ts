@@ -1,5 +1,5 @@
 /** How many voters can talk to each other, and how many make a quorum. The faults say so at once, before the servers have noticed. */
-import type { StatusResponse } from "../../../client/index.js";
+import type { StatusResponse } from "../../../gen/admin_pb.js";
 
 /** The largest group of voters that reach each other, of `voters` in all; `needed` of them are a quorum. */
 export type Reach = { readonly connected: number; readonly voters: number; readonly needed: number };

@@ -2,10 +2,10 @@
  * "Break it": people try to make the cluster of this `synod up` lose a write, from the prompt and from the web page. Causes the faults, lets a
  * client write while somebody looks, and tells what came of it. It must never leave a server without which the page could not undo a fault.
  */
+
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { settingsOf } from "../../../../packages/client/src/calls/settings.js";
 import type { ApiError } from "../../../api/errors.js";
-import { SynodClient, type SynodClientOptions } from "../../../client/client.js";
-import { securityOf } from "../../../client/security.js";
 import {
   FaultRequestSchema,
   FaultResponseSchema,
@@ -16,6 +16,7 @@ import {
   type TrialServerSchema,
 } from "../../../gen/trial_pb.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
+import { AdminClient, type AdminOptions } from "../../admin-client.js";
 import { asTyped } from "../../as-typed.js";
 import { CliError } from "../../errors.js";
 import type { Cluster } from "../cluster.js";
@@ -40,8 +41,8 @@ const now = (): number => performance.timeOrigin + performance.now();
 
 export class Trial {
   private readonly cluster: Cluster;
-  private readonly options: SynodClientOptions;
-  private readonly client: SynodClient;
+  private readonly options: AdminOptions;
+  private readonly client: AdminClient;
   private readonly lookout: Lookout;
   private readonly costs = new Costs();
   private readonly latencies = new Latencies();
@@ -52,15 +53,13 @@ export class Trial {
   private wantedUntil = 0;
   private isAtWork = false;
 
-  constructor(cluster: Cluster, options: SynodClientOptions) {
+  constructor(cluster: Cluster, options: AdminOptions) {
     this.cluster = cluster;
     this.options = options;
-    this.client = new SynodClient(options);
+    this.client = new AdminClient(options);
     this.lookout = new Lookout(cluster, this.client);
-    const security = securityOf(options);
     this.writer = new Writer({
-      endpoints: options.endpoints,
-      security: typeof security === "string" ? undefined : security, // the client above has refused it
+      settings: settingsOf(options.endpoints, options),
       history: this.history,
       isWanted: () => this.isWanted(),
       onAnswer: (ms) => this.onAnswer(ms),

@@ -2,14 +2,15 @@
  * The client that writes while people break the cluster: one key after another, each read back at another server. Each key is written with
  * one value only, so a write may be asked again anywhere. It must never take more than a share of one core.
  */
+
 import { setTimeout as delay } from "node:timers/promises";
-import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { Connection } from "../../../../packages/client/src/calls/connection.js";
+import type { Settings } from "../../../../packages/client/src/calls/settings.js";
+import { isPassing } from "../../../../packages/client/src/checks.js";
+import { StoreError } from "../../../../packages/client/src/error.js";
+import { KV } from "../../../../packages/client/src/wire/etcd.js";
+import type { Method } from "../../../../packages/client/src/wire/protobuf.js";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
-import { Connection } from "../../../client/connection.js";
-import { StoreError } from "../../../client/error.js";
-import { KV } from "../../../gen/etcd/rpc_pb.js";
-import type { Security } from "../../../grpc/tls-client.js";
-import { isPassing } from "../../store/caller.js";
 import type { TrialHistory } from "./trial-history.js";
 
 /** All keys of the client begin so; it removes them again. */
@@ -28,8 +29,7 @@ const MICROS_A_MILLI = 1000;
 const COUNT_DIGITS = 9;
 
 export type WriterOptions = {
-  readonly endpoints: readonly string[];
-  readonly security: Security | undefined;
+  readonly settings: Settings;
   readonly history: TrialHistory;
   /** Asked before each key: whether anybody still looks. */
   readonly isWanted: () => boolean;
@@ -54,7 +54,7 @@ export class Writer {
 
   constructor(options: WriterOptions) {
     this.options = options;
-    this.servers = options.endpoints.map((endpoint) => new Connection(endpoint, options.security));
+    this.servers = options.settings.endpoints.map((endpoint) => new Connection(endpoint, options.settings));
     this.order = [...this.servers];
   }
 
@@ -68,7 +68,7 @@ export class Writer {
       }
       await this.readPiece();
       history.endPiece();
-      await this.ask(KV.method.deleteRange, { key: utf8Encode(KEY_PREFIX), rangeEnd: utf8Encode(this.keyOf(this.count + 1)) }, 0);
+      await this.ask(KV.deleteRange, { key: utf8Encode(KEY_PREFIX), rangeEnd: utf8Encode(this.keyOf(this.count + 1)) }, 0);
     }
   }
 
@@ -89,7 +89,7 @@ export class Writer {
     const input = { op: "put", value } as const;
     const from = performance.now();
     this.waitsSince = from;
-    const answer = await this.ask(KV.method.put, { key: utf8Encode(key), value: utf8Encode(value) }, 0, (start, server) => {
+    const answer = await this.ask(KV.put, { key: utf8Encode(key), value: utf8Encode(value) }, 0, (start, server) => {
       history.add({ client: 0, server, key, input, start, end: null, outcome: "unknown", output: null });
     });
     this.waitsSince = null;
@@ -99,14 +99,14 @@ export class Writer {
     }
     const { start, end, server, message } = answer;
     onAnswer(performance.now() - from);
-    const revision = Number(message.header?.revision ?? 0);
+    const revision = message.header.revision;
     history.add({ client: 0, server, key, input, start, end, outcome: "ok", output: { revision } });
     await this.readBack(key);
   }
 
   /** At another server than the one that has just answered the write. */
   private async readBack(key: string): Promise<void> {
-    const answer = await this.ask(KV.method.range, { key: utf8Encode(key) }, 1);
+    const answer = await this.ask(KV.range, { key: utf8Encode(key) }, 1);
     if (answer !== undefined) {
       this.noteRead(key, answer, answer.message.kvs[0]?.value);
     }
@@ -115,7 +115,7 @@ export class Writer {
   /** Reads all keys of the piece again: a write may get lost after it was read. */
   private async readPiece(): Promise<void> {
     const range = { key: utf8Encode(this.run), rangeEnd: utf8Encode(this.keyOf(this.count + 1)) };
-    const answer = await this.ask(KV.method.range, range, 2);
+    const answer = await this.ask(KV.range, range, 2);
     if (answer !== undefined) {
       const found = new Map(answer.message.kvs.map(({ key, value }) => [utf8Decode(key) ?? "", value]));
       for (const key of this.options.history.keys) {
@@ -135,12 +135,12 @@ export class Writer {
    * Asks one server after another until one answers, beginning with that at `place` of the order; undefined where none does in time.
    * `onDoubt` hears of each attempt that may have had an effect. Times are microseconds.
    */
-  private async ask<I extends DescMessage, O extends DescMessage>(
-    method: DescMethodUnary<I, O>,
-    request: MessageInitShape<I>,
+  private async ask<I, O>(
+    method: Method<I, O>,
+    request: I,
     place: number,
     onDoubt: (start: number, server: number) => void = () => {},
-  ): Promise<Answer<MessageShape<O>> | undefined> {
+  ): Promise<Answer<O> | undefined> {
     const endsAt = performance.now() + GIVE_UP_MS;
     for (let tries = 1; performance.now() < endsAt; tries++) {
       const at = place % this.order.length;
@@ -148,7 +148,7 @@ export class Writer {
       const number = this.servers.indexOf(server);
       const start = performance.now() * MICROS_A_MILLI;
       try {
-        const message = await server.unary(method, request, { timeoutMs: ATTEMPT_MS, dialTimeoutMs: ATTEMPT_MS });
+        const message = await server.unary(method, method.encode(request), { endsAt: performance.now() + ATTEMPT_MS });
         return { message, start, end: performance.now() * MICROS_A_MILLI, server: number };
       } catch (error) {
         if (!(error instanceof StoreError)) {

@@ -5,11 +5,11 @@
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { nextChance, nextInt, seedPrng } from "../base/prng.js";
-import { SynodClient } from "./client.js";
-import { StoreError } from "./error.js";
-import { FakeSessions } from "./testing/fake-server.js";
-import { LATE_MS, startUnrulyServer, type UnrulyWorld } from "./testing/unruly-server.js";
+import { nextChance, nextInt, seedPrng } from "../../../../src/base/prng.js";
+import { StoreError } from "../error.js";
+import { FakeSessions } from "../testing/fake-server.js";
+import { Putter } from "../testing/putter.js";
+import { LATE_MS, startUnrulyServer, type UnrulyWorld } from "../testing/unruly-server.js";
 
 const { SEED = "1" } = process.env;
 const WRITES = 2000;
@@ -20,7 +20,10 @@ for (const exactlyOnce of [true, false]) {
     const prng = seedPrng(Number(SEED));
     const world: UnrulyWorld = { prng, sessions: new FakeSessions(), applied: new Map() };
     const servers = await Promise.all([1, 2, 3].map(() => startUnrulyServer(world)));
-    const store = new SynodClient({ endpoints: servers.map(({ endpoint }) => endpoint), exactlyOnce, timeoutMs: 400 });
+    const store = new Putter(
+      servers.map(({ endpoint }) => endpoint),
+      { exactlyOnce, timeoutMs: 400 },
+    );
     context.after(() => {
       store.close();
       servers.map(({ cut }) => cut());
@@ -31,7 +34,7 @@ for (const exactlyOnce of [true, false]) {
       const timer = nextChance(prng, 0.05) ? setTimeout(() => controller.abort(), nextInt(prng, 0, 10)) : undefined;
       const outcome = await store.put(key, "1", { signal: controller.signal }).then(
         () => "applied",
-        (error: unknown) => (error instanceof StoreError ? error.outcome : String(error)),
+        (error: unknown) => (error instanceof StoreError ? error.outcome : error === controller.signal.reason ? "unknown" : String(error)),
       );
       clearTimeout(timer);
       said.set(key, outcome);

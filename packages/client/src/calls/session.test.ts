@@ -2,12 +2,13 @@
  * Exactly once, on the side of the client, against fake servers on real sockets that share a store with sessions: which number each
  * try carries, which server it goes to, and what is known at the end. That real servers apply a number once is shown elsewhere.
  */
+
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
-import { SynodClient, type SynodClientOptions } from "./client.js";
-import { RENEWALS_MAX } from "./session.js";
-import { failure } from "./testing/failure.js";
+import type { ConnectOptions } from "../api.js";
+import { StoreClient } from "../client.js";
+import { failure } from "../testing/failure.js";
 import {
   FAKE_OUTSTANDING_MAX,
   type FakeBehaviour,
@@ -16,7 +17,9 @@ import {
   FakeSessions,
   freePort,
   startFakeServer,
-} from "./testing/fake-server.js";
+} from "../testing/fake-server.js";
+import { Caller } from "./caller.js";
+import { RENEWALS_MAX } from "./session.js";
 
 const cleanups: Array<() => void> = [];
 after(() => {
@@ -31,8 +34,8 @@ async function fake(behaviour: FakeBehaviour): Promise<FakeServer> {
   return server;
 }
 
-function client(endpoints: readonly string[], options: Partial<SynodClientOptions> = {}): SynodClient {
-  const made = new SynodClient({ endpoints, ...options });
+function client(endpoints: readonly string[], options: ConnectOptions = {}): StoreClient {
+  const made = new StoreClient(new Caller(endpoints, options));
   cleanups.push(() => made.close());
   return made;
 }
@@ -64,7 +67,7 @@ test("a server that dies after it applied a put, before its answer: the next is 
   await store.put("a", "1");
   deepEqual(sessions.applied, ["1 put a=1"]);
   deepEqual([puts(dying), puts(good)], [["put a=1"], ["put a=1"]]);
-  equal(store.endpoint, good.endpoint);
+  equal(store.core.caller.endpoint, good.endpoint);
 });
 
 test("a number that is still asked for is not called acknowledged by the writes that overtake it", async () => {
@@ -208,38 +211,32 @@ test("no more writes are out than the store allows; the others wait for their tu
   equal(most, FAKE_OUTSTANDING_MAX);
 });
 
-test("a registration that fails fails one write; the others make their own attempt", async () => {
+test("a write that is aborted or runs out of time during the registration does not fail the others", async () => {
   const sessions = new FakeSessions();
-  let failures = 1;
-  const server = await fake({
-    sessions,
-    beforeRegister: () => {
-      if (failures-- > 0) {
-        throw new FakeFailure(status.RESOURCE_EXHAUSTED, "busy. Nothing was written.", "not-applied");
-      }
-    },
-  });
-  const store = client([server.endpoint]);
-  const results = await Promise.allSettled(["a", "b", "c"].map((key) => store.put(key, "1")));
+  let silences = 1;
+  const server = await fake({ sessions, beforeRegister: () => (silences-- > 0 ? silence() : undefined) });
+  const store = client([server.endpoint], { timeoutMs: 60_000 });
+  await store.get("connected");
+  const bounds = [{ timeoutMs: 1000 }, { signal: AbortSignal.timeout(10) }, {}];
+  const results = await Promise.allSettled(bounds.map((options) => store.put("a", "1", options)));
   deepEqual(
     results.map(({ status: how }) => how),
-    ["rejected", "fulfilled", "fulfilled"],
+    ["rejected", "rejected", "fulfilled"],
   );
 });
 
-test("end closes the session, once; exactlyOnce: false never opens one", async () => {
+test("close ends the session, once; reads never open one", async () => {
   const sessions = new FakeSessions();
   const server = await fake({ sessions });
   const store = client([server.endpoint]);
   await store.put("a", "1");
-  await store.end();
+  await store.close();
   equal(sessions.open.size, 0);
-  await store.end();
+  await store.close();
   equal(server.calls.filter((call) => call === "close").length, 1);
-  const plain = client([server.endpoint], { exactlyOnce: false });
-  await plain.put("b", "1");
-  await plain.end();
+  const plain = client([server.endpoint]);
+  await plain.get("b");
   equal(sessions.open.size, 0);
   const down = client([`127.0.0.1:${await freePort()}`]);
-  await down.end();
+  await down.close();
 });

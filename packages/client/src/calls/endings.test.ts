@@ -2,17 +2,17 @@
  * Every way in which a call can end without an answer, played by a server of node:http2 on real sockets: what the client says of it, above
  * all whether the write may have happened, and whether it asked again.
  */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { constants, createServer, type Http2Server, type Http2Session, type ServerHttp2Stream } from "node:http2";
 import { createServer as createTcpServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
-import { create } from "@bufbuild/protobuf";
-import { StatusResponseSchema } from "../gen/admin_pb.js";
-import { encodeFrame, FRAME } from "../http2/frames.js";
-import { SynodClient, type SynodClientOptions } from "./client.js";
-import { failure } from "./testing/failure.js";
+import { encodeFrame, FRAME } from "../../../../src/http2/frames.js";
+import { failure } from "../testing/failure.js";
+import { Putter, type PutterOptions } from "../testing/putter.js";
+import { KV } from "../wire/etcd.js";
+import { readStream } from "./read-stream.js";
 
 const GRPC_HEADERS = { ":status": 200, "content-type": "application/grpc" };
 const EMPTY_MESSAGE = Buffer.alloc(5);
@@ -69,8 +69,8 @@ async function listen(context: TestContext, onSocket: (socket: Socket) => void):
 }
 
 /** Without sessions: each call is one of the test's own. */
-function client(context: TestContext, endpoint: string, options: Partial<SynodClientOptions> = {}): SynodClient {
-  const made = new SynodClient({ endpoints: [endpoint], exactlyOnce: false, ...options });
+function client(context: TestContext, endpoint: string, options: PutterOptions = {}): Putter {
+  const made = new Putter([endpoint], { failsFast: true, ...options });
   context.after(() => made.close());
   return made;
 }
@@ -106,7 +106,7 @@ const ENDS: ReadonlyArray<readonly [what: string, onCall: Answer, code: string, 
     /^the connection to \S+ broke/,
     1,
   ],
-  ["an answer above the limit", announce(2 ** 27), "resource-exhausted", "unknown", /134217728 bytes is above the limit/, 1],
+  ["an answer above the limit", announce(2 ** 31), "too-large", "unknown", /2147483648 bytes is above the limit/, 1],
   ["a compressed answer", announce(1, 1), "internal", "unknown", /compressed/, 1],
   [
     "an answer that is not a message",
@@ -165,7 +165,7 @@ test("a server that says goodbye to each new connection is dialled once, not wit
   match(error.message, /takes no requests/);
 });
 
-test("a reader who stops at the head of a backup ends it", async (context) => {
+test("a stream ends when its reader stops, or when the server falls silent", async (context) => {
   let close = (): void => undefined;
   const closed = new Promise<void>((resolve) => {
     close = resolve;
@@ -174,10 +174,13 @@ test("a reader who stops at the head of a backup ends it", async (context) => {
     stream.on("close", close).respond(GRPC_HEADERS);
     stream.write(EMPTY_MESSAGE);
   });
-  for await (const _head of client(context, server.endpoint).backup({ seen: create(StatusResponseSchema) })) {
+  const connection = client(context, server.endpoint).caller.servers.connectionTo(server.endpoint);
+  for await (const _head of readStream(connection, KV.range, {}, { silenceMs: 60_000 })) {
     break;
   }
   await closed;
+  const parts = readStream(connection, KV.range, {}, { silenceMs: 100 });
+  match((await failure(parts.next().then(() => parts.next()))).message, /sent nothing for 100 ms$/);
 });
 
 test("a time that is not a number is refused; one without end warns of nothing", async (context) => {
@@ -191,7 +194,7 @@ test("a time that is not a number is refused; one without end warns of nothing",
   const patient = { timeoutMs: Number.POSITIVE_INFINITY };
   await Promise.all([store.put("a", "1", patient), store.put("b", "1", patient)]);
   deepEqual(warnings, []);
-  equal((await failure(store.get("a", { timeoutMs: Number.NaN }))).code, "invalid-argument");
+  equal((await failure(store.put("a", "1", { timeoutMs: Number.NaN }))).code, "invalid-argument");
 });
 
 test("aborted before it is sent, while dialling, or closed while dialling: not applied, and at once", async (context) => {
@@ -203,11 +206,10 @@ test("aborted before it is sent, while dialling, or closed while dialling: not a
   const dialling = store.put("a", "1", { signal: controller.signal });
   const other = store.put("a", "1");
   setImmediate(() => controller.abort());
-  const aborted = [await failure(dialling), await failure(ready.put("a", "1", { signal: controller.signal }))];
+  await rejects(dialling, { name: "AbortError" });
+  await rejects(ready.put("a", "1", { signal: controller.signal }), { name: "AbortError" });
   store.close();
-  for (const { code, outcome } of [...aborted, await failure(other)]) {
-    deepEqual([code, outcome], ["cancelled", "not-applied"]);
-  }
+  await rejects(other, { code: "cancelled", outcome: "not-applied" });
   equal(server.calls, 1);
 });
 
@@ -277,8 +279,8 @@ test("a host that is not known is called so", async (context) => {
 test("a process ends while its client is idle, but not before an answer", async (context) => {
   const server = await serve(context, (stream) => setTimeout(() => answer(stream), 100));
   const program = `
-    import { SynodClient } from ${JSON.stringify(new URL("./client.js", import.meta.url).href)};
-    const store = new SynodClient({ endpoints: ["${server.endpoint}"], exactlyOnce: false, timeoutMs: 60_000 });
+    import { Putter } from ${JSON.stringify(new URL("../testing/putter.js", import.meta.url).href)};
+    const store = new Putter(["${server.endpoint}"], { timeoutMs: 60_000 });
     store.put("a", "1").then(() => console.log("stored"));`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program], { timeout: 30_000 });
   equal(stdout, "stored\n");

@@ -1,5 +1,5 @@
 /**
- * A server for tests of clients: KeyValueStore, Admin, and of etcd's KV the requests for one key, over @grpc/grpc-js, backed by a Map, whose answers a test may replace.
+ * A server for tests of clients: sessions, Admin, and etcd's KV for single keys, over @grpc/grpc-js. A test may replace its answers.
  * It must never be used outside tests: it agrees with nobody and keeps nothing.
  */
 import { createServer, type Socket } from "node:net";
@@ -13,28 +13,25 @@ import {
   HandoverResponseSchema,
   type StatusResponse,
   StatusResponseSchema,
-} from "../../gen/admin_pb.js";
+} from "../../../../src/gen/admin_pb.js";
 import {
   type DeleteRangeRequest,
   DeleteRangeResponseSchema,
-  type PutRequest as EtcdPut,
   KV,
+  type PutRequest,
   PutResponseSchema,
   type RangeRequest,
   RangeResponseSchema,
-} from "../../gen/etcd/rpc_pb.js";
+} from "../../../../src/gen/etcd/rpc_pb.js";
 import {
   type CloseSessionRequest,
-  type DeleteRequest,
   EmptyMessageSchema,
-  type GetRequest,
-  GetResponseSchema,
   KeyValueStore,
-  type PutRequest,
   type RegisterSessionResponse,
   RegisterSessionResponseSchema,
-} from "../../gen/keyvaluestore_pb.js";
-import { OUTCOME_TRAILER } from "../call-error.js";
+} from "../../../../src/gen/keyvaluestore_pb.js";
+import { OUTCOME_TRAILER } from "../calls/call-error.js";
+import { numberOf, type WriteNumber } from "./write-number.js";
 
 /** How many writes of a session fakes let be outstanding: few, so that a test reaches it. */
 export const FAKE_OUTSTANDING_MAX = 8;
@@ -56,7 +53,7 @@ export type FakeBehaviour = {
   readonly beforeGet?: (key: string) => Promise<void> | void;
   readonly beforePut?: (key: string, value: string) => Promise<void> | void;
   readonly beforeDelete?: (key: string) => Promise<void> | void;
-  /** Sessions that this and other fakes share. Left out: the fake knows none, as servers of long ago. */
+  /** Sessions that this and other fakes share. Left out: the fake knows none, like etcd. */
   readonly sessions?: FakeSessions;
   /** After a put was applied, before its answer. */
   readonly afterPut?: (key: string, value: string) => Promise<void> | void;
@@ -83,7 +80,7 @@ export class FakeSessions {
   }
 
   /** Whether the write is to be executed; throws where its session is gone, or its client has given the number up. */
-  admit({ session, seq, firstUnacked }: Pick<PutRequest, "session" | "seq" | "firstUnacked">, what: string): boolean {
+  admit({ session, seq, firstUnacked }: WriteNumber, what: string): boolean {
     if (session.length === 0) {
       return true;
     }
@@ -126,35 +123,8 @@ export async function startFakeServer(
   const store = sessions?.store ?? new Map<string, string>();
   const calls: string[] = [];
   const server = new Server();
-  const methods = {
-    getValue: handler(async (request: GetRequest) => {
-      calls.push(`get ${request.key}`);
-      await behaviour.beforeGet?.(request.key);
-      const value = store.get(request.key);
-      if (value === undefined) {
-        throw new FakeFailure(status.NOT_FOUND, "Key not found.");
-      }
-      return create(GetResponseSchema, { value });
-    }),
-    putPair: handler(async (request: PutRequest) => {
-      calls.push(`put ${request.key}=${request.value}`);
-      await behaviour.beforePut?.(request.key, request.value);
-      if (sessions?.admit(request, `put ${request.key}=${request.value}`) !== false) {
-        store.set(request.key, request.value);
-      }
-      await behaviour.afterPut?.(request.key, request.value);
-      return create(EmptyMessageSchema);
-    }),
-    deletePair: handler(async (request: DeleteRequest) => {
-      calls.push(`delete ${request.key}`);
-      await behaviour.beforeDelete?.(request.key);
-      store.delete(request.key);
-      return create(EmptyMessageSchema);
-    }),
-  };
   if (sessions !== undefined) {
     server.addService(definition(KeyValueStore.method), {
-      ...methods,
       registerSession: handler(async (): Promise<RegisterSessionResponse> => {
         calls.push("register");
         await behaviour.beforeRegister?.();
@@ -166,8 +136,6 @@ export async function startFakeServer(
         return create(EmptyMessageSchema);
       }),
     });
-  } else {
-    server.addService(definition(KeyValueStore.method), methods);
   }
   server.addService(definition(KV.method), {
     range: handler(async (request: RangeRequest) => {
@@ -178,11 +146,14 @@ export async function startFakeServer(
       const kvs = value === undefined ? [] : [{ key: request.key, value: new TextEncoder().encode(value) }];
       return create(RangeResponseSchema, { kvs, count: BigInt(kvs.length) });
     }),
-    put: handler(async (request: EtcdPut) => {
+    put: handler(async (request: PutRequest, metadata) => {
       const [key, value] = [request.key, request.value].map((bytes) => new TextDecoder().decode(bytes)) as [string, string];
       calls.push(`put ${key}=${value}`);
       await behaviour.beforePut?.(key, value);
-      store.set(key, value);
+      if (sessions?.admit(numberOf(Object.entries(metadata.getMap())), `put ${key}=${value}`) !== false) {
+        store.set(key, value);
+      }
+      await behaviour.afterPut?.(key, value);
       return create(PutResponseSchema);
     }),
     deleteRange: handler(async (request: DeleteRangeRequest) => {
@@ -251,9 +222,9 @@ function serializer(schema: DescMessage) {
   return (message: Message): Buffer => Buffer.from(toBinary(schema, message));
 }
 
-function handler<Request, Response>(answer: (request: Request) => Promise<Response>) {
+function handler<Request, Response>(answer: (request: Request, metadata: Metadata) => Promise<Response>) {
   return (call: ServerUnaryCall<Request, Response>, reply: sendUnaryData<Response>): void => {
-    answer(call.request).then(
+    answer(call.request, call.metadata).then(
       (response) => reply(null, response),
       (failure: unknown) => {
         const metadata = new Metadata();

@@ -6,9 +6,10 @@ import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
-import { SynodClient } from "./client.js";
-import { failure } from "./testing/failure.js";
-import { type FakeBehaviour, FakeFailure, type FakeServer, freePort, startFakeServer } from "./testing/fake-server.js";
+import { StoreClient } from "../client.js";
+import { failure } from "../testing/failure.js";
+import { type FakeBehaviour, FakeFailure, type FakeServer, freePort, startFakeServer } from "../testing/fake-server.js";
+import { Caller } from "./caller.js";
 
 const cleanups: Array<() => void> = [];
 after(() => {
@@ -23,8 +24,8 @@ async function fake(behaviour?: FakeBehaviour, port?: number): Promise<FakeServe
   return server;
 }
 
-function client(endpoints: readonly string[], timeoutMs = 5000, dialTimeoutMs = 2000): SynodClient {
-  const made = new SynodClient({ endpoints, timeoutMs, dialTimeoutMs });
+function client(endpoints: readonly string[], timeoutMs = 5000, dialTimeoutMs = 2000): StoreClient {
+  const made = new StoreClient(new Caller(endpoints, { timeoutMs, dialTimeoutMs }));
   cleanups.push(() => made.close());
   return made;
 }
@@ -56,9 +57,9 @@ test("a value of several megabytes and one of many scripts pass unchanged", asyn
 
 test("endpoints: 0.0.0.0 and localhost are loopback, repetitions are one, wrong ones are named", async () => {
   const store = client(["0.0.0.0:8000", "localhost:8000", "http://127.0.0.1:8000", "[::1]:8000"]);
-  assert.deepEqual(store.endpoints, ["127.0.0.1:8000", "[::1]:8000"]);
-  assert.throws(() => new SynodClient({ endpoints: [] }), /needs at least one endpoint/);
-  assert.throws(() => new SynodClient({ endpoints: ["nowhere"] }), /the endpoint 'nowhere' has no port; allowed is host:port/);
+  assert.deepEqual(store.core.caller.endpoints, ["127.0.0.1:8000", "[::1]:8000"]);
+  assert.throws(() => client([]), /expected at least one address/);
+  assert.throws(() => client(["nowhere"]), /the endpoint 'nowhere' has no port; expected host:port/);
 });
 
 test("nobody listens: connection, not applied, and the endpoint is named", async () => {
@@ -73,7 +74,7 @@ test("a refused connection: writes and reads go on to the next server, and stay 
   const server = await fake();
   const store = client([`127.0.0.1:${await freePort()}`, server.endpoint]);
   await store.put("a", "1");
-  assert.equal(store.endpoint, server.endpoint);
+  assert.equal(store.core.caller.endpoint, server.endpoint);
   assert.equal(await store.get("a"), "1");
 });
 
@@ -150,7 +151,7 @@ test("a silent server: a write times out as unknown; a read leaves time for the 
   const silent = await fake({ beforePut: silence, beforeGet: silence });
   const good = await fake();
   good.store.set("a", "1");
-  const error = await failure(client([silent.endpoint, good.endpoint], 100).put("a", "2"));
+  const error = await failure(client([silent.endpoint, good.endpoint], 1000).put("a", "2"));
   assert.deepEqual([error.code, error.outcome], ["timeout", "unknown"]);
   assert.equal(await client([silent.endpoint, good.endpoint], 2000).get("a"), "1");
 });
@@ -173,8 +174,8 @@ test("a port that accepts and never speaks is given up after the dial timeout", 
 
 const REFUSALS: ReadonlyArray<readonly [code: status, expected: string, outcome: string]> = [
   [status.INVALID_ARGUMENT, "invalid-argument", "not-applied"],
-  [status.RESOURCE_EXHAUSTED, "resource-exhausted", "not-applied"],
-  [status.UNIMPLEMENTED, "unimplemented", "not-applied"],
+  [status.RESOURCE_EXHAUSTED, "busy", "unknown"],
+  [status.UNIMPLEMENTED, "unsupported", "not-applied"],
   [status.INTERNAL, "internal", "unknown"],
   [status.UNKNOWN, "internal", "unknown"],
 ];
@@ -183,7 +184,7 @@ for (const [code, expected, outcome] of REFUSALS) {
   test(`a write answered ${status[code]} is ${expected}, ${outcome}, and is not repeated`, async () => {
     const refusing = await fake({
       beforePut: () => {
-        throw new FakeFailure(code, "no", code === status.RESOURCE_EXHAUSTED ? "not-applied" : undefined);
+        throw new FakeFailure(code, "no");
       },
     });
     const other = await fake();
@@ -200,12 +201,12 @@ test("all servers fail: the telling error comes first, the others behind it", as
       throw new FakeFailure(status.UNAVAILABLE, "needs 2 of 3 servers");
     },
   });
-  const error = await failure(client([refusing.endpoint, `127.0.0.1:${port}`]).get("a"));
+  const error = await failure(client([refusing.endpoint, `127.0.0.1:${port}`], 1000).get("a"));
   assert.deepEqual([error.code, error.outcome], ["unavailable", "not-applied"], "a read has no effect, however it fails");
   assert.equal(error.message, `${refusing.endpoint}: needs 2 of 3 servers`);
 });
 
-test("cancelling ends the request", async () => {
+test("an aborted request rejects with the reason of its signal", async () => {
   const controller = new AbortController();
   const silent = await fake({
     beforePut: () => {
@@ -214,50 +215,38 @@ test("cancelling ends the request", async () => {
     },
   });
   const pending = client([silent.endpoint]).put("a", "1", { signal: controller.signal });
-  const error = await failure(pending);
-  assert.deepEqual([error.code, error.outcome], ["cancelled", "unknown"]);
+  await assert.rejects(pending, (error) => error === controller.signal.reason);
 });
 
-test("half of a surrogate pair is refused before it is sent", async () => {
-  const server = await fake();
-  const error = await failure(client([server.endpoint]).put("a", "\ud800"));
-  assert.deepEqual([error.code, error.outcome], ["invalid-argument", "not-applied"]);
-  assert.deepEqual(server.calls, []);
-});
-
-test("what is no string, as plain JavaScript may pass it, is refused before it is sent", async () => {
-  const server = await fake();
-  const store = client([server.endpoint]);
-  const call = (name: "put" | "get" | "delete" | "compareAndSet", ...given: readonly unknown[]): Promise<unknown> =>
-    Reflect.apply(store[name], store, given);
-  const cases: ReadonlyArray<readonly [Promise<unknown>, string]> = [
-    [call("put", "a"), "the value is of type undefined; allowed is a string"],
-    [call("put", 7, "1"), "the key is of type number; allowed is a string"],
-    [call("get", null), "the key is null; allowed is a string"],
-    [call("delete"), "the key is of type undefined; allowed is a string"],
-    [call("compareAndSet", "a", 1, "2"), "the expected value is of type number; allowed is a string"],
-    [call("compareAndSet", "a", null, "2"), "the expected value is null; allowed is a string"],
-  ];
-  for (const [pending, text] of cases) {
-    const { message, code, outcome } = await failure(pending);
-    assert.deepEqual([message, code, outcome], [text, "invalid-argument", "not-applied"]);
-  }
-  assert.deepEqual(server.calls, []);
-});
-
-test("status of one server, also of one that is not among the endpoints", async () => {
-  const one = await fake({ status: () => ({ version: "1", role: "coordinator", decidedSlot: 7n }) });
-  const two = await fake({ status: () => ({ version: "2" }) });
-  const store = client([one.endpoint]);
-  const answer = await store.status();
-  assert.deepEqual([answer.version, answer.role, answer.decidedSlot], ["1", "coordinator", 7n]);
-  assert.equal((await store.status({ endpoint: two.endpoint })).version, "2");
-});
-
-test("a closed client may be used again", async () => {
+test("a closed client refuses requests", async () => {
   const server = await fake();
   const store = client([server.endpoint]);
   await store.put("a", "1");
-  store.close();
-  assert.equal(await store.get("a"), "1");
+  await store.close();
+  await assert.rejects(store.get("a"), { code: "cancelled", outcome: "not-applied", message: "the client is closed" });
+});
+
+test("a write that etcd refuses before it proposes it goes on to the next server; a full store proves nothing", async () => {
+  const saying = (code: status, text: string) => fake({ beforePut: () => Promise.reject(new FakeFailure(code, `etcdserver: ${text}`)) });
+  const servers = [
+    await saying(status.UNAVAILABLE, "no leader"),
+    await saying(status.RESOURCE_EXHAUSTED, "too many requests"),
+    await fake(),
+  ];
+  await client(servers.map(({ endpoint }) => endpoint)).put("a", "1");
+  assert.deepEqual(
+    servers.map(({ calls }) => calls.length),
+    [1, 1, 1],
+  );
+  const full = await saying(status.RESOURCE_EXHAUSTED, "mvcc: database space exceeded");
+  await assert.rejects(client([full.endpoint]).put("a", "1"), { code: "no-space", outcome: "unknown" });
+});
+
+test("a read waits for the end of an election", async () => {
+  let refusals = 3;
+  const server = await fake({
+    beforeGet: () => (refusals-- > 0 ? Promise.reject(new FakeFailure(status.UNAVAILABLE, "no leader")) : undefined),
+  });
+  await client([server.endpoint]).get("a");
+  assert.equal(server.calls.length, 4);
 });

@@ -5,13 +5,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { ServerCredentials } from "@grpc/grpc-js";
-import { SynodClient } from "./client.js";
-import { securityOf } from "./security.js";
-import { failure } from "./testing/failure.js";
-import { startFakeServer } from "./testing/fake-server.js";
-import type { TlsOptions } from "./tls-options.js";
+import type { TlsOptions } from "../api.js";
+import { connect } from "../connect.js";
+import { failure } from "../testing/failure.js";
+import { startFakeServer } from "../testing/fake-server.js";
 
-const testdata = fileURLToPath(new URL("../../../src/grpc/testdata", import.meta.url));
+const testdata = fileURLToPath(new URL("../../../../../src/grpc/testdata", import.meta.url));
 const file = (name: string): Buffer => readFileSync(join(testdata, `${name}.pem`));
 const pem = (name: string): string => file(name).toString();
 const OWN = { ca: pem("ca"), cert: pem("client"), key: pem("client-key") };
@@ -21,7 +20,7 @@ test("a foreign server that wants a certificate: who is let in, and what the oth
   const server = await startFakeServer({}, 0, ServerCredentials.createSsl(file("ca"), [pair], true));
   context.after(() => server.kill());
   const ask = async (tls: TlsOptions | undefined, endpoint = server.endpoint): Promise<string | undefined> => {
-    using client = new SynodClient({ endpoints: [endpoint], tls });
+    await using client = connect(endpoint, { tls });
     return await client.get("k");
   };
   server.store.set("k", "v");
@@ -40,15 +39,27 @@ test("a foreign server that wants a certificate: who is let in, and what the oth
 test("a foreign server without TLS is told from one whose certificate is wrong", async (context) => {
   const server = await startFakeServer();
   context.after(() => server.kill());
-  using client = new SynodClient({ endpoints: [`https://${server.endpoint}`] });
+  await using client = connect(`https://${server.endpoint}`);
   assert.match((await failure(client.get("k"))).message, /\(it does not speak TLS\)$/);
 });
 
-test("options that cannot work are told at once", () => {
-  const told = (tls: TlsOptions): unknown => securityOf({ endpoints: ["a:1"], tls });
-  assert.equal(told({ cert: OWN.cert }), "tls.cert is given alone; allowed is a certificate with its key");
-  assert.equal(told({ ca: OWN.key }), "tls.ca holds no certificate in PEM form");
-  assert.equal(told({ ...OWN, key: pem("server-key") }), "tls.cert and tls.key cannot be used: key values mismatch");
-  assert.equal(securityOf({ endpoints: ["a:1", "http://b:1"] }), undefined);
-  assert.throws(() => new SynodClient({ endpoints: ["a:1"], tls: { key: OWN.key } }), /^StoreError: tls.key is given alone/);
+test("a tls function is asked once for each connection, so a renewed certificate needs no restart", async (context) => {
+  const pair = { cert_chain: file("server"), private_key: file("server-key") };
+  const server = await startFakeServer({}, 0, ServerCredentials.createSsl(file("ca"), [pair], true));
+  context.after(() => server.kill());
+  const answers = [() => Promise.reject(new Error("no file")), async () => ({ ca: OWN.ca }), async () => ({ ...OWN, ca: file("ca") })];
+  await using client = connect(server.endpoint, { tls: () => answers.shift()?.() ?? assert.fail("asked too often") });
+  assert.equal((await failure(client.get("k"))).message, "the tls function failed: no file");
+  assert.match((await failure(client.get("k"))).message, /it wants a certificate of ours/);
+  await Promise.all([client.get("a"), client.get("b")]);
+  await client.get("c");
+});
+
+test("options that cannot work are refused at once", () => {
+  const refuses = (tls: TlsOptions, message: RegExp): void =>
+    assert.throws(() => connect("a:1", { tls }), { code: "invalid-argument", message });
+  refuses({ cert: OWN.cert }, /^tls.cert is given alone; expected a certificate with its key$/);
+  refuses({ key: OWN.key }, /^tls.key is given alone/);
+  refuses({ ca: OWN.key }, /^tls.ca holds no certificate in PEM form/);
+  refuses({ ...OWN, key: pem("server-key") }, /^tls.cert and tls.key cannot be used: key values mismatch$/);
 });

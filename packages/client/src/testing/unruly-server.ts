@@ -2,17 +2,21 @@
  * A server for tests of clients that misbehaves in every way that HTTP/2 has, in an order drawn from a seed, and notes which writes it
  * applied. It must never lie: what it refuses, or leaves out by a goodbye, it does not apply.
  */
+
 import { createServer, type Socket } from "node:net";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { nextChance, nextInt, type Prng } from "../../base/prng.js";
-import { type PutRequest, PutRequestSchema, RegisterSessionResponseSchema } from "../../gen/keyvaluestore_pb.js";
-import { GRPC_STATUS } from "../../grpc/status.js";
-import { ERROR, FRAME, PREFACE } from "../../http2/frames.js";
-import type { HeaderFields } from "../../http2/hpack-decoder.js";
-import { messagePrefix } from "../../http2/sender.js";
-import { Session, type SessionRole } from "../../http2/session.js";
-import { SocketLink } from "../../http2/socket-link.js";
+import { nextChance, nextInt, type Prng } from "../../../../src/base/prng.js";
+import { PutRequestSchema } from "../../../../src/gen/etcd/rpc_pb.js";
+import { RegisterSessionResponseSchema } from "../../../../src/gen/keyvaluestore_pb.js";
+import { metadataFromFields } from "../../../../src/grpc/metadata.js";
+import { GRPC_STATUS } from "../../../../src/grpc/status.js";
+import { ERROR, FRAME, PREFACE } from "../../../../src/http2/frames.js";
+import type { HeaderFields } from "../../../../src/http2/hpack-decoder.js";
+import { messagePrefix } from "../../../../src/http2/sender.js";
+import { Session, type SessionRole } from "../../../../src/http2/session.js";
+import { SocketLink } from "../../../../src/http2/socket-link.js";
 import type { FakeSessions } from "./fake-server.js";
+import { numberOf, type WriteNumber } from "./write-number.js";
 
 /** No server applies a write later than this after it has taken it. */
 export const LATE_MS = 60;
@@ -25,12 +29,18 @@ const BEGIN = [":status", "200", "content-type", "application/grpc"];
 /** The servers of one store: how often each key was written, and what is drawn next. */
 export type UnrulyWorld = { readonly prng: Prng; readonly sessions: FakeSessions; readonly applied: Map<string, number> };
 
+type Put = WriteNumber & { readonly key: string };
+
+function readPut(fields: HeaderFields, body: Buffer): Put {
+  return { ...numberOf(metadataFromFields(fields)), key: Buffer.from(fromBinary(PutRequestSchema, body.subarray(5)).key).toString() };
+}
+
 /** One connection of a client. */
 class UnrulyConnection implements SessionRole {
   readonly session: Session;
   private readonly world: UnrulyWorld;
   private readonly socket: Socket;
-  private readonly paths = new Map<number, string>();
+  private readonly heads = new Map<number, HeaderFields>();
   private readonly bodies = new Map<number, Buffer>();
   private last = 0;
   /** The last stream that a goodbye did not leave out. */
@@ -45,29 +55,29 @@ class UnrulyConnection implements SessionRole {
 
   onHeaders(stream: number, fields: HeaderFields | undefined): void {
     this.last = stream;
-    this.paths.set(stream, fields?.[fields.indexOf(":path") + 1] ?? "");
+    this.heads.set(stream, fields ?? []);
   }
 
   onData(stream: number, data: Buffer, _flowBytes: number, endStream: boolean): void {
     const body = Buffer.concat([this.bodies.get(stream) ?? Buffer.alloc(0), data]);
     this.bodies.set(stream, body);
-    const path = this.paths.get(stream);
-    if (!endStream || path === undefined || stream > this.lastTaken) {
+    const fields = this.heads.get(stream);
+    if (!endStream || fields === undefined || stream > this.lastTaken) {
       return;
     }
-    if (path.endsWith("/RegisterSession")) {
+    if (fields[fields.indexOf(":path") + 1]?.endsWith("/RegisterSession")) {
       const session = create(RegisterSessionResponseSchema, { session: this.world.sessions.register(), outstandingMax: 1000 });
       this.answer(stream, GRPC_STATUS.OK, "", toBinary(RegisterSessionResponseSchema, session));
     } else if (nextChance(this.world.prng, MISDEED_SHARE)) {
-      this.misbehave(stream, fromBinary(PutRequestSchema, body.subarray(5)));
+      this.misbehave(stream, readPut(fields, body));
     } else {
-      this.apply(fromBinary(PutRequestSchema, body.subarray(5)));
+      this.apply(readPut(fields, body));
       this.answer(stream, GRPC_STATUS.OK);
     }
   }
 
   onReset(stream: number): void {
-    this.paths.delete(stream);
+    this.heads.delete(stream);
   }
 
   takeAhead(): number {
@@ -84,7 +94,7 @@ class UnrulyConnection implements SessionRole {
     return stream > this.last;
   }
 
-  private misbehave(stream: number, put: PutRequest): void {
+  private misbehave(stream: number, put: Put): void {
     const { prng } = this.world;
     const { writer } = this.session;
     const misdeeds = [
@@ -142,7 +152,7 @@ class UnrulyConnection implements SessionRole {
   }
 
   /** Applies a write unless it is a repetition, or its number was given up. */
-  private apply(put: PutRequest): void {
+  private apply(put: Put): void {
     const { sessions, applied } = this.world;
     try {
       if (sessions.admit(put, "")) {

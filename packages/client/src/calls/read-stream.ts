@@ -1,0 +1,54 @@
+/** A call with one request and many responses, such as a backup. Responses that nobody has asked for yet stay with the server. */
+import type { CallStatus } from "../../../../src/grpc/channel.js";
+import { GRPC_STATUS } from "../../../../src/grpc/status.js";
+import { StoreError } from "../error.js";
+import { type Bounds, keepAlive, waitFor } from "../waiting.js";
+import type { Method } from "../wire/protobuf.js";
+import { fromCallStatus } from "./call-error.js";
+import type { Connection } from "./connection.js";
+
+/** Yields the responses, each of which may take `silenceMs`. Leaving the loop ends the call. */
+export async function* readStream<I, O>(
+  connection: Connection,
+  method: Method<I, O>,
+  request: I,
+  { silenceMs, signal }: { readonly silenceMs: number; readonly signal?: AbortSignal | undefined },
+): AsyncGenerator<O, void> {
+  const { endpoint } = connection;
+  const bounds = (): Bounds => ({ endsAt: performance.now() + silenceMs, signal });
+  const arrived: Array<Uint8Array | CallStatus> = [];
+  let wake = (): void => {};
+  const arrive = (item: Uint8Array | CallStatus): void => {
+    arrived.push(item);
+    wake();
+  };
+  const onArrival = (listener: () => void): void => {
+    wake = listener;
+  };
+  const { stream } = await keepAlive(connection.open(method.path, { onMessage: arrive, onEnd: arrive }, bounds()));
+  try {
+    stream.send(method.encode(request));
+    stream.halfClose();
+    for (;;) {
+      if (arrived.length === 0) {
+        stream.resume();
+        await keepAlive(waitFor(bounds(), onArrival));
+        stream.pause();
+      }
+      signal?.throwIfAborted();
+      const item = arrived.shift();
+      if (item === undefined) {
+        throw new StoreError(`${endpoint} sent nothing for ${silenceMs} ms`, { code: "timeout", endpoint });
+      }
+      if (item instanceof Uint8Array) {
+        yield connection.decode(method, item);
+      } else if (item.status === GRPC_STATUS.OK) {
+        return;
+      } else {
+        throw fromCallStatus(item, endpoint);
+      }
+    }
+  } finally {
+    stream.cancel();
+  }
+}

@@ -1,0 +1,9 @@
+/** The client behind a prompt. */
+import { Caller } from "../../../packages/client/src/calls/caller.js";
+import { StoreClient } from "../../../packages/client/src/client.js";
+import type { AdminOptions } from "../admin-client.js";
+
+/** A person at a prompt wants to hear of an outage at once, so reads ask each server only once. */
+export function openStore(options: AdminOptions): StoreClient {
+  return new StoreClient(new Caller(options.endpoints, { ...options, failsFast: true }));
+}
