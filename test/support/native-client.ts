@@ -26,6 +26,11 @@ export class NativeClient extends AdminClient {
     this.sessions = options.exactlyOnce === false ? undefined : new SessionWriter(this.caller.servers);
   }
 
+  /** The server that the next request asks first. */
+  get endpoint(): string {
+    return this.caller.endpoint;
+  }
+
   get endpoints(): readonly string[] {
     return this.caller.endpoints;
   }

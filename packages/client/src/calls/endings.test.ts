@@ -185,7 +185,7 @@ test("a stream ends when its reader stops, or when the server falls silent", asy
 
 test("a time that is not a number is refused; one without end warns of nothing", async (context) => {
   const session = Buffer.from([0, 0, 0, 0, 5, 0x0a, 1, 7, 0x10, 8]); // one byte of name, eight numbers
-  const server = await serve(context, (stream) => setTimeout(() => answer(stream, session), 20));
+  const server = await serve(context, (stream, call) => setTimeout(() => answer(stream, call === 1 ? session : EMPTY_MESSAGE), 20));
   const warnings: string[] = [];
   const note = ({ message }: Error): void => void warnings.push(message);
   process.on("warning", note);

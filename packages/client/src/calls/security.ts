@@ -38,7 +38,7 @@ function byCertificate(options: TlsOptions): Security {
     throw unusable(`tls.${cert === undefined ? "key" : "cert"} is given alone; expected a certificate with its key`);
   }
   if (ca !== undefined && !/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/.test(ca)) {
-    throw unusable("tls.ca holds no certificate in PEM form; expected the content of the file");
+    throw unusable("tls.ca holds no certificate in PEM form");
   }
   try {
     process.getBuiltinModule("node:tls").createSecureContext({ ca, cert, key });
