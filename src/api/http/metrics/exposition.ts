@@ -1,5 +1,4 @@
-/** The text that Prometheus reads, of all metrics. This file and its library are loaded when somebody asks for the first time: few servers need the memory. */
-import { type Metric, Registry } from "prom-client";
+/** All metrics in the text format of Prometheus, version 0.0.4. It must never count anything: the values come with the facts. */
 import { Durations, FIRST_BUCKET_US } from "../../../server/meters/durations.js";
 import { etcdMetrics } from "./etcd-metrics.js";
 import type { Facts } from "./facts.js";
@@ -9,36 +8,35 @@ import { processMetrics } from "./process-metrics.js";
 
 const MICROS_A_SECOND = 1_000_000;
 
-export type Exposition = { readonly contentType: string; readonly text: string };
-type Line = { readonly metricName: string; readonly labels: Labels; readonly value: number };
-
-export async function exposition(facts: Facts): Promise<Exposition> {
-  const registry = new Registry();
-  for (const family of [...ownMetrics(facts), ...etcdMetrics(facts), ...processMetrics()]) {
-    registry.registerMetric(metricOf(family));
-  }
-  return { contentType: registry.contentType, text: await registry.metrics() };
+/** The page for one scrape. */
+export function exposition(facts: Facts): string {
+  return [...ownMetrics(facts), ...etcdMetrics(facts), ...processMetrics()].map(textOf).join("\n");
 }
 
-/** The library's own classes would count by themselves; this one has its values. The registry asks it for nothing else. */
-function metricOf({ name, type, help, samples }: Family): Metric {
-  const values = samples.flatMap((sample) => linesOf(name, sample));
-  return { name, get: () => Promise.resolve({ name, type, help, values }) } as unknown as Metric;
+/** The lines of one metric. */
+export function textOf({ name, type, help, samples }: Family): string {
+  const lines = [`# HELP ${name} ${escaped(help)}`, `# TYPE ${name} ${type}`, ...samples.flatMap((sample) => linesOf(name, sample))];
+  return `${lines.join("\n")}\n`;
 }
 
-function linesOf(name: string, { labels, value }: Sample): readonly Line[] {
+function linesOf(name: string, { labels, value }: Sample): readonly string[] {
   if (!(value instanceof Durations)) {
-    return [{ metricName: name, labels, value }];
+    return [line(name, labels, value)];
   }
   let count = 0;
   const buckets = [...value.buckets].map((inBucket, i, { length }) => {
     count += inBucket;
     const bound = i === length - 1 ? "+Inf" : String((FIRST_BUCKET_US * 2 ** i) / MICROS_A_SECOND);
-    return { metricName: `${name}_bucket`, labels: { ...labels, le: bound }, value: count };
+    return line(`${name}_bucket`, { ...labels, le: bound }, count);
   });
-  return [
-    ...buckets,
-    { metricName: `${name}_sum`, labels, value: value.totalUs / MICROS_A_SECOND },
-    { metricName: `${name}_count`, labels, value: count },
-  ];
+  return [...buckets, line(`${name}_sum`, labels, value.totalUs / MICROS_A_SECOND), line(`${name}_count`, labels, count)];
+}
+
+function line(name: string, labels: Labels, value: number): string {
+  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(text).replaceAll('"', '\\"')}"`);
+  return `${name}${pairs.length === 0 ? "" : `{${pairs.join(",")}}`} ${value === Number.POSITIVE_INFINITY ? "+Inf" : value}`;
+}
+
+function escaped(text: string): string {
+  return text.replaceAll("\\", "\\\\").replaceAll("\n", "\\n");
 }
