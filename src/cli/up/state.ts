@@ -16,26 +16,21 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { z } from "zod";
 import { dataDirFlag, ENDPOINTS_NAME } from "../client-options.js";
 import { CliError, EXIT } from "../errors.js";
 import { makeDirectories } from "./directories.js";
 import { isRunning, type ProcessRecord, recordOf } from "./processes.js";
 
-const CLUSTER_FILE = z.object({
-  format: z.literal(1),
-  servers: z.number().int().min(1),
-  host: z.string(),
-  port: z.number().int(),
-  paxosPort: z.number().int(),
-});
-const PROCESS = z.object({ pid: z.number().int().min(1), token: z.string() });
-const UP_FILE = z.object({ up: PROCESS, servers: z.array(PROCESS.extend({ number: z.number().int() })) });
-
 /** What the data belongs to. */
-export type ClusterFile = z.infer<typeof CLUSTER_FILE>;
+export type ClusterFile = {
+  readonly format: 1;
+  readonly servers: number;
+  readonly host: string;
+  readonly port: number;
+  readonly paxosPort: number;
+};
 /** What runs. */
-export type UpFile = z.infer<typeof UP_FILE>;
+export type UpFile = { readonly up: ProcessRecord; readonly servers: ReadonlyArray<ProcessRecord & { readonly number: number }> };
 
 const CLUSTER_NAME = "cluster.json";
 const UP_NAME = "up.json";
@@ -65,11 +60,11 @@ export function readClusterFile(dataDir: string): ClusterFile | undefined {
   if (!existsSync(path)) {
     return undefined;
   }
-  const parsed = CLUSTER_FILE.safeParse(parseJson(path));
-  if (!parsed.success) {
+  const parsed = parseJson(path);
+  if (!isClusterFile(parsed)) {
     throw new CliError(`${path} is damaged, or was written by a newer version`, { exitCode: EXIT.io, hint: "another --data-dir" });
   }
-  return parsed.data;
+  return parsed;
 }
 
 /** Makes the data directory and says in it what it belongs to. */
@@ -89,8 +84,8 @@ export function writeClusterFile(dataDir: string, file: ClusterFile): void {
 
 /** What runs here, as last written; undefined where nothing was written or it cannot be read. */
 export function readUpFile(dataDir: string): UpFile | undefined {
-  const parsed = UP_FILE.safeParse(parseJson(join(dataDir, UP_NAME)));
-  return parsed.success ? parsed.data : undefined;
+  const parsed = parseJson(join(dataDir, UP_NAME));
+  return isUpFile(parsed) ? parsed : undefined;
 }
 
 /** The processes of `file` that still run. */
@@ -175,4 +170,23 @@ function parseJson(path: string): unknown {
   } catch {
     return undefined; // absent or damaged: the caller says which matters
   }
+}
+
+function isClusterFile(value: unknown): value is ClusterFile {
+  const { format, servers, host, port, paxosPort } = Object(value);
+  return format === 1 && typeof host === "string" && [servers, port, paxosPort].every(isPositive);
+}
+
+function isUpFile(value: unknown): value is UpFile {
+  const { up, servers } = Object(value);
+  return isProcess(up) && Array.isArray(servers) && servers.every((server) => isProcess(server) && isPositive(server.number));
+}
+
+function isProcess(value: unknown): boolean {
+  const { pid, token } = Object(value);
+  return isPositive(pid) && typeof token === "string";
+}
+
+function isPositive(value: number): boolean {
+  return Number.isSafeInteger(value) && value > 0;
 }
