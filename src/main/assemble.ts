@@ -92,6 +92,7 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
     doors.close();
     ports.client.close();
     ports.paxos.close();
+    ports.gateway.close();
     ended({ status, failure });
   };
   try {
@@ -151,7 +152,7 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
   }
 }
 
-function portsOf({ config, doors, log, overseer }: Parts, server: Server, network: GrpcPeerNetwork): Ports {
+function portsOf({ config, doors, log, overseer }: Parts, server: Server, network: GrpcPeerNetwork): Ports & { readonly gateway: Gateway } {
   const services = {
     server,
     config,
@@ -171,9 +172,10 @@ function portsOf({ config, doors, log, overseer }: Parts, server: Server, networ
     peers: network.traffic,
   }));
   const pages = new Map([["/metrics", metrics]]);
-  const { take } = new Gateway({ services: forClients, server, config, webFolder: WEB_FOLDER, pages, secrets: () => doors.secrets });
-  const client = new GrpcServer({ ...forClients, onOtherProtocol: take, tls: () => doors.client, onPressure: tell("my_addr") });
+  const gateway = new Gateway({ services: forClients, server, config, webFolder: WEB_FOLDER, pages, secrets: () => doors.secrets });
+  const client = new GrpcServer({ ...forClients, onOtherProtocol: gateway.take, tls: () => doors.client, onPressure: tell("my_addr") });
   return {
+    gateway,
     client,
     // Strangers that fill this port never take the place of a server that proved who it is.
     paxos: new GrpcServer({

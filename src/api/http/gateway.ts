@@ -86,6 +86,11 @@ export class Gateway {
     return connection;
   };
 
+  /** Stops Node's timer for late requests, which would keep a stopped server in memory. */
+  close(): void {
+    this.http.close();
+  }
+
   private onRequest(incoming: IncomingMessage, response: ServerResponse): void {
     const connection = this.connections.get(incoming.socket);
     if (connection === undefined) {

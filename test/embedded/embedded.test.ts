@@ -1,0 +1,136 @@
+/** Embedded servers in the process of this test, used through their ports: alone, as a cluster, on disk, with wrong options, failing. */
+import assert from "node:assert/strict";
+import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { type EmbeddedServer, type LogEntry, type ServerOptions, startCluster, startServer } from "../../src/embedded/index.js";
+import { optionOf, SETTINGS } from "../../src/main/config/settings.js";
+import { askHttp } from "../support/http-ask.js";
+import { freePorts, ROOT, synod } from "../support/processes.js";
+import { PATIENCE_MS, until, within } from "../support/wait.js";
+
+const folder = mkdtempSync(join(tmpdir(), "synod-embedded-"));
+after(() => rmSync(folder, { recursive: true, force: true }));
+
+const MEMORY = { inMemory: true, requestTimeoutMs: PATIENCE_MS };
+const onDisk = (name: string) => ({ dataDir: join(folder, name), segmentBytes: "4MiB", requestTimeoutMs: PATIENCE_MS });
+
+async function put(server: EmbeddedServer | undefined, value: string): Promise<void> {
+  const { status, text } = await askHttp(server?.endpoint ?? "", "/v3/kv/put", JSON.stringify({ key: btoa("k"), value: btoa(value) }));
+  assert.equal(status, 200, text);
+}
+
+async function get(server: EmbeddedServer | undefined): Promise<string | undefined> {
+  const { text } = await askHttp(server?.endpoint ?? "", "/v3/kv/range", JSON.stringify({ key: btoa("k") }));
+  return atob(JSON.parse(text).kvs[0].value);
+}
+
+test("servers that start together share neither ports nor data", async (context) => {
+  const servers = await Promise.all(Array.from({ length: 10 }, () => startServer(MEMORY)));
+  context.after(() => Promise.all(servers.map((server) => server.stop())));
+  await Promise.all(servers.map((server) => put(server, server.endpoint)));
+  assert.deepEqual(
+    await Promise.all(servers.map(get)),
+    servers.map(({ endpoint }) => endpoint),
+  );
+});
+
+test("a server on disk comes back with its data and its address, and locks its directory", async () => {
+  await using first = await startServer(onDisk("one"));
+  await put(first, "kept");
+  await assert.rejects(startServer(onDisk("one")), { name: "StorageFailure", kind: "locked" });
+  await first.stop();
+  await assert.rejects(startServer({ ...onDisk("one"), myPaxos: "127.0.0.1:1" }), { name: "StorageFailure", kind: "foreign" });
+  await using second = await startServer(onDisk("one"));
+  assert.equal(second.peerAddress, first.peerAddress);
+  assert.equal(await get(second), "kept");
+});
+
+test("a cluster goes on without one server, takes it back, and restarts as a whole", async () => {
+  await using cluster = await startCluster(3, onDisk("three"));
+  await cluster.servers[0]?.stop();
+  await put(cluster.servers[1], "missed");
+  await using back = await startServer(onDisk("three/server-1"));
+  assert.equal(await get(back), "missed");
+  await Promise.all([back.stop(), cluster.stop()]);
+  await using again = await startCluster(3, onDisk("three"));
+  assert.equal(await get(again.servers[2]), "missed");
+});
+
+test("a server joins by a snapshot in memory, and learns of its removal", async () => {
+  const secretFile = join(folder, "secret");
+  const log: LogEntry[] = [];
+  await using first = await startServer({ ...MEMORY, secretFile, snapshotEverySlots: 2, keepSlots: 0 });
+  for (const value of "abcdef") {
+    await put(first, value);
+  }
+  const second = await startServer({
+    ...MEMORY,
+    secretFile,
+    join: [first.peerAddress],
+    electable: false,
+    onLog: (entry) => log.push(entry),
+  });
+  try {
+    assert.equal(await until("the new server's answer", () => get(second)), "f");
+    assert.ok(
+      log.some(({ code, server }) => code.startsWith("snapshot") && server === second.peerAddress),
+      JSON.stringify(log),
+    );
+    const removal = await synod(["member", "remove", second.peerAddress, "--endpoints", first.endpoint, "--secret-file", secretFile]);
+    assert.equal(removal.status, 0, removal.stderr);
+    await assert.rejects(within("the end", second.closed), /removed/);
+  } finally {
+    await Promise.allSettled([second.stop()]);
+  }
+});
+
+test("a failure of the disk reaches the caller, and spares the other servers of the process", async () => {
+  await using other = await startServer(MEMORY);
+  const options = onDisk("broken");
+  const codes: string[] = [];
+  const server = await startServer({ ...options, logLevel: "fatal", onLog: ({ code }) => codes.push(code) });
+  renameSync(options.dataDir, `${options.dataDir}.away`);
+  writeFileSync(options.dataDir, ""); // every path in the directory now fails with ENOTDIR
+  await assert.rejects(within("the end", server.closed), { name: "StorageFailure", kind: "io" });
+  await assert.rejects(server.stop(), { name: "StorageFailure", kind: "io" });
+  assert.deepEqual(codes, ["storage-failure"]);
+  await put(other, "alive");
+});
+
+test("a start that fails frees its ports and its directory", async () => {
+  await using other = await startServer(MEMORY);
+  const options = { ...onDisk("refused"), myAddr: `127.0.0.1:${(await freePorts(1))[0]}` };
+  await assert.rejects(startServer({ ...options, myPaxos: other.endpoint }), { code: "EADDRINUSE" });
+  await assert.rejects(startServer({ ...options, cert: "missing.pem", key: "missing.pem" }), /cannot be used as cert/);
+  await using server = await startServer(options);
+  assert.equal(server.endpoint, options.myAddr);
+});
+
+test("a wrong option is named before anything is written", async () => {
+  const { dataDir } = onDisk("never");
+  const cases: ReadonlyArray<readonly [options: unknown, message: RegExp]> = [
+    [undefined, /exactly one of the options dataDir .* and inMemory/],
+    [{ dataDir, inMemory: true }, /exactly one of/],
+    [{ inmemory: true }, /^unknown option inmemory; did you mean inMemory\?$/],
+    [{ dataDir, pingMs: 1 }, /\(option pingMs\) is 1; .* from 10 to 60000/],
+    [{ dataDir, quotaBytes: null }, /\(option quotaBytes\) is null/],
+    [{ dataDir: true }, /\(option dataDir\) is 'true'/],
+    [{ dataDir, myPaxos: "nowhere" }, /'nowhere' .*\(option myPaxos\)/],
+    [{ dataDir, replica: ["127.0.0.1:1"] }, /is not among the replicas/],
+    [{ dataDir, segmentBytes: "1MiB" }, /at least twice/],
+    [{ dataDir, onLog: "stderr" }, /onLog .* must be a function/],
+  ];
+  for (const [options, message] of cases) {
+    await assert.rejects(startServer(options as ServerOptions), { name: "SettingError", message });
+  }
+  await assert.rejects(startCluster(0, { dataDir }), /from 1 to 64/);
+  await assert.rejects(startCluster(3, { dataDir, myAddr: "127.0.0.1:1" } as ServerOptions), /myAddr is for one server/);
+  assert.equal(existsSync(dataDir), false);
+});
+
+test("the public types have every setting, and no other", () => {
+  const declared = readFileSync(join(ROOT, "src/embedded/types.ts"), "utf8").match(/\w+(?=\?:)/g) ?? [];
+  assert.deepEqual(declared.sort(), ["inMemory", "onLog", ...SETTINGS.map(optionOf)].sort());
+});
