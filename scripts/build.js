@@ -8,28 +8,43 @@ import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { dirname, join } from "node:path";
 import { argv } from "node:process";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { build } from "esbuild";
+import { build, transform } from "esbuild";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 /** For every bundle and every file that is built. */
 export const COMMON = { absWorkingDir: root, format: "esm", platform: "node", target: "node20", logLevel: "warning" };
-/** Bundled CommonJS packages ask for Node's modules by `require`, which an ES module has to make. */
-const REQUIRE = 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
 
-/** Makes dist/synod, the program behind `bin/synod`: one file for each command, and what they share. */
+/** Makes dist/synod: the program behind `bin/synod` with one file for each command, the module `synod`, and the files that they share. */
 export async function buildCommand() {
   const outdir = "dist/synod";
   rmSync(join(root, outdir), { recursive: true, force: true });
-  const { metafile } = await build({
-    ...COMMON,
-    entryPoints: { main: "src/cli/main.ts", index: "src/embedded/index.ts" },
-    outdir,
-    bundle: true,
-    splitting: true,
-    metafile: true,
-    banner: { js: REQUIRE },
-  });
-  writeFileSync(join(root, outdir, "LICENSES.txt"), licencesOf(metafile));
+  const entryPoints = { main: "src/cli/main.ts", index: "src/embedded/index.ts" };
+  await build({ ...COMMON, entryPoints, outdir, bundle: true, splitting: true, packages: "external" });
+}
+
+/** Shrinks dist/synod for the package. Functions and classes keep their names and are not inlined, so stack traces stay readable. */
+async function minifyCommand() {
+  const { minify } = await import("terser"); // esbuild can keep names only at a cost at run time
+  const folder = join(root, "dist/synod");
+  for (const name of readdirSync(folder).filter((one) => one.endsWith(".js"))) {
+    const compact = await transform(readFileSync(join(folder, name), "utf8"), { minifySyntax: true, target: COMMON.target });
+    // Line breaks replace semicolons, because Node prints the whole source line of an uncaught error.
+    const format = { semicolons: false, ecma: 2020 };
+    const reserved = compact.code.match(/\w+(?= = class\b)/g) ?? []; // a bundled class takes its name from its variable
+    const mangle = { keep_fnames: true, keep_classnames: true, reserved };
+    const { code } = await minify(compact.code, { module: true, compress: false, mangle, format });
+    writeFileSync(join(folder, name), code);
+  }
+}
+
+/** Writes the types of the module `synod` as one file without imports, once for `import` and once for `require`. */
+async function declareEmbedded() {
+  const { default: ts } = await import("typescript");
+  const declare = (name) => ts.transpileDeclaration(readFileSync(join(root, "src/embedded", name), "utf8"), {}).outputText;
+  const text = declare("types.ts") + declare("index.ts").replace(/^.* from "\.\/types\.js";\n/gm, "");
+  for (const name of ["index.d.ts", "index.d.cts"]) {
+    writeFileSync(join(root, "dist/synod", name), text);
+  }
 }
 
 /** Makes dist/client, the module `synod/client`. */
@@ -106,6 +121,7 @@ function licencesOf({ inputs }) {
 /** Whether `path` was started as a program, not imported. */
 if (argv[1] !== undefined && pathToFileURL(argv[1]).href === import.meta.url) {
   await Promise.all([buildCommand(), buildClient(), buildConsole()]);
+  await Promise.all([minifyCommand(), declareEmbedded()]);
   const compiler = join(root, "node_modules", "typescript", "bin", "tsc");
   const { status } = spawnSync(process.execPath, [compiler, "-b", "packages/client"], { cwd: root, stdio: "inherit" });
   process.exitCode = status ?? 1;
