@@ -3,6 +3,7 @@
  * backup at a time, since each delays the reclaiming of memory. A backup whose client stops reading is ended.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { MICROS_A_MILLI } from "../base/time.js";
 import {
   BackupEndSchema,
   BackupHeadSchema,
@@ -29,7 +30,6 @@ const SLICE_UNITS = 1500;
 const PAUSE_MS = 1;
 /** A backup is ended if its client reads nothing for this long, ms. */
 export const BACKUP_STALL_MS = 30_000;
-const MICROS_A_MILLI = 1000;
 
 type BackupSource = Pick<Backup, "base" | "revision" | "clusterId" | "lineage" | "done" | "next" | "end" | "close">;
 export type BackupServer = Pick<Server, "read" | "nowMicros"> & {

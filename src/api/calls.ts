@@ -1,4 +1,6 @@
 /** The deadlines of calls, and the adapter through which a write answers its call exactly once. */
+
+import { MICROS_A_MILLI } from "../base/time.js";
 import type { Metadata } from "../grpc/metadata.js";
 import type { Responder } from "../grpc/service.js";
 import type { KvError } from "../kv/error.js";
@@ -14,7 +16,6 @@ const ANSWER_AHEAD_SHARE = 0.1;
 const ANSWER_AHEAD_MS_MAX = 100;
 /** The longest that a request may stay queued, whatever its deadline. It equals the largest configurable request timeout. */
 export const REQUEST_MS_MAX = LIMITS.requestTimeoutMs.max;
-const MICROS_A_MILLI = 1000;
 
 /** When a request must be answered, on the server's clock. */
 export function deadlines(

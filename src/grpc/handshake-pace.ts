@@ -2,6 +2,7 @@
  * Rate-limits TLS handshakes per address. Each costs the one thread of a server about a millisecond before the caller has proved anything,
  * so an address that asks for many has to wait, and for too many is turned away. Other addresses must not wait for it.
  */
+import { MILLIS_A_SECOND } from "../base/time.js";
 export type HandshakeLimits = {
   /** Handshakes that one address may begin at once, and each second after that. */
   readonly handshakesAtOnce: number;
@@ -10,7 +11,6 @@ export type HandshakeLimits = {
 
 /** A caller that would wait longer has given up by then. */
 const WAIT_MS_MAX = 5000;
-const MILLIS_A_SECOND = 1000;
 
 export class HandshakePace {
   private readonly intervalMs: number;

@@ -8,6 +8,7 @@
  */
 import { unreachable } from "../base/assert.js";
 import { seedPrng } from "../base/prng.js";
+import { MICROS_A_MILLI } from "../base/time.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { type Command, encodeCommand } from "../kv/operations/command.js";
 import {
@@ -59,8 +60,6 @@ import { WatchHub } from "./watch/watch-hub.js";
 
 /** The largest command that fits, alone, in a batch and in a Forward. */
 export const COMMAND_BYTES_MAX = BATCH_PAYLOAD_MAX - 1024;
-
-const MICROS_A_MILLI = 1000;
 
 export type Identity = {
   readonly clusterId: ClusterId;

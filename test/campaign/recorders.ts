@@ -7,6 +7,7 @@
 import assert from "node:assert/strict";
 import { StoreError } from "../../packages/client/src/error.js";
 import { nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
+import { MICROS_A_SECOND } from "../../src/base/time.js";
 import type { Input, Operation, Output } from "../../src/linearizability/operation.js";
 import type { Cluster } from "../support/cluster.js";
 import type { NativeClient } from "../support/native-client.js";
@@ -14,7 +15,6 @@ import { eachOf, pause, until } from "../support/wait.js";
 
 const TIMEOUT_MS = 3000;
 const NANOS_PER_MICRO = 1000;
-const MICROS_A_SECOND = 1_000_000;
 const READ_BACK_MS = 60_000;
 const READ_BACK_WIDTH = 4;
 

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { MICROS_A_MILLI } from "../../src/base/time.js";
 import { utf8Encode } from "../../src/base/utf8.js";
 import { SLOW_DISK_MS } from "../../src/cli/up/faults.js";
 import { processToken } from "../../src/cli/up/processes.js";
@@ -16,8 +17,6 @@ import { type ProgressResponse, Trial } from "../../src/gen/trial_pb.js";
 import { synod } from "../support/processes.js";
 import { Up } from "../support/up.js";
 import { until } from "../support/wait.js";
-
-const MICROS_A_MILLI = 1000;
 
 /** Asks until `isSo`; the client writes meanwhile, since somebody asks. */
 async function progress(up: Up, what: string, isSo: (now: ProgressResponse) => boolean): Promise<ProgressResponse> {

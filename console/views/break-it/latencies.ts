@@ -1,6 +1,8 @@
 /**
  * The last half minute of writes: their latencies, and the gaps without any. It must never show one gap twice: several faults may share it.
  */
+
+import { MICROS_A_MILLI } from "../../../src/base/time.js";
 import type { Cost, ProgressResponse } from "../../../src/gen/trial_pb.js";
 
 /** As `synod up` counts: a twentieth of a second. */
@@ -8,7 +10,6 @@ export const PIECE_MS = 50;
 export const SHOWN_PIECES = 600;
 /** A shorter gap is not caused by a fault. */
 const GAP_US_MIN = 20_000;
-const MICROS_A_MILLI = 1000;
 
 /** `slowestUs`: one for each piece, the last of which ends at `endMs` by the clock of `synod up`; 0 where no write was answered. */
 export type Latencies = { readonly slowestUs: readonly number[]; readonly end: number };

@@ -1,5 +1,6 @@
 /** Plots each write's latency on a logarithmic scale, with the gaps and the moments of the faults. */
 import type { JSX } from "preact";
+import { MICROS_A_MILLI } from "../../../src/base/time.js";
 import type { Cost } from "../../../src/gen/trial_pb.js";
 import { duration } from "../../parts/format.js";
 import { useWidth } from "../../parts/use-width.js";
@@ -13,7 +14,6 @@ const LOW_US = 300;
 const HIGH_US = 3_000_000;
 const GRID_US = [1000, 10_000, 100_000, 1_000_000];
 const SPAN_MS = SHOWN_PIECES * PIECE_MS;
-const MICROS_A_MILLI = 1000;
 /** The minimum width of a gap, so that one of a few milliseconds is still visible. */
 const GAP_WIDTH_MIN = 3;
 /** Room for `waits for 1.2 s`. */

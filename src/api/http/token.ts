@@ -3,11 +3,11 @@
  * place of the secret, which would open the cluster for ever and on every port.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
+import { MILLIS_A_SECOND } from "../../base/time.js";
 import type { Secret } from "../../grpc/secret.js";
 
 /** Only a working day, because URLs with tokens get copied and stay in browser histories. Milliseconds. */
 export const TOKEN_MS = 12 * 3_600_000;
-const MILLIS_A_SECOND = 1000;
 /** Separates tokens from the secret's other use, which is to open connections. */
 const PURPOSE = "synod web page\0";
 const TOKEN = /^([0-9]{1,15})\.([\w-]{43})$/;

@@ -2,6 +2,8 @@
  * This server's client calls that renew or query leases. The calls of one turn go to the coordinator together, and are resent if it changes
  * or does not reply. Each call gets the answer to its own question, exactly once.
  */
+
+import { MICROS_A_MILLI } from "../../base/time.js";
 import type { LeaseId } from "../../kv/model.js";
 import type { Address, Micros } from "../../paxos/terms/ids.js";
 import type { Clock } from "../../ports/clock.js";
@@ -23,7 +25,6 @@ export interface LeaseWaiter {
 export const LEASE_CALLS_MAX = 65_536;
 /** Interval between checks for expired calls and for questions to resend. */
 const CHECK_INTERVAL_MS = 100;
-const MICROS_A_MILLI = 1000;
 
 /** `sentAt`: null while it waits to be sent. */
 type Call = LeaseQuestion & { readonly waiter: LeaseWaiter; sentAt: Micros | null };

@@ -5,13 +5,12 @@
  * Leases sit in the buckets of a timing wheel, and each is examined when its bucket is due or after one full turn. A renewal therefore only
  * notes the new expiry, a million leases need no scan, and all work is bounded.
  */
+
+import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../base/time.js";
 import type { Leases } from "../../kv/kv-store.js";
 import type { Lease, LeaseImage, LeaseListener } from "../../kv/leases/lease-table.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { Clock } from "../../ports/clock.js";
-
-const MICROS_A_MILLI = 1000;
-const MICROS_A_SECOND = 1_000_000;
 
 /**
  * An End is proposed this much late (rule L5): clients of etcd count from the answer to their renewal, which may take half a second, and

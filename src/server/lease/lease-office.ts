@@ -3,6 +3,8 @@
  * answer that the next coordinator might contradict. Each answer therefore waits for a read round that began after its question (rule L1),
  * and for our own take-over entry (rule L3). After losing its ballot it answers nothing.
  */
+
+import { MICROS_A_MILLI } from "../../base/time.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import type { Lease } from "../../kv/leases/lease-table.js";
 import type { LeaseId } from "../../kv/model.js";
@@ -22,8 +24,6 @@ import type { LeaseAnswer, LeaseQuestion } from "./lease-messages.js";
 export const ASK_AGAIN_MS = 1000;
 /** The most questions that wait at the coordinator; servers ask again what it did not take. */
 export const QUESTIONS_WAITING_MAX = 1_000_000;
-
-const MICROS_A_MILLI = 1000;
 
 export type LeaseOfficeOptions = {
   readonly clock: Pick<Clock, "nowMicros">;

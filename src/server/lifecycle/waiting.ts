@@ -1,9 +1,10 @@
 /** Waiting, within bounds and outside the hot path: for a stop, for a disk, for an election that a person asked for. */
+
+import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Clock } from "../../ports/clock.js";
 
 /** How often the condition is checked. */
 const CHECK_INTERVAL_MS = 5;
-const MICROS_A_MILLI = 1000;
 
 /** Resolves once `reached` holds, after `withinMs` at the latest. */
 export async function until(clock: Clock, reached: () => boolean, withinMs: number): Promise<void> {

@@ -1,4 +1,6 @@
 /** Delivers the server's regular ticks, and detects that the machine was suspended. It makes no decisions. */
+
+import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Clock, TimerHandle } from "../../ports/clock.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { ReplicaDriver } from "./replica-driver.js";
@@ -7,8 +9,6 @@ import type { ReplicaDriver } from "./replica-driver.js";
 const TICKS_PER_PING = 4;
 /** Wall-clock time may run ahead of monotonic time by this much before a suspend is assumed (PROTOCOL §2.4). */
 export const CLOCK_GAP_MS = 50;
-
-const MICROS_A_MILLI = 1000;
 
 export type PulseOptions = {
   readonly clock: Clock;

@@ -3,13 +3,13 @@
  * so a write may cost only a few additions, and all events between two marks share one clock reading. No decision may depend on these
  * figures.
  */
+
+import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import { Durations } from "./durations.js";
 import { type Gap, Gaps } from "./gaps.js";
 import { PIECE_MS, type Piece, PieceRing } from "./piece-ring.js";
-
-const MICROS_A_MILLI = 1000;
 
 /** When writes arrived: one object for all of a turn of the event loop. */
 export type Arrival = { readonly at: Micros };

@@ -2,6 +2,8 @@
  * Records the server's own work, for investigating a slow write or an election. Elections are always kept. Slots are recorded while
  * somebody asks, and a little longer. Nothing here may change what the replica does, or what it is given.
  */
+
+import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Effect, Event } from "../../paxos/terms/effect.js";
 import { type Micros, SLOT_ZERO, type Slot } from "../../paxos/terms/ids.js";
 import type { ReplicaState } from "../../paxos/terms/state.js";
@@ -17,7 +19,6 @@ import { SETTLED_MICROS, Slowest } from "./slowest.js";
 export const WATCHED_MICROS = 10_000_000;
 /** How many requested traces are cached, so that they can be requested again after the ring has dropped them. */
 export const ASKED_MAX = 256;
-const MICROS_A_MILLI = 1000;
 
 /** `slot`: SLOT_ZERO stands for the newest. `ballot`: empty for the last election. */
 export type Subject =

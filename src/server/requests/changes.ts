@@ -3,6 +3,7 @@
  * the coordinator and limits their number.
  */
 
+import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Effect } from "../../paxos/terms/effect.js";
 import type { Slot } from "../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../paxos/terms/message.js";
@@ -20,8 +21,6 @@ export type ChangesOptions = {
   readonly life: Pick<Lifecycle, "guard">;
   readonly driver: Pick<ReplicaDriver, "deliver">;
 };
-
-const MICROS_A_MILLI = 1000;
 
 export class Changes {
   private readonly options: ChangesOptions;

@@ -7,6 +7,7 @@
  * applied twice.
  */
 import { MalformedBytes } from "../../base/bytes.js";
+import { MICROS_A_MILLI } from "../../base/time.js";
 import { BatchBuilder } from "../../kv/operations/batch.js";
 import { commandsBatch } from "../../paxos/terms/batch.js";
 import type { Address, Micros } from "../../paxos/terms/ids.js";
@@ -30,7 +31,6 @@ const RETRY_CHECK_MS = 100;
 /** After a refusal nothing is forwarded for this long, unless another coordinator is named meanwhile. */
 export const REFUSED_PAUSE_MS = 20;
 
-const MICROS_A_MILLI = 1000;
 /** Forward ids begin within this many bits; the bits above leave room to count for longer than a server lives. */
 const FORWARD_ID_BITS = 48;
 

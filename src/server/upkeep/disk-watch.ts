@@ -2,6 +2,8 @@
  * Monitors this server's disk. It tells the replica when space is short, and logs problems with their remedies. It also detects when full
  * disks block all writes, so that they can fail at once. It must never touch the disk itself.
  */
+
+import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../base/time.js";
 import { fullDisksSentence, ownDisk, type ReplicaState, unsyncedFor } from "../../paxos/replica.js";
 import type { DiskState } from "../../paxos/terms/message.js";
 import { SPACE_RESERVE_DEFAULT } from "../../storage/limits.js";
@@ -19,8 +21,6 @@ export type DiskWatchOptions = {
 
 /** A disk that is slow for a moment only is not worth a line in the log. */
 const STALL_TOLD_MS = 2000;
-const MICROS_A_MILLI = 1000;
-const MICROS_A_SECOND = 1_000_000;
 const MIB = 1024 * 1024;
 
 export class DiskWatch {

@@ -4,6 +4,7 @@
  * monotonic clock, and its samples begin afresh with each coordinator: history may be kept longer, never shorter.
  */
 
+import { MICROS_A_MILLI } from "../../base/time.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { type Command, encodeCommand } from "../../kv/operations/command.js";
 import type { Micros } from "../../paxos/terms/ids.js";
@@ -21,8 +22,6 @@ export const SESSION_IDLE_MS = 3_600_000;
 export const SESSION_EXPIRY_SLOTS_MIN = 1000;
 /** A command whose effect does not show in the state is proposed again after this. */
 const REPEAT_MS = 5000;
-
-const MICROS_A_MILLI = 1000;
 
 export type HousekeepingOptions = {
   readonly config: Pick<ServerConfig, "historyMaxAgeMs" | "historyMaxBytes" | "quotaBytes">;

@@ -1,4 +1,6 @@
 /** Notices for people: warnings of the replica are kept for `status`; an obstacle or a risk is logged whenever it changes. */
+
+import { MICROS_A_MILLI } from "../../base/time.js";
 import { ALARM } from "../../paxos/safety/refusals.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { Logger } from "../logger.js";
@@ -17,7 +19,6 @@ export const REFUSALS_MAX = 32;
 const REFUSES_MICROS = 5_000_000;
 /** Peers whose refusal is kept for `status`. */
 const REFUSING_MAX = 64;
-const MICROS_A_MILLI = 1000;
 
 export type NoticesOptions = {
   readonly log: Logger;

@@ -3,6 +3,7 @@
  * then deleted, unless a peer is reading them. Must never delete the snapshot that the newest record on disk names.
  */
 import { assert } from "../../base/assert.js";
+import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { Clock, TimerHandle } from "../../ports/clock.js";
@@ -13,8 +14,6 @@ import { SNAPSHOT_SERVED_KEEP_MS } from "../limits.js";
 import { failureOf, type StorageFailure } from "../storage-failure.js";
 import { damaged, readContent, readPlace, type SnapshotContent } from "./snapshot-file.js";
 import { DiskSnapshotReceiver, DiskSnapshotWriter, guard, type SnapshotSite } from "./snapshot-writing.js";
-
-const MICROS_A_MILLI = 1000;
 
 export type DiskSnapshotStoreOptions = {
   readonly fileSystem: FileSystem;

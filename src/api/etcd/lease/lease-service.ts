@@ -2,6 +2,8 @@
  * etcd's Lease service. Grants and revokes are writes like any other; renewals and questions go to the coordinator, whichever server was
  * asked. Ids have 64 bits and never pass through a number.
  */
+
+import { MILLIS_A_SECOND } from "../../../base/time.js";
 import * as wire from "../../../gen/etcd/rpc_pb.js";
 import type { Handlers } from "../../../grpc/service.js";
 import { LEASE_TTL_SECONDS_MAX } from "../../../kv/limits.js";
@@ -26,7 +28,6 @@ import { LeaseLists } from "./lease-list.js";
 const TTL_SECONDS_MIN = 2;
 /** A lease outlives the loss of a coordinator: etcd's rule, the grant being our election timeout. */
 const TTL_GRANTS_MIN = 1.5;
-const MILLIS_A_SECOND = 1000;
 /** The time to live of a lease that is gone. */
 const GONE = -1n;
 

@@ -2,10 +2,9 @@
  * The time to live that an answer may report. Clients of etcd count from the answer, and the lease must never end earlier than they expect
  * (PROTOCOL §5.3, rule L5).
  */
-import { END_LATE_MS } from "../../../server/lease/lease-clock.js";
 
-const MICROS_A_MILLI = 1000;
-const MILLIS_A_SECOND = 1000;
+import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.js";
+import { END_LATE_MS } from "../../../server/lease/lease-clock.js";
 
 /** Whether an answer delayed by `micros` could promise time that has already passed. */
 export function isLate(micros: number): boolean {

@@ -1,12 +1,12 @@
 /** All metrics in the text format of Prometheus, version 0.0.4. It must never count anything: the values come with the facts. */
+
+import { MICROS_A_SECOND } from "../../../base/time.js";
 import { Durations, FIRST_BUCKET_US } from "../../../server/meters/durations.js";
 import { etcdMetrics } from "./etcd-metrics.js";
 import type { Facts } from "./facts.js";
 import type { Family, Labels, Sample } from "./family.js";
 import { ownMetrics } from "./own-metrics.js";
 import { processMetrics } from "./process-metrics.js";
-
-const MICROS_A_SECOND = 1_000_000;
 
 /** The page for one scrape. */
 export function exposition(facts: Facts): string {

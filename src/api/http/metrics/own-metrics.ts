@@ -1,9 +1,9 @@
 /** Synod's own metrics. Each name says its unit, and the help what it means for people who are paged by it. */
+
+import { MILLIS_A_SECOND } from "../../../base/time.js";
 import type { ServerStatus } from "../../../server/status.js";
 import type { Facts } from "./facts.js";
 import { counter, type Family, gauge, histogram } from "./family.js";
-
-const MILLIS_A_SECOND = 1000;
 
 export function ownMetrics(facts: Facts): readonly Family[] {
   return [...requests(facts), ...agreement(facts), ...store(facts.status), ...peers(facts)];

@@ -1,9 +1,7 @@
 /** The metrics of a process that every program on Prometheus has. */
 import { readdirSync, readFileSync } from "node:fs";
+import { MICROS_A_SECOND, MILLIS_A_SECOND } from "../../../base/time.js";
 import { counter, type Family, gauge } from "./family.js";
-
-const MILLIS_A_SECOND = 1000;
-const MICROS_A_SECOND = 1_000_000;
 
 export function processMetrics(): readonly Family[] {
   const { user, system } = process.cpuUsage();

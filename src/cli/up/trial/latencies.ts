@@ -1,11 +1,10 @@
 /** The slowest answered write in each twentieth of a second, for the last half minute: what the page draws. It must never grow. */
+import { MICROS_A_MILLI } from "../../../base/time.js";
 
 /** Milliseconds. */
 export const PIECE_MS = 50;
 /** Half a minute, and what a late poll still wants. */
 export const PIECES_MAX = 700;
-
-const MICROS_A_MILLI = 1000;
 
 /** `first`: the number of the first piece, in pieces since 1970. */
 export type Pieces = { readonly first: number; readonly slowestUs: readonly number[] };

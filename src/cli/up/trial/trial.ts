@@ -6,6 +6,7 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { settingsOf } from "../../../../packages/client/src/calls/settings.js";
 import type { ApiError } from "../../../api/errors.js";
+import { MICROS_A_MILLI } from "../../../base/time.js";
 import {
   FaultRequestSchema,
   FaultResponseSchema,
@@ -35,7 +36,6 @@ const WANTED_MS = 3000;
 const WAIT_MS_MIN = 100;
 /** A fault that was asked for longer ago is not caused any more. Milliseconds. */
 const FAULT_MS_MAX = 3000;
-const MICROS_A_MILLI = 1000;
 
 const now = (): number => performance.timeOrigin + performance.now();
 

@@ -10,6 +10,7 @@ import { isPassing } from "../../../../packages/client/src/checks.js";
 import { StoreError } from "../../../../packages/client/src/error.js";
 import { KV } from "../../../../packages/client/src/wire/etcd.js";
 import type { Method } from "../../../../packages/client/src/wire/protobuf.js";
+import { MICROS_A_MILLI } from "../../../base/time.js";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
 import type { TrialHistory } from "./trial-history.js";
 
@@ -25,7 +26,6 @@ const ATTEMPT_MS = 250;
 const GIVE_UP_MS = 5000;
 /** Before the servers are asked again that all did not answer. Milliseconds. */
 const ROUND_PAUSE_MS = 20;
-const MICROS_A_MILLI = 1000;
 const COUNT_DIGITS = 9;
 
 export type WriterOptions = {
