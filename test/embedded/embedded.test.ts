@@ -4,11 +4,11 @@ import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { connect } from "../../packages/client/src/index.js";
 import { type EmbeddedServer, type LogEntry, type ServerOptions, startCluster, startServer } from "../../src/embedded/index.js";
 import { optionOf, SETTINGS } from "../../src/main/config/settings.js";
-import { askHttp } from "../support/http-ask.js";
 import { freePorts, ROOT, synod } from "../support/processes.js";
-import { PATIENCE_MS, until, within } from "../support/wait.js";
+import { PATIENCE_MS, within } from "../support/wait.js";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-embedded-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -16,14 +16,16 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 const MEMORY = { inMemory: true, requestTimeoutMs: PATIENCE_MS };
 const onDisk = (name: string) => ({ dataDir: join(folder, name), segmentBytes: "4MiB", requestTimeoutMs: PATIENCE_MS });
 
+const clientOf = (server: EmbeddedServer | undefined) => connect(server?.endpoint ?? [], { discover: false, timeoutMs: PATIENCE_MS });
+
 async function put(server: EmbeddedServer | undefined, value: string): Promise<void> {
-  const { status, text } = await askHttp(server?.endpoint ?? "", "/v3/kv/put", JSON.stringify({ key: btoa("k"), value: btoa(value) }));
-  assert.equal(status, 200, text);
+  await using client = clientOf(server);
+  await client.put("key", value);
 }
 
 async function get(server: EmbeddedServer | undefined): Promise<string | undefined> {
-  const { text } = await askHttp(server?.endpoint ?? "", "/v3/kv/range", JSON.stringify({ key: btoa("k") }));
-  return atob(JSON.parse(text).kvs[0].value);
+  await using client = clientOf(server);
+  return await client.get("key");
 }
 
 test("servers that start together share neither ports nor data", async (context) => {
@@ -73,7 +75,7 @@ test("a server joins by a snapshot in memory, and learns of its removal", async 
     onLog: (entry) => log.push(entry),
   });
   try {
-    assert.equal(await until("the new server's answer", () => get(second)), "f");
+    assert.equal(await get(second), "f");
     assert.ok(
       log.some(({ code, server }) => code.startsWith("snapshot") && server === second.peerAddress),
       JSON.stringify(log),

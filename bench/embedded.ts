@@ -1,0 +1,53 @@
+/**
+ * `npm run bench:embedded`: how long a unit test waits for a server in memory. Each round is a new process that imports the package, then
+ * starts a server, writes one key and stops it, again and again. It must never warm up anything before the first start.
+ */
+import { execFileSync } from "node:child_process";
+import { loadavg } from "node:os";
+import { fileURLToPath } from "node:url";
+import { connect } from "../packages/client/src/index.js";
+import { spread } from "./statistics.js";
+
+const ROUNDS = 11;
+const STARTS = 10;
+
+type Timing = readonly [step: string, millis: number];
+
+async function round(): Promise<readonly Timing[]> {
+  const timings: Timing[] = [];
+  const note = (step: string, since: number): void => void timings.push([step, performance.now() - since]);
+  const beforeImport = performance.now();
+  const { startServer }: typeof import("../src/embedded/index.js") = await import(import.meta.resolve("synod"));
+  note("import", beforeImport);
+  for (let i = 0; i < STARTS; i++) {
+    const start = i === 0 ? "first start" : "later start";
+    const beforeStart = performance.now();
+    const server = await startServer({ inMemory: true });
+    note(start, beforeStart);
+    const client = connect(server.endpoint);
+    await client.put("key", "value");
+    note(`${start}, connect and write`, beforeStart);
+    await client.close();
+    const beforeStop = performance.now();
+    await server.stop();
+    note("stop", beforeStop);
+  }
+  return timings;
+}
+
+function report(): void {
+  const inNewProcess = (): Timing[] => JSON.parse(`${execFileSync(process.execPath, [fileURLToPath(import.meta.url), "--round"])}`);
+  const timings = Array.from({ length: ROUNDS }, inNewProcess).flat();
+  console.log(`Node ${process.versions.node}, ${ROUNDS} processes, load ${loadavg()[0]?.toFixed(1)}\n`);
+  console.log("| step | median, ms | fastest | slowest |\n|---|---|---|---|");
+  for (const step of new Set(timings.map(([name]) => name))) {
+    const { median, min, max } = spread(timings.flatMap(([name, millis]) => (name === step ? [millis] : [])));
+    console.log(`| ${step} | ${[median, min, max].map((millis) => millis.toFixed(1)).join(" | ")} |`);
+  }
+}
+
+if (process.argv.includes("--round")) {
+  console.log(JSON.stringify(await round()));
+} else {
+  report();
+}
