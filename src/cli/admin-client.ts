@@ -65,9 +65,9 @@ export class AdminClient {
     return Number((await this.caller.writeOnce(methodOf(Admin.method.changeMembers), request, options)).slot);
   }
 
-  /** Makes the voter at the Paxos address `heir` the coordinator, or else the most up-to-date one. Resolves with its address. */
-  async handover(heir: string | undefined, options: OperatorRequestOptions = {}): Promise<string> {
-    const request = { heir: heir ?? "", target: await this.target(options) };
+  /** Makes the voter at the Paxos address `successor` the coordinator, or else the most up-to-date one. Resolves with its address. */
+  async handover(successor: string | undefined, options: OperatorRequestOptions = {}): Promise<string> {
+    const request = { successor: successor ?? "", target: await this.target(options) };
     return (await this.caller.writeOnce(methodOf(Admin.method.handover), request, options)).coordinator;
   }
 

@@ -42,8 +42,8 @@ export function useChanges(view: StatusResponse | undefined): Changes {
     handOver: () =>
       tell(
         members.write(Admin.method.handover, { target }, options).then(({ coordinator }) => {
-          const heir = view?.members.find(({ paxosAddress }) => paxosAddress === coordinator);
-          return `Server ${heir?.replicaId ?? coordinator} coordinates now.`;
+          const successor = view?.members.find(({ paxosAddress }) => paxosAddress === coordinator);
+          return `Server ${successor?.replicaId ?? coordinator} coordinates now.`;
         }),
       ),
   };
