@@ -1,9 +1,7 @@
 /**
  * Builds with esbuild, in about a second; types are checked apart from it (`npm run types`).
- * `node scripts/build.js` makes what the package ships: the command, the client and the web page, each bundled with what it uses, and the
- * client's types.
+ * `node scripts/build.js` makes the contents of the package: the command, its two modules with their types, and the web page.
  */
-import { spawnSync } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { argv } from "node:process";
@@ -13,12 +11,14 @@ import { build, transform } from "esbuild";
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 /** For every bundle and every file that is built. */
 export const COMMON = { absWorkingDir: root, format: "esm", platform: "node", target: "node20", logLevel: "warning" };
+/** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
+const MODULES = { index: "src/embedded/index.ts", client: "packages/client/src/index.ts" };
 
-/** Makes dist/synod: the program behind `bin/synod` with one file for each command, the module `synod`, and the files that they share. */
+/** Makes dist/synod: the program behind `bin/synod` with one file for each command, the two modules, and the files that they share. */
 export async function buildCommand() {
   const outdir = "dist/synod";
   rmSync(join(root, outdir), { recursive: true, force: true });
-  const entryPoints = { main: "src/cli/main.ts", index: "src/embedded/index.ts" };
+  const entryPoints = { main: "src/cli/main.ts", ...MODULES };
   await build({ ...COMMON, entryPoints, outdir, bundle: true, splitting: true, packages: "external" });
 }
 
@@ -37,19 +37,19 @@ async function minifyCommand() {
   }
 }
 
-/** Writes the types of the module `synod` as one file without imports, once for `import` and once for `require`. */
-async function declareEmbedded() {
+/**
+ * Writes the types of the module `entry` as one file without imports: `stem`.d.ts for `import`, and `stem`.d.cts for `require`.
+ * They may refer only to the files that the entry re-exports with `*`.
+ */
+async function declare(entry, stem) {
   const { default: ts } = await import("typescript");
-  const declare = (name) => ts.transpileDeclaration(readFileSync(join(root, "src/embedded", name), "utf8"), {}).outputText;
-  const text = declare("types.ts") + declare("index.ts").replace(/^.* from "\.\/types\.js";\n/gm, "");
-  for (const name of ["index.d.ts", "index.d.cts"]) {
-    writeFileSync(join(root, "dist/synod", name), text);
+  const declarationOf = (path) => ts.transpileDeclaration(readFileSync(join(root, path), "utf8"), {}).outputText;
+  const own = declarationOf(entry);
+  const parts = [...own.matchAll(/\* from "(.+)\.js"/g)].map(([, name]) => declarationOf(join(dirname(entry), `${name}.ts`)));
+  const text = [...parts, own].join("").replace(/^(import|export) .* from "\..*";\n/gm, "");
+  for (const extension of ["d.ts", "d.cts"]) {
+    writeFileSync(join(root, `${stem}.${extension}`), text);
   }
-}
-
-/** Makes dist/client, the module `synod/client`. */
-export async function buildClient() {
-  await build({ ...COMMON, entryPoints: ["packages/client/src/index.ts"], outdir: "dist/client", bundle: true, packages: "external" });
 }
 
 /** Makes dist/console, the web page: a few static files, which a server sends as they are. */
@@ -118,11 +118,8 @@ function licencesOf({ inputs }) {
     .join(`\n${"-".repeat(80)}\n\n`);
 }
 
-/** Whether `path` was started as a program, not imported. */
-if (argv[1] !== undefined && pathToFileURL(argv[1]).href === import.meta.url) {
-  await Promise.all([buildCommand(), buildClient(), buildConsole()]);
-  await Promise.all([minifyCommand(), declareEmbedded()]);
-  const compiler = join(root, "node_modules", "typescript", "bin", "tsc");
-  const { status } = spawnSync(process.execPath, [compiler, "-b", "packages/client"], { cwd: root, stdio: "inherit" });
-  process.exitCode = status ?? 1;
+const isProgram = argv[1] !== undefined && pathToFileURL(argv[1]).href === import.meta.url;
+if (isProgram) {
+  await Promise.all([buildCommand(), buildConsole()]);
+  await Promise.all([minifyCommand(), ...Object.entries(MODULES).map(([name, entry]) => declare(entry, `dist/synod/${name}`))]);
 }
