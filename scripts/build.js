@@ -52,6 +52,17 @@ async function declare(entry, stem) {
   }
 }
 
+/** Makes the program behind `packages/client/bin/synodctl`. */
+export async function buildCtl() {
+  await build({
+    ...COMMON,
+    entryPoints: { ctl: "packages/client/src/ctl/main.ts" },
+    outdir: "packages/client/dist",
+    bundle: true,
+    minify: true,
+  });
+}
+
 /** Makes dist/console, the web page: a few static files, which a server sends as they are. */
 export async function buildConsole() {
   const outdir = "dist/console";

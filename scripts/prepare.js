@@ -39,5 +39,5 @@ console.error("Building ...");
 const build = await import("./build.js"); // only now: it needs what was installed
 await Promise.all([build.buildCommand(), build.buildConsole()]);
 if (process.argv.includes("--all")) {
-  await Promise.all([build.transpile(), build.buildSimulator()]);
+  await Promise.all([build.transpile(), build.buildCtl(), build.buildSimulator()]);
 }

@@ -2,9 +2,9 @@
  * What `npm run sim` was told, checked: every mistake names the flag and what would be right. It must start nothing.
  */
 import { resolve } from "node:path";
+import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet, textFlag } from "../../packages/client/src/ctl/frame/flags.js";
 import { nearest } from "../../src/base/suggest.js";
-import { badArgument } from "../../src/cli/errors.js";
-import { type Flags, isSet, textFlag } from "../../src/cli/flags.js";
 import {
   ATTACKS,
   CLOCK_FAULTS,

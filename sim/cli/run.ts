@@ -3,8 +3,8 @@
  * promise was broken; 1: one was, or a case was never seen; 5: interrupted before the end.
  */
 
-import { EXIT } from "../../src/cli/errors.js";
-import type { Flags } from "../../src/cli/flags.js";
+import { EXIT } from "../../packages/client/src/ctl/frame/errors.js";
+import type { Flags } from "../../packages/client/src/ctl/frame/flags.js";
 import { type BatchTotals, newTotals } from "../batch.js";
 import type { Observer } from "../observer.js";
 import type { RunResult } from "../run.js";

@@ -3,8 +3,8 @@
  * the copy when it is asked for.
  */
 import { pathToFileURL } from "node:url";
+import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
 import { nearest } from "../../src/base/suggest.js";
-import { badArgument } from "../../src/cli/errors.js";
 import { PACKAGE_ROOT } from "../../src/main/package.js";
 import * as real from "../simulator.js";
 

@@ -1,6 +1,6 @@
 /** What a batch of seeds has seen, as a table, and whether that was enough. Pure. */
 
-import { width } from "../../src/cli/views/table.js";
+import { width } from "../../packages/client/src/ctl/output/table.js";
 import type { BatchTotals } from "../batch.js";
 import { COVERAGE_SEEDS_MIN, missingCoverage } from "../checkers/coverage.js";
 import { FAMILIES, type SimOptions } from "./options.js";

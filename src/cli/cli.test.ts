@@ -87,7 +87,7 @@ test("put, get and del: outputs of etcdctl", async () => {
   });
   assert.deepEqual(await synod(["get", "city", "-w", "table", ...at]), { code: 0, stdout: "KEY   VALUE\ncity  New York\n", stderr: "" });
   assert.deepEqual(await synod(["del", "city", ...at]), { code: 0, stdout: "1\n", stderr: "" });
-  assert.deepEqual(await synod(["get", "city", ...at]), { code: 0, stdout: "", stderr: "Key not found.\n" });
+  assert.deepEqual(await synod(["get", "city", ...at]), { code: 0, stdout: "", stderr: "" });
   assert.deepEqual(await synod(["get", "city", "-w", "json", ...at]), { code: 0, stdout: "{}\n", stderr: "" });
 });
 
@@ -169,9 +169,9 @@ test("exit statuses, and one thing to try", async () => {
   const at = ["--endpoints", refusing.endpoint];
   const cases: ReadonlyArray<readonly [args: readonly string[], code: number, stderr: RegExp]> = [
     [["get", "k", "--endpoints", gone], 2, /^Error: no connection to 127\.0\.0\.1:\d+ \(connection refused\)\ntry: bin\/synod up/],
-    [["put", "k", "v", ...at], 4, /^Error: 127\.0\.0\.1:\d+: No server coordinates\. Nothing was written\.\ntry: bin\/synod status/],
-    [["put", "old", "v", ...at], 4, /^Error: .*the others go on without it and .*\ntry: another server: add --endpoints /],
-    [["get", "", ...at], 3, /^Error: 127\.0\.0\.1:\d+: an empty key\ntry: /],
+    [["put", "k", "v", ...at], 1, /^Error: 127\.0\.0\.1:\d+: No server coordinates\. Nothing was written\.\ntry: bin\/synod status/],
+    [["put", "old", "v", ...at], 1, /^Error: .*the others go on without it and .*\ntry: another server: add --endpoints /],
+    [["get", "", ...at], 1, /^Error: 127\.0\.0\.1:\d+: an empty key\ntry: /],
     [
       ["del", "k", "--command-timeout", "2s", ...at],
       1,
@@ -181,24 +181,20 @@ test("exit statuses, and one thing to try", async () => {
     [["get", "k", "--nonsense"], 128, /^Error: unknown option '--nonsense'\ntry: /],
     [["server", "--fail-rat", "0.1"], 128, /^Error: unknown option '--fail-rat'\ntry: --fail-rate\n$/],
     [["config", "show", "--fail-rat", "0.1"], 128, /^Error: unknown option '--fail-rat'\ntry: --fail-rate\n$/],
-    [["get", "k", "--endpoints", ""], 128, /^Error: --endpoints names no server; allowed is host:port/],
+    [["get", "k", "--endpoints", ""], 128, /^Error: --endpoints names no server; expected host:port/],
     [["get", "k", "--endpont", "x"], 128, /^Error: unknown option '--endpont'\ntry: --endpoints\n$/],
-    [["get", "k", "-w", "yaml"], 128, /'yaml' is invalid\. Allowed choices are simple, json, table\.\ntry: /],
+    [["get", "k", "-w", "yaml"], 128, /--write-out is 'yaml'; expected one of simple, json, fields, protobuf, table\ntry: /],
     [
       ["get", "k", "--endpoints", "a b:1"],
       128,
-      /^Error: --endpoints 'a b:1' has the host 'a b', which is not a host name; allowed is host:port/,
+      /^Error: --endpoints 'a b:1' has the host 'a b', which is not a host name; expected host:port/,
     ],
     [["get", "k", "--endpoints", ","], 128, /^Error: --endpoints names no server/],
-    [["get", "k", "--command-timeout", "5"], 128, /^Error: --command-timeout is '5'; allowed is a duration above zero with its unit/],
-    [["member"], 128, /^Usage: synod member \[options\] \[command\]/],
-    [["member", "ad", "x"], 128, /^Error: unknown command 'ad'\ntry: add/],
-    [["member", "remove"], 128, /^Error: missing required argument 'member'\ntry: bin\/synod member --help/],
-    [
-      ["member", "add", "10.0.0.4:9000", "--wait", "5", ...at],
-      128,
-      /^Error: --wait is '5'; allowed is a duration above zero with its unit/,
-    ],
+    [["get", "k", "--command-timeout", "5"], 128, /^Error: --command-timeout is '5'; expected a duration above zero with its unit/],
+    [["member"], 128, /^Usage: bin\/synod member \[options\] \[command\]/],
+    [["member", "ad", "x"], 128, /^Error: unknown command 'ad'\ntry: bin\/synod member add/],
+    [["member", "remove"], 128, /^Error: missing required argument 'member'\ntry: bin\/synod member remove --help/],
+    [["member", "add", "10.0.0.4:9000", "--wait", "5", ...at], 128, /^Error: --wait is '5'; expected a duration above zero with its unit/],
     [["member", "add", "10.0.0.4", ...at], 3, /^Error: the new server's address '10.0.0.4' .*\ntry: its my_paxos/],
     [
       ["member", "promote", "10.0.0.4:9000", ...at],
@@ -220,11 +216,11 @@ test("exit statuses, and one thing to try", async () => {
     [["restore", "/no/b", "--to", "/no/d", "--address", "a:9000"], 1, /^Error: \/no\/b: there is no such file \[foreign\]\.\ntry: /],
     [["recover", "--from", "d", "--address", "a:9000"], 128, /^Error: --to is missing: a directory that does not exist yet\ntry: --to /],
     [["gett", "k"], 128, /^Error: unknown command 'gett'\ntry: bin\/synod get\n$/],
-    [["lock", "--help"], 128, /^Error: unknown command 'lock'\ntry: bin\/synod --help\n$/],
-    [["lock", "hall", "--ttl", "5"], 128, /^Error: unknown command 'lock'\n/],
-    [["lease", "grant", "soon"], 128, /^Error: the ttl is 'soon'; allowed is a whole number\ntry: bin\/synod lease grant 60\n$/],
+    [["mutex", "--help"], 128, /^Error: unknown command 'mutex'\ntry: bin\/synod --help\n$/],
+    [["mutex", "hall", "--ttl", "5"], 128, /^Error: unknown command 'mutex'\n/],
+    [["lease", "grant", "soon"], 128, /^Error: the ttl is 'soon'; expected a whole number\ntry: bin\/synod lease grant 60\n$/],
     [["client", "localhost:8000", "maybe"], 128, /^Error: the second argument of synod client is 'maybe'; allowed are true and false\n/],
-    [["client", "localhost:x"], 128, /^Error: the address 'localhost:x' has the port 'x'; allowed is a port from 1 to 65535\n/],
+    [["client", "localhost:x"], 128, /^Error: the address 'localhost:x' has the port 'x'; expected a port from 1 to 65535\n/],
     [["up", "many"], 128, /^Error: the number of servers is 'many'/],
     [["server"], 128, /^Error: my_addr is missing/],
     [["server", "my_addr:'a:1'", "my_paxos:'a:2'"], 128, /^Error: synod server takes one argument, but the shell split it/],

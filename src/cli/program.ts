@@ -1,16 +1,16 @@
 /**
- * The commands, their arguments and flags, for commander. Says what may be typed; what it does is loaded when it is typed.
- * It must never import a command's code at the top.
+ * The commands of `synod`: its own, and those that it shares with `synodctl`.
+ * It must never import the code of its own commands at the top: that code is large, and loads when the command runs.
  */
-import { Command, Option } from "commander";
-import { nearest } from "../base/suggest.js";
+import { COMMANDS } from "../../packages/client/src/ctl/commands.js";
+import { CONNECTION_FLAGS } from "../../packages/client/src/ctl/connect/options.js";
+import type { Command, Group, Program, Terms } from "../../packages/client/src/ctl/frame/command.js";
+import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
 import { flagOf, SETTINGS } from "../main/config/settings.js";
 import { readVersion } from "../main/package.js";
-import { asTyped } from "./as-typed.js";
-import { addClientFlags, addProofFlags } from "./client-flags.js";
-import { badArgument } from "./errors.js";
-import type { Flags } from "./flags.js";
-import { addStoreCommands } from "./store/program.js";
+import { clientOptions } from "./client-options.js";
+import { explain } from "./failures.js";
+import { DEFAULT_DATA_DIR } from "./local-cluster.js";
 
 const EXAMPLES = `
 Start here:
@@ -47,147 +47,6 @@ op is get, put, delete or cas; outcome is ok, fail (never happened) or unknown (
 Exit status: 0 linearizable, 1 not linearizable, 3 a line is wrong, 6 the file cannot be read, 7 undecided within the limits.
 `;
 
-/** The whole command line. `done` is told the exit status of the command that ran. */
-export function makeProgram(done: (exitCode: number) => void): Command {
-  const program = new Command("synod");
-  program
-    .description("A replicated key-value store: several servers hold the same data, and it keeps working when some of them fail.")
-    .version(readVersion(), "-V, --version", "print the version")
-    .helpOption("-h, --help", "print help")
-    .addHelpText("after", EXAMPLES)
-    .showSuggestionAfterError(true)
-    .configureHelp({ subcommandTerm: (command) => command.name() })
-    .configureOutput({ writeOut: (text) => process.stdout.write(asTyped(text)), outputError: () => undefined })
-    .exitOverride()
-    .action((_flags: Flags, command: Command) => command.outputHelp());
-  program.commandsGroup("A cluster on this machine:");
-  addClusterCommands(program, done);
-  program.commandsGroup("Use a store:");
-  addClientCommands(program, done);
-  program.commandsGroup("Operate servers:");
-  addServerCommands(program, done);
-  addMemberCommands(program, done);
-  addLastResort(program, done);
-  program.commandsGroup("Test:");
-  addHistoryCommand(program, done);
-  return program;
-}
-
-/** Throws where `word`, the first one typed, is neither a flag nor a command. Commander would take what follows, such as --help, for flags of synod itself. */
-export function insistOnCommand({ commands }: Command, word = "-"): void {
-  const names = commands.flatMap((one) => [one.name(), ...one.aliases()]);
-  if (!word.startsWith("-") && !names.includes(word)) {
-    throw badArgument(`unknown command '${word}'`, `synod ${nearest(word, names) ?? "--help"}`);
-  }
-}
-
-function addServerCommands(program: Command, done: (exitCode: number) => void): void {
-  const server = program
-    .command("server")
-    .description("run one server")
-    .argument("[config]", "the settings, in double quotes (see below)")
-    .addHelpText("after", SERVER_HELP)
-    .action(async (text: string | undefined, flags: Flags) => {
-      const { runServerCommand } = await import("./commands/server.js");
-      done(await runServerCommand(text, flags));
-    });
-  addSettingFlags(server);
-  const config = program.command("config").description("show the settings of a server");
-  const show = config
-    .command("show")
-    .description("show each setting, its value and where it comes from")
-    .argument("[config]", "as for synod server")
-    .addOption(new Option("-w, --write-out <format>", "output format").choices(["table", "json", "text"]).default("table"))
-    .action(async (text: string | undefined, flags: Flags) => {
-      const { runConfigShow } = await import("./commands/config-show.js");
-      done(runConfigShow(text, flags));
-    });
-  addSettingFlags(show);
-}
-
-function addClusterCommands(program: Command, done: (exitCode: number) => void): void {
-  program
-    .command("up")
-    .description("start a cluster on this machine and open a prompt")
-    .argument("[servers]", "number of servers (default: 5, or as many as the data directory has)")
-    .option("--fail-rate <p>", "for tests: share of messages that servers refuse, such as 0.3")
-    .option("--data-dir <dir>", "directory for data and logs", "./synod-data")
-    .option("--host <host>", "address to listen on (default 127.0.0.1)")
-    .option("--port <port>", "first port for clients; the next servers use the ports after it (default 8000)")
-    .option("--paxos-port <port>", "first port for traffic between servers (default 9000)")
-    .action(async (count: string | undefined, flags: Flags) => {
-      const { runUp } = await import("./commands/up.js");
-      done(await runUp(count, flags));
-    });
-  program
-    .command("down")
-    .description("stop the cluster that synod up started")
-    .option("--data-dir <dir>", "the data directory of synod up", "./synod-data")
-    .option("--wipe", "also remove its data and logs")
-    .action(async (flags: Flags) => {
-      const { runDown } = await import("./commands/down.js");
-      done(await runDown(flags));
-    });
-}
-
-function addLastResort(program: Command, done: (exitCode: number) => void): void {
-  const backup = program
-    .command("backup")
-    .description("save the whole store to a file, or verify such a file")
-    .argument("<file>", "a new file; with --verify an existing backup")
-    .option("--verify", "verify the file and show what it holds")
-    .option("--endpoints <addresses>", "host:port of one or more servers, separated by commas (SYNOD_ENDPOINTS)")
-    .option("--command-timeout <duration>", "idle timeout: how long to wait for more data (default 5s)")
-    .option("--dial-timeout <duration>", "how long to wait for a connection (default 2s)")
-    .action(async (file: string, flags: Flags) => {
-      done(await (await import("./commands/backup.js")).runBackup(file, flags));
-    });
-  addProofFlags(backup);
-  program
-    .command("restore")
-    .description("start a new cluster from a backup")
-    .argument("<file>", "the backup")
-    .option("--to <dir>", "new data directory for the first server")
-    .option("--address <host:port>", "address of that server for other servers (my_paxos)")
-    .action(async (file: string, flags: Flags) => {
-      done(await (await import("./commands/backup.js")).runRestore(file, flags));
-    });
-  program
-    .command("recover")
-    .description("rebuild a cluster that lost the disks of a majority for good")
-    .option("--from <dirs...>", "data directories that are left; they are not changed")
-    .option("--to <dir>", "new data directory")
-    .option("--address <host:port>", "address of its server for other servers (my_paxos)")
-    .option("--yes", "do not ask for confirmation")
-    .action(async (flags: Flags) => {
-      done(await (await import("./commands/recover.js")).runRecover(flags));
-    });
-}
-
-function addClientCommands(program: Command, done: (exitCode: number) => void): void {
-  const client = program
-    .command("client")
-    .description("open a prompt for GET, PUT and DELETE, or run commands from a pipe")
-    .argument("[address]", "host:port of one or more servers, separated by commas (default localhost:8000)")
-    .argument("[tour]", "true: first store sample data and show what the commands do")
-    .option("--command-timeout <duration>", "how long one request may take (default 5s)")
-    .option("--dial-timeout <duration>", "how long to wait for a connection (default 2s)")
-    .action(async (address: string | undefined, tour: string | undefined, flags: Flags) => {
-      const { runClient } = await import("./commands/client.js");
-      done(await runClient(address, tour, flags));
-    });
-  addProofFlags(client);
-  addStoreCommands(program, done);
-  const status = program.command("status").description("show every server and whether the cluster is healthy");
-  addClientFlags(status, ["table", "simple", "json"], "table").action(async (flags: Flags) => {
-    done(await (await import("./commands/status.js")).runStatus(flags));
-  });
-  const web = program.command("console").description("print the address at which a browser shows the cluster, good for 12 hours");
-  addClientFlags(web).action(async (flags: Flags) => {
-    done(await (await import("./commands/console.js")).runConsole(flags));
-  });
-}
-
 const MEMBER_HELP = `
 A member is named by its id, its address for servers (my_paxos) or its address for clients (my_addr); self is the server that is asked.
 The command returns when all live voters have the change on disk.
@@ -199,75 +58,214 @@ Exit status:
 docs/OPERATIONS.md has examples.
 `;
 
-function addMemberCommands(program: Command, done: (exitCode: number) => void): void {
-  const member = program.command("member").description("list, add, remove and replace servers of a running cluster");
-  member.addHelpText("after", MEMBER_HELP);
-  const load = () => import("./commands/member.js");
-  const list = member.command("list").description("show the members: voters, observers, and missing servers");
-  addClientFlags(list, ["table", "simple", "json"], "table").action(async (flags: Flags) => {
-    done(await (await load()).runMemberList(flags));
-  });
-  const add = member
-    .command("add")
-    .description("add a server: print its start command, then wait until it votes")
-    .argument("[address]", "address of the new server (my_paxos); without it, only print the start command")
-    .option("--observer", "add it as an observer, without a vote");
-  addWaitFlag(addClientFlags(add, ["simple", "json"], "simple"), "10m").action(async (address: string | undefined, flags: Flags) => {
-    done(await (await load()).runMemberAdd(address, flags));
-  });
-  const remove = member
-    .command("remove")
-    .description("remove a server for good; its process ends")
-    .argument("<member>", "its id or address");
-  addWaitFlag(addClientFlags(remove, ["simple", "json"], "simple"), "30s").action(async (name: string, flags: Flags) => {
-    done(await (await load()).runMemberRemove(name, flags));
-  });
-  const promote = member.command("promote").description("give an observer a vote").argument("<member>", "its id or address");
-  addWaitFlag(addClientFlags(promote, ["simple", "json"], "simple"), "30s").action(async (name: string, flags: Flags) => {
-    done(await (await load()).runMemberPromote(name, flags));
-  });
-  const replace = member
-    .command("replace")
-    .description("add a new server, wait until it votes, then remove the old one")
-    .argument("<old>", "the member to remove")
-    .argument("<new>", "address of the new server (my_paxos)");
-  addWaitFlag(addClientFlags(replace, ["simple", "json"], "simple"), "10m").action(async (old: string, fresh: string, flags: Flags) => {
-    done(await (await load()).runMemberReplace(old, fresh, flags));
-  });
-  const handover = program
-    .command("handover")
-    .description("make another server the coordinator")
-    .argument("[member]", "its id or address (default: the most up-to-date voter)");
-  addClientFlags(handover, ["simple", "json"], "simple").action(async (name: string | undefined, flags: Flags) => {
-    done(await (await load()).runHandover(name, flags));
-  });
-}
+/** The flags of settings are hidden, because `SERVER_HELP` lists them. */
+const SETTING_FLAGS: Terms = {
+  "--config <file>": "configuration file, text format or JSON (SYNOD_CONFIG)",
+  ...Object.fromEntries(SETTINGS.map((setting) => [`${flagOf(setting)} <${setting.kind === "addresses" ? "values..." : "value"}>`, ""])),
+};
+const TABLE_FORMATS = ["table", "simple", "json"];
 
-function addWaitFlag(command: Command, usual: string): Command {
-  return command.option("--wait <duration>", `how long to wait until the change is complete (default ${usual})`);
-}
+const up: Command = {
+  name: "up",
+  summary: "start a cluster on this machine and open a prompt",
+  args: { "[servers]": "number of servers (default: 5, or as many as the data directory has)" },
+  flags: {
+    "--fail-rate <p>": "for tests: share of messages that servers refuse, such as 0.3",
+    "--data-dir <dir>": `directory for data and logs (default ${DEFAULT_DATA_DIR})`,
+    "--host <host>": "address to listen on (default 127.0.0.1)",
+    "--port <port>": "first port for clients; the next servers use the ports after it (default 8000)",
+    "--paxos-port <port>": "first port for traffic between servers (default 9000)",
+  },
+  run: async ({ args: [count], flags }) => (await import("./commands/up.js")).runUp(count, flags),
+};
 
-function addHistoryCommand(program: Command, done: (exitCode: number) => void): void {
-  program
-    .command("check-history")
-    .description("verify that a recorded history of requests is linearizable")
-    .argument("<file>", "the history, one operation a line in JSON, or - for stdin")
-    .option("--svg <file>", "where to draw a contradiction (default: the history's name and .svg)")
-    .option("--steps <n>", "steps of the search at one key before it gives up (default 20000000)")
-    .addHelpText("after", CHECK_HISTORY_HELP)
-    .action(async (file: string, flags: Flags) => {
-      const { runCheckHistory } = await import("./commands/check-history.js");
-      done(await runCheckHistory(file, flags));
-    });
-}
+const down: Command = {
+  name: "down",
+  summary: "stop the cluster that synod up started",
+  flags: { "--data-dir <dir>": `the data directory of synod up (default ${DEFAULT_DATA_DIR})`, "--wipe": "also remove its data and logs" },
+  run: async ({ flags }) => (await import("./commands/down.js")).runDown(flags),
+};
 
-function addSettingFlags(command: Command): void {
-  command.option("--config <file>", "configuration file, text format or JSON (SYNOD_CONFIG)");
-  for (const setting of SETTINGS) {
-    const option = new Option(`${flagOf(setting)} <value>`, setting.summary).hideHelp();
-    if (setting.kind === "addresses") {
-      option.argParser((text: string, before: readonly string[] | undefined) => [...(before ?? []), text]);
+const client: Command = {
+  name: "client",
+  summary: "open a prompt for GET, PUT and DELETE, or run commands from a pipe",
+  args: {
+    "[address]": "host:port of one or more servers, separated by commas (default localhost:8000)",
+    "[tour]": "true: first store sample data and show what the commands do",
+  },
+  connects: true,
+  run: async ({ args: [address, tour], flags }) => (await import("./commands/client.js")).runClient(address, tour, flags),
+};
+
+const status: Command = {
+  name: "status",
+  summary: "show every server and whether the cluster is healthy",
+  formats: TABLE_FORMATS,
+  connects: true,
+  run: async ({ flags }) => (await import("./commands/status.js")).runStatus(flags),
+};
+
+const webConsole: Command = {
+  name: "console",
+  summary: "print a link to the web console, valid for 12 hours",
+  connects: true,
+  run: async ({ flags }) => (await import("./commands/console.js")).runConsole(flags),
+};
+
+const server: Command = {
+  name: "server",
+  summary: "run one server",
+  args: { "[config]": "the settings, in double quotes (see below)", "[more...]": "" },
+  flags: SETTING_FLAGS,
+  notes: SERVER_HELP,
+  async run({ args, flags }) {
+    if (args.length > 1) {
+      throw badArgument(
+        "synod server takes one argument, but the shell split it into several",
+        `synod server "my_addr:'127.0.0.1:8000' my_paxos:'127.0.0.1:9000' replica:'127.0.0.1:9000'"\nwith double quotes around the whole argument`,
+      );
     }
-    command.addOption(option);
-  }
-}
+    return (await import("./commands/server.js")).runServerCommand(args[0], flags);
+  },
+};
+
+const config: Group = {
+  name: "config",
+  summary: "show the settings of a server",
+  commands: [
+    {
+      name: "show",
+      summary: "show each setting, its value and where it comes from",
+      args: { "[config]": "as for synod server" },
+      flags: SETTING_FLAGS,
+      formats: ["table", "json", "text"],
+      run: async ({ args: [text], flags }) => (await import("./commands/config-show.js")).runConfigShow(text, flags),
+    },
+  ],
+};
+
+const loadMember = () => import("./commands/member.js");
+const waitFlag = (usual: string): Terms => ({ "--wait <duration>": `how long to wait until the change is complete (default ${usual})` });
+const CHANGE = { formats: ["simple", "json"], connects: true };
+const ONE_MEMBER = { ...CHANGE, args: { "<member>": "its id or address" }, flags: waitFlag("30s") };
+
+const member: Group = {
+  name: "member",
+  summary: "list, add, remove and replace servers of a running cluster",
+  notes: MEMBER_HELP,
+  commands: [
+    {
+      name: "list",
+      summary: "show the members: voters, observers, and missing servers",
+      formats: TABLE_FORMATS,
+      connects: true,
+      run: async ({ flags }) => (await loadMember()).runMemberList(flags),
+    },
+    {
+      ...CHANGE,
+      name: "add",
+      summary: "add a server: print its start command, then wait until it votes",
+      args: { "[address]": "address of the new server (my_paxos); without it, only print the start command" },
+      flags: { "--observer": "add it as an observer, without a vote", ...waitFlag("10m") },
+      run: async ({ args: [address], flags }) => (await loadMember()).runMemberAdd(address, flags),
+    },
+    {
+      ...ONE_MEMBER,
+      name: "remove",
+      summary: "remove a server for good; its process ends",
+      run: async ({ args: [name = ""], flags }) => (await loadMember()).runMemberRemove(name, flags),
+    },
+    {
+      ...ONE_MEMBER,
+      name: "promote",
+      summary: "give an observer a vote",
+      run: async ({ args: [name = ""], flags }) => (await loadMember()).runMemberPromote(name, flags),
+    },
+    {
+      ...CHANGE,
+      name: "replace",
+      summary: "add a new server, wait until it votes, then remove the old one",
+      args: { "<old>": "the member to remove", "<new>": "address of the new server (my_paxos)" },
+      flags: waitFlag("10m"),
+      run: async ({ args: [old = "", fresh = ""], flags }) => (await loadMember()).runMemberReplace(old, fresh, flags),
+    },
+  ],
+};
+
+const handover: Command = {
+  ...CHANGE,
+  name: "handover",
+  summary: "make another server the coordinator",
+  args: { "[member]": "its id or address (default: the most up-to-date voter)" },
+  run: async ({ args: [name], flags }) => (await loadMember()).runHandover(name, flags),
+};
+
+const backup: Command = {
+  name: "backup",
+  summary: "save the whole store to a file, or verify such a file",
+  args: { "<file>": "a new file; with --verify an existing backup" },
+  flags: { "--verify": "verify the file and show what it holds" },
+  connects: true,
+  notes: "Here --command-timeout is an idle timeout: how long to wait for more data.",
+  run: async ({ args: [file = ""], flags }) => (await import("./commands/backup.js")).runBackup(file, flags),
+};
+
+const NEW_SERVER_FLAGS: Terms = {
+  "--to <dir>": "new data directory for the first server",
+  "--address <host:port>": "address of that server for other servers (my_paxos)",
+};
+
+const restore: Command = {
+  name: "restore",
+  summary: "start a new cluster from a backup",
+  args: { "<file>": "the backup" },
+  flags: NEW_SERVER_FLAGS,
+  run: async ({ args: [file = ""], flags }) => (await import("./commands/backup.js")).runRestore(file, flags),
+};
+
+const recover: Command = {
+  name: "recover",
+  summary: "rebuild a cluster that lost the disks of a majority for good",
+  args: { "[dirs...]": "" }, // in `--from a b c`, the flag takes the first directory and these are the others
+  flags: {
+    "--from <dirs...>": "data directories that are left; they are not changed",
+    ...NEW_SERVER_FLAGS,
+    "--yes": "do not ask for confirmation",
+  },
+  run: async ({ args, flags: { from, ...flags } }) =>
+    (await import("./commands/recover.js")).runRecover({ ...flags, from: from && [from, args].flat() }),
+};
+
+const checkHistory: Command = {
+  name: "check-history",
+  summary: "verify that a recorded history of requests is linearizable",
+  args: { "<file>": "the history, one operation per line in JSON, or - for stdin" },
+  flags: {
+    "--svg <file>": "where to draw a contradiction (default: the history's name and .svg)",
+    "--steps <n>": "search steps per key before giving up (default 20000000)",
+  },
+  notes: CHECK_HISTORY_HELP,
+  run: async ({ args: [file = ""], flags }) => (await import("./commands/check-history.js")).runCheckHistory(file, flags),
+};
+
+/** The whole command line. */
+export const SYNOD: Program = {
+  name: "synod",
+  summary: "A replicated key-value store: several servers hold the same data, and it keeps working when some of them fail.",
+  notes: EXAMPLES,
+  sections: {
+    "A cluster on this machine": [up, down],
+    "Use a store": [client, ...COMMANDS.use],
+    "Browse and edit": COMMANDS.browse,
+    "Operate servers": [status, webConsole, server, config, member, handover, backup, restore, recover, ...COMMANDS.operate],
+    Test: [...COMMANDS.test, checkHistory],
+    "Set up": COMMANDS.setUp,
+  },
+  connectionFlags: {
+    ...CONNECTION_FLAGS,
+    "--secret-file <file>": "the cluster's secret, instead of a certificate (operators: default ~/.synod_secret)",
+  },
+  version: readVersion,
+  connection: clientOptions,
+  explain,
+};

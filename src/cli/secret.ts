@@ -1,8 +1,8 @@
 /** Where the secret of a cluster comes from on this machine: for servers, and for commands that prove themselves to them. */
 import { readFileSync } from "node:fs";
+import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
+import { type Environment, type Flags, textFlag, variable } from "../../packages/client/src/ctl/frame/flags.js";
 import { isOpenToOthers, usualSecretFile } from "../main/secret-file.js";
-import { badArgument } from "./errors.js";
-import { type Environment, type Flags, textFlag, variable } from "./flags.js";
 
 /** The variable that holds the secret itself, in place of a file. */
 export const SECRET_VARIABLE = "SYNOD_SECRET";

@@ -1,6 +1,7 @@
 /** What the storage says of a directory or file, as a person is told. It must not load the storage: it knows its error by the shape. */
+
+import { CliError } from "../../packages/client/src/ctl/frame/errors.js";
 import { EXIT_STATUS } from "../server/lifecycle/exit-status.js";
-import { CliError } from "./errors.js";
 
 /** A data directory or backup that cannot be used; undefined for any other error. */
 export function storageError(error: unknown): CliError | undefined {

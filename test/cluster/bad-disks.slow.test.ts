@@ -58,7 +58,7 @@ await networkTest(import.meta.url, "full disks: of all servers, then of one", 30
     }
 
     const put = await ask(cluster, "put", "refused", "value", "--command-timeout", "60s", "--write-out", "json");
-    assert.equal(put.status, 4, put.stderr);
+    assert.equal(put.status, 1, put.stderr);
     const { error, outcome, ...rest } = JSON.parse(put.stderr) as Record<string, unknown>;
     assert.equal(outcome, "not-applied");
     assert.match(`${error}`, /The disks of .* are full: free space there\. The disk of \/.* has \d+ MiB free, .*Nothing was written\.$/);

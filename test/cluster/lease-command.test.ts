@@ -39,7 +39,7 @@ test("a lease from its grant to its end", async (t) => {
     equal(await run("get", "k"), "");
     equal(await run("lease", "timetolive", id), `lease ${id} already expired\n`);
     const gone = await synod(["lease", "revoke", id, ...at]);
-    equal(gone.status, 4);
+    equal(gone.status, 1);
     match(gone.stderr, /requested lease not found\ntry: .*synod lease list\n/);
   });
 });

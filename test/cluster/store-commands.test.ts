@@ -32,7 +32,7 @@ const TXNS: readonly Step[] = [
     "SUCCESS\n\nOK\n\n1\n\nb\nfive six\n",
     `mod("b") > "0"\nvalue("b") = "three"\n\nput b 'five six'\ndel bytes\nget b --prefix\n\nget a\n\n`,
   ],
-  [["txn", "-i"], "FAILURE\n\nOK\n\nx\n1\n", 'create("b") = "0"\n\n\nput x 1\nget x\n\n'],
+  [["txn"], "FAILURE\n\nOK\n\nx\n1\n", 'create("b") = "0"\n\n\nput x 1\nget x\n\n'],
 ];
 
 test("get, put, del and txn", async () => {
@@ -59,6 +59,6 @@ test("get, put, del and txn", async () => {
 
 const REFUSALS: ReadonlyArray<readonly [args: readonly string[], status: number, stderr: RegExp, input?: string]> = [
   [["get", "a", "b", "--prefix"], 128, /^Error: range_end and --prefix exclude each other\ntry: /],
-  [["get", "a", "--rev", "1000"], 3, /is a future revision\ntry: a lower --rev/],
-  [["txn"], 3, /duplicate key given.*\ntry: one put for each key/, "\nput a 1\nput a 2\n\n\n"],
+  [["get", "a", "--rev", "1000"], 1, /is a future revision\ntry: a lower revision/],
+  [["txn"], 1, /duplicate key given.*\ntry: one put for each key/, "\nput a 1\nput a 2\n\n\n"],
 ];

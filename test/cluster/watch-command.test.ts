@@ -37,7 +37,7 @@ test("a watch goes on at another server", async (t) => {
       cluster.start(round);
       await cluster.awaitVoters([0, 1, 2]); // the next one may die only when this one votes again
     }
-    match(errors?.text ?? "", /^the connection to \S+ broke \(.*\); the watch goes on from revision 3\n/);
+    match(errors?.text ?? "", /^A server was lost; continuing at \S+ from revision 3\.\n/);
     watch.kill("SIGINT");
     deepEqual(await ending(watch), { status: null, signal: "SIGINT" }, "as etcdctl");
 
@@ -46,6 +46,6 @@ test("a watch goes on at another server", async (t) => {
     api.close();
     const late = await synod(["watch", "a", "--rev", "2", "--endpoints", cluster.endpoints.join()]);
     equal(late.status, 5);
-    match(late.stderr, /^Error: the changes from revision 2 on are compacted; the oldest left are those of revision 9\ntry: --rev 9\n/);
+    match(late.stderr, /^Error: the watch needs revision 2, but the store was compacted at 9\ntry: --rev 9\n/);
   });
 });

@@ -137,7 +137,7 @@ const COMMANDS: readonly Row[] = [
   { args: ["get"], status: BAD_ARGUMENTS, message: /missing required argument 'key'/ },
   { args: ["get", "a", "b", "c"], status: BAD_ARGUMENTS, message: /too many arguments/ },
   { args: ["get", "-x"], status: BAD_ARGUMENTS, message: /unknown option '-x'[\s\S]*-- / },
-  { args: ["get", "a", "-w", "xml"], status: BAD_ARGUMENTS, message: /xml[\s\S]*simple, json, table/ },
+  { args: ["get", "a", "-w", "xml"], status: BAD_ARGUMENTS, message: /xml[\s\S]*simple, json, fields/ },
   { args: ["get", "a", "--command-timeout", "banana"], status: BAD_ARGUMENTS, message: /banana/ },
   { args: ["get", "a", "--endpoints", "nowhere:port"], status: BAD_ARGUMENTS, message: /nowhere:port' has the port 'port'/ },
   { args: ["get", "a", "--endpoints", NOBODY], status: 2, message: /no connection to 127\.0\.0\.1:1 \(connection refused\)/ },

@@ -90,7 +90,7 @@ test(`wrong requests on my_addr: ${CALLS.length} rows`, async (t) => {
 test("a client at my_paxos is told where clients connect", async () => {
   const { paxosAddress, clientAddress } = cluster.server(0);
   const get = await synod(["get", "a", "--endpoints", paxosAddress]);
-  assert.equal(get.status, 4);
+  assert.equal(get.status, 1);
   assert.match(get.stderr, /this port is for servers \(my_paxos\); clients use .*\ntry: --endpoints with the address for clients/);
   assert.ok(get.stderr.includes(clientAddress), get.stderr);
 });
@@ -358,7 +358,7 @@ test("after all of it the same servers serve, and nothing was logged as a failur
     ["k".repeat(64 * KIB + 1), /65537 bytes are too many, at most 65536/],
   ] as const) {
     const result = await synod(["put", "--endpoints", cluster.endpoints.join(","), "--", key, "value"]);
-    assert.equal(result.status, 3, result.stderr);
+    assert.equal(result.status, 1, result.stderr);
     assert.match(result.stderr, message);
   }
 });

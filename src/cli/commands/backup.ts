@@ -1,11 +1,12 @@
 /** `synod backup` and `synod restore`: the state of a running store to a file, what such a file holds, and a new cluster from it. */
 import { resolve } from "node:path";
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
 import type { BackupFacts } from "../../main/last-resort.js";
 import { clientAddressBeside } from "../../operator/join-command.js";
-import { asTyped } from "../as-typed.js";
-import { makeClient, operatorOptions } from "../client-options.js";
-import { CliError, EXIT } from "../errors.js";
-import { type Flags, isSet } from "../flags.js";
+import { AdminClient } from "../admin-client.js";
+import { operatorOptions } from "../client-options.js";
 import { storageError } from "../storage-error.js";
 import { target } from "./recover.js";
 
@@ -17,7 +18,7 @@ export async function runBackup(file: string, flags: Flags): Promise<number> {
     process.stdout.write(`${path}: whole.\n${factLines(await told(inspectBackup(path)))}`);
     return EXIT.ok;
   }
-  const client = makeClient(operatorOptions(flags, process.env));
+  const client = new AdminClient(await operatorOptions(flags));
   try {
     const { slot, bytes } = await told(saveBackup(path, client.backup()));
     process.stdout.write(`${path}: the state of slot ${slot}, ${bytes} bytes, read back and whole.\n`);

@@ -4,6 +4,9 @@
  */
 import { createReadStream, writeFileSync } from "node:fs";
 import type { Readable } from "node:stream";
+import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import { byKey, checkHistory } from "../../linearizability/check.js";
 import { explain } from "../../linearizability/explain.js";
 import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "../../linearizability/history-format.js";
@@ -11,9 +14,6 @@ import type { Operation } from "../../linearizability/operation.js";
 import { DEFAULT_LIMITS, type SearchLimits } from "../../linearizability/search.js";
 import { drawTimeline } from "../../linearizability/timeline.js";
 import { answerText, askedText, secondsText, valueText } from "../../linearizability/words.js";
-import { badArgument, CliError, EXIT } from "../errors.js";
-import { type Flags, textFlag } from "../flags.js";
-import { renderTable } from "../views/table.js";
 
 /** Operations of a contradiction that are listed; more say less. */
 const LISTED_MAX = 50;

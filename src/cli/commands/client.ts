@@ -1,8 +1,8 @@
 /** `synod client`: the prompt on a terminal, the same commands from a pipe without one. */
 
+import { badArgument, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
 import { clientOptions } from "../client-options.js";
-import { badArgument, EXIT } from "../errors.js";
-import type { Flags } from "../flags.js";
 import { historyPath } from "../repl/history.js";
 import { Interpreter } from "../repl/interpreter.js";
 import { runPiped } from "../repl/piped.js";
@@ -14,7 +14,7 @@ import { runTour } from "../repl/tour.js";
 export async function runClient(address: string | undefined, tour: string | undefined, flags: Flags): Promise<number> {
   const isTourOnly = tour === undefined && (address === "true" || address === "false");
   const wantsTour = readTour(isTourOnly ? address : tour);
-  const options = clientOptions(flags, process.env, isTourOnly ? undefined : address);
+  const options = await clientOptions(flags, isTourOnly ? undefined : address);
   await using client = openStore(options);
   const interpreter = new Interpreter(client);
   const interrupted = new AbortController();

@@ -1,13 +1,13 @@
 /** `synod config show`: every setting, its value and where the value comes from. It must never start anything. */
 
+import { badArgument, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import { SettingError } from "../../main/config/raw-settings.js";
 import { meaningOf, resolveServerConfig, type ShownSetting, showSettings } from "../../main/config/server-config.js";
 import { readVersion } from "../../main/package.js";
 import { readSources } from "../config/read-sources.js";
 import { quoteText } from "../config/text-format.js";
-import { badArgument, EXIT } from "../errors.js";
-import { type Flags, textFlag } from "../flags.js";
-import { renderTable } from "../views/table.js";
 
 /** Prints the settings; where a server could not start with them it says why, and the status is 128. */
 export function runConfigShow(text: string | undefined, flags: Flags): number {

@@ -1,12 +1,14 @@
 /** `synod console`: prints the address of the web page with a fresh token. It must never print the secret that the token is made from. */
+
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
 import { webAddress } from "../../main/web-address.js";
-import { makeClient, operatorOptions } from "../client-options.js";
-import { CliError, EXIT } from "../errors.js";
-import type { Flags } from "../flags.js";
+import { AdminClient } from "../admin-client.js";
+import { operatorOptions } from "../client-options.js";
 
 /** The address alone goes to stdout, so that other commands can take it. */
 export async function runConsole(flags: Flags): Promise<number> {
-  const options = operatorOptions(flags, process.env);
+  const options = await operatorOptions(flags);
   const { secret } = options;
   if (secret === undefined) {
     throw new CliError("this user has no secret of a cluster, which the address is made from", {
@@ -14,7 +16,7 @@ export async function runConsole(flags: Flags): Promise<number> {
       hint: "--secret-file with the file of a server's user, or a copy of it",
     });
   }
-  using client = makeClient(options);
+  using client = new AdminClient(options);
   const { clientAddress } = await client.status();
   const scheme = await schemeOf(clientAddress, options.timeoutMs);
   process.stdout.write(`${webAddress(`${scheme}://${clientAddress}`, secret)}\n`);

@@ -3,19 +3,19 @@
  * coordinator's to say; here it is asked for, waited for until it is settled, and told.
  */
 
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet, parseTimeout, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { painter } from "../../../packages/client/src/ctl/output/table.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import { joinCommand } from "../../operator/join-command.js";
 import { describeMember, membersOf, newestAt } from "../../operator/members.js";
 import type { MemberChange } from "../admin-client.js";
-import { asTyped } from "../as-typed.js";
-import { operatorOptions, parseTimeout } from "../client-options.js";
-import { CliError, EXIT } from "../errors.js";
-import { type Flags, isSet, textFlag } from "../flags.js";
+import { operatorOptions } from "../client-options.js";
 import { arrive, newAddress } from "../members/arrive.js";
 import { findMember, idOf, isIdentity, isNobody } from "../members/names.js";
 import { Operator } from "../members/operator.js";
 import { type MembersFormat, renderChange, renderMembers } from "../views/members.js";
-import { painter } from "../views/table.js";
 
 /** How long a change may take until it is settled, and a new server until it votes: data has to be copied. Milliseconds. */
 const SETTLE_MS = 30_000;
@@ -23,7 +23,7 @@ const ARRIVE_MS = 600_000;
 
 /** Prints the members as the coordinator knows them; 5 where the cluster is blocked. */
 export async function runMemberList(flags: Flags): Promise<number> {
-  using operator = operatorOf(flags);
+  using operator = await operatorOf(flags);
   const view = await operator.view();
   process.stdout.write(asTyped(renderMembers(view, formatOf(flags), painter(process.stdout, process.env))));
   return view.blocked === "" ? EXIT.ok : EXIT.unhealthy;
@@ -31,7 +31,7 @@ export async function runMemberList(flags: Flags): Promise<number> {
 
 export async function runMemberRemove(name: string, flags: Flags): Promise<number> {
   const waitMs = waitOf(flags, SETTLE_MS);
-  using operator = operatorOf(flags);
+  using operator = await operatorOf(flags);
   const view = await operator.view();
   const replica = idOf(view, name, await operator.self());
   const member = membersOf(view).find(({ replicaId }) => replicaId === BigInt(replica));
@@ -41,7 +41,7 @@ export async function runMemberRemove(name: string, flags: Flags): Promise<numbe
 
 export async function runMemberPromote(name: string, flags: Flags): Promise<number> {
   const waitMs = waitOf(flags, SETTLE_MS);
-  using operator = operatorOf(flags);
+  using operator = await operatorOf(flags);
   const view = await operator.view();
   const replica = idOf(view, name, await operator.self());
   const member = membersOf(view).find(({ replicaId }) => replicaId === BigInt(replica));
@@ -52,7 +52,7 @@ export async function runMemberPromote(name: string, flags: Flags): Promise<numb
 /** Waits for a new server and makes it a voter; without an address it says how to start one. */
 export async function runMemberAdd(text: string | undefined, flags: Flags): Promise<number> {
   const waitMs = waitOf(flags, ARRIVE_MS);
-  using operator = operatorOf(flags);
+  using operator = await operatorOf(flags);
   const view = await operator.view();
   const staysObserver = isSet(flags, "observer");
   if (text === undefined) {
@@ -68,7 +68,7 @@ export async function runMemberAdd(text: string | undefined, flags: Flags): Prom
 /** The new server votes before the old one goes, so that no fault in between costs more than it would have before. */
 export async function runMemberReplace(oldName: string, newText: string, flags: Flags): Promise<number> {
   const waitMs = waitOf(flags, ARRIVE_MS);
-  using operator = operatorOf(flags);
+  using operator = await operatorOf(flags);
   const view = await operator.view();
   const address = newAddress(view, newText);
   const self = await operator.self();
@@ -105,7 +105,7 @@ export async function runMemberReplace(oldName: string, newText: string, flags: 
 
 /** Lets another voter coordinate. */
 export async function runHandover(name: string | undefined, flags: Flags): Promise<number> {
-  using operator = operatorOf(flags);
+  using operator = await operatorOf(flags);
   const successor = name === undefined ? undefined : await addressOf(operator, name);
   const coordinator = await operator.handover(successor);
   process.stdout.write(formatOf(flags) === "json" ? `${JSON.stringify({ result: "OK", coordinator })}\n` : `${coordinator} coordinates\n`);
@@ -151,8 +151,8 @@ function say(line: string): void {
   process.stderr.write(asTyped(`${line}\n`));
 }
 
-function operatorOf(flags: Flags): Operator {
-  return new Operator(operatorOptions(flags, process.env));
+async function operatorOf(flags: Flags): Promise<Operator> {
+  return new Operator(await operatorOptions(flags));
 }
 
 function waitOf(flags: Flags, usualMs: number): number {

@@ -5,10 +5,10 @@
 import { realpathSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
 import { createInterface } from "node:readline/promises";
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, isSet, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
 import { parseAddress } from "../../base/address.js";
-import { asTyped } from "../as-typed.js";
-import { badArgument, CliError, EXIT } from "../errors.js";
-import { type Flags, isSet, textFlag } from "../flags.js";
 import { storageError } from "../storage-error.js";
 
 /** What a person types to go on. */

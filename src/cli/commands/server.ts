@@ -3,14 +3,15 @@
  * The first SIGTERM or SIGINT stops it gracefully; a second ends it at once, as its disk must bear anyway. SIGHUP means that the terminal was
  * closed, and stops it too; a server without a terminal reads its secret and certificates again.
  */
+
+import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
 import { joinAddress } from "../../base/address.js";
 import { resolveServerConfig } from "../../main/config/server-config.js";
 import { readVersion } from "../../main/package.js";
 import type { ServerConfig } from "../../server/config.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
 import { readSources } from "../config/read-sources.js";
-import { CliError } from "../errors.js";
-import type { Flags } from "../flags.js";
 import { storageError } from "../storage-error.js";
 
 /** The status of a process that a signal ended, as shells count: 128 and the signal's number. */

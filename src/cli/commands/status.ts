@@ -1,13 +1,14 @@
 /** `synod status`: every server that can be found, as a row; exit status 5 where anything is missing or blocked. */
 
+import { EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { painter } from "../../../packages/client/src/ctl/output/table.js";
 import { gatherStatus, type ServerRow } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";
-import { clientOptions, makeClient } from "../client-options.js";
-import { EXIT } from "../errors.js";
-import { type Flags, textFlag } from "../flags.js";
+import { AdminClient } from "../admin-client.js";
+import { clientOptions } from "../client-options.js";
 import { operatorSecret } from "../secret.js";
 import { renderStatus } from "../views/status.js";
-import { painter } from "../views/table.js";
 
 /** Prints the table; resolves to 0 only where the cluster is healthy. */
 export async function runStatus(flags: Flags): Promise<number> {
@@ -26,16 +27,16 @@ export async function runStatus(flags: Flags): Promise<number> {
 
 /** Where every server turns us away as we are, the secret of this user may open the door: an operator need not name it. */
 async function gather(flags: Flags): Promise<readonly ServerRow[]> {
-  const options = clientOptions(flags, process.env);
+  const options = await clientOptions(flags);
   try {
-    using client = makeClient(options);
+    using client = new AdminClient(options);
     return await gatherStatus(client, options.endpoints);
   } catch (refusal) {
     const secret = options.secret === undefined ? operatorSecret(flags, process.env) : undefined;
     if (secret === undefined) {
       throw refusal;
     }
-    using client = makeClient({ ...options, secret });
+    using client = new AdminClient({ ...options, secret });
     const rows = await gatherStatus(client, options.endpoints);
     if (rows.every(({ status }) => status === undefined)) {
       throw refusal; // it is the secret of other servers

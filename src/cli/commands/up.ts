@@ -3,13 +3,14 @@
  * It must never leave a server running when it ends, and never remove data.
  */
 
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
+import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import { webAddress } from "../../main/web-address.js";
 import { judge } from "../../operator/health.js";
 import { AdminClient, type AdminOptions } from "../admin-client.js";
-import { asTyped } from "../as-typed.js";
-import { dataDirFlag } from "../client-options.js";
-import { CliError, EXIT } from "../errors.js";
-import type { Flags } from "../flags.js";
+import { dataDirFlag } from "../local-cluster.js";
 import { historyPath } from "../repl/history.js";
 import { Interpreter } from "../repl/interpreter.js";
 import { Prompt } from "../repl/prompt.js";
@@ -22,7 +23,6 @@ import { checkPortsFree } from "../up/ports.js";
 import { secretFor } from "../up/secret.js";
 import { lockUp, readClusterFile, refuseForeign, refuseIfRunning, writeClusterFile } from "../up/state.js";
 import { Trial } from "../up/trial/trial.js";
-import { renderTable } from "../views/table.js";
 
 /** How long the servers may take to agree before the prompt comes all the same. Milliseconds. */
 const AGREE_MS_MAX = 15_000;

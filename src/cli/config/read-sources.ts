@@ -1,9 +1,9 @@
 /** Gathers the layers of a server's configuration from the process: flags, argument, environment, file. It must never judge a value. */
 import { readFileSync } from "node:fs";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Environment, type Flags, textFlag, variable } from "../../../packages/client/src/ctl/frame/flags.js";
 import { openFilesMax } from "../../main/config/open-files.js";
 import type { RawSettings } from "../../main/config/raw-settings.js";
-import { badArgument } from "../errors.js";
-import { type Environment, type Flags, textFlag, variable } from "../flags.js";
 import { SECRET_VARIABLE } from "../secret.js";
 import { fromEnvironment, fromFile, fromFlags, fromText } from "./sources.js";
 

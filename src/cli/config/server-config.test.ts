@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { showSettings } from "../../main/config/server-config.js";
 import { renderShown } from "../commands/config-show.js";
 import { startFailure } from "../commands/server.js";
-import { CliError } from "../errors.js";
 import { readSources } from "./read-sources.js";
 import { refusal, resolve, THREE, temporaryFile } from "./testing/resolve.js";
 

@@ -3,10 +3,10 @@
  * that remember their origin. It must never decide whether a value is allowed; server-config.ts does, after the layers are merged.
  */
 
+import { badArgument, type CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { nearest } from "../../base/suggest.js";
 import type { Layer, Origin, RawSettings, RawValue } from "../../main/config/raw-settings.js";
 import { flagOf, optionOf, SETTING_NAMES, SETTINGS, type Setting, settingNamed, variableOf } from "../../main/config/settings.js";
-import { badArgument, type CliError } from "../errors.js";
 import { SECRET_VARIABLE } from "../secret.js";
 import { parseTextFormat, type TextField, TextFormatError, type TextValue } from "./text-format.js";
 
@@ -78,7 +78,7 @@ export function fromEnvironment(environment: Readonly<Record<string, string | un
   return { settings, warnings };
 }
 
-/** Reads flags as commander hands them over: by camel-cased name, a string each, an array for repeated ones. */
+/** Reads flags as the parser hands them over: by camel-cased name, a string each, an array for repeated ones. */
 export function fromFlags(flags: Readonly<Record<string, unknown>>): RawSettings {
   const settings = new Map<string, RawValue[]>();
   for (const setting of SETTINGS) {

@@ -3,13 +3,13 @@
  * its place itself, since the cluster knows a disk and not a name; nothing is written for a server that never comes.
  */
 
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { StoreError } from "../../../packages/client/src/error.js";
 import { parseAddress } from "../../base/address.js";
 import { formatDuration } from "../../base/quantities.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { joinCommand } from "../../operator/join-command.js";
 import { membersOf, newestAt } from "../../operator/members.js";
-import { CliError, EXIT } from "../errors.js";
 import type { Operator } from "./operator.js";
 
 export type Arrival = {

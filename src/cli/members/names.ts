@@ -2,10 +2,11 @@
  * How people name a member: its ReplicaId, its Paxos address, its client address, or `self` for the server that is asked. Resolves
  * names against a server's view. It must never guess between two.
  */
+
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { parseAddress } from "../../base/address.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { describeMember, membersOf } from "../../operator/members.js";
-import { CliError, EXIT } from "../errors.js";
 
 const REPLICA_ID = /^[0-9]{1,15}$/;
 

@@ -3,23 +3,23 @@
  * member's client address once it was told, so that it goes on when the server it asked first is the one that leaves.
  */
 import { setTimeout as delay } from "node:timers/promises";
+import type { ConnectionOptions } from "../../../packages/client/src/ctl/connect/options.js";
 import { StoreError } from "../../../packages/client/src/error.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../admin-client.js";
-import type { ClientOptions } from "../client-options.js";
 
 /** How often a server is asked while somebody waits. Milliseconds. */
 const POLL_MS = 200;
 
 export class Operator {
-  private readonly options: ClientOptions;
+  private readonly options: ConnectionOptions;
   private readonly client: AdminClient;
   /** As given first, then as members were heard of. */
   private endpoints: readonly string[];
   /** What the changes that are asked for were decided on. */
   private seen: StatusResponse | undefined;
 
-  constructor(options: ClientOptions) {
+  constructor(options: ConnectionOptions) {
     this.options = options;
     this.client = new AdminClient(options);
     this.endpoints = options.endpoints;

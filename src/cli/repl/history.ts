@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { type Environment, variable } from "../flags.js";
+import { type Environment, variable } from "../../../packages/client/src/ctl/frame/flags.js";
 
 /** Lines kept. */
 export const HISTORY_MAX = 1000;

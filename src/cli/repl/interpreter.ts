@@ -3,7 +3,8 @@
  * and `synod up` adds its own commands. It must never read from a terminal.
  */
 import type { Store } from "../../../packages/client/src/api.js";
-import { CliError, EXIT, toCliError } from "../errors.js";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { toCliError } from "../failures.js";
 import { parseLine } from "./parse.js";
 
 /** A command of the prompt. */

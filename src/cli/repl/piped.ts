@@ -1,7 +1,7 @@
 /** Commands from a pipe or a file: one a line, results on stdout, errors on stderr, no prompt. It must never go on after EXIT. */
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
-import { EXIT, renderHint } from "../errors.js";
+import { EXIT, renderHint } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { Interpreter } from "./interpreter.js";
 
 export type PipedStreams = { readonly input: Readable; readonly output: Writable; readonly errors: Writable };

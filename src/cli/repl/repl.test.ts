@@ -196,5 +196,8 @@ test("the tour of a store that refuses goes on and fails", async () => {
   });
   const output = new PassThrough();
   assert.equal(await runTour(interpreter, output, NEVER), 4);
-  assert.match(String(output.read()), /> DELETE Paris\nError: 127\.0\.0\.1:\d+: no coordinator\n[\s\S]*> GET Hanoi\nVietnam\n/);
+  assert.match(
+    String(output.read()),
+    /> DELETE Paris\nError: 127\.0\.0\.1:\d+: no coordinator; the write may [\s\S]*> GET Hanoi\nVietnam\n/,
+  );
 });

@@ -1,6 +1,6 @@
 /** The tour of `synod client ADDR true`: fills the store with sample pairs, then shows DELETE, GET and PUT, each with its result. */
 import type { Writable } from "node:stream";
-import { EXIT } from "../errors.js";
+import { EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { Interpreter } from "./interpreter.js";
 import { quoteWord } from "./parse.js";
 

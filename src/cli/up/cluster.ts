@@ -2,10 +2,11 @@
  * The servers of one `synod up`: starts, kills, pauses and stops them by number, and says when one has ended that nobody asked to.
  * It must never start a server that the user has not asked for.
  */
+
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
-import { DEFAULT_DATA_DIR } from "../client-options.js";
-import { CliError, EXIT } from "../errors.js";
+import { DEFAULT_DATA_DIR } from "../local-cluster.js";
 import { FaultPlan } from "./faults.js";
 import type { PlannedServer, UpPlan } from "./plan.js";
 import { type AnswerTrial, describeEnding, type Ending, ServerProcess } from "./server-process.js";

@@ -1,12 +1,12 @@
 /** The commands that the prompt of `synod up` has besides those of the store: SERVERS, STATUS, KILL, STOP, START. */
 
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { painter } from "../../../packages/client/src/ctl/output/table.js";
 import { gatherStatus } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";
 import type { AdminClient } from "../admin-client.js";
-import { CliError, EXIT } from "../errors.js";
 import type { ReplCommand } from "../repl/interpreter.js";
 import { renderStatus } from "../views/status.js";
-import { painter } from "../views/table.js";
 import { waitForAnswer } from "./agreement.js";
 import { type Cluster, describeFailedStart, describeServerEnding } from "./cluster.js";
 import { paxosOf } from "./plan.js";

@@ -3,12 +3,12 @@
  * data directory; the servers' list is part of their data, so it never changes behind the user's back. Starts nothing.
  */
 import { join, resolve } from "node:path";
+import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
+import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
 import { isWildcard, joinAddress, parseAddress } from "../../base/address.js";
 import { REPLICAS_MAX } from "../../server/config.js";
-import { DEFAULT_DATA_DIR, dataDirFlag } from "../client-options.js";
 import { quoteText } from "../config/text-format.js";
-import { badArgument } from "../errors.js";
-import { type Flags, textFlag } from "../flags.js";
+import { DEFAULT_DATA_DIR, dataDirFlag } from "../local-cluster.js";
 import type { ClusterFile } from "./state.js";
 
 export type UpPlan = {

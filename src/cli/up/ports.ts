@@ -1,7 +1,7 @@
 /** Looks before starting whether the ports are free, since a server that finds its port taken can only die. It must never keep one. */
 import { createServer } from "node:net";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { parseAddress } from "../../base/address.js";
-import { CliError, EXIT } from "../errors.js";
 import type { UpPlan } from "./plan.js";
 
 /** Throws `CliError` that names every address in use. */

@@ -2,10 +2,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { ApiError } from "../../api/errors.js";
 import type { Faults, ToOverseer, ToServer, UP_VARIABLE } from "../../main/overseer.js";
 import { LAUNCHER } from "../../main/package.js";
-import { CliError, EXIT } from "../errors.js";
 import { makeDirectories } from "./directories.js";
 import type { PlannedServer } from "./plan.js";
 import { type ProcessRecord, recordOf } from "./processes.js";

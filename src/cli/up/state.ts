@@ -16,8 +16,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { dataDirFlag, ENDPOINTS_NAME } from "../client-options.js";
-import { CliError, EXIT } from "../errors.js";
+import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { dataDirFlag, ENDPOINTS_NAME } from "../local-cluster.js";
 import { makeDirectories } from "./directories.js";
 import { isRunning, type ProcessRecord, recordOf } from "./processes.js";
 

@@ -1,7 +1,8 @@
 /** How members and changes look: a table, comma-separated lines, or JSON. It must never ask a server. */
+
+import { type Paint, renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { configurationLine, memberNote, membersOf } from "../../operator/members.js";
-import { type Paint, renderTable } from "./table.js";
 
 export type MembersFormat = "table" | "simple" | "json";
 

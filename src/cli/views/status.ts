@@ -1,12 +1,12 @@
 /** How `synod status` looks: a table, two of half the width or blocks where the terminal is narrow, comma-separated lines, or JSON. It must never judge. */
 
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { type Paint, renderTable, width } from "../../../packages/client/src/ctl/output/table.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import type { ServerRow } from "../../operator/gather.js";
 import type { Health } from "../../operator/health.js";
 import { explain } from "../../operator/verdict.js";
-import { asTyped } from "../as-typed.js";
-import { type Paint, renderTable, width } from "./table.js";
 
 export type StatusView = {
   readonly format: "table" | "simple" | "json";

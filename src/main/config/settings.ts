@@ -188,7 +188,7 @@ export function flagOf(setting: Setting): string {
   return `--${setting.name.replaceAll("_", "-")}`;
 }
 
-/** `myAddr` for `my_addr`: the option of an embedded server, and commander's name for the flag. */
+/** `myAddr` for `my_addr`: the option of an embedded server, and the parser's name for the flag. */
 export function optionOf(setting: Setting): string {
   return setting.name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Environment, Flags } from "../../../../packages/client/src/ctl/frame/flags.js";
 import { resolveServerConfig } from "../../../main/config/server-config.js";
-import { toCliError } from "../../errors.js";
-import type { Environment, Flags } from "../../flags.js";
+import { toCliError } from "../../failures.js";
 import { readSources } from "../read-sources.js";
 
 export type Input = { readonly text?: string; readonly flags?: Flags; readonly env?: Environment; readonly openFiles?: number };

@@ -5,6 +5,8 @@
 
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { settingsOf } from "../../../../packages/client/src/calls/settings.js";
+import { asTyped } from "../../../../packages/client/src/ctl/frame/as-typed.js";
+import { CliError } from "../../../../packages/client/src/ctl/frame/errors.js";
 import type { ApiError } from "../../../api/errors.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import {
@@ -18,8 +20,6 @@ import {
 } from "../../../gen/trial_pb.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { AdminClient, type AdminOptions } from "../../admin-client.js";
-import { asTyped } from "../../as-typed.js";
-import { CliError } from "../../errors.js";
 import type { Cluster } from "../cluster.js";
 import { describeEnding, type Ending, type ServerProcess } from "../server-process.js";
 import { Costs } from "./costs.js";

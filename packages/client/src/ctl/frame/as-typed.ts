@@ -1,9 +1,8 @@
 /**
- * Commands in our texts, so that they can be pasted: sources and servers write `synod get`, a clone has it as `bin/synod get`, a project
- * that installed it as `npx synod get`. It must never touch data.
+ * Makes the commands in our texts ready to paste. Sources and servers write `synod get`; the user may have to type `bin/synod get`,
+ * `npx synod get` or `synodctl get`. It must never be applied to data.
  */
 import { basename, delimiter, dirname, join, relative, sep } from "node:path";
-import { variable } from "./flags.js";
 
 /** How a process was started. */
 export type Start = {
@@ -15,27 +14,32 @@ export type Start = {
 };
 
 /** The command that runs this program again from the same folder. */
-export function commandName({ script, workingDir, path }: Start): string {
+export function commandName({ script, workingDir, path }: Start, program = "synod"): string {
   const folder = dirname(script);
-  if (basename(script) !== "synod") {
-    return "synod"; // started by a program, such as a test
+  if (basename(script) !== program) {
+    return program; // started by a program, such as a test
   }
   // npx finds it from inside of the project only; elsewhere it would fetch whatever has that name.
   const project = dirname(dirname(folder));
   if (folder === join(project, "node_modules", ".bin") && `${workingDir}${sep}`.startsWith(`${project}${sep}`)) {
-    return "npx synod";
+    return `npx ${program}`;
   }
   if (path.split(delimiter).includes(folder)) {
-    return "synod";
+    return program;
   }
   const near = relative(workingDir, script);
   const shown = near.startsWith("..") ? script : near.includes(sep) ? near : `.${sep}${near}`;
   return /^[\w./@+-]+$/.test(shown) ? shown : `'${shown.replaceAll("'", "'\\''")}'`;
 }
 
-const NAME = commandName({ script: process.argv[1] ?? "", workingDir: process.cwd(), path: variable(process.env, "PATH") ?? "" });
+let typedName = "synod";
+
+/** Says which program this process is. Called once, before any text is printed. */
+export function nameProgram(program: string): void {
+  typedName = commandName({ script: process.argv[1] ?? "", workingDir: process.cwd(), path: process.env["PATH"] ?? "" }, program);
+}
 
 /** `text` with each command in it as it is typed here. */
-export function asTyped(text: string, name = NAME): string {
+export function asTyped(text: string, name = typedName): string {
   return text.replace(/(?<![\w./-])synod (?=[a-z[-])/g, () => `${name} `);
 }

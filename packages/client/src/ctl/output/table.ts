@@ -1,6 +1,6 @@
 /** Columns of text, and colour where a terminal shows it. It must never cut a value short. */
 
-import { type Environment, variable } from "../flags.js";
+import { type Environment, variable } from "../frame/flags.js";
 
 /** Text marked for a terminal; plain where colour is off. */
 export type Paint = (text: string, style: "bold" | "green" | "yellow" | "red" | "dim") => string;
@@ -17,7 +17,7 @@ export function painter(stream: { readonly isTTY?: boolean }, environment: Envir
 /** Rows under their headings, columns two spaces apart, each line ending in a newline. `right` names columns of numbers by index. */
 export function renderTable(header: readonly string[], rows: ReadonlyArray<readonly string[]>, right: readonly number[] = []): string {
   const all = [header, ...rows];
-  const widths = header.map((_, column) => Math.max(...all.map((row) => width(row[column] ?? ""))));
+  const widths = header.map((_, column) => all.reduce((max, row) => Math.max(max, width(row[column] ?? "")), 0));
   return all
     .map((row) => {
       const cells = header.map((_, column) => {

@@ -1,0 +1,77 @@
+/** Reads many keys, compares them with the values that they should have, and writes the difference. It must never write an unchanged key. */
+import type { Caller } from "../calls/caller.js";
+import { readPages } from "../store/reads.js";
+import { type KeyValue, KV, type RequestOp } from "../wire/etcd.js";
+import type { Span } from "../wire/keys.js";
+import type { Change } from "./output/change.js";
+import { bytesOf, textOf } from "./output/text.js";
+
+/** By default a server takes 128 requests and 1.5 MiB in one transaction. */
+const BATCH_KEYS_MAX = 128;
+const BATCH_BYTES_MAX = 1024 * 1024;
+
+/** Stored pairs by the text of their keys. */
+export type Pairs = ReadonlyMap<string, KeyValue>;
+/** Values by their keys, both as `textOf` gives them. */
+export type Values = ReadonlyMap<string, string>;
+
+/** All pairs of a span at one revision: `at`, or the newest. */
+export async function readPairs(caller: Caller, span: Required<Span>, at?: number): Promise<Pairs> {
+  const all = new Map<string, KeyValue>();
+  for await (const { pairs } of readPages(caller, span, { at })) {
+    for (const pair of pairs) {
+      all.set(textOf(pair.key), pair);
+    }
+  }
+  return all;
+}
+
+/** The values of `pairs`. */
+export function valuesOf(pairs: Pairs): Values {
+  return new Map(Array.from(pairs, ([key, { value }]) => [key, textOf(value)]));
+}
+
+/** The changes that turn `pairs` into `wanted`, sorted by key. */
+export function changesBetween(pairs: Pairs, wanted: Values): readonly Change[] {
+  const values = valuesOf(pairs);
+  return [...new Set([...values.keys(), ...wanted.keys()])]
+    .sort()
+    .map((key) => ({ key, before: values.get(key), after: wanted.get(key) }))
+    .filter(({ before, after }) => before !== after);
+}
+
+/** The request that makes a change. */
+export function requestFor({ key, after }: Change, lease?: bigint): RequestOp {
+  return after === undefined
+    ? { requestDeleteRange: { key: bytesOf(key) } }
+    : { requestPut: { key: bytesOf(key), value: bytesOf(after), lease } };
+}
+
+/** Writes changes of different keys in as few transactions as a server accepts. `onWritten` gets the changes of each. */
+export async function writeInBatches(
+  caller: Caller,
+  changes: readonly Change[],
+  onWritten: (batch: readonly Change[]) => unknown,
+): Promise<void> {
+  for (const batch of batchesOf(changes)) {
+    await caller.write(KV.txn, { success: batch.map((change) => requestFor(change)) });
+    await onWritten(batch);
+  }
+}
+
+function batchesOf(changes: readonly Change[]): readonly Change[][] {
+  const batches: Change[][] = [];
+  let batchBytes = 0;
+  for (const change of changes) {
+    const bytes = Buffer.byteLength(change.key) + Buffer.byteLength(change.after ?? "");
+    const batch = batches.at(-1);
+    if (batch !== undefined && batch.length < BATCH_KEYS_MAX && batchBytes + bytes <= BATCH_BYTES_MAX) {
+      batch.push(change);
+      batchBytes += bytes;
+    } else {
+      batches.push([change]);
+      batchBytes = bytes;
+    }
+  }
+  return batches;
+}

@@ -1,0 +1,59 @@
+/** The file of named clusters: `~/.config/synod/contexts.json`. It must never hold a password. */
+import { dirname, join } from "node:path";
+import { badArgument, CliError, EXIT, reasonOf } from "../frame/errors.js";
+import { type Environment, variable } from "../frame/flags.js";
+
+const { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } = process.getBuiltinModule("node:fs");
+
+/** The flags whose values a context keeps. */
+export const CONTEXT_SETTINGS = ["endpoints", "cacert", "cert", "key", "insecure-skip-tls-verify", "user"];
+
+/** The values of `CONTEXT_SETTINGS` for one cluster. */
+export type Context = Readonly<Record<string, string | undefined>>;
+/** The content of the file. `current` names the context for commands that name no servers. */
+export type Contexts = { readonly current?: string | undefined; readonly contexts: ReadonlyMap<string, Context> };
+
+/** Without a file there are no contexts. Throws a `CliError` if the file is damaged. */
+export function readContexts(environment: Environment): Contexts {
+  const path = pathOf(environment);
+  if (!existsSync(path)) {
+    return { contexts: new Map() };
+  }
+  try {
+    const file = JSON.parse(readFileSync(path, "utf8")) as { current?: string; contexts: Record<string, Context> };
+    if (Object.values(file.contexts).some((context) => typeof context["endpoints"] !== "string")) {
+      throw new Error("a context has no endpoints");
+    }
+    return { current: file.current, contexts: new Map(Object.entries(file.contexts)) };
+  } catch (error) {
+    throw new CliError(`${path} cannot be read: ${reasonOf(error)}`, { exitCode: EXIT.io, hint: "correct the file, or delete it" });
+  }
+}
+
+/** Replaces the file in one step, so that other commands never read half of it. */
+export function writeContexts(environment: Environment, { current, contexts }: Contexts): void {
+  const path = pathOf(environment);
+  const draft = `${path}.${process.pid}`;
+  try {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(draft, `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`, { mode: 0o600 });
+    renameSync(draft, path);
+  } catch (error) {
+    const hint = "XDG_CONFIG_HOME with a directory that you may write to";
+    throw new CliError(`${path} cannot be written: ${reasonOf(error)}`, { exitCode: EXIT.io, hint });
+  }
+}
+
+/** Throws a `CliError` if there is no such context. */
+export function contextNamed({ contexts }: Contexts, name: string): Context {
+  const context = contexts.get(name);
+  if (context === undefined) {
+    throw badArgument(`there is no context '${name}'`, "synod context list");
+  }
+  return context;
+}
+
+function pathOf(environment: Environment): string {
+  const folder = variable(environment, "XDG_CONFIG_HOME") ?? join(process.getBuiltinModule("node:os").homedir(), ".config");
+  return join(folder, "synod", "contexts.json");
+}

@@ -1,0 +1,66 @@
+/** Words a failed request for the user, with a remedy that holds for Synod and for etcd. It must state the outcome of a write only once. */
+import type { StoreError, StoreErrorCode } from "../../error.js";
+import { asTyped } from "../frame/as-typed.js";
+import { CliError, EXIT } from "../frame/errors.js";
+
+/** Remedies by the text of an error, else by its code. The first match counts. */
+export type Hints = {
+  readonly byText: ReadonlyArray<readonly [text: RegExp, hint: string | undefined]>;
+  readonly byCode: Readonly<Partial<Record<StoreErrorCode, string>>>;
+};
+
+/** The remedies of `synodctl`. */
+export const HINTS: Hints = {
+  byText: [
+    [/signed by an authority that is not trusted/, "--cacert FILE\nnames the authority that signed the certificate of the server"],
+    [/not for this address/, "--endpoints with a host that the certificate names, or a certificate with this host as subjectAltName"],
+    [/certificate (has expired|is not valid yet)/, "a new certificate on that server; it takes the new files while it runs"],
+    [/no certificate to show|no TLS|not speak TLS/, "the same without https:// and --cacert, or set cert and key on the server"],
+    [/certificate of ours|accept our certificate/, "--cert FILE --key FILE\nwith a certificate that the server trusts"],
+    [/^tls\b/, "--cacert, --cert and --key with files in PEM form that belong together"],
+    [/--(cacert|cert|secret-file)\b/, undefined], // the server has named the remedy
+    [/key is not provided/, "a key; --prefix with an empty one means all keys"],
+    [/key not found/, "the same without --ignore-value and --ignore-lease, which need an existing key"],
+    [/requested lease not found/, "synod lease list"],
+    [/too large lease TTL/, "a shorter time to live"],
+    [/is a future revision/, "a lower revision; synod get KEY -w fields shows the current one"],
+    [/duplicate key given/, "one put for each key; a transaction cannot write a key twice"],
+    [/too many operations/, "fewer keys at a time; by default a transaction holds 128"],
+    [/user name (not found|already exists)/, "synod user list"],
+    [/role name (not found|already exists)/, "synod role list"],
+    [/root user does not exist/, "synod user add root"],
+    [/etcdserverpb\.Auth/, "an etcd server; Synod does not have users and roles yet"],
+  ],
+  byCode: {
+    connection: "the address of a running server: --endpoints HOST:PORT",
+    unavailable: "synod endpoint status --cluster\nshows which servers are missing; start them, then repeat the command",
+    timeout: "synod endpoint health\nshows which servers answer; to wait longer, add --command-timeout 30s",
+    cancelled: "the same command again",
+    unauthenticated: "--user NAME:PASSWORD",
+    "permission-denied": "--user with a user whose roles allow this",
+    compacted: "a later revision; the store no longer has this one",
+    "too-large": "a smaller request, or raise the limit on every server",
+    "no-space": "delete keys and compact, or raise the quota on every server",
+    busy: "the same command again in a moment",
+    "invalid-argument": "a smaller or corrected key or value",
+    unsupported: "--endpoints with the server's address for clients",
+    "session-expired": "synod get KEY\nshows whether the write was applied; repeat it if not",
+    internal: "the log of that server",
+  },
+};
+
+/** The failure with the exit status of `requestExitCode`. */
+export function explainRequest(error: StoreError, { byText, byCode }: Hints = HINTS): CliError {
+  const needsWarning = error.outcome === "unknown" && !/\bmay (have|still be)\b/.test(error.message);
+  const message = needsWarning
+    ? `${error.message.replace(/\.$/, "")}; the write may have been applied, or may be applied later`
+    : error.message;
+  const match = byText.find(([text]) => text.test(error.message));
+  const hint = match === undefined ? byCode[error.code] : match[1];
+  return new CliError(asTyped(message), { exitCode: requestExitCode(error), hint, cause: error });
+}
+
+/** As in etcdctl, a failed request gives status 1, and a failed login counts as a failed connection. */
+export function requestExitCode({ code, message }: StoreError): number {
+  return code === "connection" || message.includes("authentication failed") ? EXIT.badConnection : EXIT.error;
+}

@@ -1,0 +1,147 @@
+/**
+ * Finds the servers of a command and the way to connect, from flags, a context and variables. It must never dial, and never use the
+ * certificates or the user of a context for servers that were named elsewhere.
+ */
+import { asksForTls, parseAddress } from "../../../../../src/base/address.js";
+import { type CallerOptions, DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS } from "../../calls/settings.js";
+import { badArgument, reasonOf } from "../frame/errors.js";
+import { camelCase, type Environment, type Flags, parseSwitch, parseTimeout, textFlag, variable } from "../frame/flags.js";
+import { readPassword } from "../frame/stdin.js";
+import { CONTEXT_SETTINGS, contextNamed, readContexts } from "./contexts.js";
+
+/** The flags of every command that talks to servers. All but --context are etcdctl's. */
+export const CONNECTION_FLAGS = {
+  "--endpoints <addresses...>": "host:port of the servers, separated by commas (SYNOD_ENDPOINTS)",
+  "-c, --context <name>": "use a cluster that was saved by synod context add",
+  "--command-timeout <duration>": "how long a request may take, such as 500ms (default 5s)",
+  "--dial-timeout <duration>": "how long to wait for a connection (default 2s)",
+  "--cacert <file>": "use TLS, and verify the servers with this authority",
+  "--cert <file>": "certificate of this client",
+  "--key <file>": "private key of --cert",
+  "--insecure-skip-tls-verify": "use TLS without verifying the servers, for tests",
+  "--user <name[:password]>": "log in; asks for the password if none is given",
+  "--password <password>": "password of --user",
+  "--debug": "log connections and requests to stderr",
+  "--insecure-transport": "",
+  "--keepalive-time <duration>": "",
+  "--keepalive-timeout <duration>": "",
+};
+
+/** Only these settings have a SYNOD_ variable: SYNOD_CERT and SYNOD_KEY belong to a server. */
+const SYNOD_SETTINGS = ["endpoints", "command-timeout", "dial-timeout"];
+/** The defaults of etcdctl. Milliseconds. */
+const KEEPALIVE = { timeMs: 2000, timeoutMs: 6000 };
+
+/** The value of a setting, and its origin for error messages. */
+export type Given = { readonly text: string; readonly where: string };
+/** Looks a setting up by the name of its flag, without the dashes. */
+export type Lookup = (name: string) => Given | undefined;
+
+/** Everything that a `Caller` needs. */
+export type ConnectionOptions = CallerOptions & {
+  /** `host:port` as dialled, without repetition. */
+  readonly endpoints: readonly string[];
+  readonly timeoutMs: number;
+  readonly dialTimeoutMs: number;
+};
+
+/** Looks in flags only. `prefix` comes before each name, as in `--dest-cert`. */
+export function flagLookup(flags: Flags, prefix = ""): Lookup {
+  return (name) => givenAt(`--${prefix}${name}`, flags[camelCase(prefix + name)]);
+}
+
+/** The servers come from the first of: --endpoints, --context, variables, `nearby`, the current context. */
+export function settingLookup(flags: Flags, environment: Environment, nearby?: Given): Lookup {
+  const fromFlag = flagLookup(flags);
+  const fromVariable: Lookup = (name) =>
+    (SYNOD_SETTINGS.includes(name) ? ["SYNOD", "ETCDCTL"] : ["ETCDCTL"])
+      .map((prefix) => `${prefix}_${name.toUpperCase().replaceAll("-", "_")}`)
+      .map((where) => givenAt(where, variable(environment, where)))
+      .find(Boolean);
+  const direct: Lookup = (name) => fromFlag(name) ?? fromVariable(name) ?? (name === "endpoints" ? nearby : undefined);
+  const chosen = textFlag(flags, "context") ?? (direct("endpoints") === undefined ? readContexts(environment).current : undefined);
+  if (chosen === undefined) {
+    return direct;
+  }
+  const context = contextNamed(readContexts(environment), chosen);
+  return (name) => (CONTEXT_SETTINGS.includes(name) ? (fromFlag(name) ?? givenAt(`the context '${chosen}'`, context[name])) : direct(name));
+}
+
+/** Checks the settings, and asks for a missing password. Without endpoints it takes `defaultPort` on this machine. */
+export async function connectionOptions(lookup: Lookup, defaultPort: number): Promise<ConnectionOptions> {
+  const endpoints = lookup("endpoints") ?? { text: "localhost", where: "the default" };
+  const duration = (name: string, defaultMs: number): number => {
+    const given = lookup(name);
+    return given === undefined ? defaultMs : parseTimeout(given.text, given.where, defaultMs);
+  };
+  const wantsTls = endpoints.text.split(",").some(asksForTls) || switchOf(lookup("insecure-transport")) === false;
+  return {
+    endpoints: parseEndpoints(endpoints, defaultPort),
+    timeoutMs: duration("command-timeout", DEFAULT_TIMEOUT_MS),
+    dialTimeoutMs: duration("dial-timeout", DEFAULT_DIAL_TIMEOUT_MS),
+    silenceMs: duration("keepalive-time", KEEPALIVE.timeMs) + duration("keepalive-timeout", KEEPALIVE.timeoutMs),
+    tls: tlsOf(lookup) ?? (wantsTls ? {} : undefined),
+    login: await loginOf(lookup),
+    observe: switchOf(lookup("debug")) ? (event) => process.stderr.write(`${JSON.stringify(event)}\n`) : undefined,
+  };
+}
+
+/** The addresses in a list with commas, as they are dialled. */
+export function parseEndpoints({ text, where }: Given, defaultPort?: number): readonly string[] {
+  const parts = text.split(",").flatMap((part) => part.trim() || []);
+  const example = `localhost:${defaultPort ?? "PORT"}`;
+  if (parts.length === 0) {
+    throw badArgument(`${where} names no server; expected host:port, or several with commas between them`, example);
+  }
+  const endpoints = parts.map((part) => {
+    const address = parseAddress(part, { ...(defaultPort === undefined ? {} : { defaultPort }), allowScheme: true });
+    if ("problem" in address) {
+      throw badArgument(`${where} '${part}' ${address.problem}; expected ${address.allowed}`, example);
+    }
+    return address.canonical;
+  });
+  return [...new Set(endpoints)];
+}
+
+/** Splits `name:password` at its first colon. */
+export function splitUser(text: string): readonly [name: string, password?: string] {
+  const colon = text.indexOf(":");
+  return colon < 0 ? [text] : [text.slice(0, colon), text.slice(colon + 1)];
+}
+
+/** The certificates that the settings name, if any. */
+export function tlsOf(lookup: Lookup): CallerOptions["tls"] {
+  const [ca, cert, key] = ["cacert", "cert", "key"].map(lookup).map((given) => (given?.text ? readPem(given) : undefined));
+  if ((cert === undefined) !== (key === undefined)) {
+    const [given, missing] = cert === undefined ? ["--key", "--cert"] : ["--cert", "--key"];
+    throw badArgument(`${given} is given without ${missing}; a certificate needs its private key`, `${missing} FILE`);
+  }
+  const insecureSkipVerify = switchOf(lookup("insecure-skip-tls-verify"));
+  return ca === undefined && cert === undefined && !insecureSkipVerify ? undefined : { ca, cert, key, insecureSkipVerify };
+}
+
+function readPem({ text, where }: Given): string {
+  try {
+    return process.getBuiltinModule("node:fs").readFileSync(text, "utf8");
+  } catch (error) {
+    throw badArgument(`the file '${text}' (${where}) cannot be read: ${reasonOf(error)}`, "a file in PEM form that this user may read");
+  }
+}
+
+async function loginOf(lookup: Lookup): Promise<CallerOptions["login"]> {
+  const [name, separate] = [lookup("user")?.text, lookup("password")?.text];
+  if (!name) {
+    return undefined;
+  }
+  const [user, password] = separate ? [name, separate] : splitUser(name);
+  return { user, password: password ?? (await readPassword("Password: ")) };
+}
+
+function switchOf(given: Given | undefined): boolean | undefined {
+  return given && parseSwitch(given.text, given.where);
+}
+
+/** The values of a repeated flag are joined by commas. */
+function givenAt(where: string, value: unknown): Given | undefined {
+  return value === undefined ? undefined : { text: String(value), where };
+}

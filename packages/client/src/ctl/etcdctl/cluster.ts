@@ -1,0 +1,182 @@
+/** `endpoint`, `member` and `alarm`, with etcdctl's output. A command that is not built yet must say so, and never pretend to succeed. */
+import { hasCode, messageOf } from "../../checks.js";
+import { Cluster, KV, Maintenance, type Member, type StatusResponse } from "../../wire/etcd.js";
+import type { Decoded } from "../../wire/protobuf.js";
+import type { Command, Group } from "../frame/command.js";
+import { CliError, EXIT } from "../frame/errors.js";
+import { isSet, textFlag } from "../frame/flags.js";
+import { type Job, storeCommand } from "../job.js";
+import { fieldLines, framedTable, goMessage, headerLines } from "../output/go.js";
+import { note, type Result } from "../output/print.js";
+import { bytesOf, quote } from "../output/text.js";
+import { ALARM_TYPES, listAlarms } from "./wire.js";
+
+type Status = Decoded<typeof StatusResponse> & { readonly endpoint: string };
+type Health = { readonly endpoint: string; readonly health: boolean; readonly took: string; readonly error: string | undefined };
+
+const formats = ["simple", "json", "fields", "table"];
+const CLUSTER_FLAG = { "--cluster": "ask all members, not only --endpoints" };
+const STATUS_HEADINGS = "ENDPOINT,ID,VERSION,DB SIZE,IS LEADER,IS LEARNER,RAFT TERM,RAFT INDEX,RAFT APPLIED INDEX,ERRORS".split(",");
+
+const health = storeCommand({
+  name: "health",
+  summary: "check that each server can do a linearizable read",
+  flags: CLUSTER_FLAG,
+  formats,
+  async run(job) {
+    const all = await Promise.all((await endpointsOf(job)).map((endpoint) => healthOf(job, endpoint)));
+    const rows = all.map(({ endpoint, health, took, error = "" }) => [endpoint, health, took, error]);
+    await job.show({
+      simple: () =>
+        all.flatMap(({ endpoint, health, took }) =>
+          health ? `${endpoint} is healthy: successfully committed proposal: took = ${took}` : [],
+        ),
+      json: () => all,
+      fields: () =>
+        rows.flatMap(([endpoint, Health, Took, error]) => [...fieldLines({ Endpoint: `"${endpoint}"`, Health, Took, Error: error }), ""]),
+      table: () => framedTable(["ENDPOINT", "HEALTH", "TOOK", "ERROR"], rows),
+    });
+    const failures = all.flatMap(({ endpoint, health, error }) =>
+      health ? [] : `${endpoint} is unhealthy: failed to commit proposal: ${error}`,
+    );
+    if (failures.length > 0) {
+      if (textFlag(job.flags, "writeOut") === "simple") {
+        note(failures.join("\n"));
+      }
+      throw new CliError("unhealthy cluster", { exitCode: EXIT.error, hint: "synod endpoint status --cluster" });
+    }
+  },
+});
+
+const status = storeCommand({
+  name: "status",
+  summary: "show the version, size and role of each server",
+  flags: CLUSTER_FLAG,
+  formats,
+  async run(job) {
+    const answers = await Promise.all((await endpointsOf(job)).map((endpoint) => statusOf(job, endpoint)));
+    const all = answers.filter((answer) => answer !== undefined);
+    await job.show({
+      ...rowsResult(STATUS_HEADINGS, all.map(statusRow)),
+      json: () => all.map(({ endpoint, ...rest }) => ({ Endpoint: endpoint, Status: goMessage(rest, {}) })),
+      fields: () => all.flatMap(statusFields),
+    });
+    return all.length === answers.length ? EXIT.ok : EXIT.error;
+  },
+});
+
+const memberList = storeCommand({
+  name: "list",
+  summary: "list the members",
+  formats,
+  async run({ caller, show }) {
+    const { header, members } = await caller.read(Cluster.memberList, {});
+    await show({
+      ...rowsResult(["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"], members.map(memberRow)),
+      json: () => goMessage({ header, members }),
+      fields: () => [...headerLines(header), ...members.flatMap(memberFields)],
+    });
+  },
+});
+
+const alarmList = storeCommand({
+  name: "list",
+  summary: "list the active alarms",
+  formats: ["simple", "json"],
+  async run({ caller, show }) {
+    const response = await caller.read(listAlarms, {});
+    await show({
+      simple: () => response.alarms.map(({ memberID, alarm }) => `memberID:${memberID} alarm:${ALARM_TYPES[alarm]} `),
+      json: () => goMessage(response),
+    });
+  },
+});
+
+/** Questions to single servers. */
+export const endpoint: Group = {
+  name: "endpoint",
+  summary: "show the health or status of each server",
+  commands: [health, status, missing("hashkv")],
+};
+/** The alarms of the cluster. */
+export const alarm: Group = { name: "alarm", summary: "list alarms, such as a full store", commands: [alarmList, missing("disarm")] };
+/** For `synodctl` only: `synod` has a `member` of its own. */
+export const member: Group = {
+  name: "member",
+  summary: "list the members",
+  commands: [memberList, ...["add", "remove", "promote"].map((name) => missing(name, `member ${name}`)), missing("update")],
+};
+
+/** A hidden command of etcdctl that fails with status 4. `instead` names the command of the program `synod` that does the job. */
+export function missing(name: string, instead?: string): Command {
+  const hint = `etcdctl for an etcd cluster${instead === undefined ? "" : `; for Synod, the command '${instead}' of the program synod`}`;
+  const run = () => Promise.reject(new CliError(`etcdctl's command '${name}' is not supported yet`, { exitCode: EXIT.serverError, hint }));
+  return { name, summary: "", isRaw: true, run };
+}
+
+async function endpointsOf({ flags, caller, connection }: Job): Promise<readonly string[]> {
+  if (isSet(flags, "cluster")) {
+    return (await caller.read(Cluster.memberList, {})).members.flatMap(({ clientUrls }) => clientUrls);
+  }
+  return connection.endpoints;
+}
+
+/** A server that denies the read has a quorum, so it counts as healthy. */
+async function healthOf({ caller }: Job, endpoint: string): Promise<Health> {
+  const askedAt = performance.now();
+  const error = await caller.at(endpoint, KV.range, { key: bytesOf("health") }).then(
+    () => undefined,
+    (thrown: unknown) => (hasCode(thrown, "permission-denied") && messageOf(thrown).includes("etcdserver") ? undefined : messageOf(thrown)),
+  );
+  return { endpoint, health: error === undefined, took: `${(performance.now() - askedAt).toFixed(6)}ms`, error };
+}
+
+async function statusOf({ caller }: Job, endpoint: string): Promise<Status | undefined> {
+  try {
+    return { ...(await caller.at(endpoint, Maintenance.status, {})), endpoint };
+  } catch (error) {
+    note(`Failed to get the status of endpoint ${endpoint} (${messageOf(error)})`);
+    return undefined;
+  }
+}
+
+function rowsResult(headings: readonly string[], rows: ReadonlyArray<readonly unknown[]>): Result {
+  return { simple: () => rows.map((row) => row.join(", ")), table: () => framedTable(headings, rows) };
+}
+
+function statusRow({ endpoint, header: { memberId }, version, dbSize, leader, isLearner, errors, ...raft }: Status): readonly unknown[] {
+  const progress = [raft.raftTerm, raft.raftIndex, raft.raftAppliedIndex];
+  return [endpoint, memberId.toString(16), version, sizeText(dbSize), leader === memberId, isLearner, ...progress, errors.join(", ")];
+}
+
+function statusFields({ endpoint, header, version, dbSize, leader, isLearner, errors, ...raft }: Status): readonly string[] {
+  return [
+    ...headerLines(header, { Version: quote(version), DBSize: dbSize, Leader: leader, IsLearner: isLearner }),
+    ...fieldLines({ Index: raft.raftIndex, Term: raft.raftTerm, AppliedIndex: raft.raftAppliedIndex }, "Raft"),
+    ...fieldLines({ Errors: `[${errors.join(" ")}]`, Endpoint: quote(endpoint) }),
+    "",
+  ];
+}
+
+function memberRow({ id, name, peerUrls, clientUrls, isLearner }: Decoded<typeof Member>): readonly unknown[] {
+  return [id.toString(16), name === "" ? "unstarted" : "started", name, peerUrls.join(), clientUrls.join(), isLearner];
+}
+
+function memberFields({ id, name, peerUrls, clientUrls, isLearner }: Decoded<typeof Member>): readonly string[] {
+  return [
+    ...fieldLines({ ID: id, Name: quote(name) }),
+    ...peerUrls.flatMap((url) => fieldLines({ PeerURL: quote(url) })),
+    ...clientUrls.flatMap((url) => fieldLines({ ClientURL: quote(url) })),
+    ...fieldLines({ IsLearner: isLearner }),
+    "",
+  ];
+}
+
+/** In powers of 1000, with a decimal below 10: `4.1 kB`, `20 kB`. */
+function sizeText(bytes: number): string {
+  const power = Math.floor((String(bytes).length - 1) / 3);
+  const size = Math.round((10 * bytes) / 1000 ** power) / 10;
+  // Go rounds a half to the even number.
+  const whole = size % 2 === 0.5 ? Math.floor(size) : Math.round(size);
+  return `${power > 0 && size < 10 ? size.toFixed(1) : whole} ${["B", "kB", "MB", "GB", "TB"][power]}`;
+}

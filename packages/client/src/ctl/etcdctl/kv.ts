@@ -1,0 +1,101 @@
+/** `get`, `put`, `del`, `txn` and `compaction`. In a pipe they must print nothing that etcdctl does not print. */
+import { KV } from "../../wire/etcd.js";
+import { changesBetween, readPairs } from "../changes.js";
+import { badArgument } from "../frame/errors.js";
+import { isSet, textFlag, wholeNumber } from "../frame/flags.js";
+import { readLine, readStdin } from "../frame/stdin.js";
+import { storeCommand } from "../job.js";
+import { DRY_RUN_FLAG, showDryRun } from "../output/change.js";
+import { note, print } from "../output/print.js";
+import { DEL, deleteOf, GET, PUT, putOf, rangeOf, spanOf } from "./requests.js";
+import { deleteResult, FORMATS, HEX_FLAG, putResult, rangeResult, txnResult } from "./results.js";
+import { readTxn } from "./txn-text.js";
+
+/** A missing key is not an error. */
+export const get = storeCommand({
+  name: "get",
+  summary: "print keys and their values",
+  args: GET.args,
+  flags: { ...GET.flags, "--print-value-only": "print only the values", ...HEX_FLAG },
+  formats: [...FORMATS, "table"],
+  async run({ args, flags, caller, show }) {
+    if (isSet(flags, "printValueOnly") && textFlag(flags, "writeOut") !== "simple") {
+      throw badArgument("--print-value-only works only with --write-out simple", "the command with one of the two flags");
+    }
+    const response = await caller.read(KV.range, rangeOf({ args, flags }));
+    await show(rangeResult(response, flags));
+    if (response.count === 0 && process.stdout.isTTY && !isSet(flags, "countOnly")) {
+      note("Key not found.");
+    }
+  },
+});
+
+/** A value from stdin keeps its trailing newline. */
+export const put = storeCommand({
+  name: "put",
+  summary: "store a value",
+  args: PUT.args,
+  flags: { ...PUT.flags, ...HEX_FLAG },
+  formats: FORMATS,
+  async run({ args, flags, caller, show }) {
+    const stdin = args.length === 1 && !isSet(flags, "ignoreValue") ? await readStdin("the value") : undefined;
+    await show(putResult(await caller.write(KV.put, putOf({ args, flags }, stdin)), flags));
+  },
+});
+
+/** Deletes a whole range in one revision. */
+export const del = storeCommand({
+  name: "del",
+  alias: "delete",
+  summary: "delete keys and print their number",
+  args: DEL.args,
+  flags: { ...DEL.flags, ...DRY_RUN_FLAG, ...HEX_FLAG },
+  formats: FORMATS,
+  async run({ args, flags, caller, show }) {
+    if (isSet(flags, "dryRun")) {
+      await showDryRun(changesBetween(await readPairs(caller, spanOf({ args, flags })), new Map()));
+    } else {
+      await show(deleteResult(await caller.write(KV.deleteRange, deleteOf({ args, flags })), flags));
+    }
+  },
+});
+
+/** The exit status is 0 whether or not the comparisons hold. */
+export const txn = storeCommand({
+  name: "txn",
+  summary: "run a transaction from stdin",
+  flags: { "-i, --interactive": "ask for each part", ...HEX_FLAG },
+  formats: FORMATS,
+  notes: `
+Stdin has three parts, each followed by an empty line: comparisons, requests if all hold, requests if not.
+
+Example:
+  value("city") = "Paris"
+
+  put city Rome
+
+  get city
+
+Comparisons: value, version, create, mod or lease of a key, with =, !=, < or >.
+Requests: get, put and del with their flags.`,
+  async run({ flags, caller, show }) {
+    const request = await readTxn(readLine, (heading) =>
+      isSet(flags, "interactive") ? print([heading]) : process.stdin.isTTY && note(heading),
+    );
+    await show(txnResult(await caller.write(KV.txn, request), flags));
+  },
+});
+
+/** etcdctl accepts any unambiguous beginning of a command, and many scripts say `compact`. */
+export const compaction = storeCommand({
+  name: "compaction",
+  alias: "compact",
+  summary: "discard the history before a revision",
+  args: { "<revision>": "the oldest revision to keep" },
+  flags: { "--physical": "wait until the old versions are removed" },
+  async run({ args: [text = ""], flags, caller }) {
+    const revision = wholeNumber(text, "the revision", "synod compaction 1000");
+    await caller.write(KV.compact, { revision, physical: isSet(flags, "physical") });
+    await print([`compacted revision ${revision}`]);
+  },
+});

@@ -1,0 +1,87 @@
+/** `make-mirror`: copies keys to another cluster, then follows their changes. It must never skip a change or reorder two revisions. */
+import { splitAddress } from "../../../../../src/base/address.js";
+import { Caller } from "../../calls/caller.js";
+import { readPages } from "../../store/reads.js";
+import { EVENT_TYPE, type Event, type KeyValue } from "../../wire/etcd.js";
+import { prefixSpan } from "../../wire/keys.js";
+import { readPairs, writeInBatches } from "../changes.js";
+import { connectionOptions, flagLookup, type Lookup } from "../connect/options.js";
+import { badArgument } from "../frame/errors.js";
+import { type Flags, isSet, numberFlag, textFlag } from "../frame/flags.js";
+import { type Job, storeCommand } from "../job.js";
+import { type Change, DRY_RUN_FLAG, showDryRun } from "../output/change.js";
+import { print } from "../output/print.js";
+import { bytesOf, textOf } from "../output/text.js";
+
+/** How often the number of written keys is printed, as in etcdctl. Milliseconds. */
+const REPORT_MS = 30_000;
+
+/** Ends only by a signal or an error. */
+export const makeMirror = storeCommand({
+  name: "make-mirror",
+  summary: "copy keys to another cluster and keep them up to date",
+  args: { "<destination>": "host:port of its servers, separated by commas" },
+  flags: {
+    "--prefix <prefix>": "mirror only the keys that begin with this",
+    "--dest-prefix <prefix>": "replace --prefix by this at the destination",
+    "--no-dest-prefix": "remove --prefix at the destination",
+    "--rev <revision>": "skip the first copy, and begin with the changes of this revision",
+    "--dest-cacert <file>": "--cacert for the destination",
+    "--dest-cert <file>": "--cert for the destination",
+    "--dest-key <file>": "--key for the destination",
+    "--dest-user <name[:password]>": "--user for the destination",
+    "--dest-password <password>": "--password for the destination",
+    "--dest-insecure-transport": "",
+    ...DRY_RUN_FLAG,
+  },
+  notes: "Leases are not copied. The number of written keys is printed every 30 seconds.",
+  async run(job) {
+    const { flags, caller, client } = job;
+    const prefix = textFlag(flags, "prefix") ?? "";
+    const newPrefix = destinationPrefix(flags) ?? prefix;
+    const span = prefixSpan(bytesOf(prefix));
+    const copyOf = ({ key, value }: KeyValue): Change => ({ key: newPrefix + textOf(key).slice(prefix.length), after: textOf(value) });
+    if (isSet(flags, "dryRun")) {
+      return await showDryRun(Array.from((await readPairs(caller, span)).values(), copyOf));
+    }
+    await using destination = await destinationOf(job);
+    let written = 0;
+    const count = (batch: readonly Change[]): void => {
+      written += batch.length;
+    };
+    setInterval(() => print([String(written)]), REPORT_MS).unref();
+    let startRevision = numberFlag(flags, "rev");
+    if (!startRevision) {
+      for await (const { pairs, revision } of readPages(caller, span, {})) {
+        await writeInBatches(destination, pairs.map(copyOf), count);
+        startRevision = revision + 1;
+      }
+    }
+    for await (const { events } of client.core.watches.follow({ ...span, startRevision })) {
+      for (const revision of byRevision(events)) {
+        const changes = revision.map(({ type, kv }) => (type === EVENT_TYPE.put ? copyOf(kv) : { key: copyOf(kv).key }));
+        await writeInBatches(destination, changes, count);
+      }
+    }
+  },
+});
+
+function destinationPrefix(flags: Flags): string | undefined {
+  const given = textFlag(flags, "destPrefix") || undefined;
+  if (given !== undefined && isSet(flags, "noDestPrefix")) {
+    throw badArgument("--dest-prefix and --no-dest-prefix exclude each other", "the command with one of them");
+  }
+  return isSet(flags, "noDestPrefix") ? "" : given;
+}
+
+/** The destination shares the timeouts of the source, but never its certificates or its login. */
+async function destinationOf({ args: [text = ""], flags, caller, connection: { timeoutMs, dialTimeoutMs } }: Job): Promise<Caller> {
+  const lookup: Lookup = (name) => (name === "endpoints" ? { text, where: "the destination" } : flagLookup(flags, "dest-")(name));
+  const options = await connectionOptions(lookup, splitAddress(caller.endpoint).port);
+  return new Caller(options.endpoints, { ...options, timeoutMs, dialTimeoutMs });
+}
+
+function byRevision(events: readonly Event[]): ReadonlyArray<readonly Event[]> {
+  const starts = events.flatMap(({ kv }, at) => (kv.modRevision === events[at - 1]?.kv.modRevision ? [] : at));
+  return starts.map((start, at) => events.slice(start, starts[at + 1]));
+}

@@ -1,0 +1,51 @@
+/** The methods of etcd's API that only the command line calls: users, roles and alarms. The library must never import this file. */
+import { Empty, header } from "../../wire/etcd.js";
+import { type Decoded, type Message, message, method } from "../../wire/protobuf.js";
+
+/** The names of `Permission.permType`, in the order of their numbers. */
+export const PERMISSION_TYPES = ["read", "write", "readwrite"];
+/** The names of an alarm's type, in the order of their numbers. */
+export const ALARM_TYPES = ["NONE", "NOSPACE", "CORRUPT"];
+
+const Permission = message({ permType: [1, "number"], key: [2, "bytes"], rangeEnd: [3, "bytes"] });
+/** A role's right to one key or a range. */
+export type Permission = Decoded<typeof Permission>;
+
+const name = [1, "string"] as const;
+const Named = message({ name });
+const Credentials = message({ name, password: [2, "string"] });
+const UserRole = message({ name, role: [2, "string"] });
+const Done = message({ header });
+const RoleNames = message({ header, roles: [2, "string", "repeated"] });
+
+function auth<I extends Message, O extends Message>(call: string, request: I, response: O) {
+  return method(`/etcdserverpb.Auth/${call}`, request, response);
+}
+
+/** Turns authentication on and off. */
+export const Authentication = { enable: auth("AuthEnable", Empty, Done), disable: auth("AuthDisable", Empty, Done) };
+
+/** In each request, `name` is the user. */
+export const Users = {
+  add: auth("UserAdd", message({ ...Credentials.fields, options: [3, message({ noPassword: [1, "bool"] })] }), Done),
+  get: auth("UserGet", Named, RoleNames),
+  list: auth("UserList", Empty, message({ header, users: [2, "string", "repeated"] })),
+  delete: auth("UserDelete", Named, Done),
+  changePassword: auth("UserChangePassword", Credentials, Done),
+  grantRole: auth("UserGrantRole", UserRole, Done),
+  revokeRole: auth("UserRevokeRole", UserRole, Done),
+};
+
+/** In each request, `name` is the role. */
+export const Roles = {
+  add: auth("RoleAdd", Named, Done),
+  get: auth("RoleGet", Named, message({ header, perm: [2, Permission, "repeated"] })),
+  list: auth("RoleList", Empty, RoleNames),
+  delete: auth("RoleDelete", Named, Done),
+  grantPermission: auth("RoleGrantPermission", message({ name, perm: [2, Permission] }), Done),
+  revokePermission: auth("RoleRevokePermission", message({ name, key: [2, "bytes"], rangeEnd: [3, "bytes"] }), Done),
+};
+
+const Alarm = message({ memberID: [1, "uint64"], alarm: [2, "number"] });
+/** An empty request to `Alarm` lists the alarms of all members. */
+export const listAlarms = method("/etcdserverpb.Maintenance/Alarm", Empty, message({ header, alarms: [2, Alarm, "repeated"] }));

@@ -1,0 +1,86 @@
+/** A failure as the user sees it: one sentence, one thing to try, one exit status. It must never show a stack for a user's mistake. */
+import { StoreError } from "../../error.js";
+import { asTyped } from "./as-typed.js";
+
+/** Exit statuses, with the numbers of etcd's tools. Scripts rely on them. */
+export const EXIT = {
+  ok: 0,
+  /** A failure without a number of its own, such as a timeout. */
+  error: 1,
+  /** No server could be reached, or the connection broke. */
+  badConnection: 2,
+  /** The input was not understood, or is not allowed. */
+  invalidInput: 3,
+  /** A server refused, or the feature is not supported. */
+  serverError: 4,
+  /** A server or the cluster is unhealthy, or the command was interrupted. */
+  unhealthy: 5,
+  /** A file or a stream could not be read or written. */
+  io: 6,
+  /** A check reached its limit without a verdict. */
+  undecided: 7,
+  /** The command line or the configuration is wrong. */
+  badArguments: 128,
+} as const;
+
+/** The facts of a `CliError`. */
+export type CliErrorOptions = {
+  readonly exitCode: number;
+  /** The text after "try:". A command stands alone in the first line, so that it can be pasted; further lines explain it. */
+  readonly hint?: string | undefined;
+  readonly cause?: unknown;
+};
+
+/** A failure that is worded for the user. */
+export class CliError extends Error {
+  override readonly name = "CliError";
+  readonly exitCode: number;
+  readonly hint: string | undefined;
+
+  constructor(message: string, options: CliErrorOptions) {
+    super(message, options.cause === undefined ? undefined : { cause: options.cause });
+    this.exitCode = options.exitCode;
+    this.hint = options.hint;
+  }
+
+  /** The same failure with another status or hint. */
+  with(changes: Partial<CliErrorOptions>): CliError {
+    return new CliError(this.message, { exitCode: this.exitCode, hint: this.hint, cause: this.cause, ...changes });
+  }
+}
+
+/** A mistake in arguments or configuration: status 128. */
+export function badArgument(message: string, hint?: string): CliError {
+  return new CliError(message, { exitCode: EXIT.badArguments, hint });
+}
+
+/** A mistake in the text that a command reads: status 3. */
+export function badInput(message: string, hint: string): CliError {
+  return new CliError(message, { exitCode: EXIT.invalidInput, hint });
+}
+
+/** The code of a system error, such as ENOENT. */
+export function reasonOf(error: unknown): string {
+  return String(error instanceof Error && "code" in error ? error.code : error);
+}
+
+/** The lines for stderr. `json` gives one line of JSON instead. */
+export function renderError(error: CliError, json: boolean): string {
+  if (json) {
+    const store = error.cause instanceof StoreError ? error.cause : undefined;
+    return `${JSON.stringify({
+      error: error.message,
+      code: store?.code ?? "cli",
+      exitCode: error.exitCode,
+      outcome: store?.outcome,
+      endpoint: store?.endpoint,
+      try: error.hint && asTyped(error.hint),
+    })}\n`;
+  }
+  return `Error: ${error.message}\n${renderHint(error)}`;
+}
+
+/** The "try:" lines of an error, if it has a hint. */
+export function renderHint({ hint }: CliError): string {
+  return hint === undefined ? "" : `try: ${asTyped(hint).replaceAll("\n", "\n     ")}\n`;
+}

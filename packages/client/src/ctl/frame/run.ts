@@ -1,0 +1,59 @@
+/** Runs a command line, and turns any failure into lines on stderr and an exit status. It must never hide the stack of a bug. */
+import { messageOf } from "../../checks.js";
+import { nameProgram } from "./as-typed.js";
+import { allFlags, type Program } from "./command.js";
+import { CliError, EXIT, renderError } from "./errors.js";
+import { type Flags, isSet, oneOf, textFlag, variable } from "./flags.js";
+import { renderHelp } from "./help.js";
+import { checkArgs, findCommand, leadingFlags, parseWords } from "./parse.js";
+
+/** Runs `argv`, which has the form of `process.argv`, and ends the process. */
+export async function runProgram(program: Program, argv: readonly string[]): Promise<void> {
+  nameProgram(program.name);
+  process.stdout.on("error", () => process.exit(EXIT.io)); // the reader went away, as `head` does
+  process.stderr.on("error", () => undefined);
+  const words = argv[2] === "help" ? [...argv.slice(3), "--help"] : argv.slice(2);
+  const exitCode = await run(program, words).catch((error: unknown) => report(program, error, words));
+  // Waits for the output, then exits even if a socket or stdin is still open.
+  process.stdout.write("", () => process.exit(exitCode));
+}
+
+async function run(program: Program, words: readonly string[]): Promise<number> {
+  const found = findCommand(program, words);
+  const { target, path } = found;
+  if ("run" in target && target.isRaw === true) {
+    return await target.run({ args: found.words, afterDashes: [], flags: {}, program });
+  }
+  const syntax = "run" in target ? { ...target, path, flags: allFlags(program, target) } : { path, flags: leadingFlags(program) };
+  const input = parseWords(syntax, found.words);
+  if (isSet(input.flags, "help") || "sections" in target) {
+    process.stdout.write(isSet(input.flags, "version") ? `${program.version()}\n` : renderHelp(program, found));
+    return EXIT.ok;
+  }
+  if ("commands" in target) {
+    process.stderr.write(renderHelp(program, found));
+    return EXIT.badArguments;
+  }
+  checkArgs(syntax, input);
+  return await target.run({ ...input, flags: { ...input.flags, writeOut: formatOf(input.flags, target.formats ?? []) }, program });
+}
+
+/** The variable is set for all commands at once, so it counts only where it fits. A command with one format ignores the flag, too. */
+function formatOf(flags: Flags, formats: readonly string[]): string | undefined {
+  const flag = textFlag(flags, "writeOut");
+  if (flag !== undefined && formats.length > 1) {
+    return oneOf(flag, "--write-out", formats);
+  }
+  return formats.find((format) => format === variable(process.env, "ETCDCTL_WRITE_OUT")) ?? formats[0];
+}
+
+function report(program: Program, error: unknown, words: readonly string[]): number {
+  const expected = error instanceof CliError ? error : program.explain(error);
+  const failure = expected ?? new CliError(messageOf(error), { exitCode: EXIT.error });
+  // Judged by the words, because the failure may be that they cannot be parsed.
+  process.stderr.write(renderError(failure, /(^|\0)(-w|--write-out)[=\0]?json(\0|$)/.test(words.join("\0"))));
+  if (expected === undefined && error instanceof Error && !("code" in error)) {
+    process.stderr.write(`${error.stack}\n`);
+  }
+  return failure.exitCode;
+}

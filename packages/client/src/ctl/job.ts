@@ -1,0 +1,56 @@
+/** One run of a command that uses a store: its input, its client and its output. It must never end without giving its leases back. */
+import type { ClientEvent } from "../api.js";
+import { Caller } from "../calls/caller.js";
+import { StoreClient } from "../client.js";
+import { StoreError } from "../error.js";
+import { requestExitCode } from "./connect/failures.js";
+import type { ConnectionOptions } from "./connect/options.js";
+import type { Command, Input, Invocation } from "./frame/command.js";
+import { EXIT } from "./frame/errors.js";
+import { parseSwitch, textFlag, variable } from "./frame/flags.js";
+import { note, type Result, show } from "./output/print.js";
+
+/** The tools of a running command. Nothing is dialled before the first request. */
+export type Job = Input & {
+  readonly connection: ConnectionOptions;
+  readonly caller: Caller;
+  readonly client: StoreClient;
+  /** Prints a result in the format that the user chose. */
+  readonly show: (result: Result) => Promise<void>;
+};
+
+/** A command whose `run` may give an exit status; the default is 0. */
+export type StoreCommand = Omit<Command, "run" | "connects"> & { readonly run: (job: Job) => Promise<number> | Promise<void> };
+
+/** Makes a command that uses a store. As in etcdctl, each of them accepts --hex and --write-out. */
+export function storeCommand({ run, formats = ["simple"], flags, ...rest }: StoreCommand): Command {
+  return {
+    ...rest,
+    formats,
+    flags: { ...flags, "--hex": flags?.["--hex"] ?? "" },
+    connects: true,
+    run: (invocation) => runJob(run, invocation),
+  };
+}
+
+async function runJob(run: StoreCommand["run"], { program, ...input }: Invocation): Promise<number> {
+  const flags = { hex: parseSwitch(variable(process.env, "ETCDCTL_HEX") ?? "false", "ETCDCTL_HEX"), ...input.flags };
+  const connection = await program.connection(flags);
+  const caller = new Caller(connection.endpoints, { ...connection, observe: connection.observe ?? noteResumedWatch });
+  const client = new StoreClient(caller);
+  try {
+    return (
+      (await run({ ...input, flags, connection, caller, client, show: (result) => show(result, textFlag(flags, "writeOut")) })) ?? EXIT.ok
+    );
+  } catch (error) {
+    throw error instanceof StoreError ? program.explain(error)?.with({ exitCode: requestExitCode(error) }) : error;
+  } finally {
+    await client.close();
+  }
+}
+
+function noteResumedWatch(event: ClientEvent): void {
+  if (event.kind === "watch-resumed") {
+    note(`A server was lost; continuing at ${event.endpoint} from revision ${event.after + 1}.`);
+  }
+}

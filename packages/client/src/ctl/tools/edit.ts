@@ -1,0 +1,89 @@
+/** `edit`: keys in the user's editor. It must never overwrite another client's change, and never throw the user's text away. */
+import { join } from "node:path";
+import { writtenAt } from "../../wire/compares.js";
+import { KV } from "../../wire/etcd.js";
+import { changesBetween, type Pairs, readPairs, requestFor, type Values, valuesOf } from "../changes.js";
+import { spanOf } from "../etcdctl/requests.js";
+import { CliError, EXIT } from "../frame/errors.js";
+import { isSet, variable } from "../frame/flags.js";
+import { runChild } from "../frame/processes.js";
+import { type Job, storeCommand } from "../job.js";
+import { changeLine, DRY_RUN_FLAG, showDryRun } from "../output/change.js";
+import { keyCount, note, print } from "../output/print.js";
+import { bytesOf, textOf } from "../output/text.js";
+import { documentLine, parseDocument } from "./document.js";
+
+const { mkdtempSync, readFileSync, rmSync, writeFileSync } = process.getBuiltinModule("node:fs");
+
+/** The file for the editor, and the way from its edited text back to values. */
+type Draft = { readonly name: string; readonly text: string; readonly parse: (edited: string) => Values };
+
+/** Keeps the edited file if anything fails. */
+export const edit = storeCommand({
+  name: "edit",
+  summary: "change a value, or all keys of a folder, in your editor",
+  args: { "<key>": "a key, or a prefix that ends with a slash" },
+  flags: DRY_RUN_FLAG,
+  notes: `
+The editor is VISUAL, else EDITOR, else vi. All changes are written in one transaction, and keys keep their leases.
+Nothing is written if another client has changed one of the edited keys meanwhile.`,
+  async run(job) {
+    const [key = ""] = job.args;
+    const isFolder = key.endsWith("/");
+    const pairs = await readPairs(job.caller, spanOf({ args: [key], flags: { prefix: isFolder } }));
+    const draft = (isFolder ? folderDraft : valueDraft)(key, valuesOf(pairs));
+    const folder = mkdtempSync(join(process.getBuiltinModule("node:os").tmpdir(), "synod-edit-"));
+    const path = join(folder, draft.name);
+    writeFileSync(path, bytesOf(draft.text));
+    try {
+      await runEditor(path);
+      await replaceIfUnchanged(job, pairs, draft.parse(textOf(readFileSync(path))));
+    } catch (error) {
+      note(`Your text is kept in ${path}`);
+      throw error;
+    }
+    rmSync(folder, { recursive: true });
+  },
+});
+
+/** Shows the changes from `pairs` to `wanted`, and makes them in one transaction unless one of those keys was written since it was read. */
+export async function replaceIfUnchanged({ caller, flags }: Job, pairs: Pairs, wanted: Values): Promise<void> {
+  const changes = changesBetween(pairs, wanted);
+  if (isSet(flags, "dryRun")) {
+    return await showDryRun(changes);
+  }
+  await print(changes.map(changeLine));
+  const compare = changes.map(({ key }) => writtenAt(bytesOf(key), pairs.get(key)?.modRevision ?? 0));
+  const success = changes.map((change) => requestFor(change, pairs.get(change.key)?.lease));
+  if (changes.length > 0 && !(await caller.write(KV.txn, { compare, success })).succeeded) {
+    const hint = "the same command again, which starts from the new values";
+    throw new CliError("another client has changed one of these keys meanwhile; nothing was written", { exitCode: EXIT.error, hint });
+  }
+  note(`${keyCount(changes.length)} changed.`);
+}
+
+function folderDraft(prefix: string, values: Values): Draft {
+  const lines = Array.from(values, ([key, value]) => `${documentLine(key.slice(prefix.length), value)}\n`);
+  const text = `# One "key": "value" on each line. Removing a line deletes its key.\n${lines.join("")}`;
+  return { name: "keys.yaml", text, parse: (edited) => parseDocument(edited, prefix) };
+}
+
+/** Editors end a file with a newline. It becomes part of the value only if the old value ended with one. */
+function valueDraft(key: string, values: Values): Draft {
+  const text = values.get(key) ?? "";
+  const parse = (edited: string): Values =>
+    edited === text ? values : new Map([[key, text.endsWith("\n") ? edited : edited.replace(/\n$/, "")]]);
+  return { name: `value${/\.\w{1,8}$/.exec(key)?.[0] ?? ".txt"}`, text, parse };
+}
+
+/** A shell runs the editor, because the variable may hold flags, as in `code --wait`. */
+async function runEditor(path: string): Promise<void> {
+  const editor = variable(process.env, "VISUAL") ?? variable(process.env, "EDITOR") ?? "vi";
+  const status = await runChild(["sh", "-c", `${editor} "$1"`, "sh", path]);
+  if (status !== EXIT.ok) {
+    throw new CliError(`the editor ended with status ${status}; nothing was written`, {
+      exitCode: EXIT.error,
+      hint: "another editor in VISUAL or EDITOR",
+    });
+  }
+}

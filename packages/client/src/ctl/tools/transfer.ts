@@ -1,0 +1,59 @@
+/** `export` and `import`. An import must never delete a key, and never write before all of its input was understood. */
+import { readPages } from "../../store/reads.js";
+import { prefixSpan } from "../../wire/keys.js";
+import { changesBetween, readPairs, writeInBatches } from "../changes.js";
+import { isSet, numberFlag, oneOf, textFlag } from "../frame/flags.js";
+import { readStdin } from "../frame/stdin.js";
+import { storeCommand } from "../job.js";
+import { changeLine, DRY_RUN_FLAG, showDryRun } from "../output/change.js";
+import { keyCount, note, print } from "../output/print.js";
+import { bytesOf, textOf } from "../output/text.js";
+import { REV_FLAG } from "./browse.js";
+import { documentLine, parseDocument } from "./document.js";
+
+const NOTES = `
+Keys in the file are relative to the prefix. Leases and revisions are not part of it.
+
+Examples:
+  synod export app/ > app.json
+  synod import app/ --dry-run < app.json
+  synod export app/ | synod import copy-of-app/`;
+
+/** Prints page by page, so the keys need not fit into memory. */
+export const exportKeys = storeCommand({
+  name: "export",
+  summary: "print keys and values of one revision as JSON or YAML",
+  args: { "<prefix>": "the beginning of the keys; '' for all" },
+  flags: { "-o, --output <json|yaml>": "the format (default json)", ...REV_FLAG },
+  notes: NOTES,
+  async run({ args: [prefix = ""], flags, caller }) {
+    const isJson = oneOf(textFlag(flags, "output") ?? "json", "--output", ["json", "yaml"]) === "json";
+    let opening = ["{"];
+    let last: readonly string[] = []; // held back until it is known whether a comma follows
+    for await (const { pairs } of readPages(caller, prefixSpan(bytesOf(prefix)), { at: numberFlag(flags, "rev", 1) })) {
+      const lines = [...last, ...pairs.map(({ key, value }) => documentLine(textOf(key).slice(prefix.length), textOf(value)))];
+      last = lines.splice(-1);
+      await print(isJson ? [...opening, ...lines.map((line) => `  ${line},`)] : lines);
+      opening = [];
+    }
+    await print(isJson ? [...last.map((line) => `  ${line}`), "}"] : last);
+  },
+});
+
+/** Writes only the keys that differ, so a second run completes an interrupted one. */
+export const importKeys = storeCommand({
+  name: "import",
+  summary: "store the keys and values of an export from stdin",
+  args: { "<prefix>": "is put before each key; '' for none" },
+  flags: DRY_RUN_FLAG,
+  notes: `Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${NOTES}`,
+  async run({ args: [prefix = ""], flags, caller }) {
+    const wanted = parseDocument(textOf(await readStdin("the JSON or YAML")), prefix);
+    const changes = changesBetween(await readPairs(caller, prefixSpan(bytesOf(prefix))), wanted).filter(({ key }) => wanted.has(key));
+    if (isSet(flags, "dryRun")) {
+      return await showDryRun(changes);
+    }
+    await writeInBatches(caller, changes, (batch) => print(batch.map(changeLine)));
+    note(`${keyCount(changes.length)} written, ${wanted.size - changes.length} unchanged.`);
+  },
+});
