@@ -149,7 +149,7 @@ test("a request above max_request_bytes is refused by the server that is asked f
         const client = cluster.client({ endpoints, exactlyOnce });
         await assert.rejects(client.put("big", "v".repeat(bytes)), (error) => {
           assert.ok(error instanceof StoreError);
-          assert.deepEqual([error.code, error.outcome, error.endpoint], ["invalid-argument", "not-applied", endpoints[0]]);
+          assert.deepEqual([error.code, error.outcome, error.endpoint], ["too-large", "not-applied", endpoints[0]]);
           assert.match(
             error.message,
             /^\S+: The request has \d+ bytes, at most 65536 are allowed \(max_request_bytes\)\. Nothing was written\.$/,

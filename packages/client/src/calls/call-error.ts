@@ -15,7 +15,7 @@ const CODE_BY_TEXT: ReadonlyArray<readonly [RegExp, StoreErrorCode]> = [
   [/required revision has been compacted/, "compacted"],
   [/requested lease not found/, "lost"],
   [/database space exceeded|The store is full|No write can be stored/, "no-space"],
-  [/(is|would be) too large|too many operations|larger than max|is above the limit|fewer keys at a time/, "too-large"],
+  [/(is|would be) too large|too many operations|larger than max|is above the limit|max_request_bytes|fewer keys at a time/, "too-large"],
   [/user name is empty|invalid auth token|revision (of auth store|in header) is old|authentication failed/, "unauthenticated"],
   [/etcdserver: permission denied/, "permission-denied"],
   [/not supported for learner|raft proposal dropped|not a primary lessor/, "unavailable"],

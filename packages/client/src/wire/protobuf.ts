@@ -55,8 +55,12 @@ export function message<const F extends Fields>(fields: F): Message<F> {
 }
 
 /** Describes the method at `path`, such as `/etcdserverpb.KV/Put`. */
-export function method<I extends Message, O extends Message>(path: string, request: I, response: O): Method<Init<I>, Decoded<O>> {
-  return { path, encode: (value) => encode(request, value), decode: (bytes) => decode(response, bytes) };
+export function method<I extends Message, O extends Message>(
+  path: string,
+  request: I,
+  response: O,
+): Method<Init<I>, Decoded<O>> & { readonly request: I; readonly response: O } {
+  return { path, request, response, encode: (value) => encode(request, value), decode: (bytes) => decode(response, bytes) };
 }
 
 /** The bytes of `value`. They share no memory with it. */
