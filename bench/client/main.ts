@@ -1,0 +1,99 @@
+/**
+ * `npm run bench:client [-- ROUNDS]`: synod-client beside etcd3, both installed as a user does it, against three servers of Synod and of
+ * etcd. The two take turns on the same servers, each time in a new process. Prints Markdown.
+ */
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { availableParallelism, tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { installedEtcd, type System, synodAt } from "../clusters.js";
+import { pairRatios, spread, turns } from "../statistics.js";
+import type { Figures } from "./program.js";
+
+const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("program.js", import.meta.url));
+const ROUNDS = Number(process.argv[2] ?? 5);
+const ETCD3 = "etcd3@1.1.2";
+
+const ROWS: ReadonlyArray<readonly [keyof Figures, title: string, better: "higher" | "lower"]> = [
+  ["putRate", "10,000 puts at once, a second", "higher"],
+  ["putCpu", "CPU for a put, µs", "lower"],
+  ["getRate", "10,000 gets at once, a second", "higher"],
+  ["getCpu", "CPU for a get, µs", "lower"],
+  ["eventMs", "from a put to its event, ms", "lower"],
+  ["eventRate", "10,000 past events, a second", "higher"],
+  ["eventCpu", "CPU for an event, µs", "lower"],
+  ["importMs", "import, ms", "lower"],
+];
+
+type Installed = { readonly name: string; readonly entry: string; readonly packages: number; readonly kilobytes: number };
+
+function npm(cwd: string, ...words: readonly string[]): string {
+  return execFileSync("npm", [...words, "--silent"], { cwd, encoding: "utf8" }).trim();
+}
+
+function install(parent: string, name: string, source: string): Installed {
+  const modules = join(parent, name, "node_modules");
+  mkdirSync(modules, { recursive: true });
+  npm(join(parent, name), "install", "--ignore-scripts", "--no-audit", source);
+  const files = readdirSync(modules, { recursive: true, encoding: "utf8" }).map((file) => statSync(join(modules, file)));
+  return {
+    name,
+    entry: pathToFileURL(createRequire(modules).resolve(name)).href,
+    packages: Object.keys(JSON.parse(readFileSync(join(modules, ".package-lock.json"), "utf8")).packages).length,
+    kilobytes: files.reduce((sum, file) => sum + (file.isFile() ? file.size : 0), 0) / 1000,
+  };
+}
+
+/** The figures of each library, round by round. One round before them warms the servers up. */
+async function measure(system: System, libraries: readonly Installed[]): Promise<Figures[][]> {
+  const cluster = await system.start(3);
+  try {
+    const endpoints = (await cluster.view()).servers.map(({ port }) => `127.0.0.1:${port}`).join();
+    const figures = libraries.map((): Figures[] => []);
+    for (let round = 0; round <= ROUNDS; round++) {
+      for (const side of turns(libraries.length, round)) {
+        const { name, entry } = libraries[side] as Installed;
+        figures[side]?.push(JSON.parse(execFileSync(process.execPath, [PROGRAM, name, entry, endpoints], { encoding: "utf8" })));
+      }
+    }
+    return figures.map((rounds) => rounds.slice(1));
+  } finally {
+    await cluster.stop();
+  }
+}
+
+function printRow(...cells: ReadonlyArray<string | number>): void {
+  console.log(`| ${cells.map((cell) => cell.toLocaleString("en", { maximumSignificantDigits: 3 })).join(" | ")} |`);
+}
+
+function printFigures(title: string, figures: readonly Figures[][]): void {
+  console.log(`\n| On ${title} | synod-client | etcd3 | Times better | Worst pair |\n|---|---|---|---|---|`);
+  for (const [figure, name, better] of ROWS) {
+    const [ours = [], theirs = []] = figures.map((rounds) => rounds.map((round) => round[figure]));
+    const ratio = spread(pairRatios(ours, theirs, better));
+    printRow(name, spread(ours).median, spread(theirs).median, ratio.median, ratio.min);
+  }
+}
+
+const folder = mkdtempSync(join(tmpdir(), "synod-bench-"));
+try {
+  const tarball = join(folder, npm(folder, "pack", join(ROOT, "packages/client")));
+  const libraries = [install(folder, "synod-client", tarball), install(folder, "etcd3", ETCD3)];
+  const [synod, etcd] = [synodAt(ROOT), installedEtcd()];
+  console.log(`# synod-client ${synod.version} beside ${ETCD3}`);
+  console.log(`Node ${process.versions.node}, ${availableParallelism()} cores, medians of ${ROUNDS} rounds, values of 256 bytes.`);
+  console.log("\n| Installed | synod-client | etcd3 |\n|---|---|---|");
+  printRow("packages", ...libraries.map(({ packages }) => packages));
+  printRow("kB", ...libraries.map(({ kilobytes }) => kilobytes));
+  printFigures("Synod", await measure(synod, libraries));
+  if (etcd === null) {
+    console.log("\netcd is not installed, so its table is left out.");
+  } else {
+    printFigures(`etcd ${etcd.version}`, await measure(etcd, libraries));
+  }
+} finally {
+  rmSync(folder, { recursive: true, force: true });
+}
