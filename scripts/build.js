@@ -1,9 +1,10 @@
 /**
  * Builds with esbuild, in about a second; types are checked apart from it (`npm run types`).
  * `node scripts/build.js` makes the contents of the package: the command, its two modules with their types, and the web page.
+ * `node scripts/build.js client` makes the contents of the package synod-client.
  */
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { argv } from "node:process";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build, transform } from "esbuild";
@@ -16,16 +17,26 @@ const MODULES = { index: "src/embedded/index.ts", client: "packages/client/src/i
 
 /** Makes dist/synod: the program behind `bin/synod` with one file for each command, the two modules, and the files that they share. */
 export async function buildCommand() {
-  const outdir = "dist/synod";
+  await bundle({ main: "src/cli/main.ts", ...MODULES }, "dist/synod");
+}
+
+/** Makes packages/client/dist: the library with its types, and the program behind `synodctl`. */
+async function buildClientPackage() {
+  const outdir = "packages/client/dist";
+  await bundle({ index: MODULES.client }, outdir);
+  await Promise.all([shrink(outdir), declare(MODULES.client, `${outdir}/index`)]);
+  cpSync(join(root, "LICENSE"), join(root, outdir, "LICENSE"));
+}
+
+async function bundle(entryPoints, outdir) {
   rmSync(join(root, outdir), { recursive: true, force: true });
-  const entryPoints = { main: "src/cli/main.ts", ...MODULES };
   await build({ ...COMMON, entryPoints, outdir, bundle: true, splitting: true, packages: "external" });
 }
 
-/** Shrinks dist/synod for the package. Functions and classes keep their names and are not inlined, so stack traces stay readable. */
-async function minifyCommand() {
+/** Shrinks a bundle for its package. Functions and classes keep their names and are not inlined, so stack traces stay readable. */
+async function shrink(outdir) {
   const { minify } = await import("terser"); // esbuild can keep names only at a cost at run time
-  const folder = join(root, "dist/synod");
+  const folder = join(root, outdir);
   for (const name of readdirSync(folder).filter((one) => one.endsWith(".js"))) {
     const compact = await transform(readFileSync(join(folder, name), "utf8"), { minifySyntax: true, target: COMMON.target });
     // Line breaks replace semicolons, because Node prints the whole source line of an uncaught error.
@@ -38,7 +49,7 @@ async function minifyCommand() {
 }
 
 /**
- * Writes the types of the module `entry` as one file without imports: `stem`.d.ts for `import`, and `stem`.d.cts for `require`.
+ * Writes the types of the module `entry` as one file without imports: `stem`.d.cts for `require`, which `stem`.d.ts re-exports.
  * They may refer only to the files that the entry re-exports with `*`.
  */
 async function declare(entry, stem) {
@@ -47,9 +58,8 @@ async function declare(entry, stem) {
   const own = declarationOf(entry);
   const parts = [...own.matchAll(/\* from "(.+)\.js"/g)].map(([, name]) => declarationOf(join(dirname(entry), `${name}.ts`)));
   const text = [...parts, own].join("").replace(/^(import|export) .* from "\..*";\n/gm, "");
-  for (const extension of ["d.ts", "d.cts"]) {
-    writeFileSync(join(root, `${stem}.${extension}`), text);
-  }
+  writeFileSync(join(root, `${stem}.d.cts`), text);
+  writeFileSync(join(root, `${stem}.d.ts`), `export * from "./${basename(stem)}.cjs";\n`);
 }
 
 /** Makes the program behind `packages/client/bin/synodctl`. */
@@ -130,7 +140,9 @@ function licencesOf({ inputs }) {
 }
 
 const isProgram = argv[1] !== undefined && pathToFileURL(argv[1]).href === import.meta.url;
-if (isProgram) {
+if (isProgram && argv[2] === "client") {
+  await buildClientPackage();
+} else if (isProgram) {
   await Promise.all([buildCommand(), buildConsole()]);
-  await Promise.all([minifyCommand(), ...Object.entries(MODULES).map(([name, entry]) => declare(entry, `dist/synod/${name}`))]);
+  await Promise.all([shrink("dist/synod"), ...Object.entries(MODULES).map(([name, entry]) => declare(entry, `dist/synod/${name}`))]);
 }
