@@ -7,7 +7,7 @@ import type { Spread } from "./statistics.js";
 export type Bar = {
   readonly name: string;
   readonly ratio: Spread;
-  /** Ratios of systems measured against themselves: what lies within says nothing. */
+  /** The range of ratios of systems measured against themselves. A ratio within it is noise. */
   readonly noChange?: Spread;
 };
 

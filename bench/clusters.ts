@@ -1,4 +1,4 @@
-/** Clusters that a benchmark starts: Synod's, of any checkout, and etcd's, each in a temporary folder, behind one shape. */
+/** Starts a cluster of Synod, from any checkout, or of etcd in a temporary folder. Both have the same interface. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -17,12 +17,12 @@ const STATUS_MS = 3000;
 /** etcd stops taking writes at 2 GiB of history; Synod compacts its own in time. It is the only setting of etcd's that is changed. */
 const ETCD_QUOTA_BYTES = 8 * 2 ** 30;
 
-/** A server's own word on its state. */
+/** The state that a server reports. */
 type Status = { readonly revision: number; readonly isCoordinator: boolean };
 
 export type Server = { readonly port: number; readonly pid: number };
 
-/** How a cluster stands: the coordinator first among its servers. */
+/** The state of a cluster. The coordinator is the first of its servers. */
 export type View = { readonly revision: number; readonly servers: readonly Server[] };
 
 /** A system that can be measured. */
@@ -90,7 +90,7 @@ export class Cluster {
     this.discard();
   }
 
-  /** Ends what still runs, at once, and removes the data. */
+  /** Kills the servers that still run, and removes the data. */
   discard(): void {
     for (const child of this.children) {
       child.kill("SIGKILL");
@@ -164,7 +164,7 @@ function withTls(root: string): string {
   return ` cert:'${file("server")}' key:'${file("server-key")}' plain_text:'true'`;
 }
 
-/** Synod as the checkout at `root` has it, started as a user does; its commit is its name. Clients speak its own API in plain text by default. */
+/** The Synod of the checkout at `root`, named by its commit and started as a user would. By default clients use its own API without TLS. */
 export function synodAt(root: string, { api = "synod", isEncrypted = false }: Partial<Protocol> = {}): System {
   const version = execFileSync("git", ["describe", "--always", "--dirty", "--exclude=*"], { cwd: root, encoding: "utf8" }).trim();
   const startCluster = async (count: number): Promise<Cluster> => {
@@ -187,7 +187,7 @@ export function installedEtcd(): System | null {
     const version = /\d+\.\d+\.\d+/.exec(execFileSync("etcd", ["--version"], { encoding: "utf8" }))?.[0] ?? "";
     return { name: "etcd", version, api: "etcd", start: startEtcd };
   } catch {
-    return null; // the caller says so
+    return null; // the caller reports that etcd is missing
   }
 }
 

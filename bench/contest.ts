@@ -13,7 +13,7 @@ import { cpuMicros, residentBytes } from "./processes.js";
 import type { Row } from "./rows.js";
 import { turns } from "./statistics.js";
 
-/** How often and how long. Milliseconds but for `rounds`. */
+/** The number of rounds, and their durations in milliseconds. */
 export type Pace = {
   readonly rounds: number;
   /** Before the first turn, once for each cluster: until its code is compiled. */
@@ -31,7 +31,7 @@ export type Figures = {
   readonly p50Ms?: number;
   readonly p99Ms?: number;
   readonly gapMs?: number;
-  /** Of one core, the mean of all servers. */
+  /** Percent of one core, as the mean of all servers. */
   readonly cpuPercent?: number;
   readonly residentMiB?: number;
   /** CPU time per call: of the coordinator, of a follower (the mean), of the load generator. */
@@ -98,7 +98,7 @@ export class Contest {
     }
   }
 
-  /** Gives every key of the row its value, and the servers' code the time to be compiled. */
+  /** Writes every key of the row, and gives the runtime time to compile the servers' code. */
   private async warmUp(row: Row, cluster: Cluster): Promise<void> {
     const { keys, valueBytes, work } = row.load;
     const job = {

@@ -34,7 +34,7 @@ export function start(command: string, args: readonly string[], logPath: string)
   return child as ChildProcess & { readonly pid: number };
 }
 
-/** Ends it gracefully, then at once. */
+/** Stops the process gracefully, and kills it if that takes too long. */
 export async function stop(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) {
     return;

@@ -43,12 +43,12 @@ function rangeText({ min, max }: Spread): string {
   return `${ratioText(min)} to ${ratioText(max)}`;
 }
 
-/** Only a median outside of all that systems did against themselves counts as a difference. */
+/** A median counts as a difference only if it is outside the range of systems measured against themselves. */
 export function verdict(ratio: Spread, noChange: Spread): string {
   return ratio.median > noChange.max ? "better" : ratio.median < noChange.min ? "worse" : "no difference shown";
 }
 
-/** The figures beside the one that a row is judged by, and their heads. */
+/** The secondary figures of a row, with their column titles. */
 const MORE = {
   p50Ms: "p50 ms",
   p99Ms: "p99 ms",
@@ -90,7 +90,7 @@ export function table({ systems, results }: Run): string {
   return [heads, heads.map(() => "---"), ...lines].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }
 
-/** A commit of Synod's that is compared with another is its own name. */
+/** When two commits of Synod are compared, each is named by its commit. */
 const fullName = ({ name, version }: Run["systems"][number]): string => (name === version ? name : `${name} ${version}`);
 
 function chart({ systems, results }: Run): string {

@@ -13,7 +13,7 @@ const LATENCY: Judged = { figure: "p50Ms", unit: " ms", better: "lower" };
 const GAP: Judged = { figure: "gapMs", unit: " ms", better: "lower" };
 const IDLE: Judged = { figure: "cpuPercent", unit: " % CPU", better: "lower" };
 
-/** Without `api`, each system is asked by its own. */
+/** Without `api`, each system is called through its own API. */
 type Load = Pick<Job, "connections" | "streams" | "keys" | "valueBytes" | "putShare" | "everyMs" | "work"> & Partial<Pick<Job, "api">>;
 
 export type Row = {
@@ -85,7 +85,7 @@ export function hasEitherApi({ kind, load }: Row): boolean {
   return kind === "load" && load.api === undefined;
 }
 
-/** The rows that `picked` names, parted by commas: a whole name, or a part of several. Else all rows, or those of `--quick`. */
+/** The rows that `picked` names, separated by commas: whole names or parts of names. By default all rows, or those of `--quick`. */
 export function pickRows(picked: string | undefined, quick: boolean): Row[] {
   if (picked === undefined) {
     return ROWS.filter((each) => each.isQuick || !quick);

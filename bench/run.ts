@@ -135,6 +135,6 @@ async function main(): Promise<void> {
 }
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  process.once(signal, () => process.exit(1)); // what "exit" cleans up stays behind otherwise
+  process.once(signal, () => process.exit(1)); // otherwise the "exit" handlers would not clean up
 }
 await main();

@@ -1,6 +1,6 @@
 /**
- * `npm run bench:sim`: how fast the simulator is, and its seeds run in pieces with their coverage summed: what a claim of so many clean
- * seeds rests on. Pieces are `npm run sim` processes; a finished one is kept in a file, so that a run may be stopped and go on.
+ * `npm run bench:sim`: measures the simulator's speed, or runs many seeds and sums their coverage. Seeds run in pieces, one process each. A
+ * finished piece is saved, so a stopped run can resume.
  *
  * `-- [--from N] [--seeds N] [--jobs N] [--speed] [--write]`. See METHOD.md.
  */
@@ -24,7 +24,7 @@ const SPEED_SEEDS = 40;
 const WARM_SEEDS = 8;
 const SPEED_SERVERS = 5;
 const SPEED_VIRTUAL_MS = 60_000;
-/** What Node lets promises settle with. */
+/** Lets pending promises settle. */
 const drain = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
 
 type Piece = {
@@ -39,7 +39,7 @@ type Piece = {
   readonly seen: Readonly<Record<string, number>>;
 };
 
-/** What `npm run sim -- --json` prints: a line for each seed, and one for all. */
+/** A line of `npm run sim -- --json`: there is one for each seed, and a summary. */
 type Line = Piece & { readonly summary?: true; readonly seed?: number; readonly violation?: unknown };
 
 type Speed = {

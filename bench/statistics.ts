@@ -14,7 +14,7 @@ export function spread(figures: readonly number[]): Spread {
   return { median: (lower + upper) / 2, min: sorted[0] as number, max: sorted.at(-1) as number };
 }
 
-/** How many times better the first figure of each pair is: above 1 always speaks for the first system. */
+/** How many times better the first figure of each pair is. A ratio above 1 always favours the first system. */
 export function pairRatios(first: readonly number[], second: readonly number[], better: "higher" | "lower"): number[] {
   if (first.length !== second.length) {
     throw new Error(`${first.length} figures cannot be paired with ${second.length}`);
@@ -25,7 +25,7 @@ export function pairRatios(first: readonly number[], second: readonly number[], 
   });
 }
 
-/** The ratios of a system to itself, and their inverses: which of the two was called the first is chance. */
+/** The ratios of a system to itself, and their inverses, since the order of the two sides is arbitrary. */
 export function bothWays(ratios: readonly number[]): number[] {
   return ratios.flatMap((ratio) => [ratio, 1 / ratio]);
 }

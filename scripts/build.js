@@ -86,7 +86,7 @@ export async function buildConsole() {
     bundle: true,
     minify: true,
     metafile: true,
-    legalComments: "none", // LICENSES.txt has them whole
+    legalComments: "none", // LICENSES.txt has the full texts
     jsx: "automatic",
     jsxImportSource: "preact",
   });
@@ -126,7 +126,7 @@ async function transpileConsole() {
   await build({ ...COMMON, entryPoints, outdir, outbase: "console", sourcemap: true });
 }
 
-/** The licences of all packages that went into a bundle: each asks that its text goes along. */
+/** The licence texts of all packages in a bundle, which those licences require to be shipped with it. */
 function licencesOf({ inputs }) {
   const packages = new Set(Object.keys(inputs).flatMap((path) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
   return [...packages]

@@ -16,10 +16,10 @@ const script = fileURLToPath(import.meta.url);
 const root = join(dirname(script), "..");
 const page = join(root, "docs", "MUTANTS.md");
 const SEEDS_MAX = 2000;
-/** A bug that makes a run go on for ever ends with this. */
+/** Ends a hunt whose bug makes the run hang. */
 const HUNT_MS_MAX = 1_800_000;
 
-/** What caught each bug before, by name: the page is the record. `seed` is 0 for bugs that tests catch. */
+/** Reads from docs/MUTANTS.md which check caught each bug last time. `seed` is 0 for bugs that tests catch. */
 export function readRecord() {
   const rows = existsSync(page) ? readFileSync(page, "utf8").matchAll(/^\| ([a-z0-9-]+) \| .* \| (.*) \| (\d*)(?: \((.*)\))? \|$/gm) : [];
   return new Map([...rows].map(([, name, by, seed, schedule = "swarm"]) => [name, { by, seed: Number(seed), schedule }]));
@@ -114,7 +114,7 @@ async function huntByTest(bug, test) {
   return { by: `test ${test}: ${name.replaceAll("|", "\\|")}`, seed: 0, schedule: "swarm" };
 }
 
-/** What catches the bug, and does not fail without it; null if nothing does. */
+/** Finds a check that fails with the bug and passes without it; null if there is none. */
 export async function hunt(bug, before = { seed: 0, schedule: "swarm" }) {
   const caught = await (bug.test === null ? huntBySeeds(await bundle(bug), before) : huntByTest(bug, bug.test));
   const plain =

@@ -13,7 +13,7 @@ import { COMMON } from "./build.js";
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const notes = join(root, "sim", "mutants");
 
-/** Checks must not share the mistakes of what they check: these import the checked layers as they are, without the bug. */
+/** Checks must not share the planted bug, so these files import the checked layers unchanged. */
 const CHECKS = ["sim/checkers/", "src/linearizability/", "src/paxos/invariants/cluster.ts"];
 const CHECKED = ["src/paxos/", "src/kv/", "src/storage/", "src/server/", "src/offline/"];
 /** A check and its callers must agree what a violation is. */
@@ -155,7 +155,7 @@ export function plant(bug) {
   return texts;
 }
 
-/** What the compiler says of the changed sources; without a bug in them they have no errors. */
+/** The compiler's errors in the changed sources. A correct patch causes none. */
 export function typeErrors(bugs) {
   const { options } = ts.parseJsonConfigFileContent(
     ts.readConfigFile(join(root, "tsconfig.base.json"), ts.sys.readFile).config,
@@ -208,7 +208,7 @@ export async function bundle(bug, entry = "sim/simulator.ts") {
     outfile: temporary,
     bundle: true,
     packages: "external",
-    // A test finds its files from where it stands when no bug is planted.
+    // A bundled test must find its data files from its usual path.
     define: { "import.meta.url": JSON.stringify(pathToFileURL(join(root, "dist", entry.replace(/ts$/, "js"))).href) },
     plugins: [planting(bug === null ? new Map() : plant(bug))],
   });

@@ -36,7 +36,7 @@ if (isOlder(join(root, "node_modules", ".package-lock.json"), join(root, "packag
   install();
 }
 console.error("Building ...");
-const build = await import("./build.js"); // only now: it needs what was installed
+const build = await import("./build.js"); // imported late, because it needs the dependencies
 await Promise.all([build.buildCommand(), build.buildConsole()]);
 if (process.argv.includes("--all")) {
   await Promise.all([build.transpile(), build.buildCtl(), build.buildSimulator()]);

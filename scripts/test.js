@@ -15,7 +15,7 @@ import { run } from "node:test";
 import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
 
-/** Far above what any file takes on a busy machine; one that takes longer hangs. */
+/** A file that takes longer than this hangs, even on a busy machine. */
 const FILE_MS_MAX = 900_000;
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const words = process.argv.slice(2);
@@ -23,7 +23,7 @@ const patterns = words.filter((word) => word !== "--all");
 const takesSlow = words.length > 0;
 const isSlow = (file) => file.endsWith(".slow.test.js");
 
-/** Those across processes mostly wait, those beside the code mostly compute: begun in this order, they fill each other's pauses. */
+/** Tests with processes come first. They mostly wait, so the unit tests, which mostly compute, can fill their pauses. */
 function testFiles() {
   const files = ["dist/test", "dist/src", "dist/packages", "dist/console-logic", "dist/sim"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true })
@@ -34,7 +34,7 @@ function testFiles() {
   return [...files.filter((file) => !isSlow(file)), ...(takesSlow ? files.filter(isSlow) : [])];
 }
 
-/** What the compiler says of the whole tree; "" where it has nothing to say. */
+/** Resolves to the compiler's errors for the whole tree; "" if there are none. */
 function checkTypes() {
   const child = spawn(process.execPath, [join(root, "node_modules", "typescript", "bin", "tsc"), "-b"], { cwd: root });
   const said = [];
@@ -45,7 +45,7 @@ function checkTypes() {
   });
 }
 
-/** The source of a built test, as a person knows it; the runner names either. */
+/** The source path of a test. The runner reports either that or the built file. */
 function sourceOf(path) {
   return relative(root, path)
     .replace(/^dist./, "")
@@ -53,7 +53,7 @@ function sourceOf(path) {
     .replace(/\.js$/, ".ts");
 }
 
-/** Runs `files`, saying how each ended as it ends; returns what is worth reading again when all have. */
+/** Runs `files` and prints a line as each ends. Returns the results for the final report. */
 async function runFiles(files) {
   const result = { passed: 0, skipped: [], failed: [], output: new Map() };
   const concurrency = availableParallelism() + 1;
@@ -76,7 +76,7 @@ async function runFiles(files) {
   return result;
 }
 
-/** What failed, with what its file printed; what was skipped, and why; the types; the count. */
+/** Prints the failures with their output, the skipped tests with their reasons, the type errors, and the totals. */
 function report({ passed, skipped, failed, output }, complaints) {
   for (const { file, name, line, details } of failed) {
     console.log(`\nFAILED ${file}:${line}: ${name}\n${inspect(details.error.cause ?? details.error)}`);

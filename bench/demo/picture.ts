@@ -115,7 +115,7 @@ function axis(lastsMs: number, x: (ms: number) => number, bottom: number): strin
     .join("\n");
 }
 
-/** How high a round number of milliseconds is. */
+/** Draws the scale: the height of a round number of milliseconds. */
 function scale(slowestMs: number, bottom: number): string {
   const power = 10 ** Math.floor(Math.log10(slowestMs));
   const ms = [5, 2, 1].map((digit) => digit * power).find((one) => one <= slowestMs) ?? power;

@@ -24,12 +24,12 @@ const END_AT_MS = 9000;
 /** Writes before that, so that neither new connections nor cold code are in the picture. Milliseconds. */
 const WARM_UP_MS = 1500;
 const AGREE_MS_MAX = 60_000;
-/** Where free ports are looked for: below those that systems hand out by themselves. */
+/** The search for free ports starts here, below the range of ephemeral ports. */
 const PORT_FIRST = 23_100;
 const PORT_LAST = 23_900;
 const PORT_STEP = 20;
 
-/** Told of each step, in a few words. */
+/** Reports each step in a few words. */
 export type Teller = (text: string) => void;
 
 /** Runs it once. Rejects where the cluster does not come up, or `signal` ends it; the servers are stopped in any case. */

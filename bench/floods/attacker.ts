@@ -7,7 +7,7 @@ import { ATTACKS, type Attack, LARGE_VALUE, Talker } from "./attacks.js";
 
 /** Between two tries of a connection. */
 const REDIAL_MS = 100;
-/** Connections are opened in groups, as fast as the server takes them. */
+/** Connections are opened in groups, as fast as the server accepts them. */
 const DIALS_AT_ONCE = 200;
 
 const [apiName, port, name] = process.argv.slice(2);
@@ -20,7 +20,7 @@ async function dial(): Promise<Socket | null> {
   return socket.destroyed ? null : socket;
 }
 
-/** One connection's life. */
+/** Opens one connection and floods it until it closes. */
 async function flood({ first, again }: Attack, dialled: () => void): Promise<void> {
   const socket = await dial();
   dialled();

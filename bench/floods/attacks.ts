@@ -8,7 +8,7 @@ const LARGE_BYTES = 1_000_000;
 const KEY = Buffer.from("flood");
 const NONE = Buffer.alloc(0);
 const CANCEL = Buffer.from([0, 0, 0, 8]);
-/** Repeated calls are written in groups of so many. */
+/** The number of repeated calls in one write. */
 const GROUP = 100;
 
 /** The client's side of one connection that wants no answers. */

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- --floods`: floods the coordinator of a new cluster in each way of attacks.ts while a client that behaves writes a little,
- * and tells the coordinator's memory and what that client noticed. Beside etcd, where it is installed.
+ * `npm run bench -- --floods`: runs each attack of attacks.ts against the coordinator of a new cluster, while a normal client writes.
+ * Reports the coordinator's memory and that client's results, next to etcd's if it is installed.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
@@ -19,7 +19,7 @@ const MIB = 2 ** 20;
 
 const script = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
-/** Memory before the flood and at its height, MiB; and the puts of the client that behaves. */
+/** Measures memory before the flood and at its peak, in MiB, and the puts of the normal client. */
 async function measure(system: System, attack: Attack, generator: ChildProcess): Promise<string> {
   const cluster = await system.start(SERVERS);
   let attacker: ChildProcess | undefined;
@@ -43,7 +43,7 @@ async function measure(system: System, attack: Attack, generator: ChildProcess):
     const noticed = "error" in reply ? `failed: ${reply.error}` : `${reply.outcome.p99Ms.toFixed(1)} ms`;
     return `${Math.round(before / MIB)} → ${Math.round(highest / MIB)} MiB | ${noticed}`;
   } catch (error) {
-    return ` | ${(error as Error).message}`; // the server died, say: that is a result
+    return ` | ${(error as Error).message}`; // a failure, such as a dead server, is a result too
   } finally {
     clearInterval(timer);
     await (attacker === undefined ? undefined : stop(attacker));

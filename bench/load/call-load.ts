@@ -58,7 +58,7 @@ export class CallLoad implements Load {
     }
   }
 
-  /** After a fault nobody waits, since some calls never get an answer. */
+  /** Does not wait after a fault, since some calls then never get an answer. */
   async finish(): Promise<void> {
     clearInterval(this.timer);
     this.sending = this.job.measureMs === 0; // until each key is written
@@ -77,7 +77,7 @@ export class CallLoad implements Load {
     }
   }
 
-  /** A timer that comes late makes up for it. */
+  /** If the timer fires late, the missed calls are sent at once. */
   private sendEvery(ms: number): void {
     const from = performance.now();
     let sent = 0;

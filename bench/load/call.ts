@@ -6,7 +6,7 @@ export interface Method {
   readonly isPut: boolean;
   /** The body of `call`: one gRPC message, good until the next call of this method. */
   body(call: Call): Buffer;
-  /** The fault of the answer `bytes[from, end)`, or null. Notes in the call what the answer tells of its key. */
+  /** Checks the answer `bytes[from, end)`; returns its fault, or null. Records the state of the key in the call. */
   fault(call: Call, bytes: Buffer, from: number, end: number): string | null;
 }
 
@@ -18,7 +18,7 @@ export class Call {
   key = 0;
   /** The key's revision as the last answer told it; 0 before. */
   revision = 0;
-  /** The answer is right, yet nothing was put: it only told what the next try needs. */
+  /** The answer is correct, but nothing was put: it only returned the revision for the next try. */
   missed = false;
   sentAt = 0;
   /** Bytes that the server lets us send on this stream. */

@@ -34,7 +34,7 @@ const TOP_UP_BYTES = 2 ** 30;
 export type ConnectionEvents = {
   /** `call.fault` is null where the server did what it was asked. */
   readonly onDone: (connection: Connection, call: Call) => void;
-  /** No call of this connection is heard of again. */
+  /** The connection is lost, and none of its calls will finish. */
   readonly onLost: (connection: Connection, reason: string) => void;
 };
 
@@ -58,7 +58,7 @@ export class Connection implements FrameSink {
   private used = 0;
   private onReady: () => void = () => {};
 
-  /** `open` gives a socket that hands what arrives to its argument, and nothing of it afterwards. */
+  /** `open` returns a socket that passes incoming bytes to its argument. The bytes are valid only during that call. */
   constructor(open: (onBytes: (bytes: Buffer) => void) => Socket, events: ConnectionEvents) {
     this.events = events;
     this.ready = new Promise((resolve) => {
@@ -81,7 +81,7 @@ export class Connection implements FrameSink {
     return this.calls.size;
   }
 
-  /** Begins a call; it leaves with the next `flush`, which follows by itself when an answer was the cause. */
+  /** Queues a call for the next `flush`. The flush is automatic if the call is made while an answer is handled. */
   send(call: Call): void {
     const stream = this.nextStream;
     this.nextStream += 2;
@@ -268,7 +268,7 @@ export class Connection implements FrameSink {
     }
   }
 
-  /** Writes as much as the windows allow; what is left, or null. */
+  /** Writes as much as the windows allow. Returns the rest, or null. */
   private sendBody(stream: number, call: Call, body: Buffer): Buffer | null {
     let from = 0;
     while (from < body.length) {

@@ -60,7 +60,7 @@ export class Ranges implements Method {
   private readonly keys: number;
   private readonly key = new Template(Buffer.from(FIRST_KEY));
   private readonly value: Template;
-  /** An answer that was checked pair by pair. The others must be the same, which costs little to see. */
+  /** An answer that was checked pair by pair. Later answers are only compared with it, which is cheap. */
   private right: Buffer | null = null;
 
   constructor(keys: number, valueBytes: number) {

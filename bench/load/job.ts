@@ -21,19 +21,19 @@ export type Job = {
   readonly connections: number;
   /** Calls in flight on each connection. With `everyMs` it is not used. */
   readonly streams: number;
-  /** Random keys out of so many. */
+  /** Keys are drawn at random from this many. */
   readonly keys: number;
   readonly valueBytes: number;
   /** 0: only gets; 1: only puts. */
   readonly putShare: number;
-  /** One call every so often, whatever became of those before; else as many as answers allow. Milliseconds. */
+  /** Sends a call at this interval in milliseconds, without waiting for answers. If absent, each answer triggers the next call. */
   readonly everyMs?: number;
   readonly warmUpMs: number;
   /** Length of the measured time; 0 only writes each key once. */
   readonly measureMs: number;
   /** The processes whose CPU time is taken over the measured time. */
   readonly pids: readonly number[];
-  /** A process that gets a signal as the measured time begins. Calls may fail then; else the first that does ends the job. */
+  /** A process that gets a signal when the measured time begins. Calls may then fail; without a fault, a failed call ends the job. */
   readonly fault?: { readonly pid: number; readonly signal: Fault };
 };
 

@@ -15,7 +15,7 @@ const TTL = 600;
 /** LeaseKeepAliveResponse: 2 ID, 3 TTL. */
 const ID = [2];
 const TTL_LEFT = [3];
-/** Leases of one millisecond, so that each job has new ids. */
+/** Lease ids reserved for each millisecond, so that each job has new ones. */
 const IDS_A_MS = 1024;
 
 type Lease = { readonly id: number; readonly request: Uint8Array; sentAt: number };

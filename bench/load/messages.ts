@@ -30,7 +30,7 @@ const DIGITS = 6;
 export const KEY_BYTES = KEY_PREFIX.length + DIGITS;
 export const KEYS_MAX = 10 ** DIGITS;
 
-/** Bytes that change in place: a key, everywhere it stands. */
+/** The bytes of a request, in which every occurrence of the key is changed in place. */
 export class Template {
   readonly bytes: Buffer;
   private readonly digitsFrom: readonly number[];

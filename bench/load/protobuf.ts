@@ -78,7 +78,7 @@ export class Cursor {
     while (this.from < this.end) {
       const tag = this.number();
       const valueFrom = this.from;
-      const number = this.number(); // of both types that occur: a number, or the length of what follows
+      const number = this.number(); // both wire types in use start with a varint: the value, or a length
       const isBytes = (tag & 7) === WIRE_BYTES;
       if (!isBytes && (tag & 7) !== WIRE_VARINT) {
         return false;
@@ -94,7 +94,7 @@ export class Cursor {
     return false;
   }
 
-  /** The number that stands here, as after `find`. One above 2^53, which is an id and never a length, loses its last digits. */
+  /** The number at the cursor. One above 2^53 loses its last digits, but only ids are that large. */
   number(): number {
     let value = 0;
     let unit = 1;

@@ -14,7 +14,10 @@ export class StatusReader {
     this.decoder = decoder;
   }
 
-  /** The fault that the headers `bytes[from, end)` tell of, or null. They may end the call. Each block of a connection must come by, in order. */
+  /**
+   * Returns the fault that the headers `bytes[from, end)` report, or null. They may end the call. It must see every block of a connection,
+   * in order.
+   */
   fault(bytes: Buffer, from: number, end: number, isEnd: boolean): string | null {
     const { table } = this.decoder;
     if (this.version !== table.version) {

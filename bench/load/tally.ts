@@ -1,4 +1,4 @@
-/** Counts what a system did well, and stops the job at the first thing that it did wrong. Knows nothing of calls. */
+/** Counts correct answers, and stops the job at the first wrong one. Knows nothing of calls. */
 
 const SAMPLES_FIRST = 1 << 20;
 /** How long a job that cannot go on without an answer waits for the next one. */

@@ -74,7 +74,7 @@ export class WatchLoad implements Load {
     }
   }
 
-  /** One stream with a watcher for `first` and each key that is as many further as there are streams. */
+  /** Opens one of n streams, with watchers for the key `first` and every n-th key after it. */
   private watch(channel: Channel, first: number): void {
     const stream = channel.open(WATCH, {
       onMessage: (message) => this.receive(fromBinary(WatchResponseSchema, message)),
@@ -128,5 +128,5 @@ export class WatchLoad implements Load {
   }
 }
 
-/** Not 0, by which the server would choose. */
+/** Never 0, which would let the server choose the id. */
 const watchIdOf = (key: number): number => key + 1;

@@ -1,6 +1,6 @@
 /**
- * A peer network that can be cut off from some of the peers, as if a cable were pulled, for trying out faults. Nothing passes in either
- * direction, whatever the other side knows of it. It must never change or delay what passes.
+ * A peer network that can be cut off from some peers, for trying out faults. A cut blocks both directions without help from the other side.
+ * It must never change or delay other messages.
  */
 import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
@@ -61,7 +61,7 @@ export class CutNetwork implements PeerNetwork {
   }
 
   send(to: readonly Address[], header: Header, message: Message): void {
-    this.inner.send(to, header, message); // without a stream to them, those that are cut off get nothing
+    this.inner.send(to, header, message); // peers that are cut off have no stream, so they get nothing
   }
 
   stop(): Promise<void> {

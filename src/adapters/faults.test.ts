@@ -15,7 +15,7 @@ const [a, b, c] = ["a:1", "b:1", "c:1"].map(address) as [Address, Address, Addre
 const header = {} as Header;
 const message = {} as Message;
 
-/** Remembers whom it is connected to, and lets a test play what comes in. */
+/** Records its connections, and lets a test inject messages. */
 class PlayedNetwork implements PeerNetwork {
   readonly peers = new Set<Address>();
   events: PeerEvents | null = null;

@@ -1,7 +1,7 @@
 /**
- * Decides whether the log is written on the main thread. Such a write stops the event loop while the disk works, but saves the way to the
- * thread pool and back, which takes longer than a short flush, above all where other processes want the cores. On a busy machine many
- * writes look slow that only waited for a core, so a disk is judged by its shortest flushes.
+ * Decides whether the log is written on the main thread. That blocks the event loop, but saves the round trip to the thread pool, which
+ * takes longer than a short flush, especially on a busy machine. A disk is judged by its shortest flushes, because a write that only waited
+ * for a core looks slow too.
  */
 
 /** A flush up to this is short, and shows that the disk is quick. Milliseconds. */
@@ -15,7 +15,7 @@ export const SLOW_FLUSHES_MS_MAX = 500;
 export const SHORT_WRITE_BYTES_MAX = 64 * 1024;
 
 export class FlushPace {
-  /** Time in flushes since the last short one; the first must come before the event loop waits for any. */
+  /** Time spent in flushes since the last short one. The main thread is not used until one short flush was seen. */
   private sinceShortMs = Number.POSITIVE_INFINITY;
 
   /** Whether a write of `bytes` may run on the main thread. */

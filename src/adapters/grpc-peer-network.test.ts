@@ -1,4 +1,4 @@
-/** What the network makes of the streams of its peers, with connections and streams played by the test: whom it hears, whom it greets, whom it refuses. */
+/** Tests which streams of peers the network accepts, greets and refuses. The test plays the connections and streams. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../sim/testing/test-clock.js";
@@ -77,7 +77,7 @@ async function harness() {
   return { clock, seen, network, stream: () => streamOf(network, seen) };
 }
 
-/** A new stream that a peer has opened; returns how it speaks. */
+/** Opens a stream as a peer would; returns the means to send on it. */
 function streamOf(network: GrpcPeerNetwork, seen: string[]): (message: Message) => void {
   let receive: (frame: Uint8Array) => void = () => {};
   const nothing = (): void => {};

@@ -1,6 +1,6 @@
 /**
- * The streams to the other servers over gRPC: MultiPaxos.Exchange, one stream from each server to each other, spoken on by
- * the one that opened it. A message for many is encoded once. Nothing here repeats, reorders or judges a message.
+ * The streams to the other servers over gRPC (MultiPaxos.Exchange). Each server opens one to each other server, and sends only on its own.
+ * A message for several peers is encoded once. It must never repeat, reorder or judge a message.
  */
 import { MalformedBytes } from "../base/bytes.js";
 import type { ServerStream, StreamHandler } from "../grpc/service.js";
@@ -13,7 +13,7 @@ import { decodePeerFrame, encodePeerFrame, type PeerFrame } from "./peer-frame.j
 import { PeerLink, type PeerLinkOptions } from "./peer-link.js";
 
 /** How long `stop` lets queued messages leave. */
-const FAREWELL_MS = 50;
+const FLUSH_MS = 50;
 
 export type GrpcPeerNetworkOptions = Pick<PeerLinkOptions, "connect" | "security" | "clock" | "suspectMs">;
 
@@ -26,7 +26,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
     this.options = options;
   }
 
-  /** Dials every peer. Listening is the composition root's: it serves `onExchange` at EXCHANGE_PATH. */
+  /** Dials every peer. It does not listen: the assembly serves `onExchange` at EXCHANGE_PATH. */
   async start(peers: readonly Address[], events: PeerEvents): Promise<void> {
     this.events = events;
     for (const peer of peers) {
@@ -65,13 +65,13 @@ export class GrpcPeerNetwork implements PeerNetwork {
     }
   }
 
-  /** Somebody at `caller` could not prove to be one of our servers. */
+  /** Reports that `caller` failed to authenticate as one of our servers. */
   turnedAway(caller: string, reason: string): void {
     const host = caller.slice(0, caller.lastIndexOf(":")); // omit the port, so that repeated attempts are logged once
     this.events?.onRefused(null, `${reason} (from ${host})`);
   }
 
-  /** Makes all streams anew, so that the others prove themselves again: their old proof may not hold any more. */
+  /** Reopens all streams, so that the peers authenticate again: their old credentials may be revoked. */
   renew(): void {
     for (const link of this.links.values()) {
       link.renew();
@@ -128,7 +128,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
     this.events = null;
     if (this.links.size > 0) {
       await new Promise<void>((resolve) => {
-        this.options.clock.after(FAREWELL_MS, resolve);
+        this.options.clock.after(FLUSH_MS, resolve);
       });
     }
   }

@@ -1,12 +1,11 @@
 /**
- * One process per data directory, without locks that Node cannot take (flock) and without trusting process ids, which are used again: the
- * holder listens on a Unix socket in the directory, which proves that it is alive. The kernel ends that with the process, however it ends,
- * so what a dead process left is recognised by a refused connection.
+ * Allows one process per data directory. Node has no flock, and process ids are reused, so the holder listens on a Unix socket in the
+ * directory instead. The kernel closes the socket when the process ends, so a refused connection marks a stale lock.
  *
- * Each contender listens under a name of its own and appears in the directory only then (by a rename), and looks at the others only after
- * that. Of two, the later one therefore sees the earlier: two can never both hold. A name is never used twice, so a dead one can be removed
- * without a race. Holds for all processes of one machine, containers included; a directory shared by machines over a network is not
- * protected.
+ * Each contender listens under a unique name, then renames it into view, and only then checks for others. The later of two therefore sees
+ * the earlier, and both can never hold the lock. A name is never reused, so a stale one can be removed without a race.
+ *
+ * This covers all processes of one machine, containers included. A directory shared over a network is not protected.
  */
 import { randomBytes } from "node:crypto";
 import { mkdtemp, readdir, rename, rm, symlink, unlink } from "node:fs/promises";
@@ -74,7 +73,7 @@ class Contender {
     await rename(join(this.directory, hidden), join(this.directory, this.name));
   }
 
-  /** Holds once no other process is seen alive. */
+  /** Takes the lock once no other contender is alive. */
   async win(): Promise<void> {
     for (let waited = 0; ; waited += GIVE_WAY_STEP_MS) {
       const rival = await this.strongestRival();
@@ -93,7 +92,7 @@ class Contender {
   }
 
   async leave(): Promise<void> {
-    // Ours alone: nobody else removes a name that answers. The hidden one is there only where appearing failed.
+    // Other processes never remove a name that answers. The hidden name exists only if `appear` failed.
     for (const name of [this.name, `${this.name}.new`]) {
       await rm(join(this.directory, name), { force: true });
     }
@@ -146,7 +145,7 @@ function ask(path: string): Promise<Neighbour> {
   });
 }
 
-/** A short name for a directory whose own is too long for a socket: a link to it, of which the sockets know nothing afterwards. */
+/** Makes a temporary link to a directory whose path is too long for a socket. A bound socket does not need the link any more. */
 async function shortPath(directory: string): Promise<{ readonly path: string; readonly remove: string } | null> {
   if (Buffer.byteLength(directory) + SOCKET_NAME_MAX <= SOCKET_PATH_MAX) {
     return null;

@@ -38,7 +38,7 @@ after(() => {
   }
 });
 
-/** Of a disk that was seen to be quick: its small durable writes run on the main thread. */
+/** The pace of a disk that proved quick: its small durable writes run on the main thread. */
 function quickPace(): FlushPace {
   const pace = new FlushPace();
   pace.note(0);
@@ -170,7 +170,7 @@ test("killed in the middle of its commits, again and again: every acknowledged s
   await storage.close();
 });
 
-/** What is said of a data directory that cannot be used. */
+/** The error for a data directory that cannot be used. */
 function refusalOf(directory: string): Promise<{ readonly kind: string; readonly text: string }> {
   return open(directory).then(
     () => assert.fail(`${directory} was opened`),
@@ -204,7 +204,7 @@ test("a data_dir that cannot be one: a file, something below a file, a link that
   assert.deepEqual(readdirSync(above), ["file", "link"]);
 });
 
-// Node's own recursive mkdir asks for ever there, so that a timeout is the failure.
+// Node's recursive mkdir loops for ever there, so this test would fail by its timeout.
 test("a data_dir where the file system makes none", {
   skip: existsSync("/proc/self") ? false : "no /proc here",
   timeout: 30_000,

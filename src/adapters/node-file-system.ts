@@ -11,7 +11,7 @@ import { FlushPace } from "./flush-pace.js";
 import { lockDirectory } from "./node-directory-lock.js";
 
 const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
-/** Data of users, and the secrets of their sessions: for the server's own user alone. */
+/** Only the server's user may read the files, which hold clients' data and the secrets of their sessions. */
 const FILE_MODE = 0o600;
 
 /**
@@ -32,7 +32,7 @@ export class NodeFileSystem implements FileSystem {
     return await fsPromises.readdir(directory);
   }
 
-  /** One level at a time: where a file system makes none and says ENOENT (/proc), Node's own recursive mkdir asks again for ever. */
+  /** Makes one level at a time. Node's recursive mkdir loops for ever on a file system that refuses with ENOENT, such as /proc. */
   async makeDirectory(directory: string): Promise<void> {
     const levels = [directory];
     for (let above = dirname(directory); await isMissing(above); above = dirname(above)) {
@@ -139,7 +139,7 @@ class NodeFile implements File {
   }
 }
 
-/** The log's: its writes are on disk when they return, and run on the main thread where the disk is quick. */
+/** A file of the log. Its writes are on disk when they return, and run on the main thread if the disk is quick. */
 class LogFile extends NodeFile {
   private readonly pace: FlushPace;
 
@@ -150,7 +150,7 @@ class LogFile extends NodeFile {
 
   override write(position: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
     if (this.pace.allows(bytes.length)) {
-      // After the messages of this turn: sockets are written in microtasks that began to wait before this one.
+      // The write runs after this turn's messages have left: their microtasks were queued earlier.
       queueMicrotask(() => this.writeNow(position, bytes, done));
       return;
     }
@@ -186,7 +186,7 @@ async function isMissing(path: string): Promise<boolean> {
   );
 }
 
-/** Whether it had to be made. */
+/** Makes one directory; returns false if it existed. */
 async function makeOne(directory: string): Promise<boolean> {
   try {
     await fsPromises.mkdir(directory);

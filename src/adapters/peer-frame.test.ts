@@ -1,4 +1,4 @@
-/** PeerFrame by hand against the generated code, and against bytes that are no frame. */
+/** Tests the hand-written PeerFrame codec against the generated code, and with malformed bytes. */
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { concatBytes, MalformedBytes } from "../base/bytes.js";

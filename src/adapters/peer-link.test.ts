@@ -140,7 +140,7 @@ test("a stream whose peer is silent for too long is replaced, at once and as oft
   deepEqual(seen.slice(2), ["abort"]);
   equal(clock.next(), 0);
   deepEqual(seen.slice(2), ["abort", "dial ::1 9001"]);
-  last().onConnected(); // the new stream gets as long
+  last().onConnected(); // the new stream gets the same time
   for (let checks = 0; checks < SILENCE_CHECKS; checks++) {
     clock.next();
   }

@@ -1,8 +1,9 @@
 /**
- * Our own stream to one peer: dialled, kept, dialled again. It speaks only after a Hello, loses what was under way when it
- * closes, and tells a peer that is gone (connection closed, a new one refused) from one that is merely unreachable.
- * A peer that is not heard for long has its stream replaced: TCP alone would go on with the old one, and after an outage stay
- * silent for about as long again. Nothing here repeats a message: the protocol does.
+ * Our stream to one peer, which is redialled when it breaks. It starts with a Hello, and loses the messages in flight when it closes. A
+ * peer counts as gone, not just unreachable, if its connection closed and a new one is refused.
+ *
+ * The stream to a silent peer is replaced, because after an outage TCP would back off for about as long again. The link must never repeat a
+ * message: the protocol does that.
  */
 import { splitAddress } from "../base/address.js";
 import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../grpc/channel.js";
@@ -14,7 +15,7 @@ import type { PeerFrame } from "./peer-frame.js";
 
 export const EXCHANGE_PATH = "/keyvaluestore.MultiPaxos/Exchange";
 
-/** The wait before dialling again: from the first to the last, doubling. The first is short so that a restarted peer is met at once. */
+/** The wait before a redial doubles from the first value to the last. It starts short, so a restarted peer is found at once. */
 export const REDIAL_MS_FIRST = 20;
 export const REDIAL_MS_LAST = 500;
 /** From dialling to an answer; a machine that drops packets is given up after this. */
@@ -26,7 +27,7 @@ export const SUSPECTS_SILENT = 3;
 export const SILENCE_CHECKS = 4;
 /** If the peer opens a new stream after this many silent checks, our own stream is presumed dead. */
 export const DEAF_CHECKS = 2;
-/** How long the end of a stream that looks like a lost connection waits for the connection's own end. */
+/** If a stream ends as if its connection were lost, the link waits this long for the connection to close too. */
 export const STRAY_END_MS = 100;
 /** Bytes queued to one peer above which messages to it are dropped: it gets them by catch-up. */
 export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
@@ -65,7 +66,7 @@ export class PeerLink {
   private silentChecks = 0;
   /** Messages that found a full queue, over the life of the link. */
   dropped = 0;
-  /** Bytes of messages, over the same. */
+  /** Bytes of messages, over the life of the link. */
   sentBytes = 0;
   receivedBytes = 0;
 
@@ -96,7 +97,7 @@ export class PeerLink {
     const channel = this.options.connect(settings, {
       onConnected: () => this.onConnected(),
       onRefused: () => this.onLost(true),
-      onClosed: (reason, code) => (code === NOT_PROVED ? this.onStranger(reason) : this.onLost(false)),
+      onClosed: (reason, code) => (code === NOT_PROVED ? this.onAuthenticationFailed(reason) : this.onLost(false)),
     });
     this.channel = channel;
   }
@@ -120,7 +121,7 @@ export class PeerLink {
     }
   }
 
-  /** Makes the stream anew, so that the peer proves itself again. */
+  /** Reopens the stream, so that the peer authenticates again. */
   renew(): void {
     if (this.channel !== null) {
       this.giveUp();
@@ -175,21 +176,21 @@ export class PeerLink {
     this.stream = null;
     if (status !== GRPC_STATUS.UNAVAILABLE) {
       this.options.onRefused(statusMessage);
-      this.leaveAlone();
+      this.redialLater();
       return;
     }
     // Either the connection was lost, which the channel will report, or just the stream ended, because of a limit or a proxy.
-    this.timer = this.options.clock.after(STRAY_END_MS, () => this.leaveAlone());
+    this.timer = this.options.clock.after(STRAY_END_MS, () => this.redialLater());
   }
 
   /** Authentication failed on one side. We retry later, because an operator may fix it. */
-  private onStranger(reason: string): void {
+  private onAuthenticationFailed(reason: string): void {
     this.options.onRefused(reason);
-    this.leaveAlone();
+    this.redialLater();
   }
 
-  /** The connection is of no use although it lives: the next one is made after a while. */
-  private leaveAlone(): void {
+  /** Closes a connection that is alive but useless, and redials after a wait. */
+  private redialLater(): void {
     this.channel?.close(); // after which the channel reports nothing
     this.redialMs = REDIAL_MS_LAST;
     this.onLost(false);

@@ -1,6 +1,6 @@
 /**
- * Network addresses as people write them, read into host and port, and written in the one form that is dialled and compared.
- * It must never resolve a name or open a socket: what an address means here follows from its letters alone.
+ * Parses network addresses into host and port, and gives each one canonical form for dialling and comparing. It must never resolve a name
+ * or open a socket.
  */
 
 /** An address that was understood. */
@@ -20,7 +20,7 @@ export type Address = {
 export type AddressProblem = { readonly problem: string; readonly allowed: string };
 
 export type AddressOptions = {
-  /** Taken where none is written; without it a port must be written. */
+  /** Used if the text has no port. Without it, the port is required. */
   readonly defaultPort?: number;
   /** Whether `http://` or `https://` before the address is dropped, as tools of other stores write it; see `asksForTls`. */
   readonly allowScheme?: boolean;
@@ -72,7 +72,7 @@ export function asksForTls(endpoint: string): boolean {
   return /^\s*https:\/\//i.test(endpoint);
 }
 
-/** Whether `host` (as in `Address.host`) is every interface of the machine: to listen on, but no place to dial. */
+/** Whether `host` (as in `Address.host`) means every interface. A server can listen on it, but it cannot be dialled. */
 export function isWildcard(host: string): boolean {
   return host === "0.0.0.0" || host === "::";
 }

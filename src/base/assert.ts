@@ -15,7 +15,7 @@ export function assert(condition: unknown, message: string): asserts condition {
   }
 }
 
-/** The value, which the caller knows to be there; a failed assertion where it is not. Stands in for the non-null `!`. */
+/** Returns the value after asserting that it is present. Replaces the non-null `!`. */
 export function present<T>(value: T | null | undefined, message: string): T {
   assert(value !== null && value !== undefined, message);
   return value;

@@ -13,7 +13,7 @@ export class MalformedBytes extends Error {
   override readonly name = "MalformedBytes";
 }
 
-/** Negative, zero or positive as `a` sorts before, equal to or after `b`: unsigned bytes, a prefix before what it begins. */
+/** Negative, zero or positive as `a` sorts before, equal to or after `b`. Bytes are unsigned, and a prefix sorts first. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) {
@@ -56,7 +56,7 @@ export function toHex(bytes: Uint8Array): string {
 const TWO_32 = 0x1_0000_0000;
 const INITIAL_CAPACITY = 256;
 
-/** Small writers get their room from one array after another: a typed array of its own costs more than most messages. */
+/** Small writers share slabs of this size, because allocating a typed array costs more than writing most messages. */
 const SLAB_BYTES = 8192;
 /** Above this a writer has an array of its own, so that a view that is kept keeps little else alive. */
 const SLAB_PIECE_MAX = SLAB_BYTES / 8;
@@ -64,7 +64,7 @@ const SLAB_PIECE_MAX = SLAB_BYTES / 8;
 let slab = new Uint8Array(SLAB_BYTES);
 let slabUsed = 0;
 
-/** Where numbers of eight bytes are taken apart and put together. */
+/** Scratch space for converting numbers of eight bytes. */
 const scratch = new DataView(new ArrayBuffer(8));
 
 /**
@@ -128,7 +128,7 @@ export class ByteWriter {
     return this.eight();
   }
 
-  /** A 64-bit pattern of a client's (lease and member ids exceed 2^53). */
+  /** Any 64 bits, as clients send them: lease and member ids exceed 2^53. */
   big64(value: bigint): this {
     scratch.setBigUint64(0, BigInt.asUintN(64, value), true);
     return this.eight();
@@ -192,13 +192,13 @@ export class ByteWriter {
     return this.buffer.subarray(this.from, this.at);
   }
 
-  /** Begins again in the same buffer: what `finish` handed out is overwritten from now on. */
+  /** Starts again in the same buffer, which overwrites the bytes that `finish` returned. */
   rewind(): this {
     this.at = this.from;
     return this;
   }
 
-  /** Writes what is short and ASCII, as most texts are, in place. False: it is not, and nothing was written. */
+  /** The fast path for short ASCII texts. Returns false, and writes nothing, for any other text. */
   private shortText(text: string): boolean {
     const { length } = text;
     if (length >= 0x80) {
@@ -270,7 +270,7 @@ export class ByteReader {
     const low = this.u32();
     const high = this.u32();
     if (high === 0) {
-      return low; // a small integer to the runtime as well
+      return low; // lets the runtime store it as a small integer
     }
     const value = high * TWO_32 + low;
     if (!Number.isSafeInteger(value)) {

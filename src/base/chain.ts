@@ -1,6 +1,6 @@
 /**
- * A list whose items hold their own links: adding or removing one takes a single step, wherever it stands, and no memory besides. It never
- * checks where an item stands, which must be in one chain at most.
+ * An intrusive linked list: items hold their own links, so adding or removing one takes constant time and allocates nothing. An item must
+ * be in at most one chain; the chain never checks that.
  */
 export interface Linked<T> {
   before: T | undefined;

@@ -15,7 +15,7 @@ class Item {
     this.run = run;
   }
 
-  /** It stays in the queue, and does nothing. */
+  /** A cancelled item stays in the queue, but does not run. */
   cancel(): void {
     this.run = NOTHING;
   }

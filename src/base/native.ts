@@ -6,7 +6,7 @@
 declare const Buffer: { allocUnsafeSlow(length: number): Uint8Array } | undefined;
 declare const process: { getBuiltinModule?(name: "node:zlib"): { readonly crc32?: (bytes: Uint8Array) => number } } | undefined;
 
-/** Below this, clearing costs less than the second object that Node's way needs. */
+/** Up to this length, zeroing an array costs less than the extra Buffer object. */
 const CLEARED_MAX = 4096;
 
 /** A new array of `length` uninitialised bytes, for a caller that writes all of them before anybody reads one. */

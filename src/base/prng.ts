@@ -4,7 +4,7 @@
  */
 import { assert } from "./assert.js";
 
-/** Mutable state of one stream. Split a stream per concern with `splitPrng`, so that one more draw here moves nothing there. */
+/** The mutable state of one stream. Give each concern its own with `splitPrng`, so that an extra draw in one does not change the others. */
 export type Prng = { a: number; b: number; c: number; d: number };
 
 const GOLDEN = 0x9e3779b9;

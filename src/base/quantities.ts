@@ -1,4 +1,4 @@
-/** Durations and sizes as people write them, read and written. It must never guess a unit: what is ambiguous is refused. */
+/** Parses and formats durations and sizes. It must never guess a unit: ambiguous text is refused. */
 
 const MS_PER: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 const BYTES_PER: Readonly<Record<string, number>> = {

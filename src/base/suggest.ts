@@ -1,4 +1,4 @@
-/** The nearest of the allowed words to one that is not allowed. It must never suggest what has little in common. */
+/** Suggests the allowed word that is nearest to a mistyped one. It must never suggest a word that has little in common with it. */
 
 /** The candidate that `word` was probably meant to be; undefined where none is near. */
 export function nearest(word: string, candidates: readonly string[]): string | undefined {

@@ -42,7 +42,7 @@ test("hashes stay what they are: they are in files", () => {
   equal(chainHash(hashBytes(utf8Encode("a")), hashBytes(utf8Encode("b"))), REFERENCE.chain);
 });
 
-/** Of the first version of this program. */
+/** The values that the first version of this program computed. */
 const REFERENCE = { text: "91b164451c9a83b7", chain: "761eee90b37fdf0b" };
 
 test("addresses are split at their last colon", () => {

@@ -5,7 +5,9 @@ declare const TextDecoder: new (label: string, options: { fatal: boolean; ignore
 const encoder = new TextEncoder();
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Texts up to this are mostly addresses, keys and digits, for which the runtime's encoder costs many times what they take. */
+/**
+ * Texts up to this length are mostly addresses, keys and digits. A simple loop handles them many times faster than the runtime's encoder.
+ */
 const SHORT = 64;
 
 /** The UTF-8 bytes of `text`; a lone surrogate becomes U+FFFD. */
@@ -32,7 +34,7 @@ export function utf8Decode(bytes: Uint8Array): string | undefined {
   try {
     return strict.decode(bytes);
   } catch {
-    return undefined; // the only error a fatal decoder throws is the one our caller asked about
+    return undefined; // a fatal decoder throws only for invalid UTF-8
   }
 }
 

@@ -216,7 +216,7 @@ export type StatusResponse = Message<"synod.StatusResponse"> & {
   configuration?: Configuration | undefined;
 
   /**
-   * How long this server, coordinating, lets an unheard or unfit voter keep its vote; 0: for ever.
+   * How long this server, as coordinator, lets a silent or unfit voter keep its vote; 0: for ever.
    *
    * @generated from field: uint64 remove_after_ms = 31;
    */
@@ -376,7 +376,7 @@ export const MemberSchema: GenMessage<Member> = /*@__PURE__*/
   messageDesc(file_admin, 4);
 
 /**
- * The cluster that a call is meant for, as a Status told it: a server of another one refuses, and so does one that knows newer members.
+ * The cluster that a call is meant for, as Status reported it. A server refuses if its cluster differs or its membership is newer.
  *
  * @generated from message synod.Target
  */
@@ -516,7 +516,7 @@ export const HandoverResponseSchema: GenMessage<HandoverResponse> = /*@__PURE__*
  */
 export type BackupRequest = Message<"synod.BackupRequest"> & {
   /**
-   * How long the head may wait for a quorum, before the call fails with what is missing; 0: as long as any request.
+   * How long the call may wait for a quorum before it fails and names the missing servers; 0: the usual request timeout.
    *
    * @generated from field: uint64 wait_ms = 1;
    */
@@ -579,7 +579,7 @@ export const BackupPartSchema: GenMessage<BackupPart> = /*@__PURE__*/
  */
 export type BackupHead = Message<"synod.BackupHead"> & {
   /**
-   * The cluster and the number of its lineage, as a status shows the former.
+   * The cluster's id, as in Status, and the number of its lineage.
    *
    * @generated from field: string cluster_id = 1;
    */

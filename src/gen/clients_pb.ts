@@ -111,7 +111,7 @@ export type WatchEntry = Message<"synod.WatchEntry"> & {
   client: string;
 
   /**
-   * Revisions that were applied here, and that it has yet to be given.
+   * The number of revisions that this server has applied but not yet sent to the watch.
    *
    * @generated from field: uint64 behind = 4;
    */
@@ -174,7 +174,7 @@ export const LeaseEntrySchema: GenMessage<LeaseEntry> = /*@__PURE__*/
   messageDesc(file_clients, 3);
 
 /**
- * By the recipe of etcd's clients for locks and elections: each that wants it creates the key NAME/LEASE, the lease in hex.
+ * A lock or election, as etcd's clients make them: each contender creates the key NAME/LEASE, with the lease in hex.
  *
  * @generated from message synod.LockEntry
  */
@@ -197,7 +197,7 @@ export type LockEntry = Message<"synod.LockEntry"> & {
   claimCount: bigint;
 
   /**
-   * That of the holder, without its keys.
+   * The holder's lease, without its keys.
    *
    * @generated from field: synod.LeaseEntry lease = 4;
    */

@@ -128,7 +128,7 @@ export type KeyEntry = Message<"synod.KeyEntry"> & {
   keys: bigint;
 
   /**
-   * A folder has more keys than were counted; all sums are of those that were.
+   * The folder has more keys than were counted. The sums cover only the counted keys.
    *
    * @generated from field: bool at_least = 3;
    */
@@ -156,7 +156,7 @@ export type KeyEntry = Message<"synod.KeyEntry"> & {
   lease: bigint;
 
   /**
-   * A deleted key, or a folder of nothing else.
+   * A deleted key, or a folder with only deleted keys.
    *
    * @generated from field: bool deleted = 7;
    */

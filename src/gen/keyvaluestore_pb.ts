@@ -390,7 +390,7 @@ export const KeyValueStore: GenService<{
     output: typeof RegisterSessionResponseSchema;
   },
   /**
-   * Ends a session, with all that is asked under it and not applied yet. Ending one that is gone succeeds.
+   * Ends a session and its requests that are not applied yet. Ending a session that is gone succeeds.
    *
    * @generated from rpc keyvaluestore.KeyValueStore.CloseSession
    */
@@ -439,7 +439,7 @@ export const MultiPaxos: GenService<{
     output: typeof EmptyMessageSchema;
   },
   /**
-   * The client calls again, as one server forwards them to another.
+   * The calls of clients, as one server forwards them to another.
    *
    * @generated from rpc keyvaluestore.MultiPaxos.GetValue
    */

@@ -20,7 +20,7 @@ export const file_recording: GenFile = /*@__PURE__*/
  */
 export type ObserveRequest = Message<"synod.ObserveRequest"> & {
   /**
-   * The newest piece that the caller has: what came later is told. 0: all that is kept, some minutes.
+   * The newest piece that the caller has; only later ones are returned. 0: all that are kept, some minutes.
    *
    * @generated from field: uint64 after = 1;
    */

@@ -205,7 +205,7 @@ export type Writes = Message<"synod.Writes"> & {
   evidence: string;
 
   /**
-   * How long the client has waited for the write that it asks now, where that is worth telling.
+   * How long the client has waited for its current write, if that is long enough to report.
    *
    * @generated from field: uint32 waits_ms = 7;
    */
@@ -304,7 +304,7 @@ export type FaultRequest = Message<"synod.FaultRequest"> & {
   servers: number[];
 
   /**
-   * When the caller asked, by the wall clock; 0: no matter when. A server that stood still hands on what it was asked long ago, and that is refused.
+   * When the caller sent this, by the wall clock; 0: not checked. An old request is refused, since a paused server forwards it late.
    *
    * @generated from field: uint64 asked_ms = 3;
    */

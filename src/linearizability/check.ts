@@ -20,7 +20,7 @@ export type CheckResult =
 export type CheckOptions = {
   /** Per key; each default is that of `DEFAULT_LIMITS`. */
   readonly limits?: Partial<SearchLimits>;
-  /** Told after each key that was not bad, with the number of operations checked so far. */
+  /** Called after each key without a violation, with the number of operations checked so far. */
   readonly onProgress?: (operationsChecked: number) => void;
 };
 

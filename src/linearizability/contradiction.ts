@@ -1,14 +1,13 @@
 /**
- * The smallest contradiction it can find in one key's bad history: a few operations that no order explains, whatever the others did. Only
- * steps that keep the proof are taken: an operation is forgotten, in part or whole, only where every history that is linearizable with it
- * is linearizable without it too. The remainder therefore proves the whole history wrong.
+ * Shrinks one key's bad history to a few operations that no order explains. An operation is dropped or weakened only if that cannot make a
+ * linearizable history bad. The remainder therefore proves the whole history wrong.
  */
 
 import { countUpTo } from "./lost-read.js";
 import type { Operation } from "./operation.js";
 import { DEFAULT_LIMITS, type SearchLimits, searchKey } from "./search.js";
 
-/** Steps, and operations looked at, over all searches of one shrinking; when they are spent the best so far stands. Some seconds. */
+/** The budget of one shrinking, in steps and operations visited: some seconds. When it is spent, the best result so far is used. */
 const WORK_MAX = 20_000_000;
 
 /** `history`: the operations of one key, not linearizable. Returns some of them, in order of start, that are not linearizable either. */
@@ -23,8 +22,8 @@ export function findContradiction(
 }
 
 /**
- * The history as it stood at `at`: what had not started is not there, and what was not answered yet is unanswered. Of a linearizable
- * history every such prefix is linearizable. Operations that change stand for their originals in `originals`.
+ * The history at time `at`: later operations are left out, and running ones are unanswered. Every such prefix of a linearizable history is
+ * linearizable. `originals` maps each changed operation to its original.
  */
 export function cutAt(history: readonly Operation[], at: number, originals?: Map<Operation, Operation>): Operation[] {
   const cut: Operation[] = [];
@@ -44,12 +43,13 @@ export function cutAt(history: readonly Operation[], at: number, originals?: Map
 }
 
 /**
- * `history`, in order of start, with those of `history[from, end)` forgotten as far as can be. A read can always go, and so can what
- * a write was told of the value that it met. The write itself can go where nothing that is left can see it: everything that looks
- * for its value, or that wants another value gone, ended before it started, or started only after a certain write that itself
- * started after this one had ended. For then, in any order, up to the next write nobody reads what it wrote, and nobody minds the
- * value before it. The last write of a value that somebody looks for stays all the same: a value from nowhere would be bad too,
- * and would not show what is wrong.
+ * Returns `history`, in order of start, with the operations of `history[from, end)` dropped or weakened where that is sound.
+ *
+ * A read can always be dropped, and so can a write's report of the previous value. The write itself can be dropped if no remaining
+ * operation can see it. That holds if each operation that needs its value, or needs another value gone, either ended before it started, or
+ * started after a certain write that followed it entirely. In any order, nothing then depends on the value until the next write.
+ *
+ * The last write of a needed value always stays. A value from nowhere is a violation too, but would hide the real one.
  */
 export function forget(
   history: readonly Operation[],
@@ -63,7 +63,7 @@ export function forget(
     if (isInRun && isRead(operation)) {
       continue;
     }
-    const kept = isInRun ? blindly(operation) : operation;
+    const kept = isInRun ? withoutResult(operation) : operation;
     if (isInRun) {
       forgotten.add(kept);
     }
@@ -78,10 +78,10 @@ export function forget(
 }
 
 /**
- * The write without what it was told: a delete that found something is a delete, a cas that swapped a put, and one that may have
- * swapped a put that may have happened.
+ * The write without its result: a delete forgets whether it found a value, and a cas that swapped becomes a put. A cas that may have
+ * swapped becomes a put that may have happened.
  */
-function blindly(operation: Operation): Operation {
+function withoutResult(operation: Operation): Operation {
   const { input, output, outcome } = operation;
   if (input.op === "delete" && outcome === "ok" && output?.deleted !== undefined) {
     return { ...operation, output: { revision: null } };
@@ -152,7 +152,7 @@ class Visibility {
     return lookers.some((looker) => mayMeet(looker) || this.isLastSource(write, looker)) || this.opponents.some(mayMeet);
   }
 
-  /** Whether `looker` would look for a value that nobody wrote before, were it not for `write`. */
+  /** Whether `write` is the only earlier source of the value that `looker` needs. */
   private isLastSource(write: Operation, looker: Operation): boolean {
     const value = writtenBy(write);
     const sources = value === null ? [] : (this.writers.get(value) ?? []);
@@ -227,7 +227,7 @@ class Shrinking {
     return this.isBad(shortest) ? shortest : history;
   }
 
-  /** Forgets ever smaller runs of operations while what is left stays bad. */
+  /** Drops ever smaller runs of operations as long as the rest stays bad. */
   byForgetting(history: readonly Operation[]): readonly Operation[] {
     let left = history;
     for (let size = Math.ceil(left.length / 2); size >= 1; ) {
@@ -250,7 +250,7 @@ class Shrinking {
       const isLess = gone > 0 || fewer.some((operation, i) => operation !== left[i]);
       if (isLess && this.isBad(fewer)) {
         left = fewer;
-        from += Math.max(0, size - gone); // what stayed of the run stands at `from` now
+        from += Math.max(0, size - gone); // the rest of the run is now at `from`
       } else {
         from += size;
       }

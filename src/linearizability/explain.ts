@@ -5,7 +5,7 @@ import type { Operation } from "./operation.js";
 import { DEFAULT_LIMITS, searchKey } from "./search.js";
 import { askedText, secondsText, valueText } from "./words.js";
 
-/** With more operations than this beside the accused one, a sentence would not be read. */
+/** The most operations that a sentence names besides the accused one. More would be unreadable. */
 const NAMED_MAX = 4;
 
 /** A sentence can do without nanoseconds. */
@@ -34,7 +34,7 @@ export function explain(contradiction: readonly Operation[], everything: readonl
   return `${accusation(accused)}, although ${list(reasons)}${conclusion(met, accused, { others, history })}`;
 }
 
-/** The operation with whose answer the contradiction is complete. */
+/** The operation whose answer completes the contradiction. */
 function findAccused(contradiction: readonly Operation[]): Operation | undefined {
   const answered = contradiction.filter(({ outcome, end }) => outcome === "ok" && end !== null);
   answered.sort((a, b) => (a.end ?? 0) - (b.end ?? 0));
@@ -43,7 +43,7 @@ function findAccused(contradiction: readonly Operation[]): Operation | undefined
   );
 }
 
-/** The value that the operation says it met; undefined where it says none. */
+/** The value that the operation reports having found; undefined if it reports none. */
 function valueMet({ input, output }: Operation): string | null | undefined {
   switch (input.op) {
     case "get":

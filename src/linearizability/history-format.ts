@@ -10,7 +10,7 @@ export const OPERATIONS_MAX = 2_000_000;
 export const LINE_CHARS_MAX = 1 << 20;
 
 const NANOS_PER_MICRO = 1000;
-/** Times from here on are counted from the first operation's start: a fraction of a microsecond would not fit beside them. */
+/** Times above this are counted from the first operation's start, since a number could not hold their fractions of a microsecond. */
 const ORIGIN_FROM_NS = 2 ** 51;
 const BIG_TIMES = /"(start_ns|end_ns)"(\s*:\s*)(-?\d{16,})(?=\s*[,}])/g;
 const INTEGER = /^-?\d+$/;
@@ -35,7 +35,7 @@ export type History = { readonly operations: readonly Operation[]; readonly orig
 /** The operation as a line, without its end. Times are rounded to nanoseconds. */
 export function formatOperation(operation: Operation): string {
   const { client, server, key, input, start, end, outcome, output } = operation;
-  // A read that says nothing of its value is no better than one that was not answered.
+  // A read without a value counts as unanswered.
   const isTold = outcome === "ok" && (input.op !== "get" || output?.value !== undefined);
   return JSON.stringify({
     client,
@@ -266,8 +266,8 @@ class Fields {
 function parseObject(line: number, text: string): Readonly<Record<string, unknown>> {
   let parsed: unknown;
   try {
-    // JSON's numbers lose digits above 2^53; as strings they keep them. Inside a string a quote stands behind a backslash, so
-    // no value is taken for a field.
+    // JSON numbers lose digits above 2^53, so they are quoted first. Quotes inside strings are escaped, so no value is mistaken for a
+    // field.
     parsed = JSON.parse(text.replace(BIG_TIMES, '"$1"$2"$3"'));
   } catch (error) {
     throw new HistoryError(

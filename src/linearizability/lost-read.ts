@@ -11,9 +11,9 @@ const ALWAYS = Number.NEGATIVE_INFINITY;
 type Sources = { readonly starts: number[]; readonly latestEnds: number[] };
 
 /**
- * Whether an answered operation met a value of which every write started after it ended, or had ended before another, certain write
- * that began after it and ended before the read started. Of the writes that started in time only the one that ended last needs a
- * look: what hides that one hides the others.
+ * Whether an answered operation read a value that no write can have supplied. A write is ruled out if it started after the read ended, or
+ * if a certain write lies wholly between the two. Of the writes that started in time, only the last to end is checked: a write that hides
+ * it hides the others too.
  */
 export function hasLostRead(register: Register): boolean {
   const sources = sourcesOf(register);
@@ -24,7 +24,7 @@ export function hasLostRead(register: Register): boolean {
     }
     const from = sources[need];
     const inTime = from === undefined ? 0 : countUpTo(from.starts, register.ends[i] as number);
-    // A read may itself write; what it writes is another value, so it is not its own source.
+    // A read may also write, but a different value, so it is not its own source.
     return inTime === 0 || certain.hasWithin(from?.latestEnds[inTime - 1] as number, register.starts[i] as number);
   });
 }

@@ -18,8 +18,8 @@ export function mixWord(word: number): number {
 }
 
 /**
- * A set of numbers below `size` with a hash that is kept up to date, written out short: a search adds numbers roughly in order,
- * so whole words of ones at the front, and of zeros at the end, are left out.
+ * A set of numbers below `size` with an incremental hash. A search adds numbers roughly in order, so the stored form omits leading words of
+ * ones and trailing words of zeros.
  */
 export class HashedSet {
   private readonly words: Uint32Array;
@@ -44,7 +44,7 @@ export class HashedSet {
     this.hash ^= mixWord(member);
   }
 
-  /** Appends its bits, from the word `from` on; the words before that are the caller's to tell. */
+  /** Appends the bits from the word `from` on. The caller accounts for the earlier words. */
   appendTo(state: number[], from: number): void {
     while (this.wordsEnd > 0 && this.words[this.wordsEnd - 1] === 0) {
       this.wordsEnd--;
@@ -56,8 +56,8 @@ export class HashedSet {
 }
 
 /**
- * Dead states, in an arena with an open hash table over it. A state is a sequence of words, of which the last ones are a set of
- * things used up: where a state is dead, so is every one that is the same but for more used up, and `has` knows it.
+ * Dead states, in an arena with an open hash table over it. A state is a sequence of words; the last ones are a set of used items. `has`
+ * also reports a state as dead if it differs from a dead one only by using more items.
  */
 export class Memo {
   private readonly wordsMax: number;

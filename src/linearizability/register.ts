@@ -1,13 +1,13 @@
 /**
- * One key's history in the form that the search wants: values as small integers, what each operation needs and writes, and
- * the unanswered writes gathered by what they would do. It must leave out only what provably changes no verdict.
+ * Prepares one key's history for the search. Values become small integers, each operation gets the value it needs and the one it writes,
+ * and unanswered writes are grouped by their effect. It must never leave out anything that could change a verdict.
  */
 import { assert, unreachable } from "../base/assert.js";
 import type { Operation } from "./operation.js";
 
 /** The value of a key that is not there; every register begins with it. */
 export const ABSENT = 0;
-/** Where an operation needs, avoids or writes nothing in particular. */
+/** Marks that an operation needs, avoids or writes no particular value. */
 export const NONE = -1;
 
 /**
@@ -26,7 +26,7 @@ export type RegisterAccess = { readonly need: number; readonly avoid: number; re
 /** Writes without an answer that do the same: `starts` ascends, microseconds; their indices among all such writes begin at `from`. */
 export type UnknownKind = { readonly need: number; readonly write: number; readonly starts: readonly number[]; readonly from: number };
 
-/** One key's history. The arrays run beside each other, one entry an answered operation, in order of their start. */
+/** One key's history as parallel arrays, with one entry for each answered operation, in order of start. */
 export type Register = {
   readonly operations: readonly Operation[];
   readonly starts: Float64Array;

@@ -24,9 +24,9 @@ import type { Operation } from "./operation.js";
 import { ABSENT, NONE, prepareRegister, type Register, type RegisterAccess, type UnknownKind } from "./register.js";
 import { rankByUrgency } from "./urgency.js";
 
-/** Bounds of one search; reaching one is a verdict of its own. */
+/** The limits of one search. A search that reaches one ends undecided. */
 export type SearchLimits = {
-  /** Operations put at the end of an order that is being built, over the whole search; `LOOKS_PER_STEP` dead states looked at count as one. */
+  /** The most times that the search appends an operation to its order. `LOOKS_PER_STEP` comparisons with dead states count as one step. */
   readonly stepsMax: number;
   /** Words of four bytes for dead states. */
   readonly memoWordsMax: number;
@@ -35,7 +35,7 @@ export type SearchLimits = {
 /** Some ten seconds, and 256 MB. */
 export const DEFAULT_LIMITS: SearchLimits = { stepsMax: 20_000_000, memoWordsMax: 0x400_0000 };
 
-/** A look at a dead state costs this much less than a step. */
+/** This many comparisons with dead states cost as much as one step. */
 const LOOKS_PER_STEP = 16;
 
 /** `steps` and `memory` name the limit that ended the search. */
@@ -136,9 +136,9 @@ class Search {
   }
 
   /**
-   * The state into `state`; returns the hash of its exact words. Those are the value and what is ordered: all before the first entry, which
-   * in a list that is not empty is the call of the lowest operation not ordered, and some from its word on. The unanswered writes follow: a
-   * state that is dead with fewer of them used is also dead with more.
+   * Writes the state into `state`, and returns the hash of its exact words: the value and the set of ordered operations. All operations
+   * below the list's first entry are ordered, so the set is written from that entry's word on. The used unanswered writes follow; they are
+   * not exact, since a state that is dead stays dead with more of them used.
    */
   private writeState(): number {
     const from = this.events.first >>> 5;
@@ -172,7 +172,7 @@ class Search {
     return NO_MOVE;
   }
 
-  /** Of the answered writes that fit now and come after the one at `cursor` in rank, the first. */
+  /** The next answered write by rank, after `cursor`, that fits the current value. */
   private answeredAfter(cursor: number): number {
     const rank = cursor === BEFORE_FIRST ? -1 : (this.ranks[cursor] as number);
     let best = NO_MOVE;
@@ -187,7 +187,7 @@ class Search {
     return best;
   }
 
-  /** Whether the answered operation fits the value now. Reads that do were taken already; those that do not never do here. */
+  /** Whether the answered operation fits the current value. A read never does here, because fitting reads were already taken. */
   private canCome(operation: number): boolean {
     const { need, avoid, write, isMaybe } = this.register.accesses[operation] as RegisterAccess;
     return write !== NONE && avoid !== this.value && (need === NONE || need === this.value || isMaybe);
@@ -243,7 +243,7 @@ class Search {
     return this.moves.pop() as number;
   }
 
-  /** Orders every read that may come now and fits. A read taken may let later ones in, and they stand later in the list. */
+  /** Orders every read that may come now and fits. Taking one can enable others, but those are later in the list. */
   private takeReads(): void {
     let entry = this.events.first;
     while (entry < this.count) {

@@ -1,4 +1,4 @@
-/** From times to places on a page, with long quiet times drawn short: an acknowledged write and the read that lost it may be minutes apart. */
+/** Maps times to positions on a page. Long quiet periods are shortened, since a write and the read that missed it may be minutes apart. */
 
 /** A gap longer than this many ordinary ones is shortened to it. */
 const GAP_RATIO_MAX = 6;

@@ -1,7 +1,6 @@
 /**
- * A contradiction as a picture: clients as rows, operations as bars along an axis of time, the contradiction in colour among what
- * else happened to the key then. One SVG file that stands alone, light or dark as its reader is; it loads nothing, and all text from
- * the history is escaped.
+ * Draws a contradiction: clients are rows, operations are bars on a time axis, and the contradicting ones are coloured. The result is one
+ * SVG file that follows the reader's light or dark theme. It must never load anything or include unescaped text from the history.
  */
 import type { Operation } from "./operation.js";
 import { makeTimeScale, type TimeScale } from "./time-scale.js";
@@ -97,7 +96,7 @@ function legend(): string {
     .join("\n");
 }
 
-/** The contradiction, then what touches its time on the same key, nearest first. */
+/** Picks the contradiction, then the key's other operations of that period, nearest first. */
 function chooseDrawn(contradiction: readonly Operation[], history: readonly Operation[]): readonly Operation[] {
   const chosen = new Set(contradiction.slice(0, BARS_MAX));
   const distance = (operation: Operation): number => Math.min(...contradiction.map((accused) => gapBetween(accused, operation)));
@@ -168,7 +167,7 @@ function rows(clients: readonly Client[], lanes: number): string[] {
 function axis(scale: TimeScale, at: number): string[] {
   const parts = [`<line class="axis" x1="${LEFT}" x2="${WIDTH - RIGHT}" y1="${at}" y2="${at}"/>`];
   const [first = 0] = scale.moments;
-  // As many decimals as tell a hundredth of the page apart.
+  // Enough decimals to resolve a hundredth of the page.
   const digits = Math.min(9, Math.max(3, Math.ceil(8 - Math.log10(Math.max(1e-3, (scale.moments.at(-1) ?? first) - first)))));
   let lastX = Number.NEGATIVE_INFINITY;
   for (const moment of scale.moments) {
@@ -224,7 +223,7 @@ function wrap(text: string, chars: number): string[] {
 const ESCAPES: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&apos;" };
 const LONE_SURROGATE = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/g;
 
-/** Text as XML allows it: its marks escaped; what XML 1.0 forbids, U+FFFD instead. */
+/** Escapes text for XML. Characters that XML 1.0 forbids become U+FFFD. */
 function escapeText(text: string): string {
   const marked = text.replace(/[&<>"']/g, (mark) => ESCAPES[mark] ?? mark).replace(LONE_SURROGATE, "\ufffd");
   return [...marked].map((char) => (isForbidden(char.codePointAt(0) ?? 0) ? "\ufffd" : char)).join("");

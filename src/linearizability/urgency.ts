@@ -1,13 +1,12 @@
 /**
- * In which order a search tries the writes that could come next. No order changes a verdict; a good one finds a way through a crowd
- * of concurrent writes at once, where that of their start can try for hours.
+ * The order in which a search tries the possible next writes. It never changes a verdict, only the speed: with many concurrent writes,
+ * trying them in order of start can take hours.
  */
 import { NONE, type Register, UNSEEN } from "./register.js";
 
 /**
- * The rank of each answered operation. First the writes that nobody ever sees: the next write covers them, so they are best out of
- * the way. Then by the time by which the write must have come: its own end, or that of the first read of it if no other write can
- * serve that read.
+ * Ranks the answered operations. Writes that are never read come first, since the next write covers them. The others follow by deadline:
+ * their own end, or the end of the first read that no other write can serve.
  */
 export function rankByUrgency({ accesses, ends, unknownKinds, valueCount }: Register): Int32Array {
   const writers = new Int32Array(valueCount);
@@ -38,5 +37,5 @@ export function rankByUrgency({ accesses, ends, unknownKinds, valueCount }: Regi
   return ranks;
 }
 
-/** Infinities are equal to themselves, which a difference would not say. */
+/** Compares without subtracting, because the difference of two infinities is NaN. */
 const byUrgency = (a: number, b: number): number => (a === b ? 0 : a < b ? -1 : 1);

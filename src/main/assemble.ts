@@ -158,11 +158,12 @@ function portsOf({ config, doors, log, overseer }: Parts, server: Server, networ
     config,
     random: new NodeRandom(),
     memoryBytes: () => process.memoryUsage.rss(),
-    call: callsUnder(doors),
+    call: peerCaller(doors),
     trial: overseer?.call ?? null,
   };
   const peers = { exchange: network.onExchange, messageBytesMax: PEER_MESSAGE_BYTES_MAX };
-  const tell = (port: string) => (pressure: Pressure) => log.log("warn", "connections", pressureText(port, pressure), { ...pressure });
+  const warnOfPressure = (port: string) => (pressure: Pressure) =>
+    log.log("warn", "connections", pressureText(port, pressure), { ...pressure });
   const forClients = clientServices(services);
   const metrics = metricsPage(() => ({
     status: server.status(),
@@ -173,21 +174,26 @@ function portsOf({ config, doors, log, overseer }: Parts, server: Server, networ
   }));
   const pages = new Map([["/metrics", metrics]]);
   const gateway = new Gateway({ services: forClients, server, config, webFolder: WEB_FOLDER, pages, secrets: () => doors.secrets });
-  const client = new GrpcServer({ ...forClients, onOtherProtocol: gateway.take, tls: () => doors.client, onPressure: tell("my_addr") });
+  const client = new GrpcServer({
+    ...forClients,
+    onOtherProtocol: gateway.take,
+    tls: () => doors.client,
+    onPressure: warnOfPressure("my_addr"),
+  });
   return {
     gateway,
     client,
-    // Strangers that fill this port never take the place of a server that proved who it is.
+    // Unauthenticated connections never displace an authenticated server from this port.
     paxos: new GrpcServer({
       ...paxosServices(services, peers),
       tls: () => doors.paxos,
-      onPressure: tell("my_paxos"),
+      onPressure: warnOfPressure("my_paxos"),
       isPeer: ({ proof }) => proof !== null,
     }),
   };
 }
 
-/** What a port did at its bounds, for operators. */
+/** The log message for a port that reached its limits. */
 function pressureText(port: string, { idleEnded, refused, heaviestEnded }: Pressure): string {
   const parts = [
     idleEnded > 0 ? `${idleEnded} idle connections were ended to make room for new ones` : "",
@@ -203,7 +209,7 @@ async function recoverStore({ config, disk, log }: Parts): Promise<KvStore> {
   const { snapshot } = storage.durable;
   try {
     checkOwner(disk, config);
-    introduce(config, storage, log);
+    logStart(config, storage, log);
     return snapshot === null ? Store.empty() : await loadStore(storage.snapshots, snapshot, Store.restore());
   } catch (error) {
     await storage.close();
@@ -212,10 +218,10 @@ async function recoverStore({ config, disk, log }: Parts): Promise<KvStore> {
 }
 
 /** Logs the state that the server starts with, and any warnings. */
-function introduce(config: ServerConfig, storage: Storage, log: Logger): void {
+function logStart(config: ServerConfig, storage: Storage, log: Logger): void {
   const { durable, isNew } = storage;
   if (isNew) {
-    // Only the log says so: a server that joins the founding is well, and one that lost its disk is told so by the others (`blocked`).
+    // This is only logged: it is normal in a new cluster, and a server that lost its disk learns that from the others (`blocked`).
     log.log("warn", "empty-data-directory", `This server starts with an empty data directory: ${config.dataDir}.`);
   }
   for (const text of config.warnings) {
@@ -237,8 +243,8 @@ function introduce(config: ServerConfig, storage: Storage, log: Logger): void {
   });
 }
 
-/** Makes one unary call over a connection of its own: for what people ask by hand, never for the hot path. */
-function callsUnder(doors: Doors): ServicesOptions["call"] {
+/** Makes each unary call over a new connection. This is for operators' requests, never for the hot path. */
+function peerCaller(doors: Doors): ServicesOptions["call"] {
   return async (peer, path, message, metadata) => {
     const nothing = (): void => {};
     const options = { ...splitAddress(peer), security: doors.security };

@@ -1,6 +1,6 @@
 /**
- * The certificate of a port, its private key, and the authorities for those who connect to it. They are read at the start, and again when
- * they change. What cannot work is refused here, with the name of the setting: later only a handshake would fail.
+ * Reads a port's certificate, its private key, and the authorities of its callers, at the start and after each change. An unusable file is
+ * refused here with the name of its setting, because a failed handshake would explain nothing.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { StorageFailure } from "../storage/storage-failure.js";
 
 export type Certificates = {
   readonly own: KeyPair;
-  /** The last moment of `own`, as certificates say it. */
+  /** The expiry date of `own`, as the certificate states it. */
   readonly validTo: string;
   readonly ca: string | undefined;
   /** The SHA-256 fingerprints of the certificates in `ca`. */
@@ -24,8 +24,8 @@ export const CLIENT_SETTINGS: Names = { cert: "cert", key: "key", ca: "client_ca
 export const PEER_SETTINGS: Names = { cert: "peer_cert", key: "peer_key", ca: "peer_ca" };
 
 const DAY_MS = 24 * 3_600_000;
-/** So long before its end a certificate is told of. */
-const DAYS_TOLD = 30;
+/** The log warns this many days before a certificate expires. */
+const WARNING_DAYS = 30;
 
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
@@ -48,20 +48,20 @@ export function readCertificates(files: CertificateFiles, names: Names): Certifi
   }
   const authorities = ca?.certificates().map(({ fingerprint256 }) => fingerprint256) ?? [];
   const own = { cert: cert.text, key: key.text };
-  // What OpenSSL refuses besides, such as a key that is too short.
+  // OpenSSL has further checks, such as the length of the key.
   cert.attempt(() => createSecureContext({ ...own, ca: ca?.text }), "Make a new certificate.");
   return { own, validTo, ca: ca?.text, authorities };
 }
 
-/** What the log says of a certificate that will expire soon; null of others. `setting` names its file, `now` is in milliseconds. */
+/** The warning for a certificate that expires soon, or null. `setting` names its file, and `now` is in milliseconds. */
 export function expiryText(setting: string, { validTo }: Pick<Certificates, "validTo">, now: number): string | null {
   const days = Math.floor((Date.parse(validTo) - now) / DAY_MS);
-  return days < 0 || days >= DAYS_TOLD
+  return days < 0 || days >= WARNING_DAYS
     ? null
     : `The certificate in ${setting} expires on ${validTo}, in ${days} days. Put a new one there: the server takes it without a restart.`;
 }
 
-/** The text of one file, and how to say that it will not do. */
+/** The text of one file, with errors that name the file and its setting. */
 class PemFile {
   readonly path: string;
   readonly text: string;
@@ -76,7 +76,7 @@ class PemFile {
     );
   }
 
-  /** At least one. */
+  /** Throws unless the file has at least one. */
   certificates(): readonly X509Certificate[] {
     const remedy = "Give certificates in PEM form.";
     const texts = this.text.match(PEM);

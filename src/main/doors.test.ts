@@ -1,6 +1,6 @@
 /**
- * The doors of both ports with certificates on a real disk: what cannot work is refused with the setting and the remedy; a change is taken while
- * connections are open, and ends those that rest on an authority that is gone; a wrong file changes nothing.
+ * Tests the TLS of both ports with certificates on a real disk. An unusable file is refused with its setting and a remedy. A changed file
+ * takes effect at once and ends the connections of a removed authority; a broken change is ignored.
  */
 import assert from "node:assert/strict";
 import { appendFileSync, copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -74,7 +74,7 @@ test("files that cannot work are refused with their setting and the remedy", (co
 
 type Running = { readonly doors: Doors; readonly port: number; readonly log: string[] };
 
-/** Doors whose two ports answer nothing but the end of TLS; `port` is that of my_addr. */
+/** Starts two ports that only complete the TLS handshake; `port` is that of my_addr. */
 async function guard(context: TestContext, { paths }: Files): Promise<Running> {
   const log: string[] = [];
   const logger: Logger = { log: (level, _code, text) => void log.push(`${level}: ${text}`) };
@@ -144,7 +144,7 @@ test("new files hold for new connections; a wrong one changes nothing; an author
   assert.equal(await nameOf(port), "other");
   assert.deepEqual([await answers(certified), await answers(operator)], [true, true]);
 
-  files.put("other", "other-ca"); // the doors see that by themselves
+  files.put("other", "other-ca"); // the change is noticed without a reload
   await certified.ended;
   assert.equal(await answers(operator), true);
 });

@@ -1,7 +1,7 @@
 /**
- * How the two ports of a server and its calls to others are protected: by the secret of the cluster, and by certificates where there are some.
- * Follows their files while the server runs: connections that rest on what is gone are ended. Which calls a proof opens is decided in
- * api/access.ts.
+ * The TLS of a server's two ports and of its calls to others, based on the cluster's secret or on certificates. It reloads their files when
+ * they change, and ends connections whose secret or authority was removed. It must never decide which calls a caller may make:
+ * api/access.ts does.
  */
 import { isLoopback, isWildcard } from "../base/address.js";
 import { hintOf, parseSecrets, type Secret } from "../grpc/secret.js";
@@ -16,9 +16,9 @@ import { type Certificates, CLIENT_SETTINGS, expiryText, PEER_SETTINGS, readCert
 import { type Following, type FollowOptions, follow } from "./follow.js";
 import { openSecretFile, readSecretFile } from "./secret-file.js";
 
-/** A caller that begins TLS must have finished its handshake after this. */
+/** The time limit of a TLS handshake. */
 const HANDSHAKE_MS_MAX = 10_000;
-/** How often it is looked whether a certificate expires. */
+/** The interval between checks for expiring certificates. */
 const EXPIRY_EVERY_MS = 24 * 3_600_000;
 
 export type DoorsOptions = {
@@ -32,9 +32,9 @@ export type Ports = { readonly client: GrpcServer; readonly paxos: GrpcServer };
 
 /** The connections of this server to others. */
 export type Peers = {
-  /** A caller could not prove to be one of our servers. */
+  /** Reports a caller that failed to authenticate as one of our servers. */
   turnedAway(caller: string, reason: string): void;
-  /** A secret or an authority is gone. Connections that rest on it must not go on: a thief of it could stand in for a server, and listen. */
+  /** Reconnects after a secret or an authority was removed. An attacker who stole it could be posing as a server on an old connection. */
   renew(): void;
 };
 
@@ -60,7 +60,7 @@ export class Doors {
     this.made = this.make();
   }
 
-  /** Those that servers and operators prove themselves by now. */
+  /** The secrets that servers and operators can currently authenticate with. */
   get secrets(): readonly Secret[] {
     return this.known;
   }
@@ -81,7 +81,7 @@ export class Doors {
     return paxos === null ? { kind: "secret", secrets: this.known } : { kind: "certificate", ca: paxos.ca, own: paxos.own };
   }
 
-  /** Follows the files from now on. */
+  /** Starts to watch the files for changes. */
   guard(ports: Ports, peers: Peers): void {
     this.peers = peers;
     const { clientCertificate, peerCertificate } = this.options.config;
@@ -90,17 +90,17 @@ export class Doors {
       ...this.followCertificate("client", clientCertificate, ports),
       ...this.followCertificate("paxos", peerCertificate, ports),
     ];
-    this.tellExpiry();
+    this.warnOfExpiry();
     this.expiry = setInterval(() => {
-      this.reload(); // says so where one has expired
-      this.tellExpiry();
+      this.reload(); // logs an error if a certificate has expired
+      this.warnOfExpiry();
     }, EXPIRY_EVERY_MS).unref();
   }
 
   /** Reads all files again now. */
   reload(): void {
-    for (const { look } of this.following) {
-      look();
+    for (const { reload } of this.following) {
+      reload();
     }
   }
 
@@ -111,7 +111,7 @@ export class Doors {
     }
   }
 
-  private tellExpiry(): void {
+  private warnOfExpiry(): void {
     for (const [port, { cert }] of [
       ["client", CLIENT_SETTINGS],
       ["paxos", PEER_SETTINGS],
@@ -170,10 +170,10 @@ export class Doors {
     return [this.follow("certificate", { paths, read: () => readCertificates(files, names), first, onChange })];
   }
 
-  private follow<T>(what: "secret" | "certificate", options: Omit<FollowOptions<T>, "onWrong">): Following {
-    const onWrong = ({ message }: StorageFailure): void =>
+  private follow<T>(what: "secret" | "certificate", options: Omit<FollowOptions<T>, "onUnusable">): Following {
+    const onUnusable = ({ message }: StorageFailure): void =>
       this.options.log.log("error", what, `${message} The ${what} that was read before is used.`);
-    return follow({ ...options, onWrong });
+    return follow({ ...options, onUnusable });
   }
 
   private make(): { readonly client: TlsDoor; readonly paxos: TlsDoor } {
@@ -186,7 +186,7 @@ export class Doors {
         secrets: this.known,
         certificate: client?.own,
         callerCa: client?.ca,
-        // Clients are told themselves, and there may be many.
+        // Only at debug level: the client gets the error itself, and there may be many clients.
         onRefused: (caller, reason) => log.log("debug", "client-refused", `A client was turned away: ${reason}.`, { caller }),
       }),
       paxos: new TlsDoor({
@@ -200,7 +200,7 @@ export class Doors {
   }
 }
 
-/** What other machines may do at my_addr without a proof, for the log; null where they reach nothing, or need one. */
+/** The warning for a my_addr that other machines can use without authentication; null if they cannot. */
 export function exposureOf(
   config: Pick<ServerConfig, "clientListen" | "clientAddress" | "clientCertificate" | "plainText">,
 ): string | null {

@@ -1,31 +1,33 @@
-/** Follows files that a running server reads again when they change: its secret and its certificates. Must never drop what works for what does not. */
+/**
+ * Watches the files of a secret or certificate, and reads them again after a change. It must never replace a good value with a broken one.
+ */
 import { unwatchFile, watchFile } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { StorageFailure } from "../storage/storage-failure.js";
 
-/** How often a change is looked for. */
-const LOOK_MS = 1000;
+/** The interval between checks for a change. */
+const POLL_MS = 1000;
 
 export type FollowOptions<T> = {
   readonly paths: readonly string[];
   /** Throws StorageFailure. */
   readonly read: () => T;
-  /** What was read before. */
+  /** The value that was read at the start. */
   readonly first: T;
   readonly onChange: (value: T) => void;
   /** The files have changed, and cannot be used as they are now. */
-  readonly onWrong: (failure: StorageFailure) => void;
+  readonly onUnusable: (failure: StorageFailure) => void;
 };
 
 export type Following = {
-  /** Looks now, as it does by itself when a file has changed. */
-  readonly look: () => void;
+  /** Reads the files now, without waiting for a change to be noticed. */
+  readonly reload: () => void;
   readonly stop: () => void;
 };
 
-export function follow<T>({ paths, read, first, onChange, onWrong }: FollowOptions<T>): Following {
+export function follow<T>({ paths, read, first, onChange, onUnusable }: FollowOptions<T>): Following {
   let last = first;
-  const look = (): void => {
+  const reload = (): void => {
     try {
       const now = read();
       if (!isDeepStrictEqual(now, last)) {
@@ -36,17 +38,17 @@ export function follow<T>({ paths, read, first, onChange, onWrong }: FollowOptio
       if (!(error instanceof StorageFailure)) {
         throw error;
       }
-      onWrong(error);
+      onUnusable(error);
     }
   };
   for (const path of paths) {
-    watchFile(path, { interval: LOOK_MS, persistent: false }, look);
+    watchFile(path, { interval: POLL_MS, persistent: false }, reload);
   }
   return {
-    look,
+    reload,
     stop: () => {
       for (const path of paths) {
-        unwatchFile(path, look);
+        unwatchFile(path, reload);
       }
     },
   };

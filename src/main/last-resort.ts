@@ -1,4 +1,6 @@
-/** The tools of last resort put together with this machine's files and randomness, for the command line; they run beside no server. */
+/**
+ * Connects backup, restore and forced recovery to this machine's files and randomness, for the command line. It must never start a server.
+ */
 import { NodeClock } from "../adapters/node-clock.js";
 import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { NodeRandom } from "../adapters/node-random.js";
@@ -15,7 +17,7 @@ function tools(): Tools {
   return { fileSystem: new NodeFileSystem(), clock: new NodeClock(), random: new NodeRandom() };
 }
 
-/** A recovery that has been looked into, and what to tell a person before it is carried out. */
+/** A planned recovery, with the report that the operator sees before confirming it. */
 export type PreparedRecovery = Pick<Recovery, "carryOut" | "release"> & {
   readonly report: readonly string[];
   readonly replica: number;
@@ -35,15 +37,15 @@ export async function prepare(from: readonly string[], to: string, address: stri
   };
 }
 
-/** What a backup holds, for people. */
+/** A summary of a backup, for the operator. */
 export type BackupFacts = {
   readonly slot: number;
   readonly revision: number;
   readonly keys: number;
-  /** Of keys, values and history. */
+  /** The size of keys, values and history. */
   readonly dataBytes: number;
   readonly sessions: number;
-  /** In the file, without its table. */
+  /** The size of the file, without its table. */
   readonly bytes: number;
   readonly stateHash: string;
   /** Paxos addresses of the members at that time. */
@@ -85,7 +87,7 @@ async function* understood(parts: AsyncIterable<BackupPart>): AsyncIterable<Back
   }
 }
 
-/** Reads a backup whole. Rejects with a StorageFailure. */
+/** Reads and verifies a whole backup. Rejects with a StorageFailure. */
 export async function inspectBackup(path: string): Promise<BackupFacts> {
   return factsOf(await readBackup(tools().fileSystem, path));
 }

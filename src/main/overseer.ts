@@ -1,7 +1,6 @@
 /**
- * The line from a server to the `synod up` that started it: a channel between parent and child, which no other process can reach.
- * It brings the faults that people try out, and carries their calls. A server that was started in another way has none, so nobody can
- * ask it for a fault. When `synod up` is gone, so are the faults.
+ * A server's private IPC channel to the `synod up` that started it. It receives the faults that users try out, and forwards their calls. A
+ * server that was started in another way has no channel, so it can never be given a fault. All faults end when `synod up` does.
  */
 import { CutNetwork } from "../adapters/cut-network.js";
 import { SlowDisk } from "../adapters/slow-disk.js";
@@ -11,17 +10,17 @@ import { GRPC_STATUS } from "../grpc/status.js";
 import type { FileSystem } from "../ports/file.js";
 import type { PeerNetwork } from "../ports/peer-network.js";
 
-/** Set by `synod up` for its servers: only they wait for its word. */
+/** Set by `synod up` for its servers, which then wait for its first message. */
 export const UP_VARIABLE = "SYNOD_UP";
 
-/** What a server does to itself. `cutFrom`: Paxos addresses of the servers that it neither talks to nor hears. */
+/** The faults that a server applies to itself. `cutFrom`: the Paxos addresses of the servers that it is cut off from. */
 export type Faults = { readonly cutFrom: readonly string[]; readonly diskDelayMs: number };
 
-/** What `synod up` says to a server. The faults come first, before the server does anything. */
+/** A message from `synod up` to a server. The first one has the faults, and arrives before the server does anything. */
 export type ToServer =
   | { readonly kind: "faults"; readonly faults: Faults }
   | { readonly kind: "answer"; readonly id: number; readonly answer: Uint8Array | ApiError };
-/** What a server says to `synod up`. */
+/** A message from a server to `synod up`. */
 export type ToOverseer = { readonly kind: "call"; readonly id: number; readonly method: string; readonly message: Uint8Array };
 
 /** Calls that may wait for their answer at the same time; a page has one or two. */
@@ -37,7 +36,7 @@ export class Overseer {
   private disk: SlowDisk | null = null;
   private network: CutNetwork | null = null;
 
-  /** Resolves with the first word of `synod up`; null where another started this process. */
+  /** Resolves after the first message of `synod up`; null if `synod up` did not start this process. */
   static async find(): Promise<Overseer | null> {
     if (process.env[UP_VARIABLE] === undefined || !process.connected) {
       return null;
@@ -45,33 +44,33 @@ export class Overseer {
     const overseer = new Overseer();
     await new Promise<void>((resolve) => {
       process.on("message", (message: ToServer) => {
-        overseer.hear(message);
+        overseer.onMessage(message);
         resolve();
       });
       process.once("disconnect", () => {
-        overseer.part();
+        overseer.onDisconnect();
         resolve();
       });
     });
-    process.channel?.unref(); // a server that stops does not wait for it
+    process.channel?.unref(); // the channel must not keep a stopped server alive
     return overseer;
   }
 
-  /** `inner`, as slow as people want it. */
+  /** Wraps `inner` so that a fault can slow it down. */
   diskOver(inner: FileSystem): FileSystem {
     this.disk = new SlowDisk(inner);
     this.apply(this.faults);
     return this.disk;
   }
 
-  /** `inner`, without those that people cut off. */
+  /** Wraps `inner` so that a fault can cut off peers. */
   networkOver(inner: PeerNetwork): PeerNetwork {
     this.network = new CutNetwork(inner);
     this.apply(this.faults);
     return this.network;
   }
 
-  /** Hands a call on. */
+  /** Forwards a call to `synod up`. */
   readonly call: TrialCall = (method, message) => {
     if (!process.connected) {
       return Promise.resolve(GONE);
@@ -91,7 +90,7 @@ export class Overseer {
     });
   };
 
-  private hear(message: ToServer): void {
+  private onMessage(message: ToServer): void {
     if (message.kind === "faults") {
       this.apply(message.faults);
     } else {
@@ -99,7 +98,7 @@ export class Overseer {
     }
   }
 
-  private part(): void {
+  private onDisconnect(): void {
     this.apply(NO_FAULTS);
     for (const id of [...this.waiting.keys()]) {
       this.answer(id, GONE);

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-/** Ends with a slash. The nearest folder above this file with a package.json: bundled, the file lies elsewhere than its source. */
+/** The nearest folder above this file with a package.json, ending in a slash. It is searched for, because bundling moves this file. */
 export const PACKAGE_ROOT = findRoot(new URL("./", import.meta.url));
 
 /** The script that starts the command. */

@@ -14,7 +14,7 @@ const NAME_BYTES = 8;
 const NOTE =
   "# The secret that the Synod servers of a cluster share. Copy this file to the other machines of the cluster, and keep it from all others.\n";
 
-/** The file that all servers and commands of one user share without being told. */
+/** The default secret file, shared by all servers and commands of one user. */
 export function usualSecretFile(): string {
   return join(homedir(), ".synod_secret");
 }
@@ -45,11 +45,11 @@ export function openSecretFile(path: string, random: (count: number) => Uint8Arr
   try {
     statSync(path);
   } catch {
-    // Nobody can guess the name, and a file that is there is not taken: it could be another user's, who waits for the secret.
+    // The name is random and the file must be new, so another user cannot prepare a file to receive the secret.
     const fresh = `${path}.${hex(NAME_BYTES)}`;
     attempt(path, () => writeFileSync(fresh, `${NOTE}${hex(SECRET_BYTES)}\n`, { mode: 0o600, flag: "wx" }));
     try {
-      linkSync(fresh, path); // whole or not at all, and the first of several servers that start together wins
+      linkSync(fresh, path); // atomic: of several servers that start together, the first wins
       onMade();
     } catch (error) {
       if (!(error instanceof Error && "code" in error && error.code === "EEXIST")) {

@@ -3,8 +3,8 @@ import { makeToken, TOKEN_MS } from "../api/http/token.js";
 import { parseSecrets } from "../grpc/secret.js";
 
 /**
- * For the server at `origin`, such as `http://127.0.0.1:8000`; `secretText` is that of a secret file. Browsers keep to themselves what stands
- * behind the #.
+ * The address for the server at `origin`, such as `http://127.0.0.1:8000`; `secretText` is the content of a secret file. The token follows
+ * the #, which browsers do not send.
  */
 export function webAddress(origin: string, secretText: string): string {
   const secrets = parseSecrets(secretText);

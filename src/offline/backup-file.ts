@@ -29,7 +29,7 @@ export type BackupParts =
 /** The content of a backup. */
 export type BackupContent = { readonly meta: SnapshotMeta; readonly stats: KvStats };
 
-/** The stream of a backup was not whole; nothing is kept of it. */
+/** The stream of a backup was incomplete. No file is kept. */
 export class BackupBroken extends Error {
   override readonly name = "BackupBroken";
 }
@@ -123,7 +123,7 @@ function split(path: string): { readonly directory: string; readonly name: strin
   return { directory: at === 0 ? "/" : path.slice(0, at), name: path.slice(at + 1) };
 }
 
-/** Reads and checks every byte of a backup, by making the state of it in memory. Rejects with a StorageFailure that names file and byte. */
+/** Verifies every byte of a backup by loading its state into memory. Rejects with a StorageFailure that names file and byte. */
 export async function readBackup(fileSystem: FileSystem, path: string): Promise<BackupContent> {
   return await aboutBackup(path, async () => {
     const meta = await readMeta(fileSystem, path);
@@ -183,7 +183,7 @@ async function aboutBackup<T>(path: string, work: () => Promise<T>): Promise<T> 
 
 export type RestoreOptions = Tools & { readonly path: string; readonly to: string; readonly address: Address };
 
-/** Makes the directory `to`, of the only voter of a new cluster that begins with the state of the backup. Rejects with a StorageFailure. */
+/** Creates the data directory `to` for the only voter of a new cluster with the backup's state. Rejects with a StorageFailure. */
 export async function restoreBackup(options: RestoreOptions): Promise<BackupContent & { readonly clusterId: ClusterId }> {
   const { fileSystem, path, to, address, random } = options;
   await refuseOccupied(fileSystem, to);
@@ -192,7 +192,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<BackupCont
   const id = clusterId(draw64(random) | 1n);
   await createDirectory({ ...options, directory: to }, async (disk) => {
     const configuration = genesisConfiguration([{ address, diskId: disk.diskId }]);
-    const isEmpty = meta.index === SLOT_ZERO; // the state of a store before its first write: an empty log begins with it as well
+    const isEmpty = meta.index === SLOT_ZERO; // the backup of a store without writes needs no snapshot
     return recordsOfNewLife({
       clusterId: id,
       lineage: { number: 1, random: draw64(random) },

@@ -19,7 +19,7 @@ import { type ReadDirectory, readDirectory } from "../storage/directory/read-dir
 import { type Merged, mergeSurvivors } from "./merge.js";
 import { onlyVoter, recordsOfNewLife } from "./new-life.js";
 
-/** How far revisions move forward, so that watchers and caches see that they are not where they were: more than a store writes in a day. */
+/** Revisions jump by this much, more than a store writes in a day, so that watchers and caches notice the recovery. */
 export const REVISIONS_SKIPPED = 1_000_000_000;
 
 /** The ports needed to create a data directory. */

@@ -15,7 +15,7 @@ import { type Merged, mergeSurvivors, type Survivor } from "./merge.js";
 
 const SEEDS = 400;
 
-/** Without one of these the seeds would prove nothing about it. */
+/** The seeds must cover each of these cases. */
 const MUST_SEE = ["a quorum", "no quorum", "something lost", "from a snapshot", "kept without being known", "a change", "beyond a gap"];
 
 test(`${SEEDS} blackouts: nothing known is lost, and nothing decided where a quorum is left`, () => {

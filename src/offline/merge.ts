@@ -20,7 +20,7 @@ export type Survivor = { readonly name: string; readonly durable: Durable };
 export type Knowledge = {
   readonly name: string;
   readonly replica: ReplicaId;
-  /** As the newest configuration lists it; null where it lists it no more. */
+  /** The address in the newest configuration; null if the server is no longer in it. */
   readonly address: string | null;
   /** Everything up to here it knew to be decided. */
   readonly decided: Slot;
@@ -30,7 +30,7 @@ export type Knowledge = {
 
 export type Merged = {
   readonly kind: "merged";
-  /** One of the survivors whose state counts: its cluster and lineage are those of all. */
+  /** One of the survivors whose state is used. All of them have its cluster and lineage. */
   readonly survivor: Survivor;
   /** The snapshot that the state starts from, and its owner; null if the log goes back to the first slot. */
   readonly base: { readonly survivor: Survivor; readonly snapshot: SnapshotMeta } | null;
@@ -52,16 +52,16 @@ export type Merged = {
   readonly absentQuorum: boolean;
   /** Whether the survivors are a quorum without those in quarantine: their servers can simply be started. */
   readonly canStart: boolean;
-  /** Slots above the first gap of which values are held, which are given up; null where there are none. */
+  /** The slots after the first gap whose values are discarded; null if there are none. */
   readonly beyond: { readonly first: Slot; readonly last: Slot; readonly count: number } | null;
 };
 
 export type MergeResult = Merged | { readonly kind: "refused"; readonly text: string };
 
-/** A survivor with the end of what it knows to be decided, found once. */
+/** A survivor, with its last decided slot computed once. */
 type Disk = Survivor & { readonly decided: Slot };
 
-/** Merges what `survivors`, at least one, hold; or says why they cannot be. */
+/** Merges the logs of one or more survivors, or says why they cannot be merged. */
 export function mergeSurvivors(given: readonly Survivor[]): MergeResult {
   const refusal = refuseStrangers(given) ?? refuseCopies(given);
   if (refusal !== null) {
@@ -70,7 +70,7 @@ export function mergeSurvivors(given: readonly Survivor[]): MergeResult {
   const survivors = given.map((one): Disk => ({ ...one, decided: decidedOf(one.durable) }));
   const holders = survivors.filter(({ durable }) => holdsState(durable));
   const sound = holders.filter(isSound);
-  // The state of a replica in quarantine is the last resort; what its log holds counts as ever.
+  // The state of a quarantined replica is used only as a last resort. Its log counts like any other.
   const first = (sound.length > 0 ? sound : holders).reduce<Disk | null>(
     (best, one) => (best === null || baseSlot(one) > baseSlot(best) ? one : best),
     null,
@@ -114,7 +114,7 @@ function lineageText({ lineage }: Durable): string {
   return `${lineage.number} (${hex(lineage.random)})`;
 }
 
-/** Of two copies of one disk, one forgot what the other promised: nobody should have to guess which. */
+/** Refuses two copies of one disk: one of them lacks promises of the other, and the merge must not guess which. */
 function refuseCopies(survivors: readonly Survivor[]): string | null {
   for (const [i, { name, durable }] of survivors.entries()) {
     const other = survivors.slice(0, i).find((one) => one.durable.replica === durable.replica);
@@ -139,7 +139,7 @@ function baseSlot({ durable }: Survivor): Slot {
   return durable.snapshot?.index ?? SLOT_ZERO;
 }
 
-/** The end of what a disk knows to be decided: up to its durable decided slot, and on through what it learned. */
+/** The last slot that a disk knows to be decided: its durable decided slot, extended by the slots that it learned. */
 function decidedOf(durable: Durable): Slot {
   let decided = durableDecided(durable);
   while (durable.learned.has(slotAfter(decided))) {
@@ -152,7 +152,7 @@ function decidedValue({ durable, decided }: Disk, slot: Slot): Batch | undefined
   return durable.learned.get(slot) ?? (slot <= decided ? durable.accepted.get(slot)?.batch : undefined);
 }
 
-/** Whether the decided values of a log that reaches over the base add up to another chain than the base's. */
+/** Whether a log that covers the base's slot has a different chain hash there. */
 function contradictsBase(disk: Disk, { snapshot }: Durable): boolean {
   const { durable, decided } = disk;
   if (snapshot === null || durable.trimmed > snapshot.index || decided < snapshot.index) {

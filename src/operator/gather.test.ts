@@ -67,7 +67,7 @@ test("a server that is not a member and gone is missed by nobody; one that knock
   );
 });
 
-/** A server that started again after others had died knows them by its list, and not where their clients went. */
+/** A server that restarted after others died knows them from its list, but not their client addresses. */
 const UNHEARD: Init["members"] = [2, 3].map((id) => ({ replicaId: BigInt(id), paxosAddress: paxos(id), clientAddress: "", kind: "voter" }));
 
 test("a server is counted once where the one that answers does not know its client address", async () => {

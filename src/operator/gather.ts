@@ -21,15 +21,15 @@ export type ServerRow = {
 /** How a server is asked: the client of the command line, or the web page's. Rejects where no answer comes. */
 export type Asker = { status(options: { readonly endpoint: string }): Promise<StatusResponse> };
 
-/** No cluster is larger; a bound on what wrong answers can make a tool ask. */
+/** More than any cluster has. It bounds the requests that wrong answers can cause. */
 const SERVERS_MAX = 256;
 const NOT_HEARD = "not heard from yet, so its client address is not known";
 
 type Known = { readonly paxosAddress: string; readonly replicaId: number };
 
 /**
- * Rows in order of replica, those unknown last. `paxosOf`: whose endpoint it is, where the caller knows that before anybody answers. Rejects
- * with the refusal where servers turned the caller away and none answered: that says nothing about the cluster.
+ * Returns the rows in order of replica, unknown servers last. `paxosOf` gives the Paxos address of an endpoint, if the caller knows it.
+ * Rejects if servers refused the caller and none answered, since that says nothing about the cluster.
  */
 export async function gatherStatus(
   client: Asker,
@@ -86,7 +86,7 @@ function membersKnown(status: StatusResponse | undefined) {
   return (status?.members ?? []).filter(({ kind, live }) => kind !== "other" || live);
 }
 
-/** One server may have been asked under two names; and one that did not answer may be known from the answers of others. */
+/** Merges the rows of one server: it may have been asked under two names, or be silent and also named by others. */
 function withoutRepetition(rows: readonly ServerRow[]): readonly ServerRow[] {
   const members = rows.flatMap((row) => row.status?.members ?? []);
   const seen = new Set<string>();

@@ -40,7 +40,7 @@ export function judge(rows: readonly ServerRow[]): Health {
   return { state, summary: `${state}: ${servers}, ${coordinator.paxosAddress} coordinates${spareText(coordinator)}`, members, notes };
 }
 
-/** Why nothing can be written, in a few words, and what helps where the servers' own sentences do not say it. */
+/** Why nothing can be written, in a few words. Adds a remedy if the servers' own messages have none. */
 function obstacle(
   answers: readonly StatusResponse[],
   view: StatusResponse | undefined,
@@ -88,7 +88,7 @@ function spareText(view: StatusResponse): string {
   return `; ${spare <= 0 ? "no further server may fail" : `${spare} more may fail`}`;
 }
 
-/** Whether the configuration is settled, and everybody votes who is meant to. */
+/** Whether the configuration is settled and every electable member votes. */
 function isWhole({ configuration, members, removeAfterMs }: StatusResponse): boolean {
   const isWaiting = members.some(({ kind, electable }) => kind === "observer" && electable && removeAfterMs > 0n);
   return configuration?.settled !== false && !isWaiting;
@@ -102,7 +102,7 @@ export function newest(answers: readonly StatusResponse[]): StatusResponse | und
   );
 }
 
-/** None where the server says nothing of its configuration. */
+/** Empty if the server reports no configuration. */
 function memberLines(view: StatusResponse | undefined): readonly string[] {
   if (view?.configuration === undefined) {
     return [];
@@ -122,7 +122,7 @@ function silentNotes(rows: readonly ServerRow[]): readonly string[] {
   );
 }
 
-/** Servers most often agree on what blocks them: each sentence once, with who says it. */
+/** Lists each reason for a block once, with the servers that report it. */
 function blockedNotes(rows: readonly ServerRow[]): readonly string[] {
   return grouped(rows, (row) => (row.status === undefined || row.status.blocked === "" ? [] : [row.status.blocked]));
 }

@@ -20,7 +20,7 @@ function portOf(address: string): number {
   return Number(address.slice(address.lastIndexOf(":") + 1));
 }
 
-/** A client address to propose for the server at `paxos`, as many ports away as those of other servers are; 0 where there are none to ask. */
+/** Suggests a client address for the server at `paxos`, with the same port offset as the other servers. The port is 0 if there are none. */
 export function clientAddressBeside(paxos: string, portsApart: number): string {
   const port = portOf(paxos) + (portsApart || -PORTS_APART);
   return `${paxos.slice(0, paxos.lastIndexOf(":"))}:${port >= 1 && port <= PORT_MAX ? port : portOf(paxos) + 1}`;

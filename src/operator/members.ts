@@ -1,4 +1,4 @@
-/** The members of a cluster as one server knows them, in the words that every screen has for them. It must never ask a server. */
+/** Describes a cluster's members as one server knows them, in the same words for command line and web page. It must never ask a server. */
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
 
 /** The members of the cluster, without servers that are merely known, in order of their ids. */
@@ -16,7 +16,7 @@ export function newestAt(view: StatusResponse, paxosAddress: string): Member | u
   return newestOf(membersOf(view), paxosAddress);
 }
 
-/** The newest of those at this Paxos address: a lost disk and the one that took its place have one address. */
+/** The newest of the members at this Paxos address. A server that lost its disk rejoins at the same address. */
 export function newestOf(members: readonly Member[], paxosAddress: string): Member | undefined {
   return members
     .filter((member) => member.paxosAddress === paxosAddress)

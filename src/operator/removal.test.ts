@@ -1,4 +1,4 @@
-/** What people are told before they remove a member. */
+/** Tests the text that an operator sees before removing a member. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";

@@ -1,4 +1,4 @@
-/** What people read first, for each sort of trouble, without servers. */
+/** Tests the verdict for each kind of trouble, without servers. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import type { ServerRow } from "./gather.js";

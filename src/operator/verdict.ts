@@ -53,7 +53,7 @@ export function explain(rows: readonly ServerRow[], health: Health): Verdict {
 
 type Part = Pick<Verdict, "headline" | "remedy"> & Partial<Verdict>;
 
-/** Without a coordinator: the voters that are missed, or else what a server itself says of it. */
+/** Explains a missing coordinator: by the missing voters, or else by a server's own message. */
 function explainBlocked(rows: readonly ServerRow[], answers: readonly StatusResponse[]): Part {
   const view = answers.reduce((best, one) => (one.decidedSlot > best.decidedSlot ? one : best));
   const { voters, configuration } = view;
@@ -87,7 +87,7 @@ function explainBlocked(rows: readonly ServerRow[], answers: readonly StatusResp
   };
 }
 
-/** Servers that are not as they should be, by what is wrong. */
+/** The servers with a problem, grouped by the problem. */
 type Trouble = {
   readonly silent: readonly ServerRow[];
   /** They answer us, and the coordinator does not hear them. */
@@ -115,7 +115,7 @@ function troubleOf(rows: readonly ServerRow[], view: StatusResponse): Trouble {
   };
 }
 
-/** The worst trouble there is; undefined without any. */
+/** Explains the worst problem; undefined if there is none. */
 function explainTrouble({ silent, cutOff, unfit, unreached, behind }: Trouble, urgency: Verdict["urgency"]): Part | undefined {
   if (silent.length > 0) {
     const headline = `${about(silent, "does not answer", "do not answer")}. Clients notice nothing.`;

@@ -23,8 +23,8 @@ export type OpenOptions = {
 
 export interface File {
   /**
-   * Writes all of `bytes` at byte `position`, extending the file where needed. `done` is never called from inside the call, and
-   * once; `bytes` must not change until then. With an error, any part of the range may hold anything.
+   * Writes all of `bytes` at byte `position`, extending the file if needed. `done` is called once, never from inside the call, and `bytes`
+   * must not change until then. After an error, the content of the range is unknown.
    */
   write(position: number, bytes: Uint8Array, done: (error: Error | null) => void): void;
   /** Up to `length` bytes from byte `position`: fewer only where the file ends. The array is the caller's own. */
@@ -47,10 +47,10 @@ export interface DirectoryLock {
 export interface FileSystem {
   /** Names of files and directories in `directory`, in no order. */
   list(directory: string): Promise<readonly string[]>;
-  /** Makes the directory and those above it, durably; nothing where it exists. */
+  /** Makes the directory and its parents, durably. Does nothing if it exists. */
   makeDirectory(directory: string): Promise<void>;
   open(path: string, options: OpenOptions): Promise<File>;
-  /** Atomically; what was at `to` is gone. Both in one directory. */
+  /** Renames atomically within one directory, replacing any file at `to`. */
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
   /** Names made, renamed and removed in `directory` are on disk when it resolves. */

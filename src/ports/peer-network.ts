@@ -20,7 +20,7 @@ export interface PeerEvents {
 export interface PeerNetwork {
   /** Listens, dials every peer and keeps dialling. */
   start(peers: readonly Address[], events: PeerEvents): Promise<void>;
-  /** Dials one more peer from now on; nothing where it is dialled already. */
+  /** Starts to dial one more peer. Does nothing if the peer is already dialled. */
   dial(peer: Address): void;
   /** Closes the stream to this peer and dials it no more. */
   forget(peer: Address): void;

@@ -1,4 +1,4 @@
-/** The log of one replica. A commit is on disk when its callback runs, or the process ends: there is no third way. */
+/** The log of one replica. Either a commit is on disk when its callback runs, or the server ends. */
 import type { WalRecord } from "../paxos/terms/record.js";
 
 export interface Wal {

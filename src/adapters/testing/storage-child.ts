@@ -12,7 +12,7 @@ import { NodeRandom } from "../node-random.js";
 
 const [directory = "", mode = "hold"] = process.argv.slice(2);
 
-/** The value that slot `at` gets, whoever writes it. */
+/** The value for slot `at`, the same in every process. */
 function valueAt(at: number): Uint8Array {
   return new Uint8Array(300 + (at % 900)).fill(at % 251);
 }

@@ -2,7 +2,7 @@
 import { concatBytes } from "../bytes.js";
 import { nextInt, type Prng } from "../prng.js";
 
-/** What happens at byte `at`. */
+/** One change at byte `at`. */
 export type Mutation =
   | { readonly kind: "set"; readonly at: number; readonly byte: number }
   | { readonly kind: "cut"; readonly at: number; readonly length: number }

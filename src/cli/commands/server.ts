@@ -1,7 +1,7 @@
 /**
- * `synod server`: one server in the foreground, until a signal or a failure of its own ends it.
- * The first SIGTERM or SIGINT stops it gracefully; a second ends it at once, as its disk must bear anyway. SIGHUP means that the terminal was
- * closed, and stops it too; a server without a terminal reads its secret and certificates again.
+ * `synod server`: runs one server in the foreground until a signal or a failure ends it. The first SIGTERM or SIGINT stops it gracefully; a
+ * second ends it at once, which is as safe as a crash. SIGHUP stops a server on a terminal, and makes any other reload its secret and
+ * certificates.
  */
 
 import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
@@ -36,12 +36,12 @@ export async function runServerCommand(text: string | undefined, flags: Flags): 
   return (await server.closed).status;
 }
 
-/** Asked at the start: a terminal that is closed is a terminal no more. */
+/** Must be called at the start: after the terminal has closed, it can no longer be detected. */
 function isOnTerminal(): boolean {
   return process.stdin.isTTY || process.stdout.isTTY || process.stderr.isTTY;
 }
 
-/** `my_addr 127.0.0.1:8000`: which setting an error of listening is about. */
+/** The setting that a listen error is about, such as `my_addr 127.0.0.1:8000`. */
 function settingOf(error: unknown, config: ServerConfig): string {
   const port = error instanceof Error && "port" in error ? error.port : undefined;
   const [name, listen] =
@@ -49,7 +49,7 @@ function settingOf(error: unknown, config: ServerConfig): string {
   return `${name} ${joinAddress(listen.host, listen.port)}`;
 }
 
-/** As settingOf, of an error of looking up a host. */
+/** The setting that a failed host lookup is about. */
 function hostSettingOf(error: unknown, { clientListen, paxosListen }: ServerConfig): string {
   const host = error instanceof Error && "hostname" in error ? error.hostname : undefined;
   const names = [host === clientListen.host ? "my_addr" : null, host === paxosListen.host ? "my_paxos" : null].filter(
@@ -58,7 +58,7 @@ function hostSettingOf(error: unknown, { clientListen, paxosListen }: ServerConf
   return `${names.length === 0 ? "an address" : names.join(" and ")} '${String(host)}'`;
 }
 
-/** A start that failed, in words that name the setting to change. */
+/** Turns the error of a failed start into one that names the setting to change. */
 export function startFailure(error: unknown, config: ServerConfig): unknown {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   switch (code) {
@@ -81,7 +81,7 @@ export function startFailure(error: unknown, config: ServerConfig): unknown {
         hint: "an address or a name that this machine knows, or a name server that knows it",
         cause: error,
       });
-    // The storage tells of the rights to a data directory itself.
+    // These concern a port: missing rights to a data directory arrive as a StorageFailure.
     case "EACCES":
     case "EPERM":
       return new CliError(`${settingOf(error, config)} may not be used by this user`, {

@@ -10,7 +10,7 @@ import { fromEnvironment, fromFile, fromFlags, fromText } from "./sources.js";
 export type Sources = {
   readonly layers: readonly RawSettings[];
   readonly warnings: readonly string[];
-  /** The value of SYNOD_SECRET, which is no flag, lest other users read it in the list of processes. */
+  /** The value of SYNOD_SECRET. It has no flag, because other users can read flags in the process list. */
   readonly secret: string | undefined;
   /** See `openFilesMax`. */
   readonly openFiles: number;

@@ -10,7 +10,7 @@ import { flagOf, optionOf, SETTING_NAMES, SETTINGS, type Setting, settingNamed, 
 import { SECRET_VARIABLE } from "../secret.js";
 import { parseTextFormat, type TextField, TextFormatError, type TextValue } from "./text-format.js";
 
-/** Variables that are the command's own and no settings of a server. */
+/** Variables that belong to the command, not to a server's settings. */
 const OTHER_VARIABLES: readonly string[] = [
   "SYNOD_CONFIG",
   "SYNOD_ENDPOINTS",
@@ -51,7 +51,7 @@ export function fromText(text: string, layer: Layer, name: string): RawSettings 
   return settings;
 }
 
-/** Reads SYNOD_* variables. `warnings` names those that are spelled like a setting and are none. */
+/** Reads the SYNOD_* variables. `warnings` names the unknown ones. */
 export function fromEnvironment(environment: Readonly<Record<string, string | undefined>>): {
   readonly settings: RawSettings;
   readonly warnings: readonly string[];

@@ -1,8 +1,8 @@
 /**
- * Protobuf text format, read without a schema: names, values and where each stands, so that whoever knows the fields can say
- * what is wrong and where. Covers the whole language: both quotes, all escapes, adjacent strings, lists, nested messages in
- * either bracket, extension names, every form of number, comments, optional separators.
- * It must never know a field. Source: the text format language specification at protobuf.dev.
+ * Parses protobuf text format without a schema. Names and values keep their positions, so the caller can point at a mistake. It covers the
+ * whole language: both quotes, all escapes, adjacent strings, lists, nested messages in either bracket, extension names, every form of
+ * number, comments, optional separators. It must never know a field.
+ * Source: the text format language specification at protobuf.dev.
  */
 import { utf8Decode, utf8Encode } from "../../base/utf8.js";
 
@@ -46,7 +46,7 @@ type Frame =
 
 const NAME = /[A-Za-z_][A-Za-z0-9_]*/y;
 const BLANK = /(?:[ \t\r\n\f\v]|#[^\n]*)*/y;
-/** What stands in place of a value and is neither a string nor a bracket: up to the next thing that can only be punctuation. */
+/** Matches a value without quotes or brackets, up to the next punctuation. */
 const BARE = /[^\s,;#{}<>[\]'"]+/y;
 const EXTENSION = /\[\s*([A-Za-z0-9_.%/-]+)\s*\]/y;
 const INTEGER = /^(0|[1-9][0-9]*|0[0-7]+|0[xX][0-9a-fA-F]+)$/;
@@ -129,7 +129,7 @@ class Parser {
     this.firstValue(field, hasColon);
   }
 
-  /** What follows a field's name: a value, or the beginning of a list. */
+  /** Reads the part after a field's name: a value, or the start of a list. */
   private firstValue(field: MutableField, hasColon: boolean): void {
     const at = this.position();
     if (this.take("[")) {
@@ -186,7 +186,7 @@ class Parser {
     }
   }
 
-  /** A separator may stand behind a field of a message, not behind a value of a list. */
+  /** A separator may follow a field of a message, but not a value of a list. */
   private afterValue(): void {
     if (this.frames.at(-1)?.kind === "message") {
       this.skipBlank();
@@ -220,7 +220,7 @@ class Parser {
     return name;
   }
 
-  /** A number or a word. What is neither was meant as text: the commonest mistake, since shells eat quotes. */
+  /** Reads a number or a word. Anything else is text without its quotes: the commonest mistake, since shells remove them. */
   private bare(at: Position): TextValue {
     let sign = "";
     if (this.take("-")) {
@@ -332,7 +332,7 @@ class Parser {
     return isNext;
   }
 
-  /** What the sticky `pattern` matches here, moving behind it. */
+  /** Matches the sticky `pattern` at the current position, and moves past the match. */
   private match(pattern: RegExp): string | undefined {
     pattern.lastIndex = this.offset;
     const found = pattern.exec(this.text)?.[0];

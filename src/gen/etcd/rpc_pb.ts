@@ -222,7 +222,7 @@ export type RangeResponse = Message<"etcdserverpb.RangeResponse"> & {
   more: boolean;
 
   /**
-   * All keys in the range, whatever limit and filters leave of them.
+   * The number of keys in the range, before the limit and the filters apply.
    *
    * @generated from field: int64 count = 4;
    */
@@ -612,7 +612,7 @@ export type TxnRequest = Message<"etcdserverpb.TxnRequest"> & {
   success: RequestOp[];
 
   /**
-   * Else these.
+   * Run in order otherwise.
    *
    * @generated from field: repeated etcdserverpb.RequestOp failure = 3;
    */

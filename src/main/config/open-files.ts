@@ -4,11 +4,11 @@
  */
 import { REPLICAS_MAX } from "../../server/config.js";
 
-/** Kept back for the log, snapshots and Node itself, and for one connection each way with as many servers as a cluster may have. */
+/** Reserved for the log, snapshots, Node itself, and two connections to each server of the largest cluster. */
 const FILES_KEPT = 64 + 2 * REPLICAS_MAX;
-/** Where the limit is so low that this would leave little, clients get this share of it. */
+/** Clients get at least this share of the limit, however low it is. */
 const CLIENTS_SHARE_MIN = 1 / 4;
-/** Where the system does not say. */
+/** Assumed if the system reports no limit. */
 const OPEN_FILES_USUAL = 1024;
 
 type Report = { readonly userLimits?: { readonly open_files?: { readonly soft?: number | "unlimited" } } };
@@ -20,7 +20,7 @@ export function openFilesMax(): number {
   return limit === "unlimited" ? Number.POSITIVE_INFINITY : limit;
 }
 
-/** The most connections of clients where so many files may be open. */
+/** The most client connections that fit into a limit of `openFiles`. */
 export function connectionsWithin(openFiles: number): number {
   return Math.max(1, Math.floor(openFiles * CLIENTS_SHARE_MIN), openFiles - FILES_KEPT);
 }

@@ -1,6 +1,6 @@
 /**
- * The rules of a server's addresses: who it is in the list of replicas, and what the spellings of loopback mean.
- * A mistake here founds the wrong cluster or none, so each has a message of its own. It must never look at the network.
+ * Checks a server's addresses against each other and against the list of replicas. A mistake here founds the wrong cluster or none, so each
+ * has its own message. It must never use the network.
  */
 import { type Address, isLoopback, isWildcard, joinAddress, parseAddress } from "../../base/address.js";
 import { REPLICAS_MAX } from "../../server/config.js";
@@ -47,7 +47,7 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
     checkMembership(paxos, replicas);
     checkReach(replicas);
   }
-  // Who joins has no list of its own: the cluster's roster will be its truth.
+  // A joining server has no list of its own: it gets the members from the cluster.
   const list = join.length > 0 ? [paxos] : replicas;
   return {
     clientListen: { host: client.address.host, port: client.address.port },
@@ -163,7 +163,7 @@ function checkReach(replicas: readonly Written[]): void {
   }
 }
 
-/** Where my_addr is every interface, others reach it by the host by which they reach my_paxos. */
+/** The client address to announce. If my_addr is every interface, the host of my_paxos is used. */
 function announced(client: Address, paxos: Address): string {
   if (!isWildcard(client.host)) {
     return client.canonical;
@@ -178,7 +178,7 @@ function wildcardWarnings({ address, text }: Written): readonly string[] {
     : [];
 }
 
-/** Spellings that differ mean the same server after all; said aloud, since the same list elsewhere may mean another. */
+/** Warns about different spellings of one server, since on another machine the same list may mean different servers. */
 function spellingWarnings(paxos: Written, replicas: readonly Written[]): readonly string[] {
   const warnings: string[] = [];
   const own = replicas.find((replica) => replica.address.canonical === paxos.address.canonical);

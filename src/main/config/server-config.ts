@@ -46,7 +46,7 @@ type Scalars = Pick<ServerConfig, keyof typeof LIMITS | "logLevel" | "logFormat"
   readonly plainText: (typeof PLAIN_TEXT)[number];
 };
 
-/** The configuration that `layers` come to. Throws `SettingError`. */
+/** Merges and checks `layers`. Throws `SettingError`. */
 export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
   const merged = merge(options.layers);
   const scalars = checkScalars(merged, options.openFiles);
@@ -62,9 +62,9 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     version: options.version,
     ...scalars,
     ...addresses,
-    dataDir: path("data_dir") ?? usualDataDir(addresses.paxosAddress, options.workingDir),
+    dataDir: path("data_dir") ?? defaultDataDir(addresses.paxosAddress, options.workingDir),
     secretFile: path("secret_file") ?? usualSecretFile(),
-    secret: isGivenStronger(merged, "secret_file") ? null : (options.secret ?? null),
+    secret: overridesEnvironment(merged, "secret_file") ? null : (options.secret ?? null),
     clientCertificate,
     peerCertificate: certificateFiles(path, ["peer_cert", "peer_key", "peer_ca"], "peer_ca"),
     plainText: allowsPlainText(scalars, clientCertificate),
@@ -85,14 +85,14 @@ export function showSettings({ layers, workingDir, openFiles }: ShowOptions): re
       return { setting, value: raw.length === 0 ? undefined : raw.map((one) => String(one.value)), origin };
     }
     if (setting.kind === "path") {
-      return { setting, value: pathOf(merged, setting.name, workingDir) ?? usualPath(setting, merged, workingDir), origin };
+      return { setting, value: pathOf(merged, setting.name, workingDir) ?? defaultPath(setting, merged, workingDir), origin };
     }
     const value = scalars[setting.key] ?? raw[0]?.value;
     return { setting, value: typeof value === "string" || typeof value === "number" ? value : undefined, origin };
   });
 }
 
-/** `1.5 MiB`, `10 m`: what a plain number of a setting means; empty where the number says it all. */
+/** A setting's number with its unit, such as `1.5 MiB` or `10 m`; empty if the number is clear as it is. */
 export function meaningOf(shown: ShownSetting): string {
   if (typeof shown.value !== "number") {
     return "";
@@ -137,7 +137,7 @@ function isAllowed({ kind, limit, choices = [] }: Setting, value: string | numbe
   return value >= limit.min && (kind === "ratio" ? value < limit.max : Number.isInteger(value) && value <= limit.max);
 }
 
-/** The number or word that `raw` stands for; what stands for none goes on as it is, and is refused with the others. */
+/** Parses a duration, size or number. Text that does not parse is returned unchanged, and refused by the caller. */
 function converted(setting: Setting, raw: RawValue): string | number {
   if (typeof raw.value === "number" || setting.kind === "choice") {
     return raw.value;
@@ -165,7 +165,7 @@ function quoted(raw: RawValue): string {
   return typeof raw.value === "number" ? String(raw.value) : `'${raw.value}'`;
 }
 
-/** Values that are allowed alone and not together; what merely is unwise comes back as warnings. */
+/** Refuses values that conflict with each other. Returns warnings for combinations that are allowed but unwise. */
 function checkTogether(scalars: Scalars): readonly string[] {
   const { maxKeyBytes, maxRequestBytes, batchMaxBytes, segmentBytes, windowBytes, pingMs, suspectMs, grantMs } = scalars;
   if (maxKeyBytes > maxRequestBytes) {
@@ -197,7 +197,7 @@ function checkTogether(scalars: Scalars): readonly string[] {
   return warnings;
 }
 
-/** An operator who asked for more connections than there can be is told so; the default gives way in silence. */
+/** Warns if max_connections was set above the limit of open files. The default is lowered without a warning. */
 function connectionWarnings(merged: RawSettings, { maxConnections }: Scalars): readonly string[] {
   const raw = merged.get("max_connections")?.[0];
   return raw === undefined || Number(raw.value) <= maxConnections
@@ -217,7 +217,7 @@ function required(merged: RawSettings, name: string): RawValue {
   return raw;
 }
 
-/** The servers that found a cluster, or those by which this one joins one: exactly one of the two. */
+/** The lists `replica` and `join`. Exactly one of them must be given. */
 function listsOf(merged: RawSettings): { readonly replicas: readonly RawValue[]; readonly join: readonly RawValue[] } {
   const [replicas, join] = [quotedList(merged, "replica"), quotedList(merged, "join")];
   if (replicas.length === 0 && join.length === 0) {
@@ -292,20 +292,20 @@ function allowsPlainText({ plainText }: Scalars, certificate: CertificateFiles |
 }
 
 /** Whether `name` was given by a flag or the argument, which beat the environment. */
-function isGivenStronger(merged: RawSettings, name: string): boolean {
+function overridesEnvironment(merged: RawSettings, name: string): boolean {
   const layer = merged.get(name)?.[0]?.origin.layer;
   return layer === "flag" || layer === "argument";
 }
 
-function usualPath({ name }: Setting, merged: RawSettings, workingDir: string): string | undefined {
+function defaultPath({ name }: Setting, merged: RawSettings, workingDir: string): string | undefined {
   if (name !== "data_dir") {
     return name === "secret_file" ? usualSecretFile() : undefined;
   }
   const paxos = parseAddress(String(merged.get("my_paxos")?.[0]?.value ?? ""));
-  return usualDataDir("canonical" in paxos ? paxos.canonical : "", workingDir);
+  return defaultDataDir("canonical" in paxos ? paxos.canonical : "", workingDir);
 }
 
 /** `./synod-data/127.0.0.1_9000` for that Paxos address: one per server, so that several run from one folder. */
-function usualDataDir(paxosAddress: string, workingDir: string): string {
+function defaultDataDir(paxosAddress: string, workingDir: string): string {
   return resolve(workingDir, DATA_DIR_PARENT, paxosAddress.replace(/[^A-Za-z0-9.-]/g, "_"));
 }

@@ -1,7 +1,6 @@
 /**
- * What a server can be told: each setting once, with its kind, bounds and meaning. The text format's fields, the flags, the
- * environment, the configuration file, the help and `synod config show` are all made from this table.
- * It must never read a value.
+ * The table of a server's settings, each with its kind, bounds and meaning. Flags, variables, the configuration file, the options of an
+ * embedded server, the help and `synod config show` are all made from it. It must never read a value.
  */
 import { LIMITS, LOG_FORMATS, LOG_LEVELS, type NumberLimit, PLAIN_TEXT } from "../../server/config.js";
 
@@ -24,7 +23,7 @@ export type Setting = {
   readonly choices?: readonly string[];
   /** For numbers and words. */
   readonly default?: number | string;
-  /** A value that would do, as written in the text format. */
+  /** A valid value, as written in the text format. */
   readonly example: string;
   readonly isRequired: boolean;
 };
@@ -178,7 +177,7 @@ export const SETTINGS: readonly Setting[] = [
 
 export const SETTING_NAMES: readonly string[] = SETTINGS.map((setting) => setting.name);
 
-/** The setting of that name, in any layer's spelling of it. */
+/** The setting with this snake-case name. */
 export function settingNamed(name: string): Setting | undefined {
   return SETTINGS.find((setting) => setting.name === name);
 }
@@ -198,7 +197,7 @@ export function variableOf(setting: Setting): string {
   return `SYNOD_${setting.name.toUpperCase()}`;
 }
 
-/** What may be written for `setting`, as the end of "allowed is". */
+/** The allowed values of `setting`, as the end of an error message. */
 export function allowedFor(setting: Setting): string {
   const { limit } = setting;
   const range = limit === undefined ? "" : ` from ${limit.min} to ${limit.max}`;

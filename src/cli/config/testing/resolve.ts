@@ -1,4 +1,4 @@
-/** Resolves the configuration of a server as tests give it: from text, flags and variables, in a folder that never was. */
+/** Resolves a server's configuration from a test's text, flags and variables. The working directory is made up. */
 import assert from "node:assert/strict";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
