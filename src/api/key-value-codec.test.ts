@@ -1,4 +1,4 @@
-/** The hand-written messages against the generated ones, and against bytes that are no message. */
+/** The hand-written messages against the generated ones, and against bytes that are not a message. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";

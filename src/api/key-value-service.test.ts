@@ -32,7 +32,7 @@ const done: Reply = { kind: "put", revision: revision(2) };
 const SECRET = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
 const unavailable = new StoreError("unavailable", "not-applied", "No server coordinates yet.");
 
-/** What the played server does with a request. */
+/** How the scripted server treats a request. */
 type Play = {
   readonly write?: (waiter: WriteWaiter) => void;
   readonly read?: (waiter: ReadWaiter) => void;

@@ -17,7 +17,7 @@ const A = address("127.0.0.1:9000");
 const B = address("127.0.0.1:9001");
 const C = address("127.0.0.1:9002");
 
-/** What each server takes for the coordinator; null where it knows none. */
+/** The coordinator as each server sees it; null if it knows none. */
 type Views = Map<Address, Address | null>;
 
 /** An ElectCoordinatorRequest that names `successor`. */

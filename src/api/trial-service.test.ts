@@ -11,7 +11,7 @@ import { trialHandlers } from "./trial-service.js";
 const FAULT = "/synod.Trial/Fault";
 const SECRET = { kind: "secret", fingerprint: "f" } as const;
 
-/** What a caller at `remoteAddress` hears of a Fault, and what was asked of `synod up`. */
+/** Sends a Fault from `remoteAddress`. Returns the answer, and the calls that reached `synod up`. */
 async function ask(remoteAddress: string, answer: Uint8Array | ApiError): Promise<{ outcome: Outcome; asked: string[] }> {
   const asked: string[] = [];
   const handlers = trialHandlers(async (method, message) => {

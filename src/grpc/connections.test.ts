@@ -1,6 +1,6 @@
 /**
- * What all connections of a server together may take, over real sockets: a full house of idle ones, clients that never read, clients
- * that never finish a request. Each time the one that costs most pays, and a client that behaves is served.
+ * The limits on all connections of a server together, over real sockets: a full house of idle ones, clients that never read, clients that
+ * never finish a request. Each time the one that costs most pays, and a client that behaves is served.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -192,7 +192,7 @@ test("DATA beyond a stream's window ends the stream with FLOW_CONTROL_ERROR", ()
   assert.deepEqual(log.cancels, ["cancelled"]);
 });
 
-/** What a client may do to windows, and calls of given reply sizes. */
+/** A client's changes to its windows, and calls with given reply sizes. */
 const action = fc.oneof(
   fc.record({ kind: fc.constant("call" as const), size: fc.integer({ min: 0, max: 40_000 }) }),
   fc.record({ kind: fc.constant("connection" as const), increment: fc.integer({ min: 1, max: 50_000 }) }),

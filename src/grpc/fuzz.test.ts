@@ -60,7 +60,7 @@ interface Run {
   readonly port: TestPort;
 }
 
-/** What the server answers to chunks of bytes. */
+/** The server's response to chunks of bytes. */
 function serve(chunks: Iterable<Buffer>): Run {
   const port = new TestPort();
   const { services } = testServices();

@@ -34,7 +34,7 @@ after(() => {
   server.close();
 });
 
-/** What came of one unary call of grpc-js. */
+/** The outcome of one unary call of grpc-js. */
 interface Outcome {
   readonly value: Buffer | undefined;
   readonly error: ServiceError | undefined;

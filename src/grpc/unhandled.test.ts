@@ -1,4 +1,4 @@
-/** What the server says of requests that no handler has seen, frames by hand in and out: `Unhandled` of the services. */
+/** The server's errors for requests that no handler has seen (`Unhandled`), with frames written and read by hand. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FRAME } from "../http2/frames.js";

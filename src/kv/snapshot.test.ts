@@ -121,7 +121,7 @@ test("cut, damaged and mixed-up snapshots are refused", () => {
   for (let at = 0; at < chunk.length; at++) {
     const flipped = chunk.slice();
     flipped[at] = (flipped[at] as number) ^ (1 << nextInt(prng, 0, 8));
-    // The slot is no part of the state hash: storage and wire have checksums for that.
+    // The slot is not part of the state hash: storage and wire have checksums for that.
     let restored: KvStore | undefined;
     try {
       restored = restoreFrom([flipped]);

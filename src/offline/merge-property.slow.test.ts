@@ -1,7 +1,7 @@
 /**
- * The merge of a forced recovery over what faults really leave behind: the explorer runs a cluster into a blackout, and every
- * choice of its disks is merged. What a disk knew to be decided is kept whatever is missing; where the missing voters are no quorum, every slot
- * that was ever decided is kept. What was decided is known from the explorer's history, not from the disks.
+ * The merge of a forced recovery over what faults really leave behind: the explorer runs a cluster into a blackout, and every choice of its
+ * disks is merged. Slots that a disk knew to be decided are always kept; where the missing voters are not a quorum, every slot that was
+ * ever decided is kept. The decided values are taken from the explorer's history, not from the disks.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * What survivors' disks add up to, case by case: each disk is made by the records that a replica writes, and the merge is told as one
- * line of text. Then what the first records of the new disk make, and that the two ends of a forced recovery turn each other away.
+ * The merge of surviving disks, case by case: each disk is made by the records that a replica writes, and the merge is told as one line of
+ * text. Then the first records of the new disk, and that the two ends of a forced recovery turn each other away.
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";

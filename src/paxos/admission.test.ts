@@ -1,6 +1,6 @@
 /**
- * Whose messages are handled at all (PROTOCOL §1.3; invariant 28): nothing but what founds, joins and introduces crosses a cluster or a
- * lineage, of which both parts count. Two operators who recover a lost cluster apart make lineages of the same number.
+ * The senders whose messages are handled (PROTOCOL §1.3; invariant 28): nothing but what founds, joins and introduces crosses a cluster or
+ * a lineage, of which both parts count. Two operators who recover a lost cluster apart make lineages of the same number.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

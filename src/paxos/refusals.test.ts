@@ -1,5 +1,5 @@
 /**
- * What a member may say and no honest one does (PROTOCOL §1.10): it is refused, changes nothing and ends nobody. An answer to no open
+ * Messages that no correct member sends (PROTOCOL §1.10): each is refused, changes nothing and stops no server. An answer to no open
  * question is dropped in silence, since copies and late ones are as common between honest servers.
  */
 import assert from "node:assert/strict";
@@ -57,7 +57,7 @@ function tellings(round: number): readonly Message[] {
   ];
 }
 
-/** What a message must not have moved. */
+/** The state that a refused message must not change. */
 function marksOf({ durable, highestRound, grant, decided, lsn }: ReplicaState): readonly unknown[] {
   return [durable.promised, durable.accepted.size, highestRound, grant, decided, lsn];
 }

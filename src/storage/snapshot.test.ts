@@ -33,7 +33,7 @@ async function snapshotFiles(disk: TestDisk): Promise<readonly string[]> {
 
 const fileOf = (index: number): string => `snapshot-${String(index).padStart(16, "0")}.snap`;
 
-/** What a peer offers: the made-up snapshot at `index`. */
+/** A peer's offer of the made-up snapshot at `index`. */
 function offered(index: number): SnapshotMeta {
   const chunks = chunksAt(index);
   const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);

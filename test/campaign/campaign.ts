@@ -1,7 +1,7 @@
 /**
- * A campaign: real servers under load, rounds of faults as the seed draws them, and at the end everything healed and compared: what
- * clients were told with what the store holds, and the servers with each other. What is found wrong is a value, not an exception, so
- * that a campaign that fails still says what it saw.
+ * A campaign: real servers under load, rounds of faults as the seed draws them, and at the end everything healed and compared: what clients
+ * were told with what the store holds, and the servers with each other. A violation is a value, not an exception, so that a campaign that
+ * fails still says what it saw.
  */
 import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
@@ -97,7 +97,7 @@ type Parts = {
   readonly disks: ReadonlyMap<number, SmallDisk>;
 };
 
-/** Where words go: `log` each action, `say` what whoever waits wants to see. */
+/** The outputs: `log` gets each action, and `say` the progress for the user. */
 export type Teller = { readonly log: (text: string) => void; readonly say: (text: string) => void };
 
 /** Runs to its end whatever happens and leaves no process; its files stay where something is wrong. */

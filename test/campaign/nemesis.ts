@@ -16,7 +16,7 @@ import { isWhole } from "./watch.js";
 const ANSWERS_MS = 30_000;
 /** How long a round that wipes disks waits for all servers to vote; else it wipes none. */
 const WHOLE_MS = 60_000;
-/** What is known of the voters must be on every disk: they ask for that within a Ping or two. */
+/** Time for the configuration to reach every disk. Servers ask for that within a Ping or two. */
 const SETTLED_MS = 1000;
 
 export type NemesisOptions = {
@@ -196,7 +196,7 @@ export class Nemesis {
       assert.ok(wipe(server.dataDir), `server ${server.index} had a disk to wipe`);
       await pause(fault.ms);
       this.failRates.set(server.index, 0);
-      // Who was removed on purpose comes back only when told to join, not because others list its address.
+      // A server that was removed on purpose comes back only when told to join, not because others list its address.
       const members = this.cluster.others(server.index).map(({ paxosAddress }) => paxosAddress);
       server.start({ electable: `${!fault.promotes}` }, members);
       if (fault.promotes) {
@@ -246,7 +246,7 @@ export class Nemesis {
     return true;
   }
 
-  /** What is done to the network. Where two faults cut one way, the first to end opens it. */
+  /** Applies a network fault. Where two faults cut one way, the first to end opens it. */
   private async disturb(
     fault: Extract<Fault, { readonly kind: "isolate" | "split" | "one-way" | "partial" | "slow" | "lossy" }>,
   ): Promise<boolean> {

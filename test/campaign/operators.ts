@@ -1,6 +1,6 @@
 /**
- * What operators do while all else happens: remove members, promote them, hand over, move the tie-break. A refusal is an answer, not a
- * failure: the cluster could not bear the change. A change whose fate is not known is asked for again until it is.
+ * The operators' actions during a campaign: remove members, promote them, hand over, move the tie-break. A refusal is an answer, not a
+ * failure: the change was unsafe. A change whose fate is not known is asked for again until it is.
  */
 import assert from "node:assert/strict";
 import { StoreError } from "../../packages/client/src/error.js";

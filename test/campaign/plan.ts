@@ -1,10 +1,10 @@
 /**
- * What a campaign does to its servers, drawn from the seed before it is done: rounds of faults, each fault a plain value. Kinds are
- * dealt like cards, so that none is left out for long. It knows nothing of the servers as they are: whoever coordinates is `coordinator`.
+ * The plan of a campaign, drawn from the seed in advance: rounds of faults, each fault a plain value. Kinds are dealt like cards, so that
+ * none is left out for long. It knows nothing of the servers as they are: the target `coordinator` is resolved later.
  */
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 
-/** A server by its index, or whoever coordinates when the fault begins. */
+/** A server by its index, or the coordinator when the fault begins. */
 export type Target = number | "coordinator";
 
 export type Fault =
@@ -20,7 +20,7 @@ export type Fault =
   | { readonly kind: "isolate"; readonly target: Target; readonly ms: number }
   /** `side` and the rest do not reach each other; clients reach all. */
   | { readonly kind: "split"; readonly side: readonly number[]; readonly ms: number }
-  /** What `from` sends to all of `to` is lost. */
+  /** Messages from `from` to all of `to` are lost. */
   | { readonly kind: "one-way"; readonly from: Target; readonly to: readonly number[]; readonly ms: number }
   /** Two servers do not reach each other; both reach all others. */
   | { readonly kind: "partial"; readonly a: Target; readonly b: number; readonly ms: number }
@@ -31,7 +31,7 @@ export type Fault =
   | { readonly kind: "wipe"; readonly target: Target; readonly ms: number }
   /** Removed from the members, its data too, and started again after `ms` to join: to vote by itself, or when an operator says so. */
   | { readonly kind: "remove"; readonly target: Target; readonly ms: number; readonly promotes: boolean }
-  /** `heir` is asked to coordinate; null: whoever is closest to the newest slot. */
+  /** `heir` is asked to coordinate; null: the most advanced voter. */
   | { readonly kind: "handover"; readonly heir: number | null }
   | { readonly kind: "move-tie-break"; readonly to: number };
 
@@ -45,7 +45,7 @@ export type Round = {
   readonly calmMs: number;
 };
 
-/** What can be done on this machine. */
+/** The faults that are possible on this machine. */
 export type Abilities = {
   readonly servers: number;
   /** Whether the network between servers can be cut. */
@@ -88,9 +88,9 @@ const CARDS: Readonly<Record<FaultKind, number>> = {
   handover: 1,
   "move-tie-break": 1,
 };
-/** What takes a disk away. */
+/** The faults that take a disk away. */
 const OF_DISKS: readonly FaultKind[] = ["wipe", "remove"];
-/** What only a cluster that can do without a server bears. */
+/** The faults that need a cluster with a server to spare. */
 const OF_SEVERAL: readonly FaultKind[] = [...OF_DISKS, "handover", "move-tie-break"];
 const OF_NETWORK: readonly FaultKind[] = ["isolate", "split", "one-way", "partial", "slow"];
 

@@ -113,7 +113,7 @@ export class Recorders {
   private async record(number: number): Promise<void> {
     const client = this.clientNumber(number);
     const prng = seedPrng(this.options.seed * 1000 + number);
-    // What this client saw last of each key of the window: what a swap expects.
+    // The value that this client last saw for each key of the window, which a swap expects.
     let seen = new Map<string, string | null>();
     for (let n = 0, window = this.window; !this.stopping; n++) {
       if (window !== this.window) {
@@ -177,7 +177,7 @@ function drawInput(prng: Prng, value: string, expected: string | null): Input {
   return drawn < 90 ? { op: "cas", expected, value } : { op: "delete" };
 }
 
-/** What the key held after it, as far as its client was told; where a swap met another value, that is not recorded. */
+/** The key's value after the operation, as far as its client was told; where a swap met another value, that is not recorded. */
 function valueAfter({ input, output }: Operation): string | null {
   return input.op === "put" || (input.op === "cas" && output?.swapped === true) ? input.value : (output?.value ?? null);
 }

@@ -1,4 +1,4 @@
-/** What a campaign saw, for people and as a page of bench/results/. Says nothing that was not counted. */
+/** The report of a campaign, for people and as a page of bench/results/. Says nothing that was not counted. */
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { cpus, release } from "node:os";

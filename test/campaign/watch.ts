@@ -1,6 +1,6 @@
 /**
- * Looks at every server several times a second and remembers who coordinated and who voted. What came and went between two looks is
- * missed, so its counts of elections are the least that happened; changes of the configuration have numbers.
+ * Polls every server several times a second and remembers who coordinated and who voted. Changes between two polls can be missed, so its
+ * counts of elections are lower bounds; changes of the configuration have numbers.
  */
 import type { StatusResponse } from "../../src/gen/admin_pb.js";
 import type { Cluster } from "../support/cluster.js";

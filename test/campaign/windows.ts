@@ -22,12 +22,12 @@ export class Windows {
   checked = 0;
   undecided = 0;
   operations = 0;
-  /** What is wrong with windows, in sentences. */
+  /** The violations found, in sentences. */
   readonly violations: string[] = [];
   private readonly folder: string;
   /** Where the whole history goes, if anywhere. */
   private readonly out: string | null;
-  /** What the keys of windows that are over may hold. */
+  /** The values that the keys of finished windows may hold. */
   private readonly held = new Map<string, ReadonlySet<string | null>>();
 
   constructor(folder: string, out: string | null) {

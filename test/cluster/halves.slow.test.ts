@@ -1,6 +1,6 @@
 /**
- * A network that falls into parts, servers on machines of their own, writers in every part: only one part accepts writes, however long
- * it lasts and whoever lost its vote meanwhile. Healed, all vote again and hold the same, and nothing acknowledged is lost.
+ * A network that falls into parts, servers on machines of their own, writers in every part: only one part accepts writes, however long it
+ * lasts and whichever server lost its vote meanwhile. Healed, all vote again and hold the same, and nothing acknowledged is lost.
  */
 import assert from "node:assert/strict";
 import { type Cluster, withCluster } from "../support/cluster.js";

@@ -1,7 +1,7 @@
 /**
- * Who is a member, changed as an operator does it: by commands, against real processes. A server is added by one command on its machine,
- * observers are promoted, servers replaced and removed, the coordinator and the server that is asked among them, and every value written
- * on the way is there at the end.
+ * Membership changes, made as an operator makes them: by commands, against real processes. A server is added by one command on its machine,
+ * observers are promoted, servers replaced and removed, the coordinator and the server that is asked among them, and every value written on
+ * the way is there at the end.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -109,7 +109,7 @@ test("servers are added, promoted, replaced and removed by commands", async () =
       await succeed(rest, "put", "after", "2");
       assert.equal((await succeed(rest, "get", "before", "--print-value-only")).stdout, "1\n");
 
-      // Again is no error.
+      // Repeating it is not an error.
       assert.match((await succeed(rest, "member", "remove", "1")).stdout, /is not a member/);
       assert.equal((await members(rest)).length, 4);
     } finally {

@@ -1,4 +1,4 @@
-/** What a real server says of its own work, against what a client counted. */
+/** A real server's statistics, compared with a client's counts. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -27,7 +27,7 @@ test("a server's count of its requests", async (t) => {
   });
 });
 
-/** What dashboards and alerts for etcd ask for. What is left out here is explained in docs/ETCD-COMPATIBILITY.md. */
+/** The metrics that etcd's dashboards and alerts use. docs/ETCD-COMPATIBILITY.md explains those left out. */
 const ETCD_NAMES = `
   etcd_server_has_leader etcd_server_is_leader etcd_server_leader_changes_seen_total etcd_server_proposals_pending
   etcd_server_proposals_committed_total etcd_server_proposals_applied_total etcd_server_proposals_failed_total

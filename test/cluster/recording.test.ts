@@ -1,5 +1,5 @@
 /**
- * What five server processes recorded of one write, put on one axis of time: there are offsets of their clocks with which no message
+ * The recordings of one write by five server processes, put on one axis of time: there are offsets of their clocks with which no message
  * arrives before it left. Then the coordinator is killed, and people are told who took over.
  */
 import { equal, ok } from "node:assert/strict";

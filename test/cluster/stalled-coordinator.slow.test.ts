@@ -110,7 +110,7 @@ test("SIGSTOP of the coordinator for 5 s: another takes over, and the old one ne
       await counters.stop();
     }
     assert.deepEqual(readers.stale, []);
-    // Reads that waited out the stop may end in an error; one that names why is no lie.
+    // Reads that waited out the stop may end in an error; that is correct if it gives the reason.
     for (const failure of readers.failures) {
       assert.match(failure, /^(UNAVAILABLE|DEADLINE_EXCEEDED) ./);
     }

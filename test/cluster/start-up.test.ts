@@ -1,6 +1,6 @@
 /**
- * Servers that cannot start, each with a message of its own and an exit status: a data directory in use, one that belongs to
- * another server or is none, ports in use, a newer format, a folder that cannot be written.
+ * Servers that cannot start, each with a message of its own and an exit status: a data directory in use, one that belongs to another server
+ * or is not a data directory, ports in use, a newer format, a folder that cannot be written.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,6 +1,6 @@
 /**
- * The commands for a store as a user types them, against a real server, step by step. What they print is what etcdctl 3.4 prints for the same,
- * but for the hints.
+ * The commands for a store as a user types them, against a real server, step by step. Their output matches that of etcdctl 3.4, except for
+ * the hints.
  */
 import { deepEqual, match } from "node:assert/strict";
 import { test } from "node:test";

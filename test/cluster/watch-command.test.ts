@@ -1,4 +1,7 @@
-/** `synod watch` as a user runs it, while servers die: each change is printed once, in order. What is compacted ends it, with the way on. */
+/**
+ * `synod watch` as a user runs it, while servers die: each change is printed once, in order. A compaction ends it, with advice on how to
+ * resume.
+ */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { KV } from "../../src/gen/etcd/rpc_pb.js";

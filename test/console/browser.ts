@@ -17,7 +17,7 @@ const CHROMIUM = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/go
 /** For the options of a test: why it cannot run here; false where it can. */
 export const LACKS_BROWSER = CHROMIUM === undefined && "no Chromium is installed: apt-get install chromium";
 
-/** What the address that `synod console` prints has behind the #. */
+/** The token that follows the # in the address that `synod console` prints. */
 export const TOKEN = makeToken(secretOf(Buffer.from(SECRET, "hex")), Date.now() + TOKEN_MS);
 
 const WIDTH = 1280;

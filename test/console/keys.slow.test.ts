@@ -1,4 +1,7 @@
-/** The Keys view in a browser: what people do with keys, two at a time, with many keys, with bytes that are no text, and with the keyboard alone. */
+/**
+ * The Keys view in a browser: what people do with keys, two at a time, with many keys, with bytes that are not text, and with the keyboard
+ * alone.
+ */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";

@@ -1,4 +1,6 @@
-/** Programs on Debian's python-etcd3, and OpenStack's tooz by gRPC and by JSON, and Patroni, run on Synod. What they do is in the scripts. */
+/**
+ * Programs on Debian's python-etcd3, and OpenStack's tooz by gRPC and by JSON, and Patroni, run on Synod. Their steps are in the scripts.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

@@ -34,7 +34,7 @@ const HEARD_MAX = 500;
 const MESSAGES_MAX = 40;
 const HANDSHAKE_MS = 5000;
 
-/** What is answered by what. */
+/** The kinds of reply to each kind of message. */
 const ANSWERS: Partial<Record<Message["kind"], Message["kind"]>> = {
   ping: "pong",
   prepare: "promise",
@@ -84,7 +84,7 @@ export class Liar {
     return liar;
   }
 
-  /** What to say on one stream: a Hello that is believed, and then lies. */
+  /** The frames for one stream: a Hello that is believed, and then lies. */
   draw(prng: Prng): readonly Frame[] {
     const frames: Frame[] = [this.say(this.hello())];
     for (let left = nextInt(prng, 1, MESSAGES_MAX); left > 0; left--) {

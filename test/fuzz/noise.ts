@@ -1,4 +1,7 @@
-/** What strangers say to a port: gRPC calls, HTTP/2 frames, TLS, HTTP/1 and plain noise, whole or damaged. All of it comes from the seed, but for the random numbers inside TLS. */
+/**
+ * Input from strangers: gRPC calls, HTTP/2 frames, TLS, HTTP/1 and plain noise, whole or damaged. All of it comes from the seed, but for
+ * the random numbers inside TLS.
+ */
 import { Duplex } from "node:stream";
 import { connect } from "node:tls";
 import { nextChance, nextInt, nextU32, type Prng } from "../../src/base/prng.js";

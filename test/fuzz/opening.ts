@@ -14,7 +14,7 @@ export type Command = {
   readonly args: readonly string[];
   /** Exit statuses that are an answer. */
   readonly statuses: ReadonlySet<number>;
-  /** What else happens before it ends; by default it ends by itself. */
+  /** An action to run before it ends. By default it ends by itself. */
   readonly meanwhile?: (isRunning: () => boolean, stop: () => void) => Promise<void>;
 };
 

@@ -1,4 +1,4 @@
-/** What all rounds have in common: the options, what comes out, and callers that speak at the same time until the time is over. */
+/** The parts that all rounds share: the options, the result, and callers that speak at the same time until the time is over. */
 import { type Prng, seedPrng, splitPrng } from "../../src/base/prng.js";
 import type { Journal } from "./speech.js";
 
@@ -12,7 +12,7 @@ export type RoundOptions = {
   readonly journal: Journal;
 };
 
-/** What a round saw. */
+/** The observations of a round. */
 export type Seen = {
   /** How much of what was said got an answer. */
   readonly answered: number;

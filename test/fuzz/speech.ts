@@ -1,6 +1,6 @@
 /**
- * What a hostile caller says on one connection and how it leaves, and the journal of what was said last. A speech is drawn from a seed
- * before anything is sent. No connection stays open for long, whatever the server does.
+ * A speech is the bytes that a hostile caller sends on one connection, and how it leaves. A journal keeps the latest ones. A speech is
+ * drawn from a seed before anything is sent. No connection stays open for long, whatever the server does.
  */
 import { writeFileSync } from "node:fs";
 import type { Duplex } from "node:stream";
@@ -66,7 +66,7 @@ export async function say(socket: Duplex, speech: Speech): Promise<number> {
 
 type Entry = { readonly at: string; readonly to: string; readonly what: string; readonly hex: readonly string[] };
 
-/** What was said last, for a round that failed. */
+/** The latest speeches, for the report of a failed round. */
 export class Journal {
   /** How much was said in all. */
   said = 0;

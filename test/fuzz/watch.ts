@@ -1,6 +1,6 @@
 /**
- * Looks after the servers of a cluster, from its start to the end of each round: whether all run, their logs name a bug, and their memory went
- * back to what it was at the beginning. What is wrong is a sentence, not an exception: a round that fails still tells all of it.
+ * Looks after the servers of a cluster, from its start to the end of each round: whether all run, their logs name a bug, and their memory
+ * went back to what it was at the beginning. A problem is a sentence, not an exception: a round that fails still tells all of it.
  */
 import type { Cluster } from "../support/cluster.js";
 import type { ServerProcess } from "../support/server-process.js";

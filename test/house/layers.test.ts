@@ -11,7 +11,7 @@ import ts from "typescript";
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const parsed = new Map<string, ts.SourceFile | undefined>();
 
-/** What the compiler says of a lone file with the text `source` in the folder and under the rules of `layer`. */
+/** The compiler's errors for a lone file with the text `source` in the folder and under the rules of `layer`. */
 function compileIn(layer: string, source: string): string {
   const folder = join(root, layer === "console" ? "" : "src", layer);
   const probe = join(folder, "probe.ts");

@@ -11,7 +11,7 @@ import { readTexts, type Text } from "./texts.js";
 /** Between two words of a citation, which may go on in the next line of a comment. */
 const GAP = "[\\s*]+";
 const list = (item: string): string => `(${item}(?:(?:,|${GAP}(?:and|or|to))${GAP}${item})*)`;
-/** What it captures: an RFC or a paper; a page of docs/; the numbers. */
+/** Captures: an RFC or a paper; a page of docs/; the numbers. */
 const SECTIONS = new RegExp(`(?:\\b(?:(RFC${GAP}\\d+|[A-Z]\\w*,)|([A-Z]{2,})(?:\\.md\\)?)?)${GAP})?${list("§\\d+(?:\\.\\d+)*")}`, "g");
 const INVARIANTS = new RegExp(`\\binvariants?:?${GAP}${list("\\d+")}`, "gi");
 

@@ -1,7 +1,7 @@
 /**
- * What the compiler cannot see: pure layers name no clock, no true randomness, no timer and no locale, and the purest no
- * Promise; every source file says first what it is for; nothing committed names a machine. Long files and functions are
- * reported, and fail only beyond the hard end. Reads the sources as syntax trees; runs none of them.
+ * Rules that the compiler cannot check: pure layers name no clock, no true randomness, no timer and no locale, and the purest no Promise;
+ * every source file says first what it is for; nothing committed names a machine. Long files and functions are reported, and fail only
+ * beyond the hard end. Reads the sources as syntax trees; runs none of them.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";

@@ -28,7 +28,7 @@ const bytes = (...values: readonly number[]): Uint8Array => Uint8Array.from(valu
 
 type Call = readonly [name: string, path: string, message: Uint8Array, code: string, details: RegExp];
 
-/** What a port says to those who belong to the other one. */
+/** Each port's error for calls that belong on the other one. */
 const ELSEWHERE = {
   servers: /^this port is for clients \(my_addr\); servers use 127\.0\.0\.1:\d+ \(my_paxos\)$/,
   clients: /^this port is for servers \(my_paxos\); clients use 127\.0\.0\.1:\d+ \(my_addr\)$/,
@@ -220,7 +220,7 @@ const headersFrame = (block: Uint8Array, flags = 0x4, stream = 1): Buffer => fra
 const request = grpcHeaders(GET);
 const data = (payload: Uint8Array, flags = 1): Buffer => frame("DATA", { flags, stream: 1, payload });
 
-/** What is sent, and how the connection ends: the frames in words. */
+/** The input, and how the connection ends: the frames in words. */
 const STREAMS: ReadonlyArray<readonly [name: string, sent: Uint8Array, answer: RegExp]> = [
   ["nothing", bytes(), /^(SETTINGS.*)?$/],
   ["an HTTP/1.1 request", Buffer.from("GET /nothing HTTP/1.1\r\nHost: localhost\r\n\r\n"), /^HTTP\/1\.1 (404|505)/],

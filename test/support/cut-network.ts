@@ -31,7 +31,10 @@ export function whyNoNamespaces(): string | null {
   return (probe.error?.message ?? probe.stderr.trim()) || `exit status ${probe.status}`;
 }
 
-/** What a bad cable is made with: netem where the kernel has it, else a narrow pipe and nft's random drops; null where there is nothing. */
+/**
+ * The means of imitating a bad cable: netem where the kernel has it, else a narrow pipe and nft's random drops; null where there is
+ * nothing.
+ */
 export type Means = { readonly delay: "netem" | "narrow pipe"; readonly loss: "netem" | "nft" | null };
 
 /** How bad a cable is, in the direction away from its host. */
@@ -106,7 +109,7 @@ export class CutNetwork {
     run("ip", "link", "set", `cable${host}`, "nomaster");
   }
 
-  /** What `from` sends to `to` is lost from now on; the way back stays, and both reach everybody else. */
+  /** Packets from `from` to `to` are lost from now on; the way back stays, and both reach everybody else. */
   cutWay(from: number, to: number): void {
     run("ip", "-n", `host${from}`, "neigh", "replace", this.addressOf(to), "lladdr", NOBODY, "dev", "eth0", "nud", "permanent");
     this.cuts.add(`${from} ${to}`);

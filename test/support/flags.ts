@@ -18,7 +18,7 @@ export function numberOf(flag: string, text: string, { min, max, isWhole }: Boun
   return value;
 }
 
-/** What `read` returns; if it throws, the program ends with the reason and with `example`. */
+/** Returns the result of `read`; if it throws, the program ends with the reason and with `example`. */
 export function flagsOf<T>(read: () => T, example: string): T {
   try {
     return read();

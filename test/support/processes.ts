@@ -33,7 +33,7 @@ for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const) {
 /** The secret of all clusters of tests, as the text of its file: a test leaves none at home. */
 export const SECRET = "5ec7e7".padEnd(64, "0");
 
-/** What the user's environment or the test runner says must not reach the command. */
+/** Settings from the user's environment or the test runner must not reach the command. */
 function environment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
     ([name]) => !/^(SYNOD_|ETCDCTL_|NODE_TEST_CONTEXT$|NODE_OPTIONS$|FORCE_COLOR$)/.test(name),
@@ -61,7 +61,7 @@ export async function ending(child: ChildProcess): Promise<Ending> {
 
 export type RunResult = Ending & { readonly stdout: string; readonly stderr: string };
 export type RunOptions = {
-  /** What the command reads on stdin; nothing by default. */
+  /** The command's stdin; empty by default. */
   readonly input?: string | Uint8Array;
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;

@@ -20,7 +20,7 @@ export type ServerOptions = {
   readonly logPath: string;
   /** The list of a server that founds; empty for one that joins. */
   readonly replicas: readonly string[];
-  /** Whom a server with an empty disk asks to let it join; empty for one that founds. */
+  /** The members that a server with an empty disk asks to join; empty for a founder. */
   readonly join: readonly string[];
   readonly settings: Settings;
   readonly client: NativeClient;
@@ -122,7 +122,7 @@ export class ServerProcess {
     return this.ended();
   }
 
-  /** What the server says of itself; null where it does not answer. */
+  /** The server's status; null if it does not answer. */
   async status(): Promise<StatusResponse | null> {
     if (!this.running) {
       return null;

@@ -54,12 +54,12 @@ export class Up {
     }
   }
 
-  /** What it has printed. */
+  /** Its output so far. */
   get output(): string {
     return this.said;
   }
 
-  /** What the web page proves itself with, from the address that was printed. */
+  /** The web page's token, from the address that was printed. */
   get token(): string {
     return /#token=(\S+)/.exec(this.said)?.[1] ?? "";
   }

@@ -1,4 +1,4 @@
-/** What a server tells of its clients, asked of a state machine alone: whose lock it is, and that no list grows with the store. */
+/** The Clients service over a bare state machine: it finds the holder of each lock, and no list grows with the store. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";

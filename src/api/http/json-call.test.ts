@@ -1,4 +1,4 @@
-/** The bodies of calls by JSON: compressed, too long, and what is none. Over real sockets. */
+/** The bodies of calls by JSON: compressed, too long, and invalid. Over real sockets. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";

@@ -1,4 +1,4 @@
-/** Tokens by themselves: who takes them, and until when. */
+/** Tokens in isolation: which secrets accept them, and when they expire. */
 import { equal, notEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { secretOf } from "../../grpc/secret.js";

@@ -22,7 +22,7 @@ function dial(t: TestContext, port: number, options: WebSocket.ClientOptions = O
   return client;
 }
 
-/** What becomes of a client: "open", or the status that refuses it. */
+/** The outcome for a client: "open", or the status that refuses it. */
 function fateOf(client: WebSocket): Promise<string | number> {
   return new Promise((resolve) => {
     client.once("open", () => resolve("open"));

@@ -1,4 +1,4 @@
-/** What the notes of (revision, wall clock) say of a write, also after long pauses and after very many of them. */
+/** Estimating the time of a write from the notes of (revision, wall clock), also after long pauses and after very many notes. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { RevisionTimes } from "./revision-times.js";

@@ -1,7 +1,7 @@
 /**
- * Messages between servers as bytes, by hand: a kind byte, the header, the fields in the order of message.ts. Payloads
- * that are read are views into the input. Whatever the input, a reader throws MalformedBytes or returns a message; it must
- * never judge a message: that is the core's part.
+ * Messages between servers as bytes, by hand: a kind byte, the header, the fields in the order of message.ts. Payloads that are read are
+ * views into the input. For any input, a reader throws MalformedBytes or returns a message; it must never judge a message: that is the
+ * core's part.
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { ByteReader, ByteWriter, concatBytes, MalformedBytes } from "../../base/bytes.js";

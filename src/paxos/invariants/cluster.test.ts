@@ -36,7 +36,7 @@ const disk = (n: number) => diskId(String(n).repeat(32));
 const CONFIGURATION = genesisConfiguration([1, 2, 3].map((n) => ({ address: where(n), diskId: disk(n) })));
 const text = (value: string): Batch => commandsBatch(utf8Encode(value));
 
-/** Three servers that hold Genesis, and whoever accepted what. */
+/** Three servers that hold Genesis, with the given acceptances. */
 function history(...votes: ReadonlyArray<readonly [replica: number, ballot: Ballot, slot: number, batch: Batch]>): History {
   const made = createHistory();
   for (const n of [1, 2, 3]) {
@@ -116,7 +116,7 @@ test("7: a ballot belongs to one replica, one life, one epoch", () => {
   checkPledge(made, pledge(1, prepare), { boot: 1, synced: synced(b1) });
   checkPledge(made, pledge(1, prepare), { boot: 1, synced: synced(b1) });
   violates(7, () => checkPledge(made, pledge(1, prepare), { boot: 2, synced: synced(b1) }));
-  checkPledge(made, pledge(1, prepare, 2), { boot: 1, synced: synced(b1) }); // it caught up over a change, and asks the voters of now
+  checkPledge(made, pledge(1, prepare, 2), { boot: 1, synced: synced(b1) }); // it caught up over a change, and asks the new voters
   checkProposal(made, { ballot: b1, slot: slot(1), batch: text("x"), epoch: 2 });
   violates(7, () => checkProposal(made, { ballot: b1, slot: slot(2), batch: text("y"), epoch: 3 }));
   violates(7, () => checkPledge(made, pledge(2, { ...prepare, ballot: ballot(5, 1) }), { boot: 1, synced: synced(ballot(5, 1)) }));

@@ -23,7 +23,7 @@ function disks(prng: Prng, names: readonly string[]): string[] {
   return [`cluster ${names.join(" ")}`, ...accepted, `decided ${others} slot=${decided}`, `other-log ${lastOf(names)} ${values}`];
 }
 
-/** What happens to them; in the end all run, and reach each other for long enough. */
+/** Random events for the servers; in the end all run, and reach each other for long enough. */
 function events(prng: Prng, names: readonly string[]): string[] {
   const down = new Set<string>();
   const made = Array.from({ length: COMMANDS }, (_, i) => {

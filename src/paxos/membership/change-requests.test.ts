@@ -1,4 +1,4 @@
-/** What bounds requests to change the members, and strangers at the door: each limit by its name, on a real replica. */
+/** The limits on membership requests and on unknown peers, each tested by name on a real replica. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ReplicaState, step } from "../replica.js";

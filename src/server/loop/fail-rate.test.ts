@@ -1,4 +1,4 @@
-/** What the fail_rate option does to messages, counted over a seeded run. */
+/** The effect of the fail_rate option on messages, counted over a seeded run. */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { seedPrng } from "../../base/prng.js";

@@ -1,4 +1,4 @@
-/** What becomes of messages of other servers before the replica sees them. */
+/** How messages of other servers are routed and filtered before the replica sees them. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { seedPrng } from "../../base/prng.js";

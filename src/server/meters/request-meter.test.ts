@@ -1,4 +1,4 @@
-/** What is counted of requests, in which piece of time, and what is a gap; on a clock that the test moves. */
+/** The counts of requests per piece of time, and the detection of gaps, on a clock that the test moves. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";

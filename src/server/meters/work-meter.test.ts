@@ -1,4 +1,4 @@
-/** What is counted of a server's own work, with a log, an applier and peers that the test plays. */
+/** The statistics of a server's own work, with a log, an applier and peers that the test plays. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";

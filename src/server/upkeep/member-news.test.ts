@@ -1,4 +1,4 @@
-/** What people are told of a change of the members, and by whom. */
+/** The log lines about a membership change, and which server writes them. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { type Configuration, genesisConfiguration } from "../../paxos/terms/configuration.js";

@@ -1,4 +1,4 @@
-/** What is kept for `status`, and when a line says that the server is blocked. */
+/** The warnings kept for `status`, and when a line says that the server is blocked. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { Notices, REFUSALS_MAX, WARNINGS_MAX } from "./notices.js";

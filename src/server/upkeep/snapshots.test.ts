@@ -32,7 +32,7 @@ const META: SnapshotMeta = {
   hash: hashChunks([]),
 };
 
-/** What a server does with a snapshot that is said to be `meta`, and holds the empty state of slot 3. */
+/** Loads a snapshot that is announced as `meta`, but holds the empty state of slot 3. */
 async function load(meta: SnapshotMeta): Promise<readonly string[]> {
   const seen: string[] = [];
   const clock = new TestClock();

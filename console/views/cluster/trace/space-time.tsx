@@ -13,7 +13,7 @@ import { type Arrow, type Disk, isSlow, type Mark, type Picture } from "./pictur
 const TALL_BELOW = 600;
 /** A lost message is drawn for this share of its way, at the speed of the others. */
 const LOST_AT = 0.7;
-/** The name of a mark is no wider. */
+/** The maximum width of a mark's label. */
 const LABEL_ROOM = 80;
 
 type Props = {

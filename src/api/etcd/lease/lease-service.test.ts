@@ -79,7 +79,7 @@ test("grants: the time that is really given, ids of any 64 bits, and etcd's refu
 
 test("a grant that was answered late is renewed first, and names what is left of that: clients of etcd count from the answer", async () => {
   const { backend, call } = newService();
-  /** What a client hears when its grant takes so many seconds, and then its renewal. */
+  /** The answer to a client whose grant, and then its renewal, take the given seconds. */
   const answerAfter = async (ID: bigint, grantSeconds: number, renewal: number | null, renewalSeconds = 0): Promise<unknown> => {
     const { submit } = backend;
     backend.submit = (...args) => {
