@@ -101,7 +101,7 @@ const isLocked = (pid: number | undefined) => (error: unknown) => {
   return true;
 };
 
-test("a second process is refused and told who has the directory; a killed one is no obstacle", async () => {
+test("a second process is refused and told who has the directory; a killed one does not block it", async () => {
   const directory = place();
   const first = startChild(directory, "hold");
   assert.equal(await first.line(), "open 1");

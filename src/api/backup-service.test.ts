@@ -244,7 +244,7 @@ test("one at a time; a client that goes away, or a read that fails, makes room f
   assert.equal(server.opened, 1, "nothing is opened for a client that is gone");
 });
 
-test("a client says how long it waits; what is no request is refused", () => {
+test("a client says how long it waits; an invalid request is refused", () => {
   const server = new FakeServer(1);
   backupHandler(server, 1000, STALL_MS)(new FakeStream(1, requestOf(250n)));
   assert.equal(server.reads[0]?.deadline, 250_000);

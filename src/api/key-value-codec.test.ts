@@ -86,7 +86,7 @@ test("unknown fields of every wire type are skipped, the last of a repeated fiel
   deepEqual(withoutValue && [text(withoutValue.key), withoutValue.value.length], ["b", 0]);
 });
 
-test("what is no message is refused, cut at every length included", () => {
+test("an invalid message is refused, cut at every length included", () => {
   const whole = toBinary(PutRequestSchema, create(PutRequestSchema, { key: "key", value: "value" }));
   for (let length = 0; length <= whole.length; length++) {
     const isPrefix = length === 0 || length === 5 || length === whole.length;

@@ -133,7 +133,7 @@ test("what requests are answered", () => {
     ["a key that is not UTF-8", "get", invalidUtf8, `${INVALID} The key is not valid UTF-8.`],
     ["a value that is not UTF-8", "put", invalidValue, `${INVALID} The value is not valid UTF-8.`],
     ["a get that ignores an unknown field 2", "get", invalidValue, `${GRPC_STATUS.NOT_FOUND} Key not found.`],
-    ["bytes that are no message", "put", Uint8Array.of(0x0a, 9), `${INVALID} The request is not a valid protobuf message of its type.`],
+    ["bytes that are not a message", "put", Uint8Array.of(0x0a, 9), `${INVALID} The request is not a valid protobuf message of its type.`],
   ];
   for (const [name, kind, message, expected] of table) {
     equal(call(kind, message).answer, expected, name);

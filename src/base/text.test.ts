@@ -18,7 +18,7 @@ test("texts of every length and kind become the bytes that the runtime makes of 
   equal(utf8Decode(Uint8Array.of(0xef, 0xbb, 0xbf, 0x61)), "\ufeffa");
 });
 
-test("bytes that are not UTF-8 are no text, however few", () => {
+test("bytes that are not UTF-8 are not text, however few", () => {
   for (const bytes of [[0x80], [0x61, 0xff], [0xc3], [0xed, 0xa0, 0x80], [0xf8, 0x88, 0x80, 0x80, 0x80]]) {
     equal(utf8Decode(Uint8Array.from(bytes)), undefined);
   }

@@ -209,7 +209,7 @@ test("exit statuses, and one thing to try", async () => {
     [["handover", "2", ...at], 3, /^Error: '2' is not a member/],
     [["backup"], 128, /^Error: missing required argument 'file'\ntry: bin\/synod backup --help/],
     [["backup", "/no/such/b", ...at], 1, /^Error: \/no\/such: there is no such directory \[foreign\]\.\ntry: Check the path\.\n$/],
-    [["backup", "--verify", "/"], 1, /^Error: \/: this is a directory, and no backup \[foreign\]\.\ntry: Check the path\.\n$/],
+    [["backup", "--verify", "/"], 1, /^Error: \/: this is a directory, not a backup \[foreign\]\.\ntry: Check the path\.\n$/],
     [["backup", "--verify", "package.json"], 1, /package\.json: this is not a backup of Synod \[foreign\]\.\ntry: Check the path\.\n$/],
     [["restore", "b"], 128, /^Error: --to is missing: a directory that does not exist yet\ntry: --to /],
     [["restore", "b", "--to", "d"], 128, /^Error: --address is missing: the my_paxos of the server that will run on it\ntry: --address /],

@@ -249,7 +249,7 @@ const STREAM_ERRORS: ReadonlyArray<readonly [what: string, code: number, bytes: 
   ["connection: close", ERROR.PROTOCOL_ERROR, (c) => [c.headers(9, [...REQUEST_FIELDS, "connection", "close"])]],
   ["transfer-encoding", ERROR.PROTOCOL_ERROR, (c) => [c.headers(9, [...REQUEST_FIELDS, "transfer-encoding", "chunked"])]],
   ["te: gzip", ERROR.PROTOCOL_ERROR, (c) => [c.headers(9, [...without("te"), "te", "gzip"])]],
-  ["content-length that is no number", ERROR.PROTOCOL_ERROR, (c) => [c.headers(9, [...REQUEST_FIELDS, "content-length", "ten"])]],
+  ["content-length that is not a number", ERROR.PROTOCOL_ERROR, (c) => [c.headers(9, [...REQUEST_FIELDS, "content-length", "ten"])]],
   [
     "content-length that is wrong",
     ERROR.PROTOCOL_ERROR,

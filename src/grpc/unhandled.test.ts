@@ -54,7 +54,7 @@ test("a unary call that ends before its request is complete was seen by no handl
   );
 });
 
-test("a message of a stream that is too large is no request: it is told in the layer's own words", () => {
+test("a message of a stream that is too large is not a request: it is told in the layer's own words", () => {
   const client = new WireClient({ ...testServices({ messageBytesMax: 100 }).services, unhandled: UNHANDLED });
   client.send(client.headers(1, RAW), dataFrame(1, grpcMessage(new Uint8Array(101)), true));
   const fields = client.framesOf(1).at(-1)?.fields;

@@ -229,7 +229,7 @@ describe("compares", () => {
     ["version equal", { result: "equal", key: a, target: "version", operand: 2n }, true],
     ["create less", { result: "less", key: a, target: "create", operand: 3n }, true],
     ["mod greater", { result: "greater", key: a, target: "mod", operand: 3n }, false],
-    ["a huge operand is no overflow", { result: "less", key: a, target: "mod", operand: 2n ** 63n - 1n }, true],
+    ["a huge operand does not overflow", { result: "less", key: a, target: "mod", operand: 2n ** 63n - 1n }, true],
     ["value equal", { result: "equal", key: a, target: "value", operand: bytes("m") }, true],
     ["value not equal", { result: "not-equal", key: a, target: "value", operand: bytes("m") }, false],
     ["lease of a pair without", { result: "equal", key: a, target: "lease", operand: 0n }, true],

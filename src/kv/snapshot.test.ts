@@ -147,7 +147,7 @@ test("a snapshot of format 1, from before sessions had secrets", () => {
   assert.equal(restored.stateHash(), store.stateHash());
 });
 
-test("a snapshot of a newer program, and a file that is none, say so", () => {
+test("a snapshot of a newer program, and a file that is not a snapshot, say so", () => {
   const store = Store.empty();
   put(store, "a", "b");
   const [chunk] = chunksOf(store.openReadView()) as [Uint8Array];

@@ -70,7 +70,7 @@ class CertainWrites {
     this.earliestEnds.reverse();
   }
 
-  /** Whether one of them lies wholly between two moments. */
+  /** Whether one of them is wrong wholly between two moments. */
   hasWithin(after: number, before: number): boolean {
     return (this.earliestEnds[countUpTo(this.starts, after)] ?? NEVER) < before;
   }

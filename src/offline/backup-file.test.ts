@@ -141,13 +141,13 @@ test("a stream that is not whole leaves no file", async () => {
   const [head, chunk, end] = parts as [BackupParts, BackupParts, BackupParts];
   assert.ok(end.kind === "end");
   const broken: ReadonlyArray<readonly [AsyncIterable<BackupParts>, RegExp]> = [
-    [streamOf([]), /ended before the backup was whole/],
-    [streamOf([head, chunk]), /ended before the backup was whole/],
+    [streamOf([]), /ended before the backup was complete/],
+    [streamOf([head, chunk]), /ended before the backup was complete/],
     [streamOf([head, chunk], new Error("connection lost")), /connection lost/],
     [streamOf([chunk, end]), /a part that does not belong here/],
     [streamOf([head, head]), /a part that does not belong here/],
-    [streamOf([head, end]), /arrived otherwise than it was sent/],
-    [streamOf([head, chunk, { ...end, hash: hashBytes(Uint8Array.of(1)) }]), /arrived otherwise than it was sent/],
+    [streamOf([head, end]), /was corrupted in transit/],
+    [streamOf([head, chunk, { ...end, hash: hashBytes(Uint8Array.of(1)) }]), /was corrupted in transit/],
   ];
   for (const [stream, expected] of broken) {
     const disk = newDisk();

@@ -34,7 +34,7 @@ export class BackupBroken extends Error {
   override readonly name = "BackupBroken";
 }
 
-const REMEDY_BACKUP = "Use another backup; of a damaged one nothing is taken.";
+const REMEDY_BACKUP = "Use another backup; a damaged one cannot be restored.";
 const REMEDY_PATH = "Check the path.";
 const REMEDY_RIGHTS = "Check the path, and whether this user may use it.";
 
@@ -42,11 +42,11 @@ const REMEDY_RIGHTS = "Check the path, and whether this user may use it.";
 const NO_FILE: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
   ENOTDIR: "there is no such file",
-  EISDIR: "this is a directory, and no backup",
+  EISDIR: "this is a directory, not a backup",
 };
 const NO_DIRECTORY: Readonly<Record<string, string>> = {
   ENOENT: "there is no such directory",
-  ENOTDIR: "this is a file, and no directory",
+  ENOTDIR: "this is a file, not a directory",
 };
 
 /** Writes the parts to the new file `path`. Rejects with a StorageFailure, BackupBroken, or what `parts` threw; then there is no file. */
@@ -69,14 +69,14 @@ export async function writeBackup(fileSystem: FileSystem, path: string, parts: A
         sum.hash = chainHash(sum.hash, hashChunk(part.bytes));
       } else if (part.kind === "end" && writer !== null) {
         if (part.chunks !== sum.chunks || part.bytes !== sum.bytes || part.hash !== sum.hash) {
-          throw new BackupBroken("The backup arrived otherwise than it was sent: nothing is kept of it.");
+          throw new BackupBroken("The backup was corrupted in transit, and was discarded.");
         }
         return await finish(fileSystem, path, writer);
       } else {
         throw new BackupBroken(`The server sent a part that does not belong here (${part.kind}).`);
       }
     }
-    throw new BackupBroken("The stream ended before the backup was whole: nothing is kept of it.");
+    throw new BackupBroken("The stream ended before the backup was complete, so it was discarded.");
   } catch (error) {
     await writer?.abort();
     throw error;

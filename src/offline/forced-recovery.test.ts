@@ -98,7 +98,7 @@ test("two directories become one, and neither is written to", async () => {
   assert.match(report.join("\n"), /Given up: the value of slot 30, because nobody holds the one of slot 29 before\./);
   assert.match(
     report.join("\n"),
-    /Missing: replica 3 \(127\.0\.0\.1:9003\)\.\nThey are no quorum: nothing that was acknowledged is lost\./,
+    /Missing: replica 3 \(127\.0\.0\.1:9003\)\.\nThey are not a quorum: nothing that was acknowledged is lost\./,
   );
   await recovery.carryOut();
   await recovery.release();

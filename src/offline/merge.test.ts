@@ -143,7 +143,7 @@ const CASES: ReadonlyArray<readonly [what: string, disks: readonly Disk[], merge
   [
     "two decided values for one slot",
     [{ records: [learn(1, a)] }, { replica: 2, records: [learn(1, x)] }],
-    "d1 and d2 hold different decided values for slot 1: one of them lies.",
+    "d1 and d2 hold different decided values for slot 1: one of them is wrong.",
   ],
   [
     "a log that does not lead to the snapshot",
@@ -166,7 +166,7 @@ const CASES: ReadonlyArray<readonly [what: string, disks: readonly Disk[], merge
   [
     "lineages of two numbers",
     [{ records: [] }, { replica: 6, lineage: { number: 2, random: 7n }, records: [] }],
-    "d1 is of lineage 1 (0000000000000007), d6 of lineage 2 (0000000000000007): a forced recovery lies between them. Give only the directories of the lineage that is to go on.",
+    "d1 is of lineage 1 (0000000000000007), d6 of lineage 2 (0000000000000007): a forced recovery lies between them. Give only the directories of the lineage that you want to keep.",
   ],
   [
     "two recoveries made apart: one number, and only the random part differs",
@@ -174,7 +174,7 @@ const CASES: ReadonlyArray<readonly [what: string, disks: readonly Disk[], merge
       { replica: 6, lineage: { number: 2, random: 8n }, records: [] },
       { replica: 7, lineage: { number: 2, random: 9n }, records: [] },
     ],
-    "d6 is of lineage 2 (0000000000000008), d7 of lineage 2 (0000000000000009): a forced recovery lies between them. Give only the directories of the lineage that is to go on.",
+    "d6 is of lineage 2 (0000000000000008), d7 of lineage 2 (0000000000000009): a forced recovery lies between them. Give only the directories of the lineage that you want to keep.",
   ],
   [
     "a server that had just joined has no state",
@@ -236,7 +236,7 @@ describe("the members", () => {
     assert.deepEqual([0, 1, 2].map(canStart), [true, true, false]);
   });
 
-  test("whoever was no voter makes up for none", () => {
+  test("a non-voter does not make up for a missing voter", () => {
     const records = [accept(1, 1, entry5), decided(1)];
     assert.equal(absentOf([{ records }, { replica: 5, records: [] }]), "epoch 2, absent 2 3 4, a quorum: true");
   });

@@ -100,7 +100,7 @@ function refuseStrangers(survivors: readonly Survivor[]): string | null {
       return `${own.name} belongs to cluster ${hex(own.durable.clusterId)}, ${name} to cluster ${hex(durable.clusterId)}: give only the directories of one cluster.`;
     }
     if (kinship !== "same") {
-      return `${own.name} is of lineage ${lineageText(own.durable)}, ${name} of lineage ${lineageText(durable)}: a forced recovery lies between them. Give only the directories of the lineage that is to go on.`;
+      return `${own.name} is of lineage ${lineageText(own.durable)}, ${name} of lineage ${lineageText(durable)}: a forced recovery lies between them. Give only the directories of the lineage that you want to keep.`;
     }
   }
   return null;
@@ -201,7 +201,7 @@ function collect(disks: readonly Disk[], first: Disk): MergeResult {
   for (let choice = choose(disks, slotAfter(line.last)); choice !== null; choice = choose(disks, slotAfter(line.last))) {
     if ("conflict" in choice) {
       return refused(
-        `${choice.conflict[0]} and ${choice.conflict[1]} hold different decided values for slot ${line.last + 1}: one of them lies.`,
+        `${choice.conflict[0]} and ${choice.conflict[1]} hold different decided values for slot ${line.last + 1}: one of them is wrong.`,
       );
     }
     append(line, choice.batch, decided);

@@ -63,9 +63,9 @@ function absentLines({ absent, absentQuorum, canStart, last }: Merged): readonly
   return absentQuorum
     ? [
         head,
-        `MAY BE LOST: every write that was acknowledged behind slot ${last} and is on disks of those alone. Nobody can tell whether there are any.`,
+        `MAY BE LOST: every write that was acknowledged after slot ${last} and is only on the missing disks. Nobody can tell whether there are any.`,
       ]
-    : [head, "They are no quorum: nothing that was acknowledged is lost.", ...starting];
+    : [head, "They are not a quorum: nothing that was acknowledged is lost.", ...starting];
 }
 
 const STARTING = "A recovery may not be needed: these servers are a quorum and can simply be started, with their directories as they are.";

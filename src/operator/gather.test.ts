@@ -96,7 +96,7 @@ test("a server is counted once where the one that answers does not know its clie
   assert.equal(fewer.length, 3);
   assert.match(
     fewer[1]?.error ?? "",
-    new RegExp(`; it may be ${second}, of which nobody knows whose it is: no connection to ${second} \\(connection refused\\)`),
+    new RegExp(`; it may be ${second}, whose server is unknown: no connection to ${second} \\(connection refused\\)`),
   );
 });
 

@@ -144,7 +144,7 @@ function countedOnce(rows: readonly ServerRow[]): ServerRow[] {
   const [only] = strays;
   const which =
     strays.length === 1
-      ? `it may be ${only?.endpoint}, of which nobody knows whose it is: ${only?.error}`
+      ? `it may be ${only?.endpoint}, whose server is unknown: ${only?.error}`
       : `it may be one of ${strays.map(({ endpoint }) => endpoint).join(", ")}, which do not answer either`;
   return rows.filter((row) => !isNobodys(row)).map((row) => (row.error === NOT_HEARD ? { ...row, error: `${NOT_HEARD}; ${which}` } : row));
 }

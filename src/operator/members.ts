@@ -67,7 +67,7 @@ export function memberNote(view: StatusResponse, member: Member): string {
     return `has no vote, since ${disk}${returns ? "; then it votes by itself" : ""}`;
   }
   if (!member.live) {
-    return returns ? "has no vote; votes by itself once it is back and keeps up" : "has no vote, and does not answer";
+    return returns ? "has no vote; becomes a voter once it is back and has caught up" : "has no vote, and does not answer";
   }
-  return returns ? "votes by itself once it keeps up" : `has no vote; synod member promote ${member.replicaId} gives it one`;
+  return returns ? "becomes a voter once it has caught up" : `has no vote; synod member promote ${member.replicaId} gives it one`;
 }

@@ -64,14 +64,14 @@ const TROUBLES: ReadonlyArray<readonly [what: string, rows: readonly ServerRow[]
     "a server is cut off from the others, and answers us",
     [...here.map((id) => seen(id, here)), seen(5, [5], { coordinator: "", blocked: "Only 1 of 5 voters answers" })],
     "Server 5 is cut off from the others.",
-    "Look at the network between server 5 (10.0.0.5:8000) and the others.",
+    "Check the network between server 5 (10.0.0.5:8000) and the others.",
     "later",
   ],
   [
     "only we do not reach it",
     [...here.map((id) => seen(id, IDS)), silent(5)],
     "Server 5 does not answer here, but the others hear it.",
-    "Look whether this machine can reach server 5 (10.0.0.5:8000).",
+    "Check whether this machine can reach server 5 (10.0.0.5:8000).",
     "later",
   ],
   [
@@ -99,7 +99,7 @@ const TROUBLES: ReadonlyArray<readonly [what: string, rows: readonly ServerRow[]
     "nobody answers",
     [silent(1)],
     "No server answers.",
-    "Start server 1 (10.0.0.1:8000), or look whether this machine can reach it.",
+    "Start server 1 (10.0.0.1:8000), or check whether this machine can reach it.",
     "now",
   ],
 ];

@@ -36,7 +36,7 @@ export function explain(rows: readonly ServerRow[], health: Health): Verdict {
   const coordinator = answers.find(({ role, blocked }) => role === "coordinator" && blocked === "");
   const verdict = { clients: WORKS, data: SAFE, otherwise: "" };
   if (answers.length === 0) {
-    const remedy = `Start ${listed(rows, "or")}, or look whether this machine can reach ${rows.length === 1 ? "it" : "them"}.`;
+    const remedy = `Start ${listed(rows, "or")}, or check whether this machine can reach ${rows.length === 1 ? "it" : "them"}.`;
     return { ...verdict, headline: "No server answers.", clients: "Requests fail.", remedy, urgency: "now" };
   }
   if (differs !== undefined) {
@@ -125,7 +125,7 @@ function explainTrouble({ silent, cutOff, unfit, unreached, behind }: Trouble, u
   if (cutOff.length > 0) {
     const headline = `${about(cutOff, "is", "are")} cut off from the others.`;
     const clients = "Reads and writes work at the other servers.";
-    return { headline, clients, remedy: `Look at the network between ${listed(cutOff, "and")} and the others.`, urgency };
+    return { headline, clients, remedy: `Check the network between ${listed(cutOff, "and")} and the others.`, urgency };
   }
   if (unfit.length > 0) {
     const remedy = `Free space on the disk of ${listed(unfit, "and")}. If it does not answer, replace it.`;
@@ -133,7 +133,7 @@ function explainTrouble({ silent, cutOff, unfit, unreached, behind }: Trouble, u
   }
   if (unreached.length > 0) {
     const headline = `${about(unreached, "does not answer", "do not answer")} here, but the others hear ${unreached.length === 1 ? "it" : "them"}.`;
-    return { headline, remedy: `Look whether this machine can reach ${listed(unreached, "and")}.`, urgency: "later" };
+    return { headline, remedy: `Check whether this machine can reach ${listed(unreached, "and")}.`, urgency: "later" };
   }
   if (behind.length > 0) {
     const headline = `${about(behind, "catches up, and then votes", "catch up, and then vote")} again. Clients notice nothing.`;

@@ -124,7 +124,7 @@ function answers(state: ReplicaState): readonly Message[] {
   ];
 }
 
-test("an answer that nobody asked for changes nothing, and is no reason for an alarm", () => {
+test("an answer that nobody asked for changes nothing, and raises no alarm", () => {
   for (const message of answers(acquainted(LINEAGE))) {
     const state = acquainted(LINEAGE);
     assert.equal(refusedText(state, message), "", message.kind);

@@ -192,7 +192,7 @@ async function secondSegment(seed: number, commits: readonly WalRecord[]): Promi
   return { disk, number: (await newestNumber({ disk, numbers })) ?? 0, numbers };
 }
 
-test("a client's value that looks like later batches of the log is none, even in a torn batch", async () => {
+test("a client's value that looks like later batches of the log is not taken for one, even in a torn batch", async () => {
   const prng = seedPrng(2);
   // The same life on another disk: the same generation, the same places, later lsns. Only the salt differs.
   const other = await secondSegment(6, [

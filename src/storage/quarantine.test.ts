@@ -90,7 +90,7 @@ async function opensOlder(version: 1 | 2 | 3): Promise<void> {
   const second = await openWorld(disk, 2);
   assert.equal(textOf(second.storage.durable), model.texts.at(-1));
   const { boot, start, startBefore } = second.storage.durable;
-  assert.deepEqual([boot, start > 0, startBefore], [2, true, 0], "the start before has no number, which is no sign of an older copy");
+  assert.deepEqual([boot, start > 0, startBefore], [2, true, 0], "the start before has no number, which does not indicate an older copy");
   await commit(second.storage, [MARK]);
   await second.storage.close();
   model.apply([MARK]);

@@ -41,7 +41,7 @@ test("a row is judged by its own figure", () => {
   const figures = [[{ perSecond: 100, p50Ms: 3 }], [{ perSecond: 50, p50Ms: 6 }]];
   assert.deepEqual(ratiosOf(rowNamed("put 1x1"), figures), [2]);
   assert.deepEqual(ratiosOf(rowNamed("one put every 20 ms"), figures), [2]);
-  assert.throws(() => spread(ratiosOf(rowNamed("coordinator killed"), figures)), "a figure that was not measured is no result");
+  assert.throws(() => spread(ratiosOf(rowNamed("coordinator killed"), figures)), "a figure that was not measured is not a result");
 });
 
 test("only what exceeds all that systems did against themselves is a difference", () => {

@@ -60,7 +60,7 @@ test("a majority is lost for good: recover, start, join, and turn the old lineag
         readdirSync(target).some((name) => name.endsWith(".snap")),
         "the state begins with a snapshot",
       );
-      assert.match(made.stdout, /MAY BE LOST: every write that was acknowledged behind slot \d+/);
+      assert.match(made.stdout, /MAY BE LOST: every write that was acknowledged after slot \d+/);
       assert.deepEqual(
         [left, other].map(({ dataDir }) => contentOf(dataDir)),
         files,

@@ -37,7 +37,7 @@ async function loneServer(): Promise<Lone> {
 async function refused(settings: Lone & { readonly data_dir: string }, status: number): Promise<string> {
   const result = await synod(["server", `${textFormat(settings)} replica:'${settings.my_paxos}'`]);
   assert.equal(result.status, status, `exit status; stderr:\n${result.stderr}`);
-  assert.doesNotMatch(result.stderr, /\n\s+at .*\(.*:\d+:\d+\)/, "no stack for what is no bug");
+  assert.doesNotMatch(result.stderr, /\n\s+at .*\(.*:\d+:\d+\)/, "no stack trace unless it is a bug");
   return result.stderr;
 }
 

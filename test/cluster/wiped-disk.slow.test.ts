@@ -40,7 +40,7 @@ test("a wiped server does not vote under its old identity", async () => {
     assert.equal(await cluster.clientOf(wiped.index).get("kept"), "value", "it answers reads with what the others have");
 
     for (const server of [cluster.server(coordinator), other]) {
-      const seen = await cluster.awaitStatus(server.index, "the lost id is no live voter", (one) =>
+      const seen = await cluster.awaitStatus(server.index, "the lost id is not a live voter", (one) =>
         one.voters.some((voter) => voter.paxosAddress === wiped.paxosAddress && !voter.live),
       );
       assert.equal(seen.blocked, "", "two of three are enough");

@@ -115,7 +115,7 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       deepEqual(await get(cluster, "app/leased").then((now) => [now?.value, now?.lease]), [base64("b"), lease]);
     });
 
-    await t.test("bytes that are no text stay what they are, deleted and restored", async () => {
+    await t.test("bytes that are not text stay what they are, deleted and restored", async () => {
       const [key, value] = [Uint8Array.of(0x62, 0xff, 0x00, 0x2f, 0x78), Uint8Array.of(0xfe, 0x00, 0x0a)];
       await put(cluster, [key, value]);
       const page = await look("keys");

@@ -41,7 +41,7 @@ const SERVER: ReadonlyArray<readonly [argument: string, message: RegExp]> = [
   [`${ADDR} ${GOOD}`, /my_addr is given twice \(argument 1:\d+, then argument 1:26\)/],
   [`my_addr:'0.0.0.0:9000' ${PAXOS} ${REPLICA}`, /my_addr '0\.0\.0\.0:9000' and my_paxos '127\.0\.0\.1:9000' are the same address/],
   [`${ADDR} my_paxos:'127.0.0.1:9001' ${REPLICA}`, /my_paxos '127\.0\.0\.1:9001' is not among the replicas \('127\.0\.0\.1:9000'\)/],
-  [`${ADDR} my_paxos:'0.0.0.0:9000' replica:'10.0.0.1:9000'`, /0\.0\.0\.0 is no address that others can dial/],
+  [`${ADDR} my_paxos:'0.0.0.0:9000' replica:'10.0.0.1:9000'`, /0\.0\.0\.0 is not an address that others can dial/],
   [`${GOOD} ${REPLICA}`, /replica '127\.0\.0\.1:9000' is listed twice/],
   [`${GOOD} replica:'localhost:9000'`, /are the same server, 127\.0\.0\.1:9000/],
   [`${GOOD} replica:'0.0.0.0:9000'`, /are the same server, 127\.0\.0\.1:9000/],

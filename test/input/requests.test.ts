@@ -137,7 +137,7 @@ const PAXOS_CALLS: readonly Call[] = [
     /10\.0\.0\.1:1/,
   ],
   [
-    "ElectCoordinator that is no message",
+    "ElectCoordinator that is not a message",
     "/keyvaluestore.MultiPaxos/ElectCoordinator",
     bytes(0x12, 9),
     "INVALID_ARGUMENT",
@@ -203,7 +203,7 @@ const HEADERS: ReadonlyArray<readonly [name: string, headers: Readonly<Record<st
   ["content type application/grpc+proto", { "content-type": "application/grpc+proto" }, /^http 200 grpc 5 /],
   ["method GET", { ":method": "GET" }, /^http 405/],
   ["an encoding that we do not have", { "grpc-encoding": "gzip" }, /^http 200 grpc (5|12) /],
-  ["a timeout that is none", { "grpc-timeout": "soon" }, /^http (200 grpc (3|13) |400)/],
+  ["an invalid timeout", { "grpc-timeout": "soon" }, /^http (200 grpc (3|13) |400)/],
   ["a timeout of nine digits", { "grpc-timeout": "999999999S" }, /^http (200 grpc (3|13) |400)/],
   ["headers of 20 KiB", { "x-large": "h".repeat(20 * KIB) }, /^http 431/],
 ];
@@ -267,7 +267,7 @@ const STREAMS: ReadonlyArray<readonly [name: string, sent: Uint8Array, answer: R
     opening(headersFrame(request, 0), frame("PING", { payload: new Uint8Array(8) })),
     /GOAWAY PROTOCOL_ERROR/,
   ],
-  ["a header block that is no HPACK", opening(headersFrame(bytes(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff))), /GOAWAY COMPRESSION_ERROR/],
+  ["a header block that is not HPACK", opening(headersFrame(bytes(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff))), /GOAWAY COMPRESSION_ERROR/],
   ["an index beyond the table", opening(headersFrame(bytes(0xfe))), /GOAWAY COMPRESSION_ERROR/],
   ["padding longer than the frame", opening(frame("DATA", { stream: 1, flags: 8, payload: bytes(200, 1) })), /GOAWAY PROTOCOL_ERROR/],
   ["WINDOW_UPDATE of 0", opening(frame("WINDOW_UPDATE", { payload: bytes(0, 0, 0, 0) })), /GOAWAY PROTOCOL_ERROR/],

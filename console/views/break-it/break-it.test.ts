@@ -23,7 +23,7 @@ test("latencies go on where the last answer ended, and begin anew after a hole",
   equal(added(one, { firstPiece: 102n, slowestUs: new Array<number>(2000).fill(1) }).slowestUs.length, SHOWN_PIECES);
 });
 
-test("faults that share a while without a write are one gap, the longest; milliseconds are none", () => {
+test("faults that share a while without a write are one gap, the longest; a few milliseconds are not a gap", () => {
   const cost = (gapFromMs: bigint, ms: number, isOpen = false) => ({ gapFromMs, gapUs: ms * 1000, isOpen });
   deepEqual(gapsOf([cost(5000n, 120), cost(1000n, 4120), cost(9000n, 3), cost(7000n, 900, true)]), [
     { fromMs: 1000, endMs: 5120, isOpen: false },

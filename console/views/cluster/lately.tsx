@@ -20,7 +20,7 @@ export function Lately(): JSX.Element {
   return (
     <section class="lately" aria-labelledby="lately">
       <h2 id="lately" class="aloud">
-        What happened lately
+        Recent events
       </h2>
       <ol>
         {events.map(({ atMs, text }) => (

@@ -36,7 +36,7 @@ test("unknown fields are ignored at every depth; an unknown name of a value is n
   throws(() => compare('"NOTEQUAL"'), /NOTEQUAL/);
 });
 
-test("an empty body is a request without fields; what is no JSON, or of another form, is refused with the reason", () => {
+test("an empty body is a request without fields; a body that is not JSON, or of another form, is refused with the reason", () => {
   equal(read(wire.RangeRequestSchema, "").limit, 0n);
   for (const text of ["{", "[]", "7", '{"key":7}', '{"key":"a', `${"[".repeat(100_000)}`, '{"limit":"9223372036854775808"}']) {
     throws(() => read(wire.RangeRequestSchema, text), Error, text.slice(0, 40));

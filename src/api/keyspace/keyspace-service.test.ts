@@ -224,7 +224,7 @@ test("without a quorum the calls show what this server has, and say so", async (
   deepEqual(refused, { status: GRPC_STATUS.UNAVAILABLE, text: "The server is starting.", trailers: [] });
 });
 
-test("bytes that are no request are refused", async () => {
+test("bytes that are not a request are refused", async () => {
   const refused = await callBytes(new Kit().handlers.get("/synod.Keyspace/History"), Uint8Array.of(0xff));
   deepEqual("status" in refused && refused.status, GRPC_STATUS.INVALID_ARGUMENT);
 });

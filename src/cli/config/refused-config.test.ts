@@ -40,7 +40,7 @@ const WRONG: ReadonlyArray<readonly [what: string, input: Input, message: string
   [
     "0.0.0.0 for a server of a network",
     { text: "my_addr:'0.0.0.0:8000' my_paxos:'0.0.0.0:9000' replica:'10.0.0.1:9000' replica:'10.0.0.2:9000'" },
-    "my_paxos '0.0.0.0:9000' is known to other servers as 127.0.0.1:9000, which is not among the replicas ('10.0.0.1:9000', '10.0.0.2:9000'); 0.0.0.0 is no address that others can dial | my_paxos:'10.0.0.1:9000', the address by which the others reach this server",
+    "my_paxos '0.0.0.0:9000' is known to other servers as 127.0.0.1:9000, which is not among the replicas ('10.0.0.1:9000', '10.0.0.2:9000'); 0.0.0.0 is not an address that others can dial | my_paxos:'10.0.0.1:9000', the address by which the others reach this server",
   ],
   [
     "a replica twice",

@@ -133,7 +133,7 @@ test("members as a table, as lines and as JSON", () => {
       " 1  10.0.0.1:9000  10.0.0.1:8000  voter*    yes        0",
       " 2  10.0.0.2:9000  10.0.0.2:8000  voter     yes        0",
       " 3  10.0.0.3:9000  -              voter     no         -  its disk was lost; the newer id at this address takes its place",
-      " 5  10.0.0.3:9000  10.0.0.3:8000  observer  yes       40  votes by itself once it keeps up",
+      " 5  10.0.0.3:9000  10.0.0.3:8000  observer  yes       40  becomes a voter once it has caught up",
       "",
       "configuration 2 of slot 12, settled: voters 1* 2 3 (* breaks ties)",
       "Start 10.0.0.3:9000.",

@@ -30,7 +30,7 @@ test("the table", () => {
       "",
       "degraded: 2 of 3 servers answer, 10.0.0.2:9000 coordinates; 1 more may fail",
       "  Server 3 does not answer here, but the others hear it.",
-      "  Not urgent. Look whether this machine can reach server 3 (10.0.0.3:8000).",
+      "  Not urgent. Check whether this machine can reach server 3 (10.0.0.3:8000).",
       "  10.0.0.3:8000: no connection",
       "",
     ].join("\n"),

@@ -140,7 +140,7 @@ function checkMembership(paxos: Written, replicas: readonly Written[]): void {
   const samePort = replicas.find((replica) => replica.address.port === paxos.address.port);
   if (isWildcard(paxos.address.host) && samePort !== undefined && !sameHost) {
     throw new SettingError(
-      `my_paxos '${paxos.text}' is known to other servers as ${paxos.address.canonical}, which is not among the replicas (${list}); 0.0.0.0 is no address that others can dial`,
+      `my_paxos '${paxos.text}' is known to other servers as ${paxos.address.canonical}, which is not among the replicas (${list}); 0.0.0.0 is not an address that others can dial`,
       `my_paxos:'${samePort.text}', the address by which the others reach this server`,
     );
   }

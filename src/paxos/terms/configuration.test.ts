@@ -102,7 +102,7 @@ const BAD: ReadonlyArray<readonly [string, (writer: ByteWriter) => unknown]> = [
         .varint(MEMBERS_MAX + 1),
   ],
   ["a member without address", entry("", "0".repeat(32))],
-  ["a disk id that is none", entry("h:1", "xyz")],
+  ["an invalid disk id", entry("h:1", "xyz")],
 ];
 for (const [what, write] of BAD) {
   test(`refused: ${what}`, () => {

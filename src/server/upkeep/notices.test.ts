@@ -46,7 +46,7 @@ test("one reason after another is told where it lasts, and now and then where no
   deepEqual(lines, ["e."]);
 });
 
-test("a risk that lasts is logged once, and again when it is back; that it is over is no news", () => {
+test("a risk that lasts is logged once, and again when it is back; its end is not logged", () => {
   const lines: string[] = [];
   let risk: string | null = "One voter is left.";
   const log = { log: (level: string, code: string, text: string) => lines.push(`${level} ${code} ${text}`) };

@@ -196,7 +196,7 @@ test("a write with a session's number in its metadata is applied once, and its r
   match(String(await call("put", put, under("3"))), /^9 SESSION_EXPIRED/);
 });
 
-test("numbers below zero are read as such, and bytes that are no message are refused", async () => {
+test("numbers below zero are read as such, and bytes that are not a message are refused", async () => {
   const { backend, call } = newStore();
   const key = bytes("k");
   await call("put", { key });

@@ -210,7 +210,7 @@ const DIALOGUES: Readonly<Record<string, readonly Step[]>> = {
     [(_, world) => world.put("x=1"), []],
     [(watch) => watch.begin("a").ask(PROGRESS), ["@2 1 created", "@2 -1"]],
   ],
-  "bytes that are no request end the call": [
+  "bytes that are not a request end the call": [
     [(watch) => watch.begin("a"), ["@1 0 created"]],
     [(watch) => watch.call.write(Buffer.of(0xff)), []],
   ],
