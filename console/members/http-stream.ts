@@ -1,6 +1,6 @@
 /**
- * One streaming call to one server: a request, and answers as lines of JSON. It must never fail over by itself: only its caller knows where
- * to resume.
+ * One streaming call to one server: a request, and answers as lines of JSON.
+ * It must never fail over by itself: only its caller knows where to resume.
  */
 import { type DescMessage, type DescMethod, fromJson, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
 import { CallError, CODE } from "./call-error.js";

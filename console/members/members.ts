@@ -107,8 +107,8 @@ export class Members {
   }
 
   /**
-   * The answers of a streaming call to the server behind the page. They end when that server ends them, and when the page moves to another
-   * one: the caller then resumes.
+   * The answers of a streaming call to the server behind the page.
+   * They end when that server ends them, and when the page moves to another one: the caller then resumes.
    */
   async *stream<I extends DescMessage, O extends DescMessage>(
     method: StreamMethod<I, O>,

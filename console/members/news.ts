@@ -4,8 +4,8 @@ import { useCluster } from "./context.js";
 import { usePoll } from "./poll.js";
 
 /**
- * Asks each member that answers, every `everyMs`. `ask` gets that member's previous result and returns the updated one. A member's result
- * is kept when it dies. Each round produces a new map.
+ * Asks each member that answers, every `everyMs`. `ask` gets that member's previous result and returns the updated one.
+ * A member's result is kept when it dies. Each round produces a new map.
  */
 export function useNews<T>(everyMs: number, ask: (endpoint: string, kept: T | undefined) => Promise<T>): ReadonlyMap<string, T> {
   const cluster = useCluster();

@@ -5,8 +5,8 @@ import { useEffect, useRef, useState } from "preact/hooks";
 export type Polled<T> = { readonly value: T | undefined; readonly error: unknown };
 
 /**
- * Calls `ask` every `everyMs`, measured from start to start, while the tab is visible. A new `subject` restarts it and drops the old
- * answer.
+ * Calls `ask` every `everyMs`, measured from start to start, while the tab is visible.
+ * A new `subject` restarts it and drops the old answer.
  */
 export function usePoll<T>(everyMs: number, ask: (signal: AbortSignal) => Promise<T>, subject = ""): Polled<T> {
   const [polled, setPolled] = useState<Polled<T> & { readonly subject: string }>({ value: undefined, error: undefined, subject });

@@ -1,6 +1,6 @@
 /**
- * Shows a server's role by shape as well as by colour: ring = coordinates, disc = votes, empty = no vote, bars = stands still, cross = no
- * answer.
+ * Shows a server's role by shape as well as by colour: ring = coordinates, disc = votes, empty = no vote, bars = stands
+ * still, cross = no answer.
  */
 import type { JSX } from "preact";
 import type { ServerRow } from "../../src/operator/gather.js";

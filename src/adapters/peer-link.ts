@@ -109,8 +109,8 @@ export class PeerLink {
   }
 
   /**
-   * The peer sent a Hello, so it is up and can be dialled at once. `isNewStream`: it has redialled us. If it was silent before that, our
-   * own stream predates the outage and is dead.
+   * The peer sent a Hello, so it is up and can be dialled at once. `isNewStream`: it has redialled us.
+   * If it was silent before that, our own stream predates the outage and is dead.
    */
   greeted(isNewStream: boolean): void {
     if (this.channel === null) {

@@ -1,6 +1,6 @@
 /**
- * A file system whose syncs can be made to take longer, as on a slow disk, for trying out faults. It must never say that something is on
- * disk before it is.
+ * A file system whose syncs can be made to take longer, as on a slow disk, for trying out faults.
+ * It must never say that something is on disk before it is.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { DirectoryLock, File, FileSystem, OpenOptions } from "../ports/file.js";

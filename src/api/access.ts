@@ -1,6 +1,6 @@
 /**
- * The access rules of all calls, in one place. A call without a rule here is closed to everybody. The connection establishes what a caller
- * has proved, and the handler does the call's work.
+ * The access rules of all calls, in one place. A call without a rule here is closed to everybody.
+ * The connection establishes what a caller has proved, and the handler does the call's work.
  */
 import type { Caller } from "../grpc/caller.js";
 import type { GrpcServices } from "../grpc/service.js";
@@ -13,8 +13,8 @@ import { GRPC_STATUS } from "../grpc/status.js";
 export type Rule = "everybody" | "client" | "operator" | "server";
 
 /**
- * The minimum that a port requires of every caller, before any rule. `anybody`: nothing; `encrypted`: any form of TLS; `proved`: a trusted
- * certificate, or the secret.
+ * The minimum that a port requires of every caller, before any rule.
+ * `anybody`: nothing; `encrypted`: any form of TLS; `proved`: a trusted certificate, or the secret.
  */
 export type Admission = "anybody" | "encrypted" | "proved";
 

@@ -1,6 +1,6 @@
 /**
- * Backup of synod.Admin: the whole state as a stream, in slices between the requests, as fast as its client takes it. A server runs one
- * backup at a time, since each delays the reclaiming of memory. A backup whose client stops reading is ended.
+ * Backup of synod.Admin: the whole state as a stream, in slices between the requests, as fast as its client takes it.
+ * A server runs one backup at a time, since each delays the reclaiming of memory. A backup whose client stops reading is ended.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { MICROS_A_MILLI } from "../base/time.js";

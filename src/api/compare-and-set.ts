@@ -16,8 +16,8 @@ export function compareAndSetTxn(key: Uint8Array, expected: Uint8Array | undefin
 }
 
 /**
- * The response for the reply to such a transaction. A value that is not valid text, written by other means, is shown with replacement
- * characters.
+ * The response for the reply to such a transaction.
+ * A value that is not valid text, written by other means, is shown with replacement characters.
  */
 export function encodeCompareAndSet(reply: Reply): Uint8Array {
   assert(reply.kind === "txn", "the reply to a transaction is one of a transaction");

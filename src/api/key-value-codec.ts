@@ -1,7 +1,7 @@
 /**
- * The messages of KeyValueStore, read and written by hand over views: they are the hot path. Protobuf's rules hold: fields in any order,
- * the last occurrence of a field wins, unknown fields are skipped, an absent one is empty. Nothing here copies a key or value; what is
- * returned is valid only as long as the input is.
+ * The messages of KeyValueStore, read and written by hand over views: they are the hot path.
+ * Protobuf's rules hold: fields in any order, the last occurrence of a field wins, unknown fields are skipped, an absent one is empty.
+ * Nothing here copies a key or value; what is returned is valid only as long as the input is.
  */
 import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
 import { bytesTag, FieldReader, numberTag } from "./field-reader.js";

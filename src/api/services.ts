@@ -56,8 +56,8 @@ export type ServicesOptions = {
 };
 
 /**
- * The errors for requests that no handler has seen. They state the outcome, or clients would treat it as unknown and retry. Both ports use
- * them: the Paxos port allows larger messages, but not larger requests.
+ * The errors for requests that no handler has seen. They state the outcome, or clients would treat it as unknown and retry.
+ * Both ports use them: the Paxos port allows larger messages, but not larger requests.
  */
 function unhandled({ maxRequestBytes }: ServerConfig): Unhandled {
   return {

@@ -62,8 +62,8 @@ export function sessionHandlers(
 }
 
 /**
- * Answers once this server has applied the registration. The coordinator's reply comes earlier, and the first write would find no session
- * here.
+ * Answers once this server has applied the registration.
+ * The coordinator's reply comes earlier, and the first write would find no session here.
  */
 class RegisterCall extends WriteCall {
   private readonly server: SessionBackend;

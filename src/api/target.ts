@@ -8,8 +8,8 @@ import type { ApiError } from "./errors.js";
 export type Here = { readonly clusterId: ClusterId; readonly configuration: { readonly epoch: number } | null };
 
 /**
- * Refuses a call meant for another cluster or an older configuration: ids are small numbers, so "remove 2" would fit any cluster. A server
- * that lags behind the caller lets the call pass, since the coordinator decides.
+ * Refuses a call meant for another cluster or an older configuration: ids are small numbers, so "remove 2" would fit any cluster.
+ * A server that lags behind the caller lets the call pass, since the coordinator decides.
  */
 export function targetProblem({ clusterId, configuration }: Here, target: Target | undefined): ApiError | null {
   if (target === undefined || target.clusterId === "") {

@@ -1,6 +1,6 @@
 /**
- * The calls of synod.Trial, which a server only hands on: `synod up` answers them. Programs on other machines are turned away, whatever
- * they can prove: breaking a cluster is for the local user only.
+ * The calls of synod.Trial, which a server only hands on: `synod up` answers them.
+ * Programs on other machines are turned away, whatever they can prove: breaking a cluster is for the local user only.
  */
 import { Trial } from "../gen/trial_pb.js";
 import { pathOf } from "../grpc/path.js";

@@ -1,6 +1,6 @@
 /**
- * CRC-32C (Castagnoli, reflected polynomial 0x82F63B78), slicing by eight. Detects damage on disk and wire; it does not identify content:
- * use hash64 where equality must mean sameness.
+ * CRC-32C (Castagnoli, reflected polynomial 0x82F63B78), slicing by eight.
+ * Detects damage on disk and wire; it does not identify content: use hash64 where equality must mean sameness.
  */
 const POLYNOMIAL = 0x82f63b78;
 const SLICES = 8;

@@ -1,6 +1,6 @@
 /**
- * A 64-bit hash for identity checks among honest servers: batch digests, the log chain, the state hash. Two 32-bit lanes of MurmurHash3's
- * mixing with different constants. It does not resist deliberate collisions.
+ * A 64-bit hash for identity checks among honest servers: batch digests, the log chain, the state hash.
+ * Two 32-bit lanes of MurmurHash3's mixing with different constants. It does not resist deliberate collisions.
  */
 import { assert } from "./assert.js";
 import type { Brand } from "./brand.js";

@@ -1,7 +1,7 @@
 /**
- * Limits the number and the total memory of a server's connections. At the connection limit it closes an idle connection of the address
- * that has the most. At the memory limit it closes the connection that holds the most. It never evicts the newcomer or another server of
- * the cluster.
+ * Limits the number and the total memory of a server's connections.
+ * At the connection limit it closes an idle connection of the address that has the most.
+ * At the memory limit it closes the connection that holds the most. It never evicts the newcomer or another server of the cluster.
  */
 import type { Socket } from "node:net";
 import { ERROR } from "../http2/frames.js";
@@ -60,8 +60,8 @@ const ROOM_SHARE = 1 / 64;
 const GROWTH_SHARE = 1 / 16;
 
 /**
- * The memory charged for a TLS handshake. OpenSSL allocates a message as soon as it knows its length, so 9 bytes from a caller can cost 128
- * KiB.
+ * The memory charged for a TLS handshake.
+ * OpenSSL allocates a message as soon as it knows its length, so 9 bytes from a caller can cost 128 KiB.
  */
 const HANDSHAKE_BYTES = 128 * 1024;
 
@@ -204,8 +204,8 @@ export class Connections {
   }
 
   /**
-   * Closes the longest-idle connections of the address that has the most. A client that opens connections endlessly thus evicts its own,
-   * and others get time for their handshakes.
+   * Closes the longest-idle connections of the address that has the most.
+   * A client that opens connections endlessly thus evicts its own, and others get time for their handshakes.
    */
   private makeRoom(): void {
     const now = performance.now();

@@ -32,8 +32,8 @@ function isReserved(name: string): boolean {
 }
 
 /**
- * The metadata among decoded header fields (names and values in turn). Fields that the specification forbids are omitted, so that the
- * result can be sent on. Invalid base64 is decoded as far as it goes.
+ * The metadata among decoded header fields (names and values in turn).
+ * Fields that the specification forbids are omitted, so that the result can be sent on. Invalid base64 is decoded as far as it goes.
  */
 export function metadataFromFields(fields: readonly string[]): Metadata {
   const metadata: Array<readonly [string, MetadataValue]> = [];

@@ -1,6 +1,6 @@
 /**
- * The gRPC layer's interface to services: handlers by path, and what they may do with a call. Types only. Nothing here knows HTTP/2 frames;
- * nothing here may know keys or ballots.
+ * The gRPC layer's interface to services: handlers by path, and what they may do with a call. Types only.
+ * Nothing here knows HTTP/2 frames; nothing here may know keys or ballots.
  */
 import type { CallCounts } from "./call-counts.js";
 import type { Caller } from "./caller.js";
@@ -104,8 +104,8 @@ export interface GrpcServices extends Handlers {
   /** Without it such calls get no trailers, and RESOURCE_EXHAUSTED where they are too large. */
   readonly unhandled?: Unhandled;
   /**
-   * Why `caller` may not make the calls of `path`, or undefined where it may. Asked once a connection and kind of request. Default:
-   * everything is allowed.
+   * Why `caller` may not make the calls of `path`, or undefined where it may. Asked once a connection and kind of request.
+   * Default: everything is allowed.
    */
   readonly bar?: (path: string, caller: Caller) => { readonly status: GrpcStatus; readonly message: string } | undefined;
   /** The error text for an unknown path. Default: `no method PATH`. */

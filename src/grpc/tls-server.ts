@@ -1,6 +1,6 @@
 /**
- * The TLS side of a port: runs the handshake and determines what the caller proved. The services decide which calls that allows. It is
- * immutable: new secrets or certificates need a new instance.
+ * The TLS side of a port: runs the handshake and determines what the caller proved. The services decide which calls that allows.
+ * It is immutable: new secrets or certificates need a new instance.
  */
 import type { Socket } from "node:net";
 import { createServer, type DetailedPeerCertificate, type Server, type TLSSocket, type TlsOptions } from "node:tls";

@@ -15,8 +15,8 @@ export interface FloodBudget {
 /** PING, WINDOW_UPDATE, PRIORITY, empty DATA, unknown frames: one each. SETTINGS: `SETTINGS_COST`. A call may bring a few of them. */
 export const CONTROL_BUDGET: FloodBudget = { burst: 10_000, refillPerSecond: 2000, earnedPerCall: 4 };
 /**
- * Calls under way that end by RST_STREAM, the client's own or one that it provokes (rapid reset, MadeYouReset). A client may cancel all its
- * open calls at once, but not open and cancel calls for ever.
+ * Calls under way that end by RST_STREAM, the client's own or one that it provokes (rapid reset, MadeYouReset).
+ * A client may cancel all its open calls at once, but not open and cancel calls for ever.
  */
 export const RESET_BUDGET: FloodBudget = { burst: 8192, refillPerSecond: 1000, earnedPerCall: 0 };
 /** A SETTINGS frame walks over every open stream: 100 of them exhaust a full budget. */

@@ -1,6 +1,6 @@
 /**
- * The sending side of flow control (RFC 9113 §5.2): streams take turns to send as much as the peer's windows and our output allow. Must
- * never send a byte beyond a window, and must never let one stream that cannot go on keep others waiting.
+ * The sending side of flow control (RFC 9113 §5.2): streams take turns to send as much as the peer's windows and our output allow.
+ * Must never send a byte beyond a window, and must never let one stream that cannot go on keep others waiting.
  */
 import { assert, present } from "../base/assert.js";
 import {

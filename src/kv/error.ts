@@ -1,6 +1,6 @@
 /**
- * The state machine's refusals. A refusal is an ordinary, replicated result and never an exception. Each kind has etcd's text where etcd
- * has the case; kinds are numbered for the codec and never renumbered.
+ * The state machine's refusals. A refusal is an ordinary, replicated result and never an exception.
+ * Each kind has etcd's text where etcd has the case; kinds are numbered for the codec and never renumbered.
  */
 import { MalformedBytes } from "../base/bytes.js";
 

@@ -1,6 +1,6 @@
 /**
- * The interface that `server/` uses for the state machine; `store.ts` is the in-memory implementation. Everything is synchronous and
- * determined by the log. Only the memory layout depends on when `maintain` is called.
+ * The interface that `server/` uses for the state machine; `store.ts` is the in-memory implementation.
+ * Everything is synchronous and determined by the log. Only the memory layout depends on when `maintain` is called.
  */
 import type { Hash64 } from "../base/hash64.js";
 import type { KvError } from "./error.js";
@@ -61,16 +61,16 @@ export interface HistoryReader {
 }
 
 /**
- * Walks the keys of a range in order, showing each as it is when the walk reaches it. After `next` returns true, the fields describe one
- * key. Call `park` before using the store again, then continue with `next`.
+ * Walks the keys of a range in order, showing each as it is when the walk reaches it.
+ * After `next` returns true, the fields describe one key. Call `park` before using the store again, then continue with `next`.
  */
 export interface KeyWalk {
   /** Goes to the next key; false at the end. */
   next(): boolean;
   park(): void;
   /**
-   * "deleted": the key is only in the history. "none": skip this entry, whose other fields are invalid. Such entries are returned so that
-   * the caller can bound its work: a million may come in a row.
+   * "deleted": the key is only in the history. "none": skip this entry, whose other fields are invalid.
+   * Such entries are returned so that the caller can bound its work: a million may come in a row.
    */
   readonly state: "exists" | "deleted" | "none";
   /** The revision of the last write to the key. */
@@ -104,8 +104,8 @@ export type KvStats = {
   /** Keys that exist now. */
   readonly keys: number;
   /**
-   * Replicated bytes: every retained version's key, value and overhead, and the leases. The quota limits this number, which is the same on
-   * every replica.
+   * Replicated bytes: every retained version's key, value and overhead, and the leases.
+   * The quota limits this number, which is the same on every replica.
    */
   readonly dataBytes: number;
   /** The part of `dataBytes` that compacting to the newest revision would free. */
@@ -149,16 +149,16 @@ export interface KvStore {
     request: RangeRequest,
   ): { readonly revision: Revision; readonly pairs: readonly Pair[]; readonly more: boolean; readonly count: number } | KvError;
   /**
-   * `onPair` receives each pair during `step`, in a reused object; a sorted request delivers them only at the end. Without `onPair` the
-   * result holds copies of all pairs.
+   * `onPair` receives each pair during `step`, in a reused object; a sorted request delivers them only at the end.
+   * Without `onPair` the result holds copies of all pairs.
    */
   openRange(request: RangeRequest, onPair?: (pair: Found) => void): RangeScan;
   /** A transaction that cannot write (txn.ts: `mayWrite`), answered from the visible state without a slot. */
   readTxn(txn: TxnRequest): TxnResult | KvError;
   /**
-   * The history from revision `from` on, which is above the compacted revision and at most one above the newest. The reader becomes invalid
-   * if a compaction overtakes it, unless it `follows`: then its events are kept until it has read them. Only one reader at a time may
-   * follow.
+   * The history from revision `from` on, which is above the compacted revision and at most one above the newest.
+   * The reader becomes invalid if a compaction overtakes it, unless it `follows`: then its events are kept until it has read them.
+   * Only one reader at a time may follow.
    */
   history(from: number, follows?: boolean): HistoryReader;
 
@@ -172,8 +172,8 @@ export interface KvStore {
   openLeaseKeys(lease: Lease, most?: number): LeaseKeys;
 
   /**
-   * The secret that the session's client must present. "unseen": no slot applied here has registered the session, but a decided one may
-   * have.
+   * The secret that the session's client must present. "unseen": no slot applied here has registered the session, but a
+   * decided one may have.
    */
   sessionSecret(session: SessionId): Uint8Array | "gone" | "unseen";
 

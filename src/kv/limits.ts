@@ -37,8 +37,8 @@ export const VERSION_OVERHEAD_BYTES = 96;
 /** The replicated bytes that a lease counts: about its cost in the coordinator's memory, so that the quota bounds grants as well. */
 export const LEASE_OVERHEAD_BYTES = 256;
 /**
- * The most leases. They live on the JavaScript heap, whose limit does not grow with the quota. Without this cap, a store full of leases
- * would crash every server, and again at each restart.
+ * The most leases. They live on the JavaScript heap, whose limit does not grow with the quota.
+ * Without this cap, a store full of leases would crash every server, and again at each restart.
  */
 export const LEASES_MAX = 2_000_000;
 /** The longest time to live, in seconds (etcd's figure). */

@@ -46,8 +46,8 @@ export type Pair = {
 };
 
 /**
- * The location of a pair; the value follows the key. The bytes are the store's own: read them before the store is called again, and never
- * write.
+ * The location of a pair; the value follows the key.
+ * The bytes are the store's own: read them before the store is called again, and never write.
  */
 export type Found = {
   bytes: Uint8Array;
@@ -65,8 +65,8 @@ export function newFound(): Found {
 }
 
 /**
- * The end of a key range. Absent: just `key`. A single zero byte: every key from `key` on. Otherwise: the keys in [key, rangeEnd). The key
- * `\0` with the end `\0` selects every key.
+ * The end of a key range. Absent: just `key`. A single zero byte: every key from `key` on. Otherwise: the keys in [key, rangeEnd).
+ * The key `\0` with the end `\0` selects every key.
  */
 export type RangeEnd = Uint8Array | undefined;
 
@@ -165,8 +165,8 @@ export type OperationResult =
   | ({ readonly kind: "txn" } & TxnResult);
 
 /**
- * One event of the history: what a watch delivers. A delete carries only key and revision. `previous` is set if it was requested and the
- * key existed.
+ * One event of the history: what a watch delivers. A delete carries only key and revision.
+ * `previous` is set if it was requested and the key existed.
  */
 export type HistoryEvent = { readonly previous?: Pair } & (
   | { readonly kind: "put"; readonly pair: Pair }

@@ -57,8 +57,8 @@ export function recordsOfNewLife(life: NewLife): readonly WalRecord[] {
 }
 
 /**
- * Makes the new server the only voter. Former members, except one at its address, stay as observers, and former voters are electable. A
- * server that returns with an empty disk thus joins and votes automatically. The old disks belong to another lineage and never count.
+ * Makes the new server the only voter. Former members, except one at its address, stay as observers, and former voters are electable.
+ * A server that returns with an empty disk thus joins and votes automatically. The old disks belong to another lineage and never count.
  */
 export function onlyVoter(before: Configuration, address: Address, diskId: DiskId): Configuration {
   const replica = before.nextReplicaId;

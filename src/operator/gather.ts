@@ -132,8 +132,8 @@ function withSilentMembers(rows: readonly ServerRow[]): ServerRow[] {
 }
 
 /**
- * A silent endpoint of unknown identity may belong to a member whose client address is unknown. To avoid counting that server twice, the
- * endpoint gets no row, and the rows of those members mention it.
+ * A silent endpoint of unknown identity may belong to a member whose client address is unknown.
+ * To avoid counting that server twice, the endpoint gets no row, and the rows of those members mention it.
  */
 function countedOnce(rows: readonly ServerRow[]): ServerRow[] {
   const isNobodys = (row: ServerRow): boolean => row.status === undefined && row.paxosAddress === "";

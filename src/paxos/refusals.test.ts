@@ -1,6 +1,6 @@
 /**
- * Messages that no correct member sends (PROTOCOL §1.10): each is refused, changes nothing and stops no server. An answer to no open
- * question is dropped in silence, since copies and late ones are as common between honest servers.
+ * Messages that no correct member sends (PROTOCOL §1.10): each is refused, changes nothing and stops no server.
+ * An answer to no open question is dropped in silence, since copies and late ones are as common between honest servers.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

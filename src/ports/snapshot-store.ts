@@ -3,8 +3,8 @@
  * log names it (records `snapshot` and `snapshotInstalled`); an unnamed one is deleted at the next start, and a superseded one when its
  * successor's record is on disk.
  *
- * Every promise rejects with a StorageFailure. One of kind "full" from a writer or receiver is survivable: abort it. After any other the
- * process must end.
+ * Every promise rejects with a StorageFailure. One of kind "full" from a writer or receiver is survivable: abort it.
+ * After any other the process must end.
  */
 import type { SnapshotMeta } from "../paxos/terms/message.js";
 

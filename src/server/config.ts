@@ -1,7 +1,7 @@
 /**
- * The settings of one server, as a plain value, and every limit and default by its name. The command line fills it in (src/cli: flag >
- * argument > environment > file > default) and has checked it; the server only reads it. It must never read the environment, a file or a
- * clock, and never know where a value came from.
+ * The settings of one server, as a plain value, and every limit and default by its name.
+ * The command line fills it in (src/cli: flag > argument > environment > file > default) and has checked it; the server only reads it.
+ * It must never read the environment, a file or a clock, and never know where a value came from.
  */
 
 const KIB = 1024;
@@ -160,13 +160,13 @@ export type ServerConfig = {
   readonly keepBytes: number;
 
   /**
-   * A voter that no quorum has heard, or whose disk does not answer, for this long loses its vote until it is back. Milliseconds, 0 to an
-   * hour, default 5,000; 0: never, the operator decides.
+   * A voter that no quorum has heard, or whose disk does not answer, for this long loses its vote until it is back.
+   * Milliseconds, 0 to an hour, default 5,000; 0: never, the operator decides.
    */
   readonly removeAfterMs: number;
   /**
-   * A server that lost its vote gets it back when it kept up for this long, doubled with each time it lost it. Milliseconds, 0 to an hour,
-   * default 3,000.
+   * A server that lost its vote gets it back when it kept up for this long, doubled with each time it lost it.
+   * Milliseconds, 0 to an hour, default 3,000.
    */
   readonly stableMs: number;
   /** Voters are never removed automatically below this number. 1 to 64, default 1. */

@@ -1,7 +1,7 @@
 /**
- * One server above the I/O line: the replica, the state machine and everything between them, given a log, a network and clocks. The
- * simulator runs exactly this. It must not know sockets, files or the process it runs in; it reports a fatal error once, and does nothing
- * after that.
+ * One server above the I/O line: the replica, the state machine and everything between them, given a log, a network and clocks.
+ * The simulator runs exactly this.
+ * It must not know sockets, files or the process it runs in; it reports a fatal error once, and does nothing after that.
  *
  * The path of a write, from top to bottom: `submit` queues it, `onTurnEnd` makes the queue one batch and has the replica propose it,
  * `onEffect` is told when the batch is decided, `onApplied` that it is applied. The queue answers the call in between.

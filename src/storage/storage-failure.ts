@@ -1,6 +1,6 @@
 /**
- * The one error of this layer: the disk broke, is full, or holds bad data. It says which file, why, and what a person can do. After one of
- * kind "io" or "corrupt" the process must end: nothing here is ever tried again.
+ * The one error of this layer: the disk broke, is full, or holds bad data. It says which file, why, and what a person can do.
+ * After one of kind "io" or "corrupt" the process must end: nothing here is ever tried again.
  */
 import { AssertionFailure } from "../base/assert.js";
 import type { Ballot } from "../paxos/terms/ballot.js";

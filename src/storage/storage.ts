@@ -1,7 +1,7 @@
 /**
- * Opens a data directory: locks it, checks its format, recovers the log and the newest snapshot, raises the boot count, and copies the live
- * entries into a fresh segment. It returns only after that is synced, so every pledge rests on synced bytes (PROTOCOL §1.8). Must never
- * repair or guess.
+ * Opens a data directory: locks it, checks its format, recovers the log and the newest snapshot, raises the boot count,
+ * and copies the live entries into a fresh segment. It returns only after that is synced, so every pledge rests on synced
+ * bytes (PROTOCOL §1.8). Must never repair or guess.
  */
 import { assert } from "../base/assert.js";
 import { toHex } from "../base/bytes.js";
@@ -202,8 +202,8 @@ async function recover(settings: Settings, inventory: Extract<Inventory, { kind:
 }
 
 /**
- * Rewrites the log's last item unchanged, so that it is on disk before a new segment says so. All earlier items were synced, but this one
- * may have been read from the system's cache.
+ * Rewrites the log's last item unchanged, so that it is on disk before a new segment says so.
+ * All earlier items were synced, but this one may have been read from the system's cache.
  */
 async function confirmLastItem(fileSystem: FileSystem, { lastItem }: RecoveredLog): Promise<void> {
   const file = await fileSystem.open(lastItem.path, { mode: "update", durable: true });

@@ -1,6 +1,6 @@
 /**
- * A pending edit. It is written, reviewed, and saved only over the version that it is based on. It must never overwrite a value that its
- * author has not seen.
+ * A pending edit. It is written, reviewed, and saved only over the version that it is based on.
+ * It must never overwrite a value that its author has not seen.
  */
 import { equalBytes } from "../../../src/base/bytes.js";
 import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../src/gen/etcd/rpc_pb.js";

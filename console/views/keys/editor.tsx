@@ -1,6 +1,6 @@
 /**
- * The three steps of a change: write it, see the difference, and after a conflicting write, see both. Nothing is saved without a difference
- * shown.
+ * The three steps of a change: write it, see the difference, and after a conflicting write, see both.
+ * Nothing is saved without a difference shown.
  */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";

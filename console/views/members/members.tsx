@@ -1,6 +1,6 @@
 /**
- * The servers of the cluster, and how to change them. Each change is explained before the click; the coordinator decides whether it is
- * allowed.
+ * The servers of the cluster, and how to change them.
+ * Each change is explained before the click; the coordinator decides whether it is allowed.
  */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";

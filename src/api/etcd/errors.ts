@@ -1,6 +1,6 @@
 /**
- * Refusals of etcd's API. Go's client compares the whole text, so nothing may be added to it; further details go into the trailer
- * `synod-detail`.
+ * Refusals of etcd's API.
+ * Go's client compares the whole text, so nothing may be added to it; further details go into the trailer `synod-detail`.
  */
 import type { Metadata } from "../../grpc/metadata.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/status.js";

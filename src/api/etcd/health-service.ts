@@ -1,6 +1,6 @@
 /**
- * The standard gRPC health check. Without a service name it reports whether the process works, for probes that restart it. With one it
- * reports whether requests can be answered now, for load balancers. A missing quorum must never cause a restart.
+ * The standard gRPC health check. Without a service name it reports whether the process works, for probes that restart it.
+ * With one it reports whether requests can be answered now, for load balancers. A missing quorum must never cause a restart.
  */
 import {
   HealthCheckRequestSchema,

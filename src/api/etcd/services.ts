@@ -17,8 +17,8 @@ import { watchService } from "./watch/watch-service.js";
 export type EtcdOptions = { readonly server: Server; readonly config: ServerConfig; readonly random: Random };
 
 /**
- * etcd's default election timeout, with which streams survive three seconds without a leader. Ours may be shorter, but reopening streams
- * costs a client more than waiting for an election.
+ * etcd's default election timeout, with which streams survive three seconds without a leader.
+ * Ours may be shorter, but reopening streams costs a client more than waiting for an election.
  */
 const ELECTION_MS_MIN = 1000;
 

@@ -1,6 +1,6 @@
 /**
- * Ends long-lived streams when this server stops, or has had no coordinator for so long that other servers may have one. Clients then move
- * to another server; otherwise they would wait here for ever.
+ * Ends long-lived streams when this server stops, or has had no coordinator for so long that other servers may have one.
+ * Clients then move to another server; otherwise they would wait here for ever.
  */
 import type { Handlers, ServerStream, StreamHandler } from "../../grpc/service.js";
 import type { Server } from "../../server/server.js";

@@ -15,8 +15,8 @@ import {
 } from "@bufbuild/protobuf";
 
 /**
- * Matches whole strings (so that their content is not misread), numbers, opening brackets and commas. An unterminated string extends to the
- * end of the text.
+ * Matches whole strings (so that their content is not misread), numbers, opening brackets and commas.
+ * An unterminated string extends to the end of the text.
  */
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*|[[{,]/gs;
 /** Twice what the largest transaction needs. A message of two bytes takes 20 µs to read, and a server does nothing else in that time. */

@@ -1,6 +1,6 @@
 /**
- * Maps paths to calls: `/v3/...` to etcd's API, as its JSON gateway names them, and `/synod/SERVICE/METHOD` to our own services. Calls
- * without a handler get the same error as in gRPC, even etcd calls that our proto files omit.
+ * Maps paths to calls: `/v3/...` to etcd's API, as its JSON gateway names them, and `/synod/SERVICE/METHOD` to our own services.
+ * Calls without a handler get the same error as in gRPC, even etcd calls that our proto files omit.
  */
 import type { DescMethod } from "@bufbuild/protobuf";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../gen/etcd/rpc_pb.js";

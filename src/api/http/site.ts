@@ -1,7 +1,7 @@
 /**
- * Decides which web pages may make requests. A browser sends any page's requests to any address, including localhost, so only pages served
- * by a member are allowed. A host name must never be trusted just because it resolves to us: anybody can point a name at our address (DNS
- * rebinding).
+ * Decides which web pages may make requests.
+ * A browser sends any page's requests to any address, including localhost, so only pages served by a member are allowed.
+ * A host name must never be trusted just because it resolves to us: anybody can point a name at our address (DNS rebinding).
  */
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import { isLoopback, parseAddress, splitAddress } from "../../base/address.js";

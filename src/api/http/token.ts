@@ -1,6 +1,6 @@
 /**
- * Tokens of the web page. A token proves to every member that its maker knew the cluster's secret, and expires. A browser holds tokens in
- * place of the secret, which would open the cluster for ever and on every port.
+ * Tokens of the web page. A token proves to every member that its maker knew the cluster's secret, and expires.
+ * A browser holds tokens in place of the secret, which would open the cluster for ever and on every port.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { MILLIS_A_SECOND } from "../../base/time.js";

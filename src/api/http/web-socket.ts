@@ -1,6 +1,6 @@
 /**
- * Streaming calls by WebSocket, as etcd's gateway has them: each message is one request or one answer in JSON. Pages use them for watches,
- * of which a browser allows only six by HTTP. Access is checked before a connection comes here.
+ * Streaming calls by WebSocket, as etcd's gateway has them: each message is one request or one answer in JSON.
+ * Pages use them for watches, of which a browser allows only six by HTTP. Access is checked before a connection comes here.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";

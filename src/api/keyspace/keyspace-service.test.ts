@@ -1,6 +1,6 @@
 /**
- * The tree, the search and the history of keys, asked of a state machine alone. Long answers are made in slices, and writes go on in
- * between.
+ * The tree, the search and the history of keys, asked of a state machine alone.
+ * Long answers are made in slices, and writes go on in between.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * Lists the children of a prefix like a directory: a key without a further "/" is its own entry, and the others are grouped by folder. A
- * very large folder is only partly counted, and the walk skips the rest of it.
+ * Lists the children of a prefix like a directory: a key without a further "/" is its own entry, and the others are grouped by folder.
+ * A very large folder is only partly counted, and the walk skips the rest of it.
  */
 import type { KeyWalk } from "../../kv/kv-store.js";
 import { FIRST_KEY, prefixEnd } from "../../kv/model.js";

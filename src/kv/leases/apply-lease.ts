@@ -1,6 +1,6 @@
 /**
- * The commands on leases. Revoke and End delete all keys of a lease in their order, at one revision and in slices. This code knows no time:
- * the coordinator decides when a lease has expired (PROTOCOL §5.3).
+ * The commands on leases. Revoke and End delete all keys of a lease in their order, at one revision and in slices.
+ * This code knows no time: the coordinator decides when a lease has expired (PROTOCOL §5.3).
  */
 import { compareBytes } from "../../base/bytes.js";
 import { type KvError, kvError } from "../error.js";

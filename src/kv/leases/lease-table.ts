@@ -1,7 +1,7 @@
 /**
- * All leases, each with its time to live, the slot that granted it, and its keys. Only a command ends a lease: this table has no clock. It
- * also counts take-overs, so that the End of a deposed coordinator can be recognised (PROTOCOL §5.3). Only an image walks over all leases,
- * and its reader sets the pace.
+ * All leases, each with its time to live, the slot that granted it, and its keys. Only a command ends a lease: this table has no clock.
+ * It also counts take-overs, so that the End of a deposed coordinator can be recognised (PROTOCOL §5.3).
+ * Only an image walks over all leases, and its reader sets the pace.
  */
 import { assert } from "../../base/assert.js";
 import { Chain } from "../../base/chain.js";

@@ -109,8 +109,8 @@ function* applyExpire(context: ApplyContext, usedBelowSlot: number): Sliced<Repl
 }
 
 /**
- * Drops the events up to `to` from the history and the quota; their memory is reclaimed in the background. The first compaction may be to
- * revision 0 and do nothing, because etcd's clients start that way.
+ * Drops the events up to `to` from the history and the quota; their memory is reclaimed in the background.
+ * The first compaction may be to revision 0 and do nothing, because etcd's clients start that way.
  */
 function applyCompact(mvcc: Mvcc, to: number): Reply {
   if (to <= mvcc.compactedRevision && mvcc.compactedRevision > 0) {

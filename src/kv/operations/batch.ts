@@ -9,8 +9,8 @@ import { uncleared } from "../../base/native.js";
 import type { SessionId } from "../model.js";
 
 /**
- * The format version, which is the first byte of every payload. A new one also needs a new PEER_VERSION and log format: older servers would
- * skip the unreadable commands while newer ones apply them.
+ * The format version, which is the first byte of every payload.
+ * A new one also needs a new PEER_VERSION and log format: older servers would skip the unreadable commands while newer ones apply them.
  */
 export const BATCH_VERSION = 1;
 /** The most bytes a varint of a safe integer takes. */

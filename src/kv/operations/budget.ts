@@ -1,6 +1,6 @@
 /**
- * Splits long work into slices: the work draws on a shared budget of units, and yields when that is used up. Units are counted, not timed,
- * since this layer has no clock; the caller measures and chooses how many to grant.
+ * Splits long work into slices: the work draws on a shared budget of units, and yields when that is used up.
+ * Units are counted, not timed, since this layer has no clock; the caller measures and chooses how many to grant.
  */
 
 /** About a microsecond each: one version visited or written. */

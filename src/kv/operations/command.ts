@@ -42,8 +42,8 @@ export type Command =
   | { readonly kind: "closeSession"; readonly session: SessionId }
   | { readonly kind: "setQuota"; readonly bytes: number }
   /**
-   * Advances the revision by `by` (1 to SKIP_REVISIONS_MAX) and compacts all history. A recovery or a restore starts with this, so that no
-   * client mistakes the new state for the old one.
+   * Advances the revision by `by` (1 to SKIP_REVISIONS_MAX) and compacts all history.
+   * A recovery or a restore starts with this, so that no client mistakes the new state for the old one.
    */
   | { readonly kind: "skipRevisions"; readonly by: number }
   | ({ readonly kind: "grantLease" } & GrantLease)
@@ -226,8 +226,8 @@ export function decodeCommand(bytes: Uint8Array): Command {
 }
 
 /**
- * Throws MalformedBytes unless each command of a batch can be read. Servers check this before they accept or learn a peer's batch: once
- * decided, it must be applied now and after every restart.
+ * Throws MalformedBytes unless each command of a batch can be read.
+ * Servers check this before they accept or learn a peer's batch: once decided, it must be applied now and after every restart.
  */
 export function checkBatch(payload: Uint8Array): void {
   const cursor = new BatchCursor(payload);

@@ -1,6 +1,6 @@
 /**
- * The checks of a request that need no state: empty keys, sizes, too many operations, and a key that one transaction would put twice. The
- * rules and their order are etcd's (server/etcdserver/api/v3rpc/key.go). Never touches the store.
+ * The checks of a request that need no state: empty keys, sizes, too many operations, and a key that one transaction would put twice.
+ * The rules and their order are etcd's (server/etcdserver/api/v3rpc/key.go). Never touches the store.
  */
 import { compareBytes } from "../../base/bytes.js";
 import { type KvError, type KvErrorKind, kvError } from "../error.js";

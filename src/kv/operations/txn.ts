@@ -1,7 +1,7 @@
 /**
- * Transactions. All compares, including nested ones, are evaluated on the state before the transaction, which reduces the branches to a
- * flat list of operations. These are checked against the state and then run in order; reads see the earlier writes. A refusal at any point
- * leaves no trace.
+ * Transactions. All compares, including nested ones, are evaluated on the state before the transaction, which reduces the
+ * branches to a flat list of operations. These are checked against the state and then run in order; reads see the earlier
+ * writes. A refusal at any point leaves no trace.
  */
 import { assert } from "../../base/assert.js";
 import type { KvError } from "../error.js";

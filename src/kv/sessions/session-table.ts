@@ -1,7 +1,7 @@
 /**
- * All sessions: registration, the order of last use, expiry, and the hash of the whole table. Bounded in sessions and in kept replies; the
- * log alone determines which are evicted. A view of the table as of now stays readable while it changes, by copying a session before its
- * first change.
+ * All sessions: registration, the order of last use, expiry, and the hash of the whole table.
+ * Bounded in sessions and in kept replies; the log alone determines which are evicted.
+ * A view of the table as of now stays readable while it changes, by copying a session before its first change.
  */
 import { assert } from "../../base/assert.js";
 import { Chain } from "../../base/chain.js";

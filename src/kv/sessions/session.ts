@@ -1,7 +1,7 @@
 /**
- * A client session makes a retried write execute only once. A session keeps the replies of its requests from `prunedTo` on (what the client
- * has not acknowledged), most of them as a row of numbers. All of it is replicated state: which session expires and which reply is kept
- * depends on the log alone.
+ * A client session makes a retried write execute only once.
+ * A session keeps the replies of its requests from `prunedTo` on (what the client has not acknowledged), most of them as a row of numbers.
+ * All of it is replicated state: which session expires and which reply is kept depends on the log alone.
  */
 import { assert } from "../../base/assert.js";
 import type { SessionId } from "../model.js";

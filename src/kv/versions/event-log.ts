@@ -1,7 +1,7 @@
 /**
- * The history as a queue of versions in the order in which they were written, from the oldest that compaction has not passed. Watches read
- * it, and compaction walks it. Each chunk stores the total freed by compacting up to it, so that a compaction can be accounted at once and
- * reclaimed later, in slices.
+ * The history as a queue of versions in the order in which they were written, from the oldest that compaction has not passed.
+ * Watches read it, and compaction walks it.
+ * Each chunk stores the total freed by compacting up to it, so that a compaction can be accounted at once and reclaimed later, in slices.
  */
 import { assert } from "../../base/assert.js";
 import { HashSum } from "./state-hash.js";

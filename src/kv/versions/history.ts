@@ -1,6 +1,6 @@
 /**
- * Reads the history event by event, for watches. It never changes the state; a following reader only delays the reclaiming of unread
- * events.
+ * Reads the history event by event, for watches.
+ * It never changes the state; a following reader only delays the reclaiming of unread events.
  */
 import { assert } from "../../base/assert.js";
 import type { HistoryReader } from "../kv-store.js";

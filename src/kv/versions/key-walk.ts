@@ -1,6 +1,6 @@
 /**
- * Walks the current keys in order, including deleted ones that are still in the history, and lists a key's earlier versions. It never shows
- * a partly applied command, and never changes anything.
+ * Walks the current keys in order, including deleted ones that are still in the history, and lists a key's earlier versions.
+ * It never shows a partly applied command, and never changes anything.
  */
 import { IndexCursor } from "../index/index-cursor.js";
 import type { KeyVersion, KeyWalk } from "../kv-store.js";

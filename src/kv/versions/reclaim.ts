@@ -1,6 +1,6 @@
 /**
- * Frees memory in small steps: drops compacted events and ended leases, and empties mostly free pages by moving their live records. Its
- * timing affects only the memory layout, never a reply, a hash or a snapshot.
+ * Frees memory in small steps: drops compacted events and ended leases, and empties mostly free pages by moving their live records.
+ * Its timing affects only the memory layout, never a reply, a hash or a snapshot.
  */
 import type { Mvcc } from "./mvcc.js";
 import { PAGE_BYTES, type Page, recordBytes } from "./slab.js";

@@ -1,6 +1,6 @@
 /**
- * The bodies of the membership messages as bytes, a writer and a reader for each, in the order of message.ts. Used by the message codec
- * alone; the bounds asserted when writing are those checked when reading.
+ * The bodies of the membership messages as bytes, a writer and a reader for each, in the order of message.ts.
+ * Used by the message codec alone; the bounds asserted when writing are those checked when reading.
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.js";

@@ -1,7 +1,7 @@
 /**
- * Messages between servers as bytes, by hand: a kind byte, the header, the fields in the order of message.ts. Payloads that are read are
- * views into the input. For any input, a reader throws MalformedBytes or returns a message; it must never judge a message: that is the
- * core's part.
+ * Messages between servers as bytes, by hand: a kind byte, the header, the fields in the order of message.ts.
+ * Payloads that are read are views into the input.
+ * For any input, a reader throws MalformedBytes or returns a message; it must never judge a message: that is the core's part.
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { ByteReader, ByteWriter, concatBytes, MalformedBytes } from "../../base/bytes.js";
@@ -100,8 +100,8 @@ export function encodeEnvelope(header: Header, message: Message): Uint8Array {
 }
 
 /**
- * Encodes a message without the payload that ends a Propose, so that all acceptors share the batch's buffer without a copy. The first
- * `room` bytes are left free for the caller's framing.
+ * Encodes a message without the payload that ends a Propose, so that all acceptors share the batch's buffer without a copy.
+ * The first `room` bytes are left free for the caller's framing.
  */
 export function encodeHead(header: Header, message: Message, room: number): Uint8Array {
   const writer = new ByteWriter(room + ENVELOPE_CAPACITY + payloadBytes(message));

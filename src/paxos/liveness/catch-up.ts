@@ -1,7 +1,7 @@
 /**
- * Fetches slots that peers know to be decided (PROTOCOL §1.7): as log entries, which any replica serves from memory, or as a snapshot if
- * the log was trimmed. The chain is checked before the decided slot advances. Only one request is open at a time, so that catching up never
- * starves the quorum.
+ * Fetches slots that peers know to be decided (PROTOCOL §1.7): as log entries, which any replica serves from memory, or as
+ * a snapshot if the log was trimmed. The chain is checked before the decided slot advances. Only one request is open at a
+ * time, so that catching up never starves the quorum.
  */
 import { present } from "../../base/assert.js";
 import { crc32c } from "../../base/crc32c.js";
@@ -70,8 +70,8 @@ function firstMissing(state: ReplicaState): Slot {
 }
 
 /**
- * Picks the peer that is furthest ahead. The busy coordinator and the peer that failed us last are asked only if no other is ahead of us. A
- * peer that is only slightly ahead costs one extra request at worst, since it replies with all that it has by then.
+ * Picks the peer that is furthest ahead. The busy coordinator and the peer that failed us last are asked only if no other is ahead of us.
+ * A peer that is only slightly ahead costs one extra request at worst, since it replies with all that it has by then.
  */
 function choosePeer(state: ReplicaState): Peer | null {
   let best: Peer | null = null;
@@ -259,8 +259,8 @@ export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { 
 /**
  * Whether an offer from the current source is stale: an older one, or a repeat while a chunk is still expected.
  *
- * An offer triggers a request, and a request for a dropped snapshot triggers an offer, so stale copies would multiply. An older offer
- * counts only after we asked again, because the source may have lost its newer snapshot in a crash.
+ * An offer triggers a request, and a request for a dropped snapshot triggers an offer, so stale copies would multiply.
+ * An older offer counts only after we asked again, because the source may have lost its newer snapshot in a crash.
  */
 function isLateOffer(state: ReplicaState, receiving: Receiving, peer: Peer, meta: SnapshotMeta): boolean {
   if (receiving.stalled || receiving.source !== peer.address) {

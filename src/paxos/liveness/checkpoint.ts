@@ -1,6 +1,6 @@
 /**
- * Comparison of states: every CHECKPOINT_SLOTS slots each replica notes chain and state hash, and Pings carry the newest. Equal slots must
- * show equal hashes (invariants 21 and 36); a replica that differs from a majority goes into quarantine (PROTOCOL §6).
+ * Comparison of states: every CHECKPOINT_SLOTS slots each replica notes chain and state hash, and Pings carry the newest.
+ * Equal slots must show equal hashes (invariants 21 and 36); a replica that differs from a majority goes into quarantine (PROTOCOL §6).
  */
 import type { Hash64 } from "../../base/hash64.js";
 import { chainAt, currentConfiguration } from "../safety/log.js";

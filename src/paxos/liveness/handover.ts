@@ -47,8 +47,8 @@ export function passBallotOn(state: ReplicaState, out: Outbox): void {
 }
 
 /**
- * Starts a new ballot, without wait or pre-vote, after a configuration entry is decided, whether or not it took effect. Each ballot thus
- * has one configuration. A replica that no longer votes steps down instead.
+ * Starts a new ballot, without wait or pre-vote, after a configuration entry is decided, whether or not it took effect.
+ * Each ballot thus has one configuration. A replica that no longer votes steps down instead.
  */
 function succeedMyself(state: ReplicaState, out: Outbox, { ballot }: Coordinator): void {
   if (votes(state) && hasRoundLeft(state)) {

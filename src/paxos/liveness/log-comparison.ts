@@ -14,8 +14,8 @@ import { notice, type Outbox } from "../terms/outbox.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 
 /**
- * The slot that the next Ping asks about; 0 if the last comparison is less than pingMs old, or there is nothing to compare. A pre-vote Ping
- * always compares, because the previous replies may have been lost.
+ * The slot that the next Ping asks about; 0 if the last comparison is less than pingMs old, or there is nothing to compare.
+ * A pre-vote Ping always compares, because the previous replies may have been lost.
  */
 export function askForChains(state: ReplicaState, preVote: boolean): Slot {
   const { now, options, comparison } = state;

@@ -1,6 +1,6 @@
 /**
- * Resends Prepare and Propose to voters that have not replied: after max(20 ms, 4 round trips), doubling up to a second. After
- * Nack(failing) the wait is 2 ms, doubling up to 50. All messages are idempotent, so a needless resend does no harm.
+ * Resends Prepare and Propose to voters that have not replied: after max(20 ms, 4 round trips), doubling up to a second.
+ * After Nack(failing) the wait is 2 ms, doubling up to 50. All messages are idempotent, so a needless resend does no harm.
  */
 
 import { currentConfiguration, informPart } from "../safety/log.js";
@@ -94,8 +94,8 @@ function oldestOpen(state: ReplicaState, peer: Peer): Micros | null {
 }
 
 /**
- * The newest proposal, if it was decided without this voter's reply. We still ask for that reply: otherwise one lost message would make the
- * voter look unresponsive for ever, and cost it its vote.
+ * The newest proposal, if it was decided without this voter's reply.
+ * We still ask for that reply: otherwise one lost message would make the voter look unresponsive for ever, and cost it its vote.
  */
 function owedNewest({ coordinator }: ReplicaState, peer: Peer): Proposal | null {
   const newest = coordinator?.newest ?? null;

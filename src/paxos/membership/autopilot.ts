@@ -85,8 +85,8 @@ function watchVoters(state: ReplicaState): void {
 }
 
 /**
- * Since when the voter has been unfit. The time restarts whenever its decided slot advances, because a slow voter is not stuck. That does
- * not apply if its disk is not working, since it then stores nothing that it learns.
+ * Since when the voter has been unfit. The time restarts whenever its decided slot advances, because a slow voter is not stuck.
+ * That does not apply if its disk is not working, since it then stores nothing that it learns.
  */
 function unfitSince(state: ReplicaState, peer: Peer, watched: Watched): Micros {
   const goesOn = peer.disk !== "ok" || peer.decided === watched.unfitDecided;

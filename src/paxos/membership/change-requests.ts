@@ -193,8 +193,8 @@ function names(state: ReplicaState, replicas: readonly ReplicaId[]): string {
 }
 
 /**
- * Whether a Join is stale: the server at its address now has another disk, and must not be displaced by one that is gone. Dropping the Join
- * is safe. If its disk is in fact the newer one, whose Hello has not arrived yet, the server asks again.
+ * Whether a Join is stale: the server at its address now has another disk, and must not be displaced by one that is gone.
+ * Dropping the Join is safe. If its disk is in fact the newer one, whose Hello has not arrived yet, the server asks again.
  */
 function isOutdated(state: ReplicaState, { change }: ChangeRequest): boolean {
   const peer = change.kind === "join" ? state.peers.get(change.address) : undefined;
@@ -293,8 +293,8 @@ function answer(state: ReplicaState, out: Outbox, { from, id, change }: ChangeRe
 }
 
 /**
- * The voter that should get the tie-break before this replica stops: the most advanced responsive one (PROTOCOL §2.5). Null if we do not
- * hold the tie-break, or if it does not matter because the number of voters is odd.
+ * The voter that should get the tie-break before this replica stops: the most advanced responsive one (PROTOCOL §2.5).
+ * Null if we do not hold the tie-break, or if it does not matter because the number of voters is odd.
  */
 export function nextTieBreak(state: ReplicaState): ReplicaId | null {
   if (!hasIdentity(state)) {

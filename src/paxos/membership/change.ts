@@ -1,6 +1,6 @@
 /**
- * Pure functions that compute the next configuration from a requested change, or the reason to refuse it (PROTOCOL §4.1, §4.2, §4.7). Each
- * change affects at most one voter. Checking that enough voters are alive is left to the coordinator.
+ * Pure functions that compute the next configuration from a requested change, or the reason to refuse it (PROTOCOL §4.1, §4.2, §4.7).
+ * Each change affects at most one voter. Checking that enough voters are alive is left to the coordinator.
  */
 import { assert } from "../../base/assert.js";
 import { type Configuration, isVoter, MEMBERS_MAX, type RosterEntry, rosterEntry } from "../terms/configuration.js";

@@ -1,6 +1,6 @@
 /**
- * Whether a member is fit to vote, and whether the coordinator may change the voters now (PROTOCOL §4.1, §4.2). It must never change the
- * state.
+ * Whether a member is fit to vote, and whether the coordinator may change the voters now (PROTOCOL §4.1, §4.2).
+ * It must never change the state.
  */
 
 import { isCounted, peerOf } from "../safety/peers.js";

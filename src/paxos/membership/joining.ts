@@ -1,7 +1,7 @@
 /**
- * Joining an existing cluster (PROTOCOL §4.7, §4.8). A new server keeps asking the members that it knows until the log lists its disk. It
- * takes its ReplicaId once, and only from a decided configuration. It starts from a snapshot, because it has no log to derive a
- * configuration from. It must never use the identity of a lost disk.
+ * Joining an existing cluster (PROTOCOL §4.7, §4.8). A new server keeps asking the members that it knows until the log lists its disk.
+ * It takes its ReplicaId once, and only from a decided configuration.
+ * It starts from a snapshot, because it has no log to derive a configuration from. It must never use the identity of a lost disk.
  */
 
 import { followedCoordinator } from "../liveness/grant.js";

@@ -111,8 +111,8 @@ export function takeLeave(state: ReplicaState, out: Outbox, since: Micros): void
 }
 
 /**
- * Notes that our removal is settled, which shows in a coordinator's Ping that asks for no SettleAck. Until then the remaining voters may
- * not know of the change. They may need our log to learn it, or our vote to decide it again.
+ * Notes that our removal is settled, which shows in a coordinator's Ping that asks for no SettleAck.
+ * Until then the remaining voters may not know of the change. They may need our log to learn it, or our vote to decide it again.
  */
 export function hearSettled(state: ReplicaState, peer: Peer, header: Header, { coordinator }: Ping): void {
   const { removal } = state.membership;

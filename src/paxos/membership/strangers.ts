@@ -62,8 +62,8 @@ export function forgetStrangers(state: ReplicaState, out: Outbox): void {
 }
 
 /**
- * Whether this replica was removed: its id has been assigned, but is not in the roster. Its first snapshot may bring a configuration that
- * predates its join, but there the id is not assigned yet.
+ * Whether this replica was removed: its id has been assigned, but is not in the roster.
+ * Its first snapshot may bring a configuration that predates its join, but there the id is not assigned yet.
  */
 export function isRemoved(state: ReplicaState): boolean {
   if (!hasIdentity(state)) {

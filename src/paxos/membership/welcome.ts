@@ -9,8 +9,8 @@ import { type Outbox, send } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 
 /**
- * Sends the first configuration to a new server that it lists. Returns false if we no longer hold that configuration, if it lists another
- * disk, or if the peer's disk was rolled back.
+ * Sends the first configuration to a new server that it lists.
+ * Returns false if we no longer hold that configuration, if it lists another disk, or if the peer's disk was rolled back.
  */
 export function sendGenesis(state: ReplicaState, out: Outbox, peer: Peer): boolean {
   const { durable } = state;

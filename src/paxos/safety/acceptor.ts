@@ -1,6 +1,6 @@
 /**
- * The acceptor (PROTOCOL §1.4, §1.5; Lamport, Paxos Made Simple, §2.2). It writes each promise and acceptance to disk before it replies. It
- * never looks into a batch and never counts votes.
+ * The acceptor (PROTOCOL §1.4, §1.5; Lamport, Paxos Made Simple, §2.2). It writes each promise and acceptance to disk before it replies.
+ * It never looks into a batch and never counts votes.
  *
  * This file handles the ballots of other replicas. A replica promises its own ballot in candidate.ts and accepts it in proposer.ts.
  */
@@ -20,8 +20,8 @@ export const PROMISE_PART_BYTES = 1024 * 1024;
 export const PROMISE_PART_ENTRIES = 256;
 
 /**
- * Phase 1b: promises the ballot, unless a higher one is already promised. The reply lists every value accepted or learned above our decided
- * slot.
+ * Phase 1b: promises the ballot, unless a higher one is already promised.
+ * The reply lists every value accepted or learned above our decided slot.
  */
 export function onPrepare(state: ReplicaState, out: Outbox, peer: Peer, prepare: Prepare): void {
   const { ballot } = prepare;
@@ -68,8 +68,8 @@ function promiseParts(state: ReplicaState, ballot: Prepare["ballot"]): PromiseRe
 }
 
 /**
- * Phase 2b: accepts the proposal, unless a higher ballot is already promised. Accepting a ballot also promises it. Returns whether the
- * proposal was accepted.
+ * Phase 2b: accepts the proposal, unless a higher ballot is already promised. Accepting a ballot also promises it.
+ * Returns whether the proposal was accepted.
  */
 export function onPropose(state: ReplicaState, out: Outbox, peer: Peer, propose: Propose): boolean {
   const { ballot, slot } = propose;
@@ -112,8 +112,8 @@ function isOverruled(state: ReplicaState, { slot, batch, inform }: Propose): boo
 }
 
 /**
- * Whether this ballot already proposed a different batch for the slot, which invariant 6 forbids. Decided slots are left to `isOverruled`,
- * because their value may come from another ballot.
+ * Whether this ballot already proposed a different batch for the slot, which invariant 6 forbids.
+ * Decided slots are left to `isOverruled`, because their value may come from another ballot.
  */
 function contradictsItself(state: ReplicaState, { ballot, slot, batch }: Propose): boolean {
   const held = state.durable.accepted.get(slot);
@@ -123,8 +123,8 @@ function contradictsItself(state: ReplicaState, { ballot, slot, batch }: Propose
 /**
  * The reason why this acceptor has no room for the batch right now, or null.
  *
- * A slot that we accepted before is accepted again even on a full disk. Otherwise it would stay undecided, reads would wait for it, and
- * every new coordinator would write it once more.
+ * A slot that we accepted before is accepted again even on a full disk.
+ * Otherwise it would stay undecided, reads would wait for it, and every new coordinator would write it once more.
  */
 function lackOfRoom(state: ReplicaState, { slot }: Propose): NackReason | null {
   const isDiskFarBehind = slot > state.decided && state.unsyncedBytes > 2 * state.options.windowBytes;

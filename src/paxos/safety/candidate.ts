@@ -23,8 +23,8 @@ export function hasRoundLeft(state: ReplicaState): boolean {
 }
 
 /**
- * Phase 1a: picks a ballot above every round seen and asks for promises. The Prepare is sent only after our own promise is synced, because
- * a ballot reused after a restart could propose two values.
+ * Phase 1a: picks a ballot above every round seen and asks for promises.
+ * The Prepare is sent only after our own promise is synced, because a ballot reused after a restart could propose two values.
  *
  * `handoverOf` is the ballot whose coordinator handed over to us, if any.
  */
@@ -64,8 +64,8 @@ export function onPromise(state: ReplicaState, out: Outbox, peer: Peer, reply: P
 }
 
 /**
- * Adds one part, and returns all parts once the reply is complete. A part of a newer reply restarts the collection, and a part of an older
- * one is ignored (invariant 32).
+ * Adds one part, and returns all parts once the reply is complete.
+ * A part of a newer reply restarts the collection, and a part of an older one is ignored (invariant 32).
  */
 function collect(collection: PromiseCollection, part: PromiseReply): readonly PromiseReply[] | null {
   const held = collection.incomingId;
@@ -82,8 +82,8 @@ function collect(collection: PromiseCollection, part: PromiseReply): readonly Pr
 }
 
 /**
- * Whether a Promise conflicts with our own log or with another voter's Promise. A conflict is two different values for one slot, both
- * decided or both accepted at the same ballot (invariants 1 and 6).
+ * Whether a Promise conflicts with our own log or with another voter's Promise.
+ * A conflict is two different values for one slot, both decided or both accepted at the same ballot (invariants 1 and 6).
  */
 function contradicts(state: ReplicaState, { promises }: Candidate, parts: readonly PromiseReply[]): boolean {
   const known = new Map<string, Hash64>();
@@ -101,8 +101,8 @@ function contradicts(state: ReplicaState, { promises }: Candidate, parts: readon
 /**
  * Ends phase 1 and starts phase 2 once a quorum of the current voters has promised.
  *
- * A Promise omits its sender's decided prefix, so the candidate must catch up on those slots first. Otherwise it could propose a no-op in a
- * slot where a value was already chosen.
+ * A Promise omits its sender's decided prefix, so the candidate must catch up on those slots first.
+ * Otherwise it could propose a no-op in a slot where a value was already chosen.
  */
 export function concludePhase1(state: ReplicaState, out: Outbox): void {
   const { candidate } = state;

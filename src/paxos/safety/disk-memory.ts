@@ -27,8 +27,8 @@ export function isFormerLife({ hello, starts }: Peer, { diskId, boot, beginning 
 }
 
 /**
- * Whether the Hello comes from the original server, restarted after a second process ran on a copy of its disk. This is harmless as long as
- * the copy promised and accepted nothing that the original lacks.
+ * Whether the Hello comes from the original server, restarted after a second process ran on a copy of its disk.
+ * This is harmless as long as the copy promised and accepted nothing that the original lacks.
  */
 export function isContinued({ goesOn }: Peer, { boot, beginning }: Hello, before: DiskMemory): boolean {
   return goesOn !== 0 && beginning.startBefore === goesOn && boot === before.boot && !lacks(beginning, before);
@@ -62,8 +62,8 @@ function noteLives({ starts }: Peer, { start, startBefore }: Beginning): void {
 }
 
 /**
- * Records that the peer's disk holds `slot` and has promised `ballot`, as reported in life `boot`. A report that overtook the Hello of its
- * life is ignored, because that Hello would then seem to have forgotten it.
+ * Records that the peer's disk holds `slot` and has promised `ballot`, as reported in life `boot`.
+ * A report that overtook the Hello of its life is ignored, because that Hello would then seem to have forgotten it.
  */
 export function remember({ said }: Peer, boot: number, slot: Slot, ballot: Ballot): void {
   if (said === null || boot > said.boot) {
@@ -74,8 +74,8 @@ export function remember({ said }: Peer, boot: number, slot: Slot, ballot: Ballo
 }
 
 /**
- * Whether the disk, at the beginning of this life, lacked something that it had reported in an earlier life. A restart that we missed, or
- * an unknown start number, does not count as evidence.
+ * Whether the disk, at the beginning of this life, lacked something that it had reported in an earlier life.
+ * A restart that we missed, or an unknown start number, does not count as evidence.
  */
 export function hasForgotten(boot: number, beginning: Beginning, before: DiskMemory): boolean {
   const { start, startBefore } = beginning;
@@ -104,8 +104,8 @@ export function remind(state: ReplicaState, out: Outbox, { address, wentBack }: 
 }
 
 /**
- * Compares a Reminder with our own disk, and enters quarantine if the disk has forgotten something. A delayed Reminder, or one meant for an
- * earlier life, finds nothing missing.
+ * Compares a Reminder with our own disk, and enters quarantine if the disk has forgotten something.
+ * A delayed Reminder, or one meant for an earlier life, finds nothing missing.
  *
  * The sender does not have to be counted: if its log contradicts ours, one of the two disks has probably forgotten something.
  */

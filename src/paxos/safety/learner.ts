@@ -1,9 +1,9 @@
 /**
- * The learner. Only the coordinator counts acceptances; it then announces its ballot and its decided slot in an Inform. That identifies the
- * values, because a ballot proposes only one batch per slot (invariant 6).
+ * The learner. Only the coordinator counts acceptances; it then announces its ballot and its decided slot in an Inform.
+ * That identifies the values, because a ballot proposes only one batch per slot (invariant 6).
  *
- * An Inform must be applied only to batches that we accepted at that same ballot, and only if the hash chains agree (PROTOCOL §1.5). All
- * other decided values are fetched from peers, as log entries or as a snapshot (PROTOCOL §1.7).
+ * An Inform must be applied only to batches that we accepted at that same ballot, and only if the hash chains agree (PROTOCOL §1.5).
+ * All other decided values are fetched from peers, as log entries or as a snapshot (PROTOCOL §1.7).
  */
 import { chainHash } from "../../base/hash64.js";
 import { compareBallots, equalBallots } from "../terms/ballot.js";
@@ -51,8 +51,8 @@ export function followInform(state: ReplicaState, out: Outbox): void {
 }
 
 /**
- * The batches from our first undecided slot through `decided`. Returns null unless we accepted all of them at the Inform's ballot and they
- * hash to its chain.
+ * The batches from our first undecided slot through `decided`.
+ * Returns null unless we accepted all of them at the Inform's ballot and they hash to its chain.
  */
 function acceptedThrough(state: ReplicaState, { ballot, decided, chain }: InformPart): Batch[] | null {
   const batches: Batch[] = [];
@@ -73,8 +73,8 @@ function acceptedThrough(state: ReplicaState, { ballot, decided, chain }: Inform
 }
 
 /**
- * Learns the decided batches of a CatchUpReply that are new to us. Returns false and learns nothing if they do not continue our hash chain,
- * which means that one of the two logs is damaged.
+ * Learns the decided batches of a CatchUpReply that are new to us.
+ * Returns false and learns nothing if they do not continue our hash chain, which means that one of the two logs is damaged.
  */
 export function learnEntries(state: ReplicaState, out: Outbox, { from, entries, chain }: CatchUpReply): boolean {
   const fresh = entries.slice(state.decided - from + 1);
@@ -99,8 +99,8 @@ export function learnEntries(state: ReplicaState, out: Outbox, { from, entries, 
 }
 
 /**
- * Restarts the log after a peer's snapshot, which the state machine has already loaded. Our promise, and the slots accepted above the
- * snapshot, are kept.
+ * Restarts the log after a peer's snapshot, which the state machine has already loaded.
+ * Our promise, and the slots accepted above the snapshot, are kept.
  */
 export function installSnapshot(state: ReplicaState, out: Outbox, meta: SnapshotMeta, source: Address): void {
   persist(state, out, [{ kind: "snapshotInstalled", meta }], [{ to: [source], message: { kind: "snapshotAck", index: meta.index } }]);

@@ -1,9 +1,9 @@
 /**
- * This replica's view of the log: the values, the decided prefix, the configuration of each slot, and trimming. It never decides a slot
- * itself: callers pass in slots that are already decided.
+ * This replica's view of the log: the values, the decided prefix, the configuration of each slot, and trimming.
+ * It never decides a slot itself: callers pass in slots that are already decided.
  *
- * Two terms are used throughout `safety/`. The "decided slot" (D in PROTOCOL) is the last slot of the gapless decided prefix. The "chain"
- * is a running hash over the decided batches, so equal chains mean equal logs.
+ * Two terms are used throughout `safety/`. The "decided slot" (D in PROTOCOL) is the last slot of the gapless decided prefix.
+ * The "chain" is a running hash over the decided batches, so equal chains mean equal logs.
  */
 import { assert, present } from "../../base/assert.js";
 import { chainHash, type Hash64 } from "../../base/hash64.js";
@@ -114,8 +114,8 @@ export function resetLog(state: ReplicaState): void {
 }
 
 /**
- * Drops entries that a durable snapshot covers, but keeps keepSlots or keepBytes, whichever is less, for lagging replicas. It never waits
- * for a dead voter: a replica that falls further behind gets the snapshot.
+ * Drops entries that a durable snapshot covers, but keeps keepSlots or keepBytes, whichever is less, for lagging replicas.
+ * It never waits for a dead voter: a replica that falls further behind gets the snapshot.
  */
 export function trimLog(state: ReplicaState, out: Outbox): void {
   const { durable, options } = state;

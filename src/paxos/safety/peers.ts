@@ -1,6 +1,6 @@
 /**
- * Checks senders against the roster (the list of members), and selects the recipients of messages. A sender never counts towards a quorum
- * unless the roster lists its id with its disk (PROTOCOL §1.3, invariant 19).
+ * Checks senders against the roster (the list of members), and selects the recipients of messages.
+ * A sender never counts towards a quorum unless the roster lists its id with its disk (PROTOCOL §1.3, invariant 19).
  */
 import { assert } from "../../base/assert.js";
 import { isQuorum, isVoter, rosterEntry } from "../terms/configuration.js";
@@ -17,8 +17,8 @@ export function hasIdentity(state: ReplicaState): boolean {
 /**
  * The peer with the id `replica`, if the roster lists it and it is not this server.
  *
- * Two members can share an address: a voter that lost its disk, and the replica on the new disk. A message from that address counts only
- * for the id that sent it.
+ * Two members can share an address: a voter that lost its disk, and the replica on the new disk.
+ * A message from that address counts only for the id that sent it.
  */
 export function peerOf(state: ReplicaState, replica: ReplicaId): Peer | undefined {
   if (!hasIdentity(state)) {
@@ -71,8 +71,8 @@ export function otherVoters(state: ReplicaState): Peer[] {
 }
 
 /**
- * A number that identifies this run of the process, so that a late reply to an earlier run is not mistaken for a current one. It includes
- * the ReplicaId because a replacement disk counts its boots from the start again.
+ * A number that identifies this run of the process, so that a late reply to an earlier run is not mistaken for a current one.
+ * It includes the ReplicaId because a replacement disk counts its boots from the start again.
  */
 export function lifeOf({ durable }: ReplicaState): number {
   assert(durable.boot < BOOTS_END, "a server starts less often than that");
@@ -96,8 +96,8 @@ export function quorumWithMe(state: ReplicaState, isIn: (peer: Peer) => boolean)
 }
 
 /**
- * Whether elections may begin: every founder has Genesis on disk, or a ballot already exists. Any earlier, a founder could decide alone,
- * lose its disk and found the cluster again (PROTOCOL §4.8, invariant 39).
+ * Whether elections may begin: every founder has Genesis on disk, or a ballot already exists.
+ * Any earlier, a founder could decide alone, lose its disk and found the cluster again (PROTOCOL §4.8, invariant 39).
  */
 export function isFounded(state: ReplicaState): boolean {
   if (state.highestRound > 0) {

@@ -1,7 +1,7 @@
 /**
- * The proposer: starts and ends a coordinator's ballot, and runs phase 2a (PROTOCOL §1.5). It proposes batches in slot order, and the
- * "window" limits how many may be undecided at once. It must never propose two batches for one slot in one ballot (invariant 6).
- * Acceptances are counted in tally.ts.
+ * The proposer: starts and ends a coordinator's ballot, and runs phase 2a (PROTOCOL §1.5).
+ * It proposes batches in slot order, and the "window" limits how many may be undecided at once.
+ * It must never propose two batches for one slot in one ballot (invariant 6). Acceptances are counted in tally.ts.
  */
 import { assert, present } from "../../base/assert.js";
 import { type Ballot, compareBallots, equalBallots } from "../terms/ballot.js";
@@ -15,8 +15,8 @@ import { hasIdentity, otherVoters } from "./peers.js";
 import { isDiskOk, isShortOfRoom } from "./suspicion.js";
 
 /**
- * Whether a new batch can be proposed now. The values from phase 1 must all be proposed, the ballot must not be ending, and the window and
- * the disks must have room.
+ * Whether a new batch can be proposed now.
+ * The values from phase 1 must all be proposed, the ballot must not be ending, and the window and the disks must have room.
  */
 export function canPropose(state: ReplicaState): boolean {
   const { coordinator, options } = state;
@@ -102,8 +102,8 @@ export function stepDown(state: ReplicaState, out: Outbox, reason: string): void
 }
 
 /**
- * Abandons our ballot, as coordinator or candidate, if `ballot` is higher. If a peer only reports the ballot, pass it as `voter`: the
- * report is ignored unless that peer votes (PROTOCOL §1.6).
+ * Abandons our ballot, as coordinator or candidate, if `ballot` is higher.
+ * If a peer only reports the ballot, pass it as `voter`: the report is ignored unless that peer votes (PROTOCOL §1.6).
  */
 export function stepDownIfBelow(state: ReplicaState, out: Outbox, ballot: Ballot, reason: string, voter?: Peer): void {
   const own = state.coordinator?.ballot ?? state.candidate?.ballot;

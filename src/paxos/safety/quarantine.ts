@@ -1,6 +1,6 @@
 /**
- * Quarantine (PROTOCOL §6). A replica whose data cannot be trusted marks its disk permanently and leaves the protocol. Its server stays up
- * to report the reason. No code may lift a quarantine: the only way back is an empty disk.
+ * Quarantine (PROTOCOL §6). A replica whose data cannot be trusted marks its disk permanently and leaves the protocol.
+ * Its server stays up to report the reason. No code may lift a quarantine: the only way back is an empty disk.
  */
 import { SLOT_ZERO, type Slot } from "../terms/ids.js";
 import { type Outbox, persist } from "../terms/outbox.js";

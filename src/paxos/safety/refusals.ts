@@ -9,8 +9,8 @@ import type { Peer, ReplicaState } from "../terms/state.js";
 export const ALARM = "refused-message";
 
 /**
- * The log text for each reason, which completes "ADDRESS sent a message that". A reason with null also occurs between correct servers, and
- * is only counted.
+ * The log text for each reason, which completes "ADDRESS sent a message that".
+ * A reason with null also occurs between correct servers, and is only counted.
  */
 const REFUSALS = {
   /** The sender belongs to another cluster, has not sent a Hello, or is not a member. */

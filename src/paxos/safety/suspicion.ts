@@ -39,8 +39,8 @@ export function answers(state: ReplicaState, replica: ReplicaId): boolean {
 }
 
 /**
- * Whether full disks leave no quorum that could accept a new value. A value proposed anyway would stay undecided, and the next coordinator
- * could answer no read until it is decided.
+ * Whether full disks leave no quorum that could accept a new value.
+ * A value proposed anyway would stay undecided, and the next coordinator could answer no read until it is decided.
  */
 export function isShortOfRoom(state: ReplicaState, configuration: Configuration): boolean {
   const isFull = (voter: ReplicaId): boolean => voter !== state.durable.replica && peerOf(state, voter)?.disk === "full";

@@ -1,6 +1,6 @@
 /**
- * The coordinator's half of phase 2b: counts acceptances and decides slots in order (PROTOCOL §1.5). It counts its own acceptance only
- * after its own sync, and never counts a replica that is not a voter in the ballot's configuration.
+ * The coordinator's half of phase 2b: counts acceptances and decides slots in order (PROTOCOL §1.5).
+ * It counts its own acceptance only after its own sync, and never counts a replica that is not a voter in the ballot's configuration.
  */
 import { equalBallots } from "../terms/ballot.js";
 import { isQuorum, isVoter } from "../terms/configuration.js";
@@ -82,8 +82,8 @@ function close(coordinator: Coordinator, proposal: Proposal): void {
 }
 
 /**
- * Handles slots that we learned from peers before our own tally decided them. If they hold our proposals, the ballot continues. Otherwise
- * another replica is coordinating, and we step down (PROTOCOL §1.6).
+ * Handles slots that we learned from peers before our own tally decided them. If they hold our proposals, the ballot continues.
+ * Otherwise another replica is coordinating, and we step down (PROTOCOL §1.6).
  */
 function adoptLearned(state: ReplicaState, out: Outbox): void {
   const { coordinator } = state;

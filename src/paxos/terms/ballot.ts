@@ -14,8 +14,8 @@ export function ballot(round: number, replica: number): Ballot {
 }
 
 /**
- * How far a message's round may exceed the highest known round (PROTOCOL §1.10). Each election adds one, so correct servers never come
- * close. Without this limit, a single message could use up all safe integers.
+ * How far a message's round may exceed the highest known round (PROTOCOL §1.10).
+ * Each election adds one, so correct servers never come close. Without this limit, a single message could use up all safe integers.
  */
 export const ROUND_LEAP_MAX = 2 ** 32;
 

@@ -1,6 +1,6 @@
 /**
- * A batch is the value of one slot. The commands in a batch are bytes that this layer never looks into. A batch is immutable, and its
- * payload must not be written to again: log, peers and state machine share the one buffer.
+ * A batch is the value of one slot. The commands in a batch are bytes that this layer never looks into.
+ * A batch is immutable, and its payload must not be written to again: log, peers and state machine share the one buffer.
  */
 import { ByteReader, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { type Hash64, hashBytes } from "../../base/hash64.js";

@@ -1,7 +1,7 @@
 /**
- * A configuration names the voters of a slot and the roster of all members. Configurations are log entries, so the decided prefix below a
- * slot determines its configuration. Quorums are counted only here, and always over the logged voters, never over the servers that happen
- * to answer.
+ * A configuration names the voters of a slot and the roster of all members.
+ * Configurations are log entries, so the decided prefix below a slot determines its configuration.
+ * Quorums are counted only here, and always over the logged voters, never over the servers that happen to answer.
  */
 import { assert } from "../../base/assert.js";
 import { type ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";

@@ -1,6 +1,6 @@
 /**
- * The inputs and outputs of a replica. `step(state, event)` returns effects as plain values, and the caller must run them in order. The
- * types enforce the rule of durability: a pledge outside `thenSend` does not compile.
+ * The inputs and outputs of a replica. `step(state, event)` returns effects as plain values, and the caller must run them in order.
+ * The types enforce the rule of durability: a pledge outside `thenSend` does not compile.
  */
 import type { Ballot } from "./ballot.js";
 import type { Batch } from "./batch.js";
@@ -72,8 +72,8 @@ export type Effect =
   /** The handover has finished or was abandoned. */
   | { readonly kind: "handoverDone"; readonly successor: Address | null }
   /**
-   * The outcome of a change: decided at `slot` (0: nothing had to change), or refused with a reason for the operator. `isOpen`: the outcome
-   * is unknown, so the change may have been made or may still be.
+   * The outcome of a change: decided at `slot` (0: nothing had to change), or refused with a reason for the operator.
+   * `isOpen`: the outcome is unknown, so the change may have been made or may still be.
    */
   | { readonly kind: "changeDone"; readonly id: number; readonly slot: Slot; readonly refusal: string | null; readonly isOpen: boolean }
   /** A server not known before: open a stream to it. The peers that are known at the start are dialled anyway. */

@@ -22,8 +22,8 @@ export type Header = {
 };
 
 /**
- * The state of a disk at the start of a life (one run of the process). A peer that knew earlier lives uses it to detect a disk that was
- * rolled back (PROTOCOL §6).
+ * The state of a disk at the start of a life (one run of the process).
+ * A peer that knew earlier lives uses it to detect a disk that was rolled back (PROTOCOL §6).
  */
 export type Beginning = {
   /** The random number that names this start. */
@@ -271,8 +271,8 @@ export type JoinReply = {
 };
 
 /**
- * An operator's request, passed on to the coordinator. `life` and `id` name the request in the life of the sender, and come back with the
- * answer.
+ * An operator's request, passed on to the coordinator.
+ * `life` and `id` name the request in the life of the sender, and come back with the answer.
  */
 export type Change = { readonly kind: "change"; readonly life: number; readonly id: number; readonly change: MembershipChange };
 

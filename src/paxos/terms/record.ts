@@ -1,7 +1,7 @@
 /**
- * The records of a replica's log, and the one function that changes durable state. A running replica applies each record when it hands it
- * to the disk, and recovery applies the records that it reads back. Both use `applyRecord`, so a restart reaches the same state. Nothing
- * else may write to `Durable`.
+ * The records of a replica's log, and the one function that changes durable state.
+ * A running replica applies each record when it hands it to the disk, and recovery applies the records that it reads back.
+ * Both use `applyRecord`, so a restart reaches the same state. Nothing else may write to `Durable`.
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { type Hash64, ZERO_HASH } from "../../base/hash64.js";

@@ -1,6 +1,6 @@
 /**
- * The whole state of one replica as one value: the durable part, which only `applyRecord` changes, and the part that a crash loses. The
- * other modules are functions over this value and keep no state of their own.
+ * The whole state of one replica as one value: the durable part, which only `applyRecord` changes, and the part that a crash loses.
+ * The other modules are functions over this value and keep no state of their own.
  */
 import { assert } from "../../base/assert.js";
 import { type Hash64, ZERO_HASH } from "../../base/hash64.js";

@@ -2,8 +2,8 @@
  * The coordinator's in-memory record of when leases expire (PROTOCOL §5.3). Its "lease time" advances by at most pingMs per tick, because
  * after a stall renewals may be waiting in the sockets (rule L4). It never ends a lease: only the log does.
  *
- * Leases sit in the buckets of a timing wheel, and each is examined when its bucket is due or after one full turn. A renewal therefore only
- * notes the new expiry, a million leases need no scan, and all work is bounded.
+ * Leases sit in the buckets of a timing wheel, and each is examined when its bucket is due or after one full turn.
+ * A renewal therefore only notes the new expiry, a million leases need no scan, and all work is bounded.
  */
 
 import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../base/time.js";

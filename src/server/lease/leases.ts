@@ -1,6 +1,6 @@
 /**
- * One server's lease service: its clients' calls, and the coordinator's duties while it coordinates. Two messages pass between servers:
- * LeaseAsk to the coordinator, and LeaseAnswer back.
+ * One server's lease service: its clients' calls, and the coordinator's duties while it coordinates.
+ * Two messages pass between servers: LeaseAsk to the coordinator, and LeaseAnswer back.
  */
 import { MalformedBytes } from "../../base/bytes.js";
 import type { LeaseId } from "../../kv/model.js";

@@ -1,6 +1,6 @@
 /**
- * Applies decided batches to the state machine, strictly in slot order, in slices that keep every turn of the event loop short. Between two
- * batches, and never inside one, the rest of the server may look at the state.
+ * Applies decided batches to the state machine, strictly in slot order, in slices that keep every turn of the event loop short.
+ * Between two batches, and never inside one, the rest of the server may look at the state.
  */
 import { assert } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
@@ -129,8 +129,8 @@ export class Applier {
   }
 
   /**
-   * Returns true when the batch is finished. An unreadable batch, which only a faulty coordinator can get decided, is cut short. Crashing
-   * on it would stop every server, at every start (PROTOCOL §1.10).
+   * Returns true when the batch is finished. An unreadable batch, which only a faulty coordinator can get decided, is cut short.
+   * Crashing on it would stop every server, at every start (PROTOCOL §1.10).
    */
   private applySlice(slot: Slot, payload: Uint8Array, units: number): boolean {
     try {

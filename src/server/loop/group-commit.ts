@@ -1,7 +1,7 @@
 /**
- * Group commit, which carries out the rule of durability. One commit of the log is in flight at a time, and it holds all persist effects
- * that queued during the previous one. Its pledges are sent, and the replica is told, only after the sync. Nothing here may reorder, drop
- * or send early.
+ * Group commit, which carries out the rule of durability.
+ * One commit of the log is in flight at a time, and it holds all persist effects that queued during the previous one.
+ * Its pledges are sent, and the replica is told, only after the sync. Nothing here may reorder, drop or send early.
  */
 import { assert } from "../../base/assert.js";
 import { equalBallots } from "../../paxos/terms/ballot.js";

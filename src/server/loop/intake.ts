@@ -1,7 +1,7 @@
 /**
- * Routes the messages of other servers: forwarded writes to the proposals, lease questions to the leases, and the rest to the replica,
- * unless fail_rate drops them. It never repeats the protocol's checks. It does refuse unreadable commands, because the protocol never looks
- * into a batch.
+ * Routes the messages of other servers: forwarded writes to the proposals, lease questions to the leases, and the rest to
+ * the replica, unless fail_rate drops them. It never repeats the protocol's checks. It does refuse unreadable commands,
+ * because the protocol never looks into a batch.
  */
 import { MalformedBytes } from "../../base/bytes.js";
 import { checkBatch } from "../../kv/operations/command.js";

@@ -1,7 +1,7 @@
 /**
- * The one place that steps the replica: events go in one at a time, effects are run in order before the next event. Records go through
- * group commit, notices are sent at once, and the server runs the other effects. An event that arises while effects are being run waits for
- * its turn; nothing here decides anything of the protocol.
+ * The one place that steps the replica: events go in one at a time, effects are run in order before the next event.
+ * Records go through group commit, notices are sent at once, and the server runs the other effects.
+ * An event that arises while effects are being run waits for its turn; nothing here decides anything of the protocol.
  */
 import { canPropose, headerOf, owesInform, type ReplicaState, step } from "../../paxos/replica.js";
 import type { Effect, Event } from "../../paxos/terms/effect.js";
@@ -200,8 +200,8 @@ function leavesNothing({ kind }: Effect): boolean {
 }
 
 /**
- * Whether the event alone leaves no work for the end of the turn. That holds for all that an idle cluster does (ticks, Pings, Pongs) and
- * for `inform`.
+ * Whether the event alone leaves no work for the end of the turn.
+ * That holds for all that an idle cluster does (ticks, Pings, Pongs) and for `inform`.
  */
 function isPulse(event: Event): boolean {
   return (

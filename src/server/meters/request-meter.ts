@@ -1,7 +1,7 @@
 /**
- * Statistics of client requests: how many were answered, the latency of writes, and the gaps in which none was answered. It is always on,
- * so a write may cost only a few additions, and all events between two marks share one clock reading. No decision may depend on these
- * figures.
+ * Statistics of client requests: how many were answered, the latency of writes, and the gaps in which none was answered.
+ * It is always on, so a write may cost only a few additions, and all events between two marks share one clock reading.
+ * No decision may depend on these figures.
  */
 
 import { MICROS_A_MILLI } from "../../base/time.js";

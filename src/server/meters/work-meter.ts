@@ -1,6 +1,6 @@
 /**
- * Statistics of the server's own work, for monitoring: log commits, changes of coordinator, and sampled values. No decision may depend on
- * these figures.
+ * Statistics of the server's own work, for monitoring: log commits, changes of coordinator, and sampled values.
+ * No decision may depend on these figures.
  */
 import { type Ballot, equalBallots } from "../../paxos/terms/ballot.js";
 import type { Address, Micros, Slot } from "../../paxos/terms/ids.js";

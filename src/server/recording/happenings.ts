@@ -1,6 +1,6 @@
 /**
- * Keeps the recent log lines about the cluster, with their times, for people who did not watch the log. It adds no text of its own. The
- * lists of several servers are shown merged, so "this server" is replaced by the ReplicaId.
+ * Keeps the recent log lines about the cluster, with their times, for people who did not watch the log. It adds no text of its own.
+ * The lists of several servers are shown merged, so "this server" is replaced by the ReplicaId.
  */
 import type { ReplicaId } from "../../paxos/terms/ids.js";
 import type { Clock } from "../../ports/clock.js";

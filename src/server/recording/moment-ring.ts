@@ -1,13 +1,13 @@
 /**
- * A preallocated ring of the recent moments of all slots; adding one creates no object. A moment that waits for the disk is entered at
- * once, and gets its time when the sync completes.
+ * A preallocated ring of the recent moments of all slots; adding one creates no object.
+ * A moment that waits for the disk is entered at once, and gets its time when the sync completes.
  */
 import { type Micros, replicaId, type Slot, slot as slotOf, UNASSIGNED } from "../../paxos/terms/ids.js";
 import type { Moment, SlotTrace } from "./moment.js";
 
 /**
- * A coordinator of five voters adds ten moments per slot, so this holds three seconds at 2,000 slots a second. That is long enough to ask
- * the other servers about a slot that the coordinator picked.
+ * A coordinator of five voters adds ten moments per slot, so this holds three seconds at 2,000 slots a second.
+ * That is long enough to ask the other servers about a slot that the coordinator picked.
  */
 export const MOMENTS_MAX = 2 ** 16;
 const MASK = MOMENTS_MAX - 1;

@@ -1,6 +1,6 @@
 /**
- * Records the server's own work, for investigating a slow write or an election. Elections are always kept. Slots are recorded while
- * somebody asks, and a little longer. Nothing here may change what the replica does, or what it is given.
+ * Records the server's own work, for investigating a slow write or an election. Elections are always kept.
+ * Slots are recorded while somebody asks, and a little longer. Nothing here may change what the replica does, or what it is given.
  */
 
 import { MICROS_A_MILLI } from "../../base/time.js";

@@ -1,6 +1,6 @@
 /**
- * Decides when a queue is scanned for requests whose clients are gone: rarely, and only if it is long. Checking every request is too slow
- * for the hot path, but without a scan cancelled requests could fill the queue until their deadlines.
+ * Decides when a queue is scanned for requests whose clients are gone: rarely, and only if it is long.
+ * Checking every request is too slow for the hot path, but without a scan cancelled requests could fill the queue until their deadlines.
  */
 
 import { MICROS_A_MILLI } from "../../base/time.js";

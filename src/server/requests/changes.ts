@@ -1,6 +1,6 @@
 /**
- * Tracks the callers that wait for a membership change at this server, and answers each exactly once. The replica forwards the requests to
- * the coordinator and limits their number.
+ * Tracks the callers that wait for a membership change at this server, and answers each exactly once.
+ * The replica forwards the requests to the coordinator and limits their number.
  */
 
 import { MICROS_A_MILLI } from "../../base/time.js";

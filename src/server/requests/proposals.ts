@@ -3,8 +3,8 @@
  * commit in flight ends. Writes beyond the caps form further batches of the same commit. Other servers send the writes of a turn to the
  * coordinator as one Forward.
  *
- * When the coordinator changes, unanswered writes are resent under the same numbers. No write waits longer than the take-over, and none is
- * applied twice.
+ * When the coordinator changes, unanswered writes are resent under the same numbers.
+ * No write waits longer than the take-over, and none is applied twice.
  */
 import { MalformedBytes } from "../../base/bytes.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
@@ -126,8 +126,8 @@ export class Proposals {
   }
 
   /**
-   * Handles the coordinator's replies to our writes. A late reply is harmless: it names its session, and session ids are never reused. A
-   * refusal names a Forward, and counts only while that Forward is unanswered.
+   * Handles the coordinator's replies to our writes. A late reply is harmless: it names its session, and session ids are never reused.
+   * A refusal names a Forward, and counts only while that Forward is unanswered.
    */
   onForwardReply(from: Address, { id, refused, payload }: ForwardReply): void {
     if (refused) {

@@ -1,6 +1,6 @@
 /**
- * The life of a write from any source: numbers, asking again, deadlines, bounds, sessions that end. Network, log and state machine are
- * played by the test; that all parts together execute once is shown in exactly-once.test.ts.
+ * The life of a write from any source: numbers, asking again, deadlines, bounds, sessions that end.
+ * Network, log and state machine are played by the test; that all parts together execute once is shown in exactly-once.test.ts.
  */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,7 +1,7 @@
 /**
  * Holds every write from its arrival to its answer: those of our own clients and, at the coordinator, those that other servers forward.
- * Each has a number (session, seq) under which the state machine executes it once, however often it is proposed. A write whose answer may
- * have been lost is therefore simply sent again.
+ * Each has a number (session, seq) under which the state machine executes it once, however often it is proposed.
+ * A write whose answer may have been lost is therefore simply sent again.
  *
  * A call must never be answered twice. Once its write was sent, it must never be told "not applied", unless the state machine refused it.
  */
@@ -105,8 +105,8 @@ export class WriteQueue implements ReplySink {
   }
 
   /**
-   * Takes the writes of a Forward, or none of them and returns false if they are too many. A write that is on its way already is not
-   * proposed again: otherwise retries would add work when this server is already behind.
+   * Takes the writes of a Forward, or none of them and returns false if they are too many.
+   * A write that is on its way already is not proposed again: otherwise retries would add work when this server is already behind.
    */
   submitForwarded(asked: readonly ForwardedCommand[], call: ForwardedCall): boolean {
     const fresh = asked.filter(({ session, seq }) => this.find(session, seq) === undefined);
@@ -226,8 +226,8 @@ export class WriteQueue implements ReplySink {
   }
 
   /**
-   * Fails calls past their deadline, and occasionally drops abandoned ones whose write was never sent. `reason` gives the error text. Free
-   * until either is due.
+   * Fails calls past their deadline, and occasionally drops abandoned ones whose write was never sent. `reason` gives the error text.
+   * Free until either is due.
    */
   expire(now: Micros, reason: () => string): void {
     const isScanDue = this.abandonedScan.due(now, this.waiting);

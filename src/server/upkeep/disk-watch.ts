@@ -1,6 +1,6 @@
 /**
- * Monitors this server's disk. It tells the replica when space is short, and logs problems with their remedies. It also detects when full
- * disks block all writes, so that they can fail at once. It must never touch the disk itself.
+ * Monitors this server's disk. It tells the replica when space is short, and logs problems with their remedies.
+ * It also detects when full disks block all writes, so that they can fail at once. It must never touch the disk itself.
  */
 
 import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../base/time.js";

@@ -1,6 +1,6 @@
 /**
- * Serves watchers that lag, because they start in the past or their clients were slow. They take turns reading the history, in slices
- * between requests. A watcher whose next revision has been compacted is told so and ends.
+ * Serves watchers that lag, because they start in the past or their clients were slow.
+ * They take turns reading the history, in slices between requests. A watcher whose next revision has been compacted is told so and ends.
  */
 import type { HistoryReader, KvStore } from "../../kv/kv-store.js";
 import { type HistoryEvent, type Revision, revision } from "../../kv/model.js";
@@ -12,8 +12,8 @@ const TURN_BYTES = 1024 * 1024;
 const TURN_EVENTS = 1000;
 const TURN_EVENTS_READ = 20_000;
 /**
- * The most memory that one revision's events may take for a watcher. They are delivered together, and one delete can cover every key. A
- * watcher that exceeds this is told that it was compacted, and its client reads the keys again.
+ * The most memory that one revision's events may take for a watcher. They are delivered together, and one delete can cover every key.
+ * A watcher that exceeds this is told that it was compacted, and its client reads the keys again.
  */
 export const REVISION_BYTES_MAX = 128 * 1024 * 1024;
 /** The memory of an event, besides its keys and values. */

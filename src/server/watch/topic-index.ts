@@ -2,8 +2,8 @@
  * Finds the topics that match an event. A single-key topic is filed under the hash of its key, a range under the hash of its common prefix.
  * One pass over an event's key finds all candidates, so topics for other keys cost nothing.
  *
- * At most 256 disjoint ranges share a prefix, but a client can put a hundred thousand overlapping ones there. Opening or removing a topic
- * must therefore never walk over the others.
+ * At most 256 disjoint ranges share a prefix, but a client can put a hundred thousand overlapping ones there.
+ * Opening or removing a topic must therefore never walk over the others.
  */
 import type { HistoryReader } from "../../kv/kv-store.js";
 import { type HistoryEvent, isOpenEnd } from "../../kv/model.js";

@@ -26,8 +26,8 @@ const WATCHER_UNITS = 1;
 export const REVISIONS_BEHIND_MAX = 10_000;
 
 /**
- * The memory limit for all watchers, and the cost of one besides its keys. Events stay in the history and do not count. A connection may
- * use as much as is still free, so a single one gets half and there is always room for the next.
+ * The memory limit for all watchers, and the cost of one besides its keys. Events stay in the history and do not count.
+ * A connection may use as much as is still free, so a single one gets half and there is always room for the next.
  */
 export const WATCHERS_BYTES_MAX = 256 * 1024 * 1024;
 const WATCHER_BYTES = 1024;

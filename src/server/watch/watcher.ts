@@ -8,8 +8,8 @@ export interface WatchClient {
   /** `address:port`, for people; undefined where there is none. */
   readonly address?: string;
   /**
-   * Receives the events of whole revisions, in order and complete up to `revision`. The array is shared. Return false to refuse them, and
-   * call `resume` once there is room: they are then delivered again, perhaps with more.
+   * Receives the events of whole revisions, in order and complete up to `revision`. The array is shared.
+   * Return false to refuse them, and call `resume` once there is room: they are then delivered again, perhaps with more.
    */
   onEvents(events: readonly HistoryEvent[], revision: Revision): boolean;
   /** The watcher ends, because its next revision was compacted. The history now starts at `lowest`. */
@@ -43,8 +43,8 @@ export class Watcher {
   /** The revision that this server had applied when the watcher began. */
   readonly since: Revision;
   /**
-   * The first revision not yet delivered, which is the watcher's only state (PROTOCOL §5.4). While the watcher is live this is not updated,
-   * and the hub's revision applies.
+   * The first revision not yet delivered, which is the watcher's only state (PROTOCOL §5.4).
+   * While the watcher is live this is not updated, and the hub's revision applies.
    */
   next: number;
   state: WatcherState = "behind";

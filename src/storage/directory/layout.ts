@@ -1,6 +1,6 @@
 /**
- * The layout of a data directory: the file names, and the format file that marks it as ours. Any other content is refused. Must never touch
- * a directory that is not ours.
+ * The layout of a data directory: the file names, and the format file that marks it as ours. Any other content is refused.
+ * Must never touch a directory that is not ours.
  */
 import { utf8Decode, utf8Encode } from "../../base/utf8.js";
 import type { File, FileSystem } from "../../ports/file.js";

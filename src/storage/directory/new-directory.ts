@@ -1,6 +1,6 @@
 /**
- * Creates a data directory from an existing state, for a forced recovery or a restore. It becomes valid only in the last step, the rename
- * of the format file, so a server refuses to start on the remains of a crash.
+ * Creates a data directory from an existing state, for a forced recovery or a restore.
+ * It becomes valid only in the last step, the rename of the format file, so a server refuses to start on the remains of a crash.
  */
 import { toHex } from "../../base/bytes.js";
 import { type DiskId, diskId } from "../../paxos/terms/ids.js";
@@ -35,8 +35,8 @@ export type NewDisk = {
 };
 
 /**
- * Fills a missing or empty `directory` with a log of the records that `fill` returns, the boot record first. Rejects with a StorageFailure;
- * servers and this function then refuse the remains.
+ * Fills a missing or empty `directory` with a log of the records that `fill` returns, the boot record first.
+ * Rejects with a StorageFailure; servers and this function then refuse the remains.
  */
 export async function createDirectory(options: NewDirectoryOptions, fill: (disk: NewDisk) => Promise<readonly WalRecord[]>): Promise<void> {
   const { fileSystem, directory } = options;

@@ -1,6 +1,6 @@
 /**
- * Monitors free space, and keeps a ballast file that is deleted when the disk is full, so that promises can still be written. The caller
- * decides whether to refuse work or to stop.
+ * Monitors free space, and keeps a ballast file that is deleted when the disk is full, so that promises can still be written.
+ * The caller decides whether to refuse work or to stop.
  */
 import type { Clock, TimerHandle } from "../../ports/clock.js";
 import type { File, FileSystem } from "../../ports/file.js";
@@ -81,8 +81,8 @@ export class SpaceKeeper {
   }
 
   /**
-   * Creates a file of `bytes` zeros; the caller syncs the directory if needed. Returns false and leaves no file if space runs out or
-   * `pause` stops it (see fillZeros).
+   * Creates a file of `bytes` zeros; the caller syncs the directory if needed.
+   * Returns false and leaves no file if space runs out or `pause` stops it (see fillZeros).
    */
   async makeFile(path: string, bytes: number, pause?: () => Promise<boolean>): Promise<boolean> {
     const { fileSystem } = this.options;

@@ -1,6 +1,6 @@
 /**
- * The snapshots of a data directory. The log determines the current one: `onNamed` is called when its record is on disk. Older ones are
- * then deleted, unless a peer is reading them. Must never delete the snapshot that the newest record on disk names.
+ * The snapshots of a data directory. The log determines the current one: `onNamed` is called when its record is on disk.
+ * Older ones are then deleted, unless a peer is reading them. Must never delete the snapshot that the newest record on disk names.
  */
 import { assert } from "../../base/assert.js";
 import { MICROS_A_MILLI } from "../../base/time.js";

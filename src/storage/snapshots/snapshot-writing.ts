@@ -1,6 +1,6 @@
 /**
- * Writes snapshot files: one of our own state, written front to back, and one that is received in any order. Both end the same way
- * (STORAGE §3): synced, renamed, the directory synced, everything read back; only then do they exist.
+ * Writes snapshot files: one of our own state, written front to back, and one that is received in any order.
+ * Both end the same way (STORAGE §3): synced, renamed, the directory synced, everything read back; only then do they exist.
  */
 import { assert } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";

@@ -1,7 +1,7 @@
 /**
  * Recovers the log at start-up: finds the live segments and replays their records with the same `applyRecord` that a running replica uses.
- * It reads and decides; it never writes. Anything that cannot be explained by a crash is a StorageFailure: acknowledged data is never cut
- * off.
+ * It reads and decides; it never writes.
+ * Anything that cannot be explained by a crash is a StorageFailure: acknowledged data is never cut off.
  */
 import { ByteReader, MalformedBytes } from "../../base/bytes.js";
 import { readRecord } from "../../paxos/codec/record-codec.js";

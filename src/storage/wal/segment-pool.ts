@@ -51,8 +51,8 @@ export class SegmentPool {
   }
 
   /**
-   * Returns a file of at least `bytes` whose blocks are all allocated, so that commits to it succeed on a full disk. It prefers a spare,
-   * then the file being prefilled, then a new one.
+   * Returns a file of at least `bytes` whose blocks are all allocated, so that commits to it succeed on a full disk.
+   * It prefers a spare, then the file being prefilled, then a new one.
    */
   async take(bytes: number): Promise<TakenSegment> {
     const { segmentBytes, fileSystem } = this.options;

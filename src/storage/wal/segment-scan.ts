@@ -1,7 +1,7 @@
 /**
- * Reads one segment batch by batch, until it ends, is torn, or is damaged (PROTOCOL §6). A batch is written only after the previous one is
- * on disk, so valid data after a bad batch proves damage rather than a torn write. Must never return a batch that follows a bad one, and
- * never change the file.
+ * Reads one segment batch by batch, until it ends, is torn, or is damaged (PROTOCOL §6).
+ * A batch is written only after the previous one is on disk, so valid data after a bad batch proves damage rather than a torn write.
+ * Must never return a batch that follows a bad one, and never change the file.
  */
 
 import { crc32c } from "../../base/crc32c.js";

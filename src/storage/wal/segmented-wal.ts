@@ -1,7 +1,7 @@
 /**
- * The write-ahead log. Each commit becomes one batch, written in one call to preallocated blocks, and is on disk when the write returns. A
- * segment whose slots are all trimmed is reused. Must never write a batch before the previous one is on disk, never report a commit early,
- * and never do anything after a failure.
+ * The write-ahead log. Each commit becomes one batch, written in one call to preallocated blocks, and is on disk when the write returns.
+ * A segment whose slots are all trimmed is reused.
+ * Must never write a batch before the previous one is on disk, never report a commit early, and never do anything after a failure.
  */
 import { assert, present } from "../../base/assert.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
@@ -92,8 +92,8 @@ export class SegmentedWal implements Wal {
   }
 
   /**
-   * Begins the first segment of this life and copies `batches` into it: everything that is still needed. Only the last of them, once on
-   * disk, makes the earlier segments superfluous. `salt` is that segment's. Rejects with the disk's error.
+   * Begins the first segment of this life and copies `batches` into it: everything that is still needed.
+   * Only the last of them, once on disk, makes the earlier segments superfluous. `salt` is that segment's. Rejects with the disk's error.
    */
   async begin(batches: ReadonlyArray<readonly WalRecord[]>, salt = drawSalt(this.options.random)): Promise<void> {
     assert(batches.length > 0, "a life begins with its boot record");
@@ -221,8 +221,8 @@ export class SegmentedWal implements Wal {
   }
 
   /**
-   * Marks the end of the previous segment as continued, before anything in the new one is acknowledged. If the newest file is then lost,
-   * recovery does not mistake the previous one for the newest.
+   * Marks the end of the previous segment as continued, before anything in the new one is acknowledged.
+   * If the newest file is then lost, recovery does not mistake the previous one for the newest.
    */
   private async markContinued(): Promise<void> {
     const before = this.current ?? this.recovered;

@@ -1,6 +1,6 @@
 /**
- * The model of the space-time diagram: the messages and disk writes of all servers on one axis, from each server's own recording. It must
- * never present a guess as if it had been recorded.
+ * The model of the space-time diagram: the messages and disk writes of all servers on one axis, from each server's own recording.
+ * It must never present a guess as if it had been recorded.
  */
 import type { Moment, TraceResponse } from "../../../../src/gen/recording_pb.js";
 import { isSentTo, offsetsFrom } from "./align.js";

@@ -1,6 +1,6 @@
 /**
- * The space-time diagram: each server is a line, messages go between them, bars are disks at work. The past is drawn strongly, the future
- * faintly. Only the line of the present is drawn anew in each frame.
+ * The space-time diagram: each server is a line, messages go between them, bars are disks at work.
+ * The past is drawn strongly, the future faintly. Only the line of the present is drawn anew in each frame.
  */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";

@@ -1,6 +1,6 @@
 /**
- * Ranges, answered whole or as a stream: read in slices between other requests, all of it at one revision. The memory of pending answers is
- * bounded; a stream holds at most one slice's pairs, and its client sets the pace.
+ * Ranges, answered whole or as a stream: read in slices between other requests, all of it at one revision.
+ * The memory of pending answers is bounded; a stream holds at most one slice's pairs, and its client sets the pace.
  */
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { concatBytes, EMPTY_BYTES } from "../../../base/bytes.js";

@@ -1,6 +1,6 @@
 /**
- * The time to live that an answer may report. Clients of etcd count from the answer, and the lease must never end earlier than they expect
- * (PROTOCOL §5.3, rule L5).
+ * The time to live that an answer may report.
+ * Clients of etcd count from the answer, and the lease must never end earlier than they expect (PROTOCOL §5.3, rule L5).
  */
 
 import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.js";
