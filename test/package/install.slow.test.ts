@@ -1,6 +1,6 @@
 /**
- * The package as a user gets it: installed from the repository into an empty project, where the command starts a cluster and the README's
- * program compiles and runs against it. Installs what is committed. Needs the npm registry, as `npm install` does, and skips without it.
+ * The package as a user gets it: packed from the last commit, then installed into an empty project. Checks its size and contents, the
+ * command, the web page, the README's program and the embedded server. Needs the npm registry, and skips without it.
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -14,6 +14,30 @@ import { until } from "../support/wait.js";
 
 const INSTALL_MS_MAX = 300_000;
 const SERVERS = 3;
+const PACKAGE_BYTES_MAX = 400_000;
+/** Every file that the package may hold. */
+const SHIPPED = /^(LICENSE|README\.md|package\.json|bin\/synod|proto\/\w+\.proto|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
+/** Names from the simulator, its planted bugs and the tests, and the mark of a source map. */
+const NOT_THE_PRODUCT = /runScenario|drawScenario|live-quorum|node:test|fast-check|sourceMappingURL/;
+
+/** The report of `npm pack --json`. */
+type Packed = { readonly filename: string; readonly size: number; readonly files: ReadonlyArray<{ readonly path: string }> };
+
+/** Valid both as an ES module and as CommonJS. Prints a value, then an error with its stack. */
+const EMBEDDING = `
+import { startServer } from "synod";
+import { connect } from "synod/client";
+
+async function main(): Promise<void> {
+  await using server = await startServer({ inMemory: true });
+  await using store = connect(server.endpoint);
+  await store.put("apple", "red");
+  console.log(await store.get("apple"));
+  // @ts-expect-error The types know the allowed values.
+  await startServer({ inMemory: true, logLevel: "loud" }).catch(console.log);
+}
+void main();
+`;
 /** How npm says that no registry can be reached. */
 const OFFLINE = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT/;
 
@@ -29,12 +53,12 @@ function readmeProgram(endpoints: readonly string[]): string {
   const blocks = [...readFileSync(join(ROOT, "README.md"), "utf8").matchAll(/```ts\n(.*?)```/gs)].map(([, text = ""]) => text);
   const program = blocks.find((text) => text.includes('from "synod/client"'));
   assert.ok(program, "the README has a program that imports synod/client");
-  const changed = program.replace(/endpoints: \[.*?\]/s, `endpoints: ${JSON.stringify(endpoints)}`);
+  const changed = program.replace(/localhost:800(\d)/g, (_, index: string) => endpoints[Number(index)] ?? "");
   assert.notEqual(changed, program, "the README's program names its endpoints");
   return changed;
 }
 
-test("installs from git; the command and the README's program work", async (context) => {
+test("the package is small, installs, and works", async (context) => {
   if (!existsSync(join(ROOT, ".git"))) {
     return context.skip("this is not a git checkout: there is nothing to install from");
   }
@@ -42,17 +66,49 @@ test("installs from git; the command and the README's program work", async (cont
   try {
     writeFileSync(join(folder, "package.json"), JSON.stringify({ name: "empty-project", private: true, type: "module" }));
     const source = `git+${pathToFileURL(ROOT).href}`;
-    const words = ["install", "--no-audit", "--no-fund", "--loglevel=error", source];
-    const installed = spawnSync("npm", words, { cwd: folder, encoding: "utf8", timeout: INSTALL_MS_MAX });
-    if (installed.status !== 0 && OFFLINE.test(installed.stderr)) {
+    const words = ["pack", "--json", "--loglevel=error", source];
+    const packing = spawnSync("npm", words, { cwd: folder, encoding: "utf8", timeout: INSTALL_MS_MAX });
+    if (packing.status !== 0 && OFFLINE.test(packing.stderr)) {
       return context.skip("the npm registry cannot be reached");
     }
-    assert.equal(installed.status, 0, installed.stderr);
-    await useInstalled(folder);
+    assert.equal(packing.status, 0, packing.stderr);
+    const [packed] = JSON.parse(packing.stdout) as [Packed];
+    run(folder, "npm", "install", "--no-audit", "--no-fund", "--prefer-offline", `./${packed.filename}`);
+    await context.test("it holds the product alone", () => checkContents(folder, packed));
+    await context.test("a server is embedded by import and by require", () => embed(folder));
+    await context.test("the command, the web page and the README's program work", () => useInstalled(folder));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 });
+
+function checkContents(folder: string, { size, files }: Packed): void {
+  assert.ok(size < PACKAGE_BYTES_MAX, `the package has ${size} bytes; docs/adr/0005-a-small-package.md says where they go`);
+  for (const { path } of files) {
+    assert.match(path, SHIPPED);
+    if (path.endsWith(".js")) {
+      assert.equal(NOT_THE_PRODUCT.exec(readFileSync(join(folder, "node_modules/synod", path), "utf8"))?.[0], undefined, path);
+    }
+  }
+}
+
+/** Compiles as a strict project does. Node's types are there only if `args` ask for them. */
+function compile(folder: string, ...args: readonly string[]): void {
+  const options = ["--strict", "--target", "es2023", "--module", "node16", "--typeRoots", join(ROOT, "node_modules/@types")];
+  run(folder, process.execPath, join(ROOT, "node_modules/typescript/bin/tsc"), ...options, ...args);
+}
+
+function embed(folder: string): void {
+  const sources = ["embed.mts", "embed.cts"];
+  for (const source of sources) {
+    writeFileSync(join(folder, source), EMBEDDING);
+  }
+  compile(folder, ...sources);
+  for (const source of sources) {
+    const printed = run(folder, process.execPath, source.replace(/ts$/, "js"));
+    assert.match(printed, /^red\nSettingError: log_level .*\n +at resolveServerConfig /s, "classes and functions keep their names");
+  }
+}
 
 /** The command and the servers that it started begin with a large heap, which node takes on its command line only. Linux tells it. */
 function checkHeaps(pid: number): void {
@@ -81,12 +137,11 @@ async function useInstalled(folder: string): Promise<void> {
     });
     await until("the installed command's cluster", () => (printed.includes("Ready") ? true : null));
     checkHeaps(up.pid ?? 0);
+    assert.match(await (await fetch(`http://${endpoints[0]}/main.js`)).text(), /document\./);
+    assert.match(await (await fetch(`http://${endpoints[0]}/main.css`)).text(), /color:/);
 
     writeFileSync(join(folder, "program.ts"), readmeProgram(endpoints));
-    const compiler = join(ROOT, "node_modules/typescript/bin/tsc");
-    const typeRoots = join(ROOT, "node_modules/@types"); // as a project has them that runs on Node
-    const options = "--strict --target es2023 --module nodenext --types node program.ts".split(" ");
-    run(folder, process.execPath, compiler, "--typeRoots", typeRoots, ...options);
+    compile(folder, "--types", "node", "program.ts");
     assert.match(run(folder, process.execPath, "program.js"), /^green$/m);
   } finally {
     up.kill("SIGTERM");
