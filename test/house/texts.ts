@@ -15,7 +15,7 @@ export function readTexts(): readonly Text[] {
   const names = FOLDERS.flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)),
   );
-  return [...names, "README.md"]
+  return [...names, "README.md", "CONTRIBUTING.md", "CHANGELOG.md"]
     .filter((path) => /\.(tsx?|js|css|html|md|json|proto|txt)$/.test(path))
     .map((path) => ({ path, text: readFileSync(join(root, path), "utf8") }));
 }
