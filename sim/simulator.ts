@@ -8,4 +8,3 @@ export { Narrator, type NarratorOptions } from "./narrate/narrator.js";
 export { type RunResult, runScenario } from "./run.js";
 export { serverAddresses } from "./scenario/addresses.js";
 export { type DrawOptions, drawScenario } from "./scenario/draw.js";
-export { type ShrinkOptions, shrink } from "./shrink/shrink.js";

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Fault } from "../scenario/faults.js";
 import type { Scenario } from "../scenario/scenario.js";
-import { minimize } from "./minimize.js";
 import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "./plainer.js";
 import { shrink } from "./shrink.js";
 
@@ -137,12 +136,4 @@ test("fewer servers: faults lose those that are gone, and a quorum stays whole",
   assert.equal(scenario.servers, 3, "one wiped disk of two would be no minority");
   assert.deepEqual(scenario.core, [0, 1, 2]);
   assert.deepEqual(scenario.faults[1], { ...split, forMs: 63, groups: [[0], [1, 2]] });
-});
-
-test("minimize leaves a sublist that no single item can leave", async () => {
-  const items = Array.from({ length: 40 }, (_, i) => i);
-  for (const needed of [[], [0], [39], [3, 17], [0, 1, 2, 38, 39], items]) {
-    const left = await minimize(items, async (part) => needed.every((item) => part.includes(item)));
-    assert.deepEqual(left, needed);
-  }
 });

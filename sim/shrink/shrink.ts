@@ -3,8 +3,8 @@
  * everything else is made plainer and the time cut short, each candidate being run again. Generic over what failing means; it never
  * returns a scenario that was not seen to fail, and stops when its budget is spent.
  */
+import { asyncProperty, check, subarray } from "fast-check";
 import type { Scenario } from "../scenario/scenario.js";
-import { minimize } from "./minimize.js";
 import { plainerScenarios } from "./plainer.js";
 
 /** When a scenario failed: microseconds of true time. */
@@ -100,6 +100,12 @@ class Shrinking {
       }
     }
   }
+}
+
+/** Lets fast-check try ever smaller parts of `items`, which are known to fail as a whole. */
+async function minimize<T>(items: readonly T[], fails: (part: readonly T[]) => Promise<boolean>): Promise<void> {
+  const passes = asyncProperty(subarray([...items]), async (part) => part.length < items.length && !(await fails(part)));
+  await check(passes, { examples: [[[...items]]], numRuns: 1, seed: 0 });
 }
 
 /** The scenario with its faults over at `ms`. */
