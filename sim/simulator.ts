@@ -6,5 +6,4 @@ export { addResult, type BatchOptions, type BatchTotals, newTotals, runSeeds } f
 export { DEMO_LIST, type DemoOptions, runDemo } from "./demos/run-demo.js";
 export { Narrator, type NarratorOptions } from "./narrate/narrator.js";
 export { type RunResult, runScenario } from "./run.js";
-export { serverAddresses } from "./scenario/addresses.js";
 export { type DrawOptions, drawScenario } from "./scenario/draw.js";

@@ -7,8 +7,8 @@ import type { KvStore } from "../../src/kv/kv-store.js";
 import { FIRST_KEY, OPEN_END, type Pair } from "../../src/kv/model.js";
 import type { Operation } from "../../src/linearizability/operation.js";
 import type { Model } from "../model/model.js";
+import { describeOperation } from "../narrate/words.js";
 import { Violation } from "../observer.js";
-import { describeOperation } from "../workload/history.js";
 import { labelOf } from "../workload/texts.js";
 import type { Replay } from "./replay.js";
 

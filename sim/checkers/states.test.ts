@@ -55,7 +55,10 @@ test("the last reads must be there, and true", () => {
   const all = [read("k0", "a"), read("k1", "b"), read("k2", null)];
   checkEnd(replay, { ...final, reads: all }, () => store);
   throws(() => checkEnd(replay, { ...final, reads: all.slice(1) }, () => store), /nobody could read k0 through n1/);
-  throws(() => checkEnd(replay, { ...final, reads: [read("k0", null), ...all.slice(1)] }, () => store), /get k0: absent.*the log says a/);
+  throws(
+    () => checkEnd(replay, { ...final, reads: [read("k0", null), ...all.slice(1)] }, () => store),
+    /reads k0 = absent.*the log says a/,
+  );
 });
 
 test("servers at one slot have one state", () => {

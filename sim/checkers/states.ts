@@ -6,8 +6,8 @@ import type { Hash64 } from "../../src/base/hash64.js";
 import type { KvStore } from "../../src/kv/kv-store.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Engine } from "../engine/engine.js";
+import { seconds } from "../narrate/words.js";
 import { type Observer, Violation } from "../observer.js";
-import { seconds } from "../workload/history.js";
 import { compareState } from "./durability.js";
 import type { Replay } from "./replay.js";
 

@@ -108,7 +108,7 @@ test("a true history passes, unknown outcomes having happened or not", () => {
 });
 
 test("an acknowledged write that is not in the log", () => {
-  breaks("22", /client 1 through n1, 0\.000010 to 0\.000020 s: put k0=a.*ends at slot 1/, () =>
+  breaks("22", /c1 \(through n1, 0\.000010 to 0\.000020 s\) is told that put k0 = "a".*ends at slot 1/, () =>
     new Story().ask(10, putOf("a")).ok(10, 20, putOf("a"), { revision: 1 }),
   );
   breaks("22", /acknowledged and not in the log.*delete k0.*never written/, () =>
@@ -124,14 +124,14 @@ test("an acknowledged write under another revision, key or compare than the log'
   breaks("25", /the newest revision of the log is 2/, () =>
     asked(putOf("a")).write(15, put("k0", "a")).ok(10, 20, putOf("a"), { revision: 3 }),
   );
-  breaks("25", /put k1=a in slot 2/, () => asked(putOf("a")).write(15, put("k1", "a")).ok(10, 20, putOf("a"), { revision: 2 }));
+  breaks("25", /put k1 = "a" in slot 2/, () => asked(putOf("a")).write(15, put("k1", "a")).ok(10, 20, putOf("a"), { revision: 2 }));
   const swap = casOf("x", "a");
   breaks("25", /not-swapped/, () =>
     asked(swap)
       .write(15, cas("k0", "x", "a"))
       .ok(10, 20, swap, { swapped: true, revision: 1 }),
   );
-  breaks("25", /cas k0 absent -> a/, () =>
+  breaks("25", /set k0 = "a" if it is absent/, () =>
     asked(swap)
       .write(15, cas("k0", null, "a"))
       .ok(10, 20, swap, { swapped: true, revision: 2 }),
@@ -143,7 +143,7 @@ test("a write that ran before it was asked for, after it was answered, or unaske
   breaks("linearizability", /not between question and answer/, () => early.ok(16, 20, putOf("a"), { revision: 2 }));
   const late = new Story().ask(10, putOf("a")).write(25, put("k0", "a"));
   breaks("linearizability", /not between question and answer/, () => late.ok(10, 20, putOf("a"), { revision: 2 }));
-  breaks("22", /nobody asked for: put k0=a in slot 2/, () => new Story().write(15, put("k0", "a")));
+  breaks("22", /nobody asked for: put k0 = "a" in slot 2/, () => new Story().write(15, put("k0", "a")));
   breaks("22", /in no history/, () => new Story().ask(10, putOf("a")).write(15, put("k0", "a")).finish());
   const unknown = new Story().ask(10, putOf("a")).write(15, put("k0", "a")).ends(16, "unknown", putOf("a"));
   breaks("22", /not asked for so/, () => unknown.finish());
@@ -175,7 +175,7 @@ test("two deletes cannot both have removed the same pair", () => {
 
 test("something happened although it was said not to", () => {
   const story = written().ask(30, putOf("b")).ends(30, "fail", putOf("b")).write(40, put("k0", "b"));
-  breaks("outcome", /said not to have happened.*put k0=b: fail.*slot 3/, () => story.finish());
+  breaks("outcome", /said not to have happened.*put k0 = "b" has not happened.*slot 3/, () => story.finish());
   const refusedCas = written()
     .ask(30, casOf("x", "b"))
     .ends(30, "fail", casOf("x", "b"))
@@ -192,7 +192,7 @@ test("a refusal for want of space is a failure, and never an acknowledgement", (
 });
 
 test("a read of a value that was not there", () => {
-  breaks("linearizability", /get k0: b at revision 2; the log says a/, () => written().ok(30, 40, GET, { value: "b", revision: 2 }));
+  breaks("linearizability", /reads k0 = "b" \(revision 2\); the log says a/, () => written().ok(30, 40, GET, { value: "b", revision: 2 }));
   breaks("linearizability", /absent at revision 2; the log says a/, () => written().ok(30, 40, GET, { value: null, revision: 2 }));
   breaks("linearizability", /the log says absent/, () => written().ok(30, 40, GET, { value: "a", revision: 2 }, "k1"));
   breaks("25", /from the future/, () => written().ok(30, 40, GET, { value: "a", revision: 3 }));
@@ -200,7 +200,7 @@ test("a read of a value that was not there", () => {
 
 test("a read of the past, and one that began before the newer answer came", () => {
   const stale: Output = { value: null, revision: 1 };
-  breaks("linearizability", /an answer from the past.*0\.000021 to.*before it began: client 1.*put k0=a/, () =>
+  breaks("linearizability", /an answer from the past.*0\.000021 to.*before it began: c1.*put k0 = "a"/, () =>
     written().ok(21, 40, GET, stale),
   );
   written().ok(20, 40, GET, stale).finish();

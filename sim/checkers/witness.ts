@@ -8,8 +8,8 @@ import { SESSIONS_MAX } from "../../src/kv/limits.js";
 import type { Input, Operation, Output } from "../../src/linearizability/operation.js";
 import type { Batch } from "../../src/paxos/terms/batch.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
+import { describeInput, describeOperation, seconds } from "../narrate/words.js";
 import { type Observer, Violation } from "../observer.js";
-import { describeOperation, seconds } from "../workload/history.js";
 import { type Execution, Replay } from "./replay.js";
 
 /** Deletes carry no value of their own: which of them ran is found by time and revision. */
@@ -279,8 +279,8 @@ function isSame({ key, input }: Operation, execution: Execution): boolean {
 }
 
 /** A command that ran, in one line, for a person. */
-export function describeExecution(execution: Execution): string {
+function describeExecution(execution: Execution): string {
   const { slot, at, kind, key, value, expected, result, revision, session, seq } = execution;
-  const what = kind === "cas" ? `cas ${key} ${expected ?? "absent"} -> ${value}` : kind === "put" ? `put ${key}=${value}` : `delete ${key}`;
+  const what = describeInput(key, { op: kind, value: value ?? "", expected });
   return `${what} in slot ${slot} (session ${session}, request ${seq}), first applied at ${seconds(at)} s: ${result}, revision ${revision}`;
 }

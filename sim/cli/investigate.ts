@@ -51,11 +51,11 @@ export async function investigate(options: Investigation): Promise<string> {
 
 /** Runs `scenario` under a narrator, which keeps the last lines and, where told so, gives them all to a sink. */
 export async function narrate(
-  { Narrator, runScenario, serverAddresses }: Simulator,
+  { Narrator, runScenario }: Simulator,
   scenario: Scenario,
-  options: Omit<NarratorOptions, "addresses"> = {},
+  options: NarratorOptions = {},
 ): Promise<{ readonly result: RunResult; readonly narrator: Narrator }> {
-  const narrator = new Narrator({ addresses: serverAddresses(scenario.servers), ...options });
+  const narrator = new Narrator(options);
   const result = await runScenario(scenario, { drain, observers: [narrator] });
   return { result, narrator };
 }

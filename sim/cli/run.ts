@@ -90,14 +90,12 @@ class Batch {
 
   private observersOf(scenario: Scenario): readonly Observer[] {
     const { trace } = this;
-    const { Narrator, serverAddresses } = this.simulator;
+    const { Narrator } = this.simulator;
     if (trace === null) {
       return [];
     }
     trace.add(`== seed ${scenario.seed}: ${scenario.name}, ${scenario.servers} servers`);
-    return [
-      new Narrator({ addresses: serverAddresses(scenario.servers), sink: (line) => trace.add(line), everything: this.options.pulse }),
-    ];
+    return [new Narrator({ sink: (line) => trace.add(line), everything: this.options.pulse })];
   }
 
   private async take(seed: number, result: RunResult, totals: BatchTotals): Promise<void> {

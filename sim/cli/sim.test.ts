@@ -117,7 +117,7 @@ test("a report without shrinking lists the whole schedule, up to a bound", () =>
   assert.match(text, /^\nViolation of liveness, seed 1, version 1\.2\.3\n {2}nothing\n {2}moves\n {2}at 2\.500 s of virtual time, /);
   assert.match(
     text,
-    /\nSchedule \(50 faults\):\n {2}at 0\.000 s for 10 ms: n1 is to be killed\n(.*\n){39} {2}and 10 more\n {2}in the healing n2 stay away; /,
+    /\nSchedule \(50 faults\):\n {2}at 0\.000 s for 10 ms: kill server=n1\n(.*\n){39} {2}and 10 more\n {2}in the healing n2 stay away; /,
   );
   assert.match(
     text,

@@ -2,13 +2,13 @@
  * After the faults: those that last are ended, some servers are left dead or cut off for good, and the core must become well within a
  * bound: a coordinator, a new write through every server of the core, and one state everywhere (PROTOCOL §7.5; after TigerBeetle's liveness mode).
  */
-import { present } from "../../src/base/assert.js";
 import type { Hash64 } from "../../src/base/hash64.js";
 import type { Prng } from "../../src/base/prng.js";
 import type { ReplicaState } from "../../src/paxos/replica.js";
 import { hasIdentity, isFounded } from "../../src/paxos/safety/peers.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
+import { nameServers } from "../narrate/words.js";
 import { Violation } from "../observer.js";
 import type { Fault } from "../scenario/faults.js";
 import type { Scenario } from "../scenario/scenario.js";
@@ -103,7 +103,10 @@ async function demandWell(ward: Ward, look: Look): Promise<boolean> {
     tally.add("never founded");
   } else if (watchers.failure === null) {
     watchers.fail(
-      new Violation("liveness", `the core ${names(coreOf(ward))} is not well ${boundMs} ms after the faults ended: ${look.trouble()}`),
+      new Violation(
+        "liveness",
+        `the core ${nameServers(coreOf(ward))} is not well ${boundMs} ms after the faults ended: ${look.trouble()}`,
+      ),
     );
   }
   return look.isWell;
@@ -188,7 +191,7 @@ async function found({ cluster, scenario }: Patient): Promise<boolean> {
     watchers.fail(
       new Violation(
         "liveness",
-        `${names(missing.map(({ index }) => index))} did not found within ${FOUNDING_MS} ms after the faults ended`,
+        `${nameServers(missing.map(({ index }) => index))} did not found within ${FOUNDING_MS} ms after the faults ended`,
       ),
     );
   }
@@ -294,7 +297,7 @@ function blockedComplaint({ census, machines }: Cluster, { index, server }: Mach
   const isRight = isEnough || (isLost && text?.includes("recover") === true);
   return isRight || (machines.length > 0 && text?.includes("being founded") === true)
     ? null
-    : `n${index + 1} does not say whom it needs of ${names(left)}: ${JSON.stringify(text)}`;
+    : `n${index + 1} does not say whom it needs of ${nameServers(left)}: ${JSON.stringify(text)}`;
 }
 
 /** Writes through one server of the core, one write after the other. */
@@ -387,8 +390,4 @@ class Look {
 
 function throwDiverged(cluster: Cluster, index: number, slot: number): void {
   cluster.watchers.fail(new Violation("21", `n${index + 1} has another state at slot ${slot} than the servers before it`));
-}
-
-function names(servers: readonly number[]): string {
-  return servers.map((index) => `n${present(index, "a server") + 1}`).join(" ");
 }

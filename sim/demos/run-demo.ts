@@ -12,7 +12,7 @@ import { Cluster } from "../cluster/cluster.js";
 import { Nemesis } from "../cluster/nemesis.js";
 import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
 import { Tally } from "../engine/tally.js";
-import { describeAnswer, describeTime, nameServer } from "../narrate/words.js";
+import { describeAnswer, describeTime, nameServer, withNames } from "../narrate/words.js";
 import { serverAddresses } from "../scenario/addresses.js";
 import { attempt } from "../workload/attempt.js";
 import { labelOf, textBytes } from "../workload/texts.js";
@@ -153,17 +153,15 @@ class DemoRun {
       this.tell(`${nameServer(index)} is down.`);
       return;
     }
-    const { addresses } = this.cluster;
-    const names = new Map<string, string>(addresses.map((address, server) => [address, nameServer(server)]));
-    const name = (address: string): string => names.get(address) ?? address;
-    const coordinator = status.coordinator === null ? "knows no coordinator" : `coordinator ${name(status.coordinator)}`;
+
+    const coordinator = status.coordinator === null ? "knows no coordinator" : `coordinator ${withNames(status.coordinator)}`;
     if (this.rule === "live") {
       // The sentence about what is needed knows the real rule alone.
-      this.tell(`The status of ${nameServer(index)}: ${coordinator}; ${status.live.map(name).join(" ")} answer.`);
+      this.tell(`The status of ${nameServer(index)}: ${coordinator}; ${status.live.map(withNames).join(" ")} answer.`);
       return;
     }
-    const blocked = status.blocked === null ? "nothing stands in the way." : status.blocked.replace(/[0-9.]+:[0-9]+/g, name);
-    this.tell(`The status of ${nameServer(index)}: ${coordinator}; ${status.live.map(name).join(" ")} answer; ${blocked}`);
+    const blocked = status.blocked === null ? "nothing stands in the way." : withNames(status.blocked);
+    this.tell(`The status of ${nameServer(index)}: ${coordinator}; ${status.live.map(withNames).join(" ")} answer; ${blocked}`);
   }
 
   private look(key: string): void {

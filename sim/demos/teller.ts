@@ -2,15 +2,13 @@
  * Tells a demonstration to somebody who does not know the protocol: processes, faults, elections with the votes that were counted,
  * what is decided, and the first slot in which two servers differ. Only watches.
  */
-
 import type { Input, Operation } from "../../src/linearizability/operation.js";
 import { formatBallot } from "../../src/paxos/terms/ballot.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { WalRecord } from "../../src/paxos/terms/record.js";
-import { describeBatch, type Naming } from "../../src/paxos/views/describe.js";
-import { describePayload } from "../narrate/payload.js";
-import { describeAnswer, describeFault, describeFaultEnd, describeInput, describeTime, nameServer, nameServers } from "../narrate/words.js";
+import { describeBatch } from "../../src/paxos/views/describe.js";
+import { describeAnswer, describeInput, describeTime, NAMING, nameServer, nameServers, withNames } from "../narrate/words.js";
 import type { Observer } from "../observer.js";
 import type { Fault } from "../scenario/faults.js";
 import type { QuorumRule } from "./demo.js";
@@ -38,11 +36,7 @@ export class Teller implements Observer {
   private readonly own = new Map<string, string>();
   /** Who promised a ballot to a server, or accepted a slot for it, as far as it knows. */
   private readonly counted = new Map<string, Set<number>>();
-  private readonly naming: Naming = {
-    address: (address) => address,
-    replica: (replica) => nameServer(replica - 1),
-    payload: describePayload,
-  };
+
   /** The first slot in which two servers differ. */
   disagreement: number | null = null;
 
@@ -68,9 +62,9 @@ export class Teller implements Observer {
   }
 
   fault(at: number, fault: Fault, phase: "begins" | "ends"): void {
-    if (fault.kind !== "kill") {
-      const words = phase === "begins" ? describeFault(fault) : describeFaultEnd(fault);
-      this.tell(at, `${words.charAt(0).toUpperCase()}${words.slice(1)}.`, "** ");
+    if (fault.kind === "split") {
+      const groups = fault.groups.map(nameServers).join(" | ");
+      this.tell(at, phase === "begins" ? `The network splits: ${groups}.` : "The network is whole again.", "** ");
     }
   }
 
@@ -84,8 +78,7 @@ export class Teller implements Observer {
 
   logged(at: number, server: number, level: string, text: string): void {
     if (level === "fatal" || level === "error") {
-      const { addresses } = this.options;
-      const said = text.split("\n")[0]?.replace(/[0-9.]+:[0-9]+/g, (address) => nameServer(addresses.map(String).indexOf(address)));
+      const said = withNames(text.split("\n")[0] ?? "");
       this.tell(at, `${nameServer(server)} logs: ${said}`);
     }
   }
@@ -143,7 +136,7 @@ export class Teller implements Observer {
     const same = values.get(batch.digest);
     const name = nameServer(server);
     if (same === undefined) {
-      const words = describeBatch(batch, this.naming);
+      const words = describeBatch(batch, NAMING);
       values.set(batch.digest, { words, server });
       const votes = this.votes(`${server} accepts ${slot}`, server);
       this.tell(

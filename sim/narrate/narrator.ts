@@ -3,22 +3,18 @@
  * disk, what is decided, what clients ask and hear. The pulse (Pings, Pongs, Hellos, ticks) is left out unless asked for. It only
  * watches: it must change nothing, and never decide whether a run is right.
  */
-
 import type { Input, Operation } from "../../src/linearizability/operation.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Header, Message } from "../../src/paxos/terms/message.js";
 import type { WalRecord } from "../../src/paxos/terms/record.js";
-import { describeEffect, describeEvent, describeMessage, describeRecord, type Naming } from "../../src/paxos/views/describe.js";
+import { describeEffect, describeEvent, describeMessage, describeRecord } from "../../src/paxos/views/describe.js";
 import type { Observer } from "../observer.js";
 import type { Fault } from "../scenario/faults.js";
 import { Lines, type LinesOptions } from "./lines.js";
-import { describePayload } from "./payload.js";
-import { describeAnswer, describeFault, describeFaultEnd, describeInput, nameServer, nameServers } from "./words.js";
+import { describeAnswer, describeFault, describeInput, NAMING, nameServer, nameServers, withNames } from "./words.js";
 
 export type NarratorOptions = LinesOptions & {
-  /** The servers' Paxos addresses, in the order of their numbers. */
-  readonly addresses: readonly Address[];
   /** Tells everything: the pulse, ticks, and what is written before it is synced. */
   readonly everything?: boolean;
 };
@@ -54,21 +50,14 @@ const TOLD_EFFECTS: ReadonlySet<Effect["kind"]> = new Set([
 
 export class Narrator implements Observer {
   private readonly lines: Lines;
-  private readonly naming: Naming;
+
   private readonly everything: boolean;
   /** Clients whose last operation was not answered. */
   private readonly unanswered = new Set<number>();
-  private readonly names: ReadonlyMap<string, string>;
 
   constructor(options: NarratorOptions) {
     this.lines = new Lines(options);
     this.everything = options.everything === true;
-    this.names = new Map(options.addresses.map((address, index) => [address as string, nameServer(index)]));
-    this.naming = {
-      address: (address) => this.names.get(address) ?? address,
-      replica: (replica) => nameServer(replica - 1),
-      payload: describePayload,
-    };
   }
 
   /** Lines that were told in all; the last of them are kept. */
@@ -90,7 +79,7 @@ export class Narrator implements Observer {
   }
 
   fault(at: number, fault: Fault, phase: "begins" | "ends"): void {
-    this.lines.add(at, `-- ${phase === "begins" ? describeFault(fault) : describeFaultEnd(fault)}`);
+    this.lines.add(at, `-- fault ${phase}: ${describeFault(fault)}`);
   }
 
   operated(at: number, text: string): void {
@@ -104,11 +93,11 @@ export class Narrator implements Observer {
   stepped(at: number, server: number, event: Event, effects: readonly Effect[]): void {
     const name = nameServer(server);
     if (this.tellsEvent(event)) {
-      this.lines.fold(at, `${name} ${describeEvent(event, this.naming)}`);
+      this.lines.fold(at, `${name} ${describeEvent(event, NAMING)}`);
     }
     for (const effect of effects) {
       if (TOLD_EFFECTS.has(effect.kind)) {
-        this.lines.add(at, `${name} ${describeEffect(effect, this.naming)}`);
+        this.lines.add(at, `${name} ${describeEffect(effect, NAMING)}`);
       } else if (this.everything && effect.kind === "persist" && effect.records.length > 0) {
         this.lines.add(at, `${name} writes ${this.records(effect.records)}`);
       }
@@ -117,14 +106,14 @@ export class Narrator implements Observer {
 
   sent(at: number, server: number, to: readonly Address[], _header: Header, message: Message): void {
     if (this.tellsMessage(message)) {
-      const receivers = to.map(this.naming.address).join(" ");
-      this.lines.fold(at, `${nameServer(server)} sends ${describeMessage(message, this.naming)} to ${receivers}`);
+      const receivers = to.map(NAMING.address).join(" ");
+      this.lines.fold(at, `${nameServer(server)} sends ${describeMessage(message, NAMING)} to ${receivers}`);
     }
   }
 
   lost(at: number, from: number, to: number, message: Message): void {
     if (this.tellsMessage(message)) {
-      this.lines.fold(at, `${describeMessage(message, this.naming)} from ${nameServer(from)} to ${nameServer(to)} is lost`);
+      this.lines.fold(at, `${describeMessage(message, NAMING)} from ${nameServer(from)} to ${nameServer(to)} is lost`);
     }
   }
 
@@ -157,7 +146,7 @@ export class Narrator implements Observer {
 
   logged(at: number, server: number, level: string, text: string): void {
     if (level !== "info" || this.everything) {
-      this.lines.fold(at, `${nameServer(server)} logs (${level}) ${this.rename(text)}`);
+      this.lines.fold(at, `${nameServer(server)} logs (${level}) ${withNames(text.replace(/\s+/g, " "))}`);
     }
   }
 
@@ -170,11 +159,6 @@ export class Narrator implements Observer {
   }
 
   private records(records: readonly WalRecord[]): string {
-    return records.map((record) => describeRecord(record, this.naming)).join(" and ");
-  }
-
-  /** Servers' addresses in a sentence become their names, line ends become spaces. */
-  private rename(text: string): string {
-    return text.replace(/\s+/g, " ").replace(/[0-9.]+:[0-9]+/g, (address) => this.names.get(address) ?? address);
+    return records.map((record) => describeRecord(record, NAMING)).join(" and ");
   }
 }

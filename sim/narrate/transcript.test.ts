@@ -29,9 +29,9 @@ function readHead(head: string): { readonly mutant: string; readonly seed: numbe
 
 async function record(head: string): Promise<string> {
   const { mutant, seed, draw } = readHead(head);
-  const { drawScenario, runScenario, Narrator, serverAddresses } = await plantedSimulator(mutant);
+  const { drawScenario, runScenario, Narrator } = await plantedSimulator(mutant);
   const scenario = drawScenario(seed, draw);
-  const narrator = new Narrator({ addresses: serverAddresses(scenario.servers), keep: LINES });
+  const narrator = new Narrator({ keep: LINES });
   const { violation } = await runScenario(scenario, { drain, observers: [narrator] });
   assert.ok(violation !== null, `seed ${seed} does not find mutant ${mutant} any more: name another seed in a new file`);
   return [...narrator.last(), `violation of ${violation.invariant}: ${violation.message}`, ""].join("\n");

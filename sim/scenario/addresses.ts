@@ -1,7 +1,8 @@
 /** Under which addresses simulated servers are known. Plain values; nothing listens there. */
 import { type Address, address } from "../../src/paxos/terms/ids.js";
 
-const FIRST_PORT = 9000;
+/** The Paxos port of server 0. */
+export const FIRST_PORT = 9000;
 
 /** The Paxos addresses of so many servers, in the order of their numbers, which is the order of their ReplicaIds too. */
 export function serverAddresses(servers: number): readonly Address[] {

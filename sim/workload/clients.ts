@@ -7,11 +7,12 @@ import { errorText } from "../../src/kv/error.js";
 import type { Operation } from "../../src/linearizability/operation.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
+import { describeOperation } from "../narrate/words.js";
 import { type Observer, Violation } from "../observer.js";
 import type { Workload } from "../scenario/scenario.js";
 import type { Servers } from "./attempt.js";
 import { Client, type Key, type Surroundings } from "./client.js";
-import { describeOperation, History } from "./history.js";
+import { History } from "./history.js";
 import { textBytes } from "./texts.js";
 
 /** What clients need of a simulated cluster. */
