@@ -193,7 +193,7 @@ test("a refusal for want of space is a failure, and never an acknowledgement", (
 
 test("a read of a value that was not there", () => {
   breaks("linearizability", /reads k0 = "b" \(revision 2\); the log says a/, () => written().ok(30, 40, GET, { value: "b", revision: 2 }));
-  breaks("linearizability", /absent at revision 2; the log says a/, () => written().ok(30, 40, GET, { value: null, revision: 2 }));
+  breaks("linearizability", /absent \(revision 2\); the log says a/, () => written().ok(30, 40, GET, { value: null, revision: 2 }));
   breaks("linearizability", /the log says absent/, () => written().ok(30, 40, GET, { value: "a", revision: 2 }, "k1"));
   breaks("25", /from the future/, () => written().ok(30, 40, GET, { value: "a", revision: 3 }));
 });
