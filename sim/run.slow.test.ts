@@ -6,12 +6,18 @@ import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { runSeeds } from "./batch.js";
 import { type RunResult, runScenario } from "./run.js";
 import { drawScenario } from "./scenario/draw.js";
 import { drain } from "./testing/drain.js";
 
-const SLICE_FROM = 1;
-const SLICE_SEEDS = 20;
+const STORMS = 100;
+/** The storms would prove nothing about a case that none of them met. */
+const MUST_SEE = [
+  ...["values adopted", "decidedInPromise", "noop", "prepareByHandover", "readIndexReply", "snapshot installed", "healed"],
+  ...["nack ballot", "nack granted", "nack behind", "nack noSpace", "nack failing", "death: crashes at a boundary", "disk lost sector"],
+  ...["member joined", "wiped member joined", "removed server ended", "remove not done", "vote lost by silence", "left behind dead"],
+];
 const TRACED = [1, 3, 5, 14];
 
 const OTHER_NODE = process.env["SYNOD_OTHER_NODE"];
@@ -20,19 +26,20 @@ function run(seed: number): Promise<RunResult> {
   return runScenario(drawScenario(seed, { minutes: 0.5 }), { drain });
 }
 
-test("a slice of seeds is clean and decides, elects and restarts", async () => {
-  const totals = new Map<string, number>();
-  for (let seed = SLICE_FROM; seed < SLICE_FROM + SLICE_SEEDS; seed++) {
-    const { violation, tally, decided } = await run(seed);
-    equal(violation, null, `seed ${seed}: ${violation?.message}`);
-    ok(decided > 0 || tally.of("never founded") > 0, `seed ${seed} decided nothing`);
-    for (const [name, count] of tally.counts) {
-      totals.set(name, (totals.get(name) ?? 0) + count);
-    }
-  }
-  for (const name of ["election won", "restart", "put ok", "get ok", "snapshot taken", "healed"]) {
-    ok((totals.get(name) ?? 0) > SLICE_SEEDS / 2, `${name} happened ${totals.get(name) ?? 0} times`);
-  }
+test("storms keep every invariant and meet the hard cases", async () => {
+  const { tally, decided } = await runSeeds({
+    from: 1,
+    count: STORMS,
+    draw: { storm: true },
+    drain,
+    onResult: (seed, { violation }) => equal(violation?.message, undefined, `npm run sim -- --storm --seed ${seed}: ${violation?.message}`),
+  });
+  deepEqual(
+    MUST_SEE.filter((name) => tally.of(name) === 0),
+    [],
+    "never seen",
+  );
+  ok(decided > STORMS * 50, `only ${decided} slots were decided`);
 });
 
 test("another version of Node runs the same", { skip: OTHER_NODE === undefined && "SYNOD_OTHER_NODE names no other Node" }, async () => {

@@ -32,14 +32,12 @@ import { type Configuration, FOUNDING_EPOCH } from "../../src/paxos/terms/config
 import type { Effect, Event, PledgeSend } from "../../src/paxos/terms/effect.js";
 import { type Address, type DiskId, type ReplicaId, type Slot, slot, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import type { Header, Message, PromiseEntry, PromiseReply } from "../../src/paxos/terms/message.js";
-import { applyRecord, type Durable, durableDecided, type WalRecord } from "../../src/paxos/terms/record.js";
-import { sightingsOf } from "../../src/paxos/views/sightings.js";
-import { copyDurable } from "../../src/storage/wal/live-tail.js";
+import { applyRecord, copyDurable, type Durable, durableDecided, type WalRecord } from "../../src/paxos/terms/record.js";
 import type { Tally } from "../engine/tally.js";
 import { type Observer, Violation } from "../observer.js";
+import { casesOfMessage, casesOfStep, changesBetween, isTie } from "./cases.js";
 import { checkGone, checkGrant, checkIdentity, checkNomination, checkPong } from "./conduct.js";
 import { Hearing } from "./hearing.js";
-import { changesBetween, isTie, sightsOfStep } from "./member-sights.js";
 import { checkRecovered, type DiskPast } from "./recovered.js";
 import { WrongDisks } from "./wrong-disks.js";
 
@@ -230,7 +228,7 @@ export class ProtocolChecker implements Observer {
   }
 
   sent(_at: number, server: number, to: readonly Address[], header: Header, message: Message): void {
-    for (const what of sightingsOf(message)) {
+    for (const what of casesOfMessage(message)) {
       this.tally.add(what);
     }
     if (message.kind === "accepted") {
@@ -286,8 +284,8 @@ export class ProtocolChecker implements Observer {
     life.isJoining = needsSnapshot(state);
     life.hearing.note(event, state);
     this.checkEffects(life, state, effects);
-    for (const sight of sightsOfStep(state, event, effects)) {
-      this.tally.add(sight);
+    for (const name of casesOfStep(state, event, effects)) {
+      this.tally.add(name);
     }
     this.checkActivation(life, state);
     if (state.grant !== life.grant) {

@@ -6,6 +6,7 @@ import type { Failure } from "../cluster/watchers.js";
 import type { Narrator, NarratorOptions } from "../narrate/narrator.js";
 import type { RunResult } from "../run.js";
 import type { Scenario } from "../scenario/scenario.js";
+import { shrink } from "../shrink/shrink.js";
 import type { ShrinkMode } from "./options.js";
 import { writeReplay } from "./replay-file.js";
 import { type Report, renderReport } from "./report.js";
@@ -61,7 +62,7 @@ export async function narrate(
 }
 
 async function makeSmaller({
-  simulator: { runScenario, shrink },
+  simulator: { runScenario },
   result,
   violation,
   mode,

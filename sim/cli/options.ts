@@ -31,6 +31,7 @@ export type SimOptions = {
   readonly minutes: number | null;
   readonly servers: number | null;
   readonly faults: readonly FaultKind[] | null;
+  readonly storm: boolean;
   readonly trace: string | null;
   /** Whether the trace holds the pulse too. */
   readonly pulse: boolean;
@@ -68,6 +69,7 @@ export function simOptions(flags: Flags): SimOptions {
     minutes: minutes(flags),
     servers: integer(flags, "servers", { min: 1, max: SERVERS_MAX }),
     faults: faultKinds(textFlag(flags, "faults")),
+    storm: isSet(flags, "storm"),
     trace: textFlag(flags, "trace") ?? null,
     pulse: isSet(flags, "pulse"),
     shrink: isGiven(flags, "shrink") ? (isSet(flags, "shrink") ? "full" : "off") : "auto",
@@ -95,7 +97,7 @@ function refuseTogether(flags: Flags, { quorum, demo, replay, pulse, trace }: Si
       `npm run sim -- --quorum ${quorum} --demo partition`,
     );
   }
-  const scenario = ["seed", "seeds", "minutes", "servers", "faults", "mutant"].find((name) => isGiven(flags, name));
+  const scenario = ["seed", "seeds", "minutes", "servers", "faults", "storm", "mutant"].find((name) => isGiven(flags, name));
   if (demo !== null && (scenario !== undefined || replay !== null)) {
     throw badArgument(
       `--${scenario ?? "replay"} does not go with --demo, which has a schedule of its own`,

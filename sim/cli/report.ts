@@ -2,7 +2,6 @@
  * A violation as a person reads it: what broke, in which run, which faults it takes, how it came about, and the one command that
  * shows it again. Pure: everything is handed in.
  */
-
 import { formatDuration } from "../../src/base/quantities.js";
 import type { Failure } from "../cluster/watchers.js";
 import { describeScheduled, describeTime, nameServers } from "../narrate/words.js";
@@ -59,6 +58,7 @@ export function seedCommand(seed: number, options: SimOptions): string {
   const words = [
     `npm run sim -- --seed ${seed}`,
     ...(options.mutant === null ? [] : [`--mutant ${options.mutant}`]),
+    ...(options.storm ? ["--storm"] : []),
     ...(options.minutes === null ? [] : [`--minutes ${options.minutes}`]),
     ...(options.servers === null ? [] : [`--servers ${options.servers}`]),
     ...(options.faults === null ? [] : [`--faults ${options.faults.length === 0 ? "none" : options.faults.join(",")}`]),

@@ -150,8 +150,9 @@ class Batch {
   }
 }
 
-function drawOptions({ minutes, servers, faults }: SimOptions): DrawOptions {
+function drawOptions({ minutes, servers, faults, storm }: SimOptions): DrawOptions {
   return {
+    storm,
     ...(minutes === null ? {} : { minutes }),
     ...(servers === null ? {} : { servers }),
     ...(faults === null ? {} : { faults }),

@@ -4,7 +4,7 @@
  * promises settle, which is handed in.
  */
 import { assert } from "../../src/base/assert.js";
-import { EventHeap } from "../../src/base/event-heap.js";
+import { EventHeap } from "./event-heap.js";
 
 /** Something that is due later. Cancelling twice, or after it ran, changes nothing. */
 export interface Scheduled {

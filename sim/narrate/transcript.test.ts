@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
+import { shrink } from "../shrink/shrink.js";
 import type * as simulator from "../simulator.js";
 import { drain } from "../testing/drain.js";
 import { plantedSimulator } from "../testing/planter.js";
@@ -53,7 +54,7 @@ for (const file of readdirSync(FOLDER)) {
 
 if (!isRewriting) {
   test("a failing seed of a planted bug shrinks to next to nothing, and still breaks the same invariant", async () => {
-    const { drawScenario, runScenario, shrink } = await plantedSimulator("accepted-before-sync");
+    const { drawScenario, runScenario } = await plantedSimulator("accepted-before-sync");
     const scenario = drawScenario(4, { minutes: 0.25, servers: 5 });
     const { violation } = await runScenario(scenario, { drain });
     assert.ok(violation !== null && scenario.faults.length > 3);

@@ -10,6 +10,7 @@ import type { Frame } from "./frame.js";
 import { pick, range, shuffled } from "./random.js";
 import type { Scenario, Settings, Speeds, Workload } from "./scenario.js";
 import { scheduleInTurn } from "./schedules.js";
+import { drawStorm } from "./storm.js";
 
 /** What the caller fixes; what is left out is drawn. */
 export type DrawOptions = {
@@ -18,6 +19,8 @@ export type DrawOptions = {
   readonly minutes?: number;
   /** The kinds that may exist. */
   readonly faults?: readonly FaultKind[];
+  /** Draws a storm (storm.ts). */
+  readonly storm?: boolean;
 };
 
 /** One seed in so many runs long. */
@@ -55,7 +58,7 @@ const AUTOPILOT_CHANCE = 0.8;
 /** The scenario of `seed`; the same for the same options. */
 export function drawScenario(seed: number, options: DrawOptions = {}): Scenario {
   const prng = seedPrng(seed);
-  const frame = drawFrame(splitPrng(prng), seed, options);
+  const frame = options.storm === true ? drawStormFrame(splitPrng(prng), options) : drawFrame(splitPrng(prng), seed, options);
   const drawn = drawSettings(splitPrng(prng), frame);
   const speeds = drawSpeeds(splitPrng(prng));
   const workload = drawWorkload(splitPrng(prng), frame, drawn);
@@ -75,6 +78,9 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
   };
   const ofSchedule = splitPrng(prng);
   const base = { ...scenario, settings: { ...everyday, ...drawAutopilot(splitPrng(prng), everyday) } };
+  if (options.storm === true) {
+    return drawStorm(ofSchedule, base, options.faults ?? FAULT_KINDS);
+  }
   return seed % SCHEDULE_EVERY === 0 && !frame.isLong && options.faults === undefined
     ? scheduleInTurn(seed / SCHEDULE_EVERY, base, ofSchedule)
     : addHolders(splitPrng(prng), base, frame);
@@ -94,6 +100,17 @@ function addHolders(prng: Prng, scenario: Scenario, { isLong }: Frame): Scenario
 /** Sessions in use at a time: one of each server, and of each client where they have their own, those of the healing included. With fewer they oust each other for ever. */
 function sessionsNeeded({ servers, spares }: Frame, { clients, sessions }: Workload): number {
   return servers + 1 + (sessions ? servers + spares + clients : 0);
+}
+
+function drawStormFrame(prng: Prng, { servers, minutes }: DrawOptions): Frame {
+  return {
+    servers: servers ?? pick(prng, [1, 2, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5]),
+    durationMs: minutes === undefined ? pick(prng, [3000, 6000, 10_000]) : Math.ceil(minutes * MINUTE_MS),
+    isLong: false,
+    pingMs: pick(prng, [50, 100]),
+    sacrificed: [],
+    spares: pick(prng, [0, 0, 1, SPARES_MAX]),
+  };
 }
 
 function drawFrame(prng: Prng, seed: number, options: DrawOptions): Frame {

@@ -1,33 +1,43 @@
 /**
- * The merge of a forced recovery over what faults really leave behind: the explorer runs a cluster into a blackout, and every choice of its
- * disks is merged. Slots that a disk knew to be decided are always kept; where the missing voters are not a quorum, every slot that was
- * ever decided is kept. The decided values are taken from the explorer's history, not from the disks.
+ * Tests the merge of a forced recovery on what faults really leave behind: several times a second in a simulated storm, it merges every
+ * subset of the synced disks. The result must keep what those disks know to be decided, and everything decided if they are a quorum.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Cluster } from "../../sim/cluster/cluster.js";
+import { Nemesis } from "../../sim/cluster/nemesis.js";
+import { Engine, MICROS_A_MILLI } from "../../sim/engine/engine.js";
+import { Tally } from "../../sim/engine/tally.js";
+import { nameServer } from "../../sim/narrate/words.js";
+import { drawScenario } from "../../sim/scenario/draw.js";
+import { drain } from "../../sim/testing/drain.js";
+import { Clients } from "../../sim/workload/clients.js";
 import { chainHash, type Hash64, ZERO_HASH } from "../base/hash64.js";
+import { seedPrng } from "../base/prng.js";
 import { type History, lastDecided } from "../paxos/invariants/cluster.js";
 import { compareBallots } from "../paxos/terms/ballot.js";
 import { durableDecided } from "../paxos/terms/record.js";
-import { exploreToBlackout } from "../paxos/testing/explorer.js";
-import { replicaOf } from "../paxos/testing/sim-members.js";
 import { type Merged, mergeSurvivors, type Survivor } from "./merge.js";
 
-const SEEDS = 400;
+const SEEDS = 40;
+const EVERY_MICROS = 200_000;
 
 /** The seeds must cover each of these cases. */
 const MUST_SEE = ["a quorum", "no quorum", "something lost", "from a snapshot", "kept without being known", "a change", "beyond a gap"];
 
-test(`${SEEDS} blackouts: nothing known is lost, and nothing decided where a quorum is left`, () => {
+test(`${SEEDS} storms: nothing known is lost, and nothing decided where a quorum is left`, async () => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= SEEDS; seed++) {
-    const { hosts, history } = exploreToBlackout(seed);
-    const disks = hosts
-      .filter((host) => replicaOf(host) !== 0)
-      .map((host): Survivor => ({ name: `n${host.index + 1}`, durable: host.server.disk.durable }));
-    for (let chosen = 1; chosen < 1 << disks.length; chosen++) {
-      const left = disks.filter((_, i) => (chosen & (1 << i)) !== 0);
-      check(history, left, seen, `seed ${seed}, ${left.map(({ name }) => name).join(" ")}`);
+    const scenario = drawScenario(seed, { storm: true });
+    const prng = seedPrng(seed);
+    const cluster = new Cluster(scenario, prng, { world: { engine: new Engine(drain), tally: new Tally() }, observers: [] });
+    new Nemesis(cluster, scenario);
+    cluster.startAll(prng, 0);
+    new Clients({ cluster, workload: scenario.workload, prng }).start();
+    for (let at = EVERY_MICROS; at <= scenario.durationMs * MICROS_A_MILLI; at += EVERY_MICROS) {
+      await cluster.run(at);
+      assert.equal(cluster.watchers.failure, null);
+      checkSubsets(cluster, seen, `seed ${seed} at ${at} µs`);
     }
   }
   assert.deepEqual(
@@ -36,6 +46,17 @@ test(`${SEEDS} blackouts: nothing known is lost, and nothing decided where a quo
     "never seen",
   );
 });
+
+function checkSubsets({ machines, protocol }: Cluster, seen: Set<string>, where: string): void {
+  const disks = machines.flatMap(({ index }): Survivor[] => {
+    const durable = protocol.diskOf(index);
+    return durable === undefined || durable.replica === 0 ? [] : [{ name: nameServer(index), durable }];
+  });
+  for (let chosen = 1; chosen < 1 << disks.length; chosen++) {
+    const left = disks.filter((_, i) => (chosen & (1 << i)) !== 0);
+    check(protocol.history, left, seen, `${where}, ${left.map(({ name }) => name).join(" ")}`);
+  }
+}
 
 function check(history: History, left: readonly Survivor[], seen: Set<string>, where: string): void {
   const merged = mergeSurvivors(left);

@@ -1,6 +1,6 @@
 /**
  * Leases in the state machine, case by case: which keys belong to one, what ends it, what its end deletes, and what a store without
- * leases has in common with one from before there were any. `store.test.ts` holds all of it against the naive model.
+ * leases has in common with one from before there were any. `store.test.ts` holds all of it against the reference model.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

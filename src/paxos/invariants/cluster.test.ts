@@ -1,6 +1,6 @@
 /**
  * The checks that watch a simulated cluster do fire: each is shown one small history that breaks it, and one that does not.
- * The explorer shows that they hold; this shows that they are awake.
+ * The simulator shows that they hold; this shows that they are awake.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -214,3 +214,8 @@ function dropUpTo(durable: Durable, last: Slot, chain: Hash64, configuration: Co
   durable.trimmedChain = chain;
   durable.trimmedConfiguration = configuration;
 }
+
+/** Copies the state. The batches are immutable, and are shared. */
+export function copyDurable(durable: Durable): Durable {
+  return { ...durable, accepted: new Map(durable.accepted), learned: new Map(durable.learned) };
+}

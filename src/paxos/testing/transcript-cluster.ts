@@ -10,7 +10,7 @@ import type { Effect, Event } from "../terms/effect.js";
 import { diskId } from "../terms/ids.js";
 import type { Header, Message } from "../terms/message.js";
 import { describeEffect, describeEvent, describeMessage, describePledge, type Naming } from "../views/describe.js";
-import { type SimHooks, SimServer } from "./sim-server.js";
+import { type ScriptedHooks, ScriptedServer } from "./scripted-server.js";
 import { addressOf, type Limits, nameOf, optionsOf } from "./transcript-servers.js";
 import { createTimers } from "./transcript-timers.js";
 
@@ -52,7 +52,7 @@ export function matches(filter: Filter, { from, to, message }: Flight): boolean 
 }
 
 export class TranscriptCluster {
-  readonly servers = new Map<string, SimServer>();
+  readonly servers = new Map<string, ScriptedServer>();
   readonly lines: string[] = [];
   readonly held: Flight[] = [];
   readonly holds: Filter[] = [];
@@ -68,7 +68,7 @@ export class TranscriptCluster {
   readonly fullDisks = new Set<string>();
   /** Messages that need so long to arrive, µs. */
   readonly delays: Array<{ readonly filter: Filter; readonly micros: number }> = [];
-  /** Catch-up replies that arrive with another chain than their entries have: the log of whoever sent them is damaged. */
+  /** Messages that arrive damaged. */
   readonly forged: Filter[] = [];
   readonly history = createHistory();
   /** Requests of these kinds are answered Nack(failing), so many times each. */
@@ -78,8 +78,8 @@ export class TranscriptCluster {
   private readonly cuts = new Set<string>();
   private readonly queue: Flight[] = [];
   private readonly timers = createTimers();
-  private readonly syncing = new Set<SimServer>();
-  private readonly local: Array<{ readonly server: SimServer; readonly life: number; readonly make: (now: number) => Event }> = [];
+  private readonly syncing = new Set<ScriptedServer>();
+  private readonly local: Array<{ readonly server: ScriptedServer; readonly life: number; readonly make: (now: number) => Event }> = [];
   private readonly floors = new Map<string, number>();
   private readonly wakes = new Map<string, number>();
   private asleep: ReadonlySet<string> = new Set();
@@ -89,7 +89,7 @@ export class TranscriptCluster {
   private quiet = false;
 
   create(names: readonly string[], limits: Limits, list: readonly string[] = names): void {
-    const hooks: SimHooks = {
+    const hooks: ScriptedHooks = {
       send: (from, to, header, message) => {
         for (const peer of to) {
           this.send({ from: nameOf(from.address), to: nameOf(peer), header, message });
@@ -97,12 +97,12 @@ export class TranscriptCluster {
       },
       later: (server, make) => this.later(server, make),
       takesChunk: (server) => this.takesChunk(nameOf(server.address)),
-      activated: () => undefined,
+
       ran: (server, effect) => this.ran(nameOf(server.address), effect),
     };
     for (const name of names) {
       const disk = diskId(Number(name.slice(1)).toString(16).padStart(32, "0"));
-      this.servers.set(name, new SimServer({ options: optionsOf(name, list, limits), disk, hooks, history: this.history }));
+      this.servers.set(name, new ScriptedServer({ options: optionsOf(name, list, limits), disk, hooks, history: this.history }));
     }
   }
 
@@ -112,7 +112,7 @@ export class TranscriptCluster {
     }
   }
 
-  server(name: string): SimServer {
+  server(name: string): ScriptedServer {
     return present(this.servers.get(name), `${name} is a server of this transcript`);
   }
 
@@ -360,7 +360,7 @@ export class TranscriptCluster {
   }
 
   /** What a server's own disk reports: at once, but a snapshot may take long to load. */
-  private later(server: SimServer, make: (now: number) => Event): void {
+  private later(server: ScriptedServer, make: (now: number) => Event): void {
     const { life } = server;
     const isLoading = server.state?.catchUp.receiving?.loading === true;
     const duration = isLoading ? (this.slowLoads.get(nameOf(server.address)) ?? 0) : 0;
@@ -436,7 +436,10 @@ export class TranscriptCluster {
   }
 }
 
-/** Entries with the chain of a log that went another way before them. */
+/** Gives entries the chain of a log that diverged before them, and a snapshot chunk a wrong byte. */
 function forge(message: Message): Message {
+  if (message.kind === "snapshotChunk") {
+    return { ...message, bytes: message.bytes.map((byte, at) => (at === 0 ? byte ^ 1 : byte)) };
+  }
   return message.kind === "catchUpReply" ? { ...message, chain: chainHash(message.chain, message.chain) } : message;
 }

@@ -10,7 +10,7 @@ import { commandsBatch } from "../terms/batch.js";
 import { genesisConfiguration } from "../terms/configuration.js";
 import { clusterId, diskId, replicaId } from "../terms/ids.js";
 import { applyRecord, type WalRecord } from "../terms/record.js";
-import type { SimDisk } from "./sim-server.js";
+import type { ScriptedDisk } from "./scripted-server.js";
 import { type Filter, type Flight, matches, TranscriptCluster } from "./transcript-cluster.js";
 import { addressOf, type Limits, nameOf } from "./transcript-servers.js";
 import {
@@ -57,7 +57,7 @@ class Runner {
   /** Of the cluster, for servers that come later. */
   private limits: Limits | null = null;
   private changes = 0;
-  private readonly copies = new Map<string, SimDisk>();
+  private readonly copies = new Map<string, ScriptedDisk>();
 
   run(command: string): void {
     if (command.startsWith(QUIETLY)) {

@@ -12,9 +12,8 @@ import { canPropose, createReplica, type ReplicaOptions, type ReplicaState, snap
 import type { Effect, Event } from "../terms/effect.js";
 import type { Address, Slot } from "../terms/ids.js";
 import type { Header, Message, SnapshotMeta } from "../terms/message.js";
-import { applyRecord, type Durable } from "../terms/record.js";
+import { applyRecord, copyDurable, type Durable } from "../terms/record.js";
 import { randomBatch } from "./random-message.js";
-import { cloneDurable } from "./sim-server.js";
 
 type WithoutNow<E> = E extends Event ? Omit<E, "now"> : never;
 
@@ -46,7 +45,7 @@ export class Victim {
     this.due = [];
     applyRecord(this.disk, { kind: "boot", diskId: this.disk.diskId, boot: this.disk.boot + 1, start: nextInt(this.prng, 1, 1_000_000) });
     this.state = createReplica({ ...this.options, seed: nextInt(this.prng, 0, 1_000_000) });
-    this.deliver({ kind: "start", durable: cloneDurable(this.disk) });
+    this.deliver({ kind: "start", durable: copyDurable(this.disk) });
     return this.state;
   }
 

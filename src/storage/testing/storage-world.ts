@@ -13,11 +13,10 @@ import { commandsBatch } from "../../paxos/terms/batch.js";
 import { type Configuration, genesisConfiguration } from "../../paxos/terms/configuration.js";
 import { address, clusterId, diskId, replicaId, slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../../paxos/terms/record.js";
+import { applyRecord, copyDurable, type Durable, emptyDurable, type WalRecord } from "../../paxos/terms/record.js";
 import type { SnapshotStore } from "../../ports/snapshot-store.js";
 import { openStorage, type Storage, type StorageOptions } from "../storage.js";
 import type { StorageFailure } from "../storage-failure.js";
-import { copyDurable } from "../wal/live-tail.js";
 
 export const DIRECTORY = "/data";
 export const SMALL_SEGMENT = 32 * 1024;

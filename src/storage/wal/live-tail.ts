@@ -33,11 +33,6 @@ export function inBatches(records: readonly WalRecord[], batchBytes: number): Re
   return batches;
 }
 
-/** Copies the state. The batches are immutable, and are shared. */
-export function copyDurable(durable: Durable): Durable {
-  return { ...durable, accepted: new Map(durable.accepted), learned: new Map(durable.learned) };
-}
-
 /** The summary of a batch's records that goes into its header. */
 export type BatchSummary = { promised: Ballot; first: Slot; last: Slot; holdsState: boolean };
 

@@ -1,9 +1,9 @@
 /** What a step or an entry shows to have happened to the members, by name, for the gates of coverage. Pure. */
-
 import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
 import type { ReplicaState } from "../../src/paxos/replica.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
+import type { Message } from "../../src/paxos/terms/message.js";
 
 /** What one configuration entry did. */
 export function changesBetween(before: Configuration, after: Configuration): readonly string[] {
@@ -27,23 +27,50 @@ export function isTie(configuration: Configuration, acceptors: ReadonlySet<numbe
 }
 
 /** What the autopilot did, and whoever waits for a change that is not settled. */
-export function sightsOfStep(state: Readonly<ReplicaState>, event: Event, effects: readonly Effect[]): readonly string[] {
+export function casesOfStep(state: Readonly<ReplicaState>, event: Event, effects: readonly Effect[]): readonly string[] {
   const { membership, coordinator, now, options } = state;
-  const sights: string[] = [];
+  const cases: string[] = [];
   if (coordinator !== null && event.kind === "tick" && membership.requests.length > 0 && membership.settling?.isDone === false) {
-    sights.push("change waits for the one before");
+    cases.push("change waits for the one before");
   }
   for (const effect of effects) {
     if (effect.kind !== "notice" || effect.code !== "autopilot") {
       continue;
     }
     if (!effect.text.includes("lost its vote")) {
-      sights.push("vote given back");
+      cases.push("vote given back");
       continue;
     }
     const limit = now - options.removeAfterMs * 1000;
     const isSilent = [...membership.watched.values()].some(({ absentSince }) => absentSince !== null && absentSince <= limit);
-    sights.push(isSilent ? "vote lost by silence" : "vote lost by missing acknowledgements");
+    cases.push(isSilent ? "vote lost by silence" : "vote lost by missing acknowledgements");
   }
-  return sights;
+  return cases;
+}
+
+/** The cases that `message` stands for; most messages stand for none. */
+export function casesOfMessage(message: Message): readonly string[] {
+  switch (message.kind) {
+    case "nack":
+      return [`nack ${message.reason}`];
+    case "propose":
+      return [message.batch.kind === "noop" ? "noop" : "propose"];
+    case "promise":
+      return [
+        ...(message.parts > 1 ? ["promiseInParts"] : []),
+        ...(message.entries.some((entry) => entry.acceptedAt === "decided") ? ["decidedInPromise"] : []),
+        ...(message.entries.some((entry) => entry.acceptedAt !== "decided") ? ["acceptedInPromise"] : []),
+      ];
+    case "prepare":
+      return [message.handoverOf === null ? "prepare" : "prepareByHandover"];
+    case "ping":
+      return message.preVote ? ["preVote"] : [];
+    case "catchUpReply":
+    case "snapshotAck":
+    case "readIndexReply":
+    case "genesis":
+      return [message.kind];
+    default:
+      return [];
+  }
 }

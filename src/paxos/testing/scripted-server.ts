@@ -1,5 +1,5 @@
 /**
- * One server of a simulated cluster: the real core, a disk that syncs when it is told to, and a state machine that is a
+ * One server of a transcript: the real core, a disk that syncs when it is told to, and a state machine that is a
  * hash. Runs the effects one by one and checks every step against the history of the whole cluster. It has no time, no
  * network and no randomness of its own: who drives it decides when things happen and what is lost.
  */
@@ -34,13 +34,13 @@ import type { Batch } from "../terms/batch.js";
 import type { Effect, Event } from "../terms/effect.js";
 import { type Address, type DiskId, type Micros, SLOT_ZERO, type Slot, slot } from "../terms/ids.js";
 import type { Header, Message, PromiseReply, SnapshotMeta } from "../terms/message.js";
-import { applyRecord, type Durable, durableDecided, emptyDurable } from "../terms/record.js";
+import { applyRecord, copyDurable, type Durable, durableDecided, emptyDurable } from "../terms/record.js";
 
 export type PersistEffect = Extract<Effect, { kind: "persist" }>;
 export type SnapshotFile = { readonly meta: SnapshotMeta; readonly chunks: Map<number, Uint8Array> };
 
 /** What outlives a crash: `durable` is what was synced, `queue` what was written since and may be lost from the end. */
-export type SimDisk = {
+export type ScriptedDisk = {
   durable: Durable;
   queue: PersistEffect[];
   readonly snapshots: Map<Slot, SnapshotFile>;
@@ -48,46 +48,39 @@ export type SimDisk = {
 };
 
 /** What the driver does for a server. */
-export type SimHooks = {
-  readonly send: (from: SimServer, to: readonly Address[], header: Header, message: Message) => void;
+export type ScriptedHooks = {
+  readonly send: (from: ScriptedServer, to: readonly Address[], header: Header, message: Message) => void;
   /** The server itself will want this event in its present life, some time later. */
-  readonly later: (server: SimServer, make: (now: Micros) => Event) => void;
+  readonly later: (server: ScriptedServer, make: (now: Micros) => Event) => void;
   /** Whether the disk takes a snapshot chunk just now. */
-  readonly takesChunk: (server: SimServer) => boolean;
-  /** A candidate became active, with this many values that its promises reported. */
-  readonly activated: (server: SimServer, adopted: number) => void;
+  readonly takesChunk: (server: ScriptedServer) => boolean;
   /** After an effect was run. */
-  readonly ran: (server: SimServer, effect: Effect) => void;
+  readonly ran: (server: ScriptedServer, effect: Effect) => void;
 };
 
 /** Bytes of one chunk: a snapshot has several, so that a transfer can be cut in the middle. */
 const CHUNK_BYTES = 8;
 
-export class SimServer {
+export class ScriptedServer {
   readonly options: ReplicaOptions;
-  disk: SimDisk;
+  disk: ScriptedDisk;
   /** The state machine: what it applied, as a hash. */
   machine: { index: Slot; hash: Hash64 };
   /** Null while the process is down. */
   state: ReplicaState | null = null;
-  private readonly hooks: SimHooks;
+  private readonly hooks: ScriptedHooks;
   private history: History;
   /** The history of the others, where this server's log went another way: what it accepts from them counts there until it is found out. */
   private historyOfOthers: History | null = null;
   /** Names each start, whatever its disk says of those before. */
   private starts = 0;
 
-  constructor(parts: { options: ReplicaOptions; disk: DiskId; hooks: SimHooks; history: History }) {
+  constructor(parts: { options: ReplicaOptions; disk: DiskId; hooks: ScriptedHooks; history: History }) {
     this.options = parts.options;
     this.hooks = parts.hooks;
     this.history = parts.history;
     this.disk = { durable: emptyDurable(parts.disk), queue: [], snapshots: new Map(), incoming: null };
     this.machine = { index: SLOT_ZERO, hash: ZERO_HASH };
-  }
-
-  /** The server that starts on an empty disk in place of this one. */
-  replaced(options: ReplicaOptions, disk: DiskId): SimServer {
-    return new SimServer({ options, disk, hooks: this.hooks, history: this.history });
   }
 
   get address(): Address {
@@ -106,7 +99,7 @@ export class SimServer {
     this.noteDurable();
     this.loadMachine();
     this.state = createReplica({ ...this.options, seed: this.options.seed + this.life });
-    return this.deliver({ kind: "start", durable: cloneDurable(this.disk.durable), now });
+    return this.deliver({ kind: "start", durable: copyDurable(this.disk.durable), now });
   }
 
   /** From slot 1 on its disk holds these values as decided, whatever the others decided: its log is judged by itself from now on. */
@@ -119,13 +112,13 @@ export class SimServer {
   }
 
   /** What is synced, as a backup has it. */
-  copyDisk(): SimDisk {
+  copyDisk(): ScriptedDisk {
     const { durable, snapshots } = this.disk;
-    return { durable: cloneDurable(durable), queue: [], snapshots: new Map(snapshots), incoming: null };
+    return { durable: copyDurable(durable), queue: [], snapshots: new Map(snapshots), incoming: null };
   }
 
   /** An older copy takes the place of the disk, while the server is down. That it breaks its promises is no bug of the protocol. */
-  putBack(copy: SimDisk): void {
+  putBack(copy: ScriptedDisk): void {
     assert(this.state === null, "a disk is exchanged while its server is down");
     this.disk = copy;
     this.history.pledged.delete(copy.durable.replica);
@@ -154,7 +147,7 @@ export class SimServer {
         return complete === null || peer?.replica !== replica || peer.contradicts ? [] : [[replica, complete]];
       });
       const phase1 = { ballot: candidate.ballot, decided: state.decided, own, counted: new Map(counted) };
-      this.hooks.activated(this, checkActivation(this.history, phase1));
+      checkActivation(this.history, phase1);
     }
     for (const effect of effects) {
       if (effect.kind === "send" && effect.message.kind === "propose") {
@@ -385,8 +378,4 @@ function chunksOf(content: Uint8Array): Map<number, Uint8Array> {
     chunks.set(chunks.size, content.slice(at, at + CHUNK_BYTES));
   }
   return chunks;
-}
-
-export function cloneDurable(durable: Durable): Durable {
-  return { ...durable, accepted: new Map(durable.accepted), learned: new Map(durable.learned) };
 }
