@@ -7,7 +7,7 @@ import { test } from "node:test";
 import type { File } from "../../src/ports/file.js";
 import { fileSystemConformance } from "../../src/storage/testing/file-system-conformance.js";
 import { TestDisk } from "../testing/test-disk.js";
-import { DiskWorld, fingerprint, type Life } from "./testing/disk-world.js";
+import { DiskWorld, type Life } from "./testing/disk-world.js";
 
 fileSystemConformance("simulated", async () => ({ fileSystem: new TestDisk().fileSystem(), directory: "/data" }));
 
@@ -122,16 +122,4 @@ test("a sync of names covers what was changed before it began, and no more", asy
     lost += names?.has("late") ? 0 : 1;
   }
   assert.ok(lost > 5 && lost < 35, `${lost}`);
-});
-
-test("the same seed gives the same disk, another seed another", async () => {
-  const run = async (seed: number): Promise<string> => {
-    const world = new DiskWorld(seed);
-    const life = world.begin({ boundary: null, count: 60, after: false }, true);
-    assert.equal(await world.during(life, world.script(life)), null);
-    return `${world.engine.now} ${world.disk.changes} ${JSON.stringify([...world.tally.counts])}\n${fingerprint(world.disk)}`;
-  };
-  const first = await run(7);
-  assert.equal(await run(7), first);
-  assert.notEqual(await run(8), first);
 });

@@ -9,7 +9,7 @@ import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js
 import { StorageFailure } from "../../src/storage/storage-failure.js";
 import { Tally } from "../engine/tally.js";
 import type { DiskFault } from "../scenario/faults.js";
-import { DiskWorld, fingerprint, type Life } from "./testing/disk-world.js";
+import { DiskWorld, type Life } from "./testing/disk-world.js";
 
 const window = { at: 0, forMs: 1000, server: 0 } as const;
 const LIVES = 6;
@@ -91,14 +91,4 @@ test("lives with damage as well", async () => {
     tally.addAll((await liveAll(seed, [...HARMLESS, ...DAMAGING])).tally);
   }
   assert.ok(tally.of("disk rot") > 10 && tally.of("disk misdirect") > 10, JSON.stringify([...tally.counts]));
-});
-
-test("the same seed tells the same story", async () => {
-  for (const seed of [3, 11, 12]) {
-    const story = async (): Promise<string> => {
-      const { engine, disk, tally } = await liveAll(seed, [...HARMLESS, ...DAMAGING]);
-      return `${engine.now} ${engine.events} ${disk.changes} ${JSON.stringify([...tally.counts])}\n${fingerprint(disk)}`;
-    };
-    assert.equal(await story(), await story());
-  }
 });

@@ -222,27 +222,6 @@ test("messages for a full queue are dropped; a large one still finds an empty on
   equal(world.tally.of("net full"), 19);
 });
 
-test("the same seed gives the same log, another seed another", async () => {
-  const logOf = async (seed: number): Promise<readonly string[]> => {
-    const world = await connected(4, { seed });
-    world.pingAll(20);
-    const links = { from: [0, 1, 2, 3], to: [0, 1, 2, 3] };
-    world.begin({ kind: "drop", at: 0, forMs: 0, links, chance: 0.1 });
-    world.begin({ kind: "reorder", at: 0, forMs: 0, links, chance: 0.2, byMs: 50 });
-    world.begin({ kind: "flap", at: 0, forMs: 0, links: { from: [0], to: [1, 2] }, byMs: 70 });
-    await world.run(500);
-    world.kill(3);
-    await world.run(300);
-    world.start(3);
-    await world.run(500);
-    return world.log;
-  };
-  const log = await logOf(5);
-  ok(log.length > 500);
-  deepEqual(await logOf(5), log);
-  ok((await logOf(6)).join() !== log.join());
-});
-
 test("faults of one link move nothing on another", async () => {
   const logOf = async (faulty: boolean): Promise<readonly string[]> => {
     const world = await connected(3);

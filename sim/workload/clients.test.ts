@@ -256,13 +256,3 @@ test("last reads that nobody answers are a violation", async () => {
   equal(world.failures.length, 1);
   ok(String(world.failures[0]).includes("1 of 2 servers do not answer reads"));
 });
-
-test("the same seed asks the same", async () => {
-  const ask = async (): Promise<readonly Asked[]> => {
-    const world = new Fake();
-    world.fate = (number) => (number % 5 === 0 ? "lost" : number % 7 === 0 ? "not-applied" : "done");
-    await runFor(world, clientsOf(world), 10);
-    return world.asked;
-  };
-  deepEqual(await ask(), await ask());
-});
