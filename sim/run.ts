@@ -5,24 +5,24 @@
 import { seedPrng, splitPrng } from "../src/base/prng.js";
 import type { Operation } from "../src/linearizability/operation.js";
 import type { ReplicaState } from "../src/paxos/replica.js";
-import { KinshipChecker } from "./checkers/kinship-checker.js";
-import { RefusalChecker } from "./checkers/refusal-checker.js";
-import { StateChecker } from "./checkers/states.js";
+import { KinshipChecker } from "./checkers/paxos/kinship-checker.js";
+import { RefusalChecker } from "./checkers/paxos/refusal-checker.js";
+import { StateChecker } from "./checkers/store/states.js";
+import { WitnessChecker } from "./checkers/store/witness.js";
 import { TraceHash } from "./checkers/trace-hash.js";
 import { checkWholeRun } from "./checkers/whole-run.js";
-import { WitnessChecker } from "./checkers/witness.js";
 import { Cluster } from "./cluster/cluster.js";
 import { heal } from "./cluster/healing.js";
+import type { Failure } from "./cluster/monitor.js";
 import { Nemesis } from "./cluster/nemesis.js";
-import type { Failure } from "./cluster/watchers.js";
 import { Engine, MICROS_A_MILLI } from "./engine/engine.js";
 import { Tally } from "./engine/tally.js";
 import type { Observer } from "./observer.js";
-import { recoverNowAndThen } from "./recovery/operator.js";
+import { maybeRecover } from "./recovery/operator.js";
 import type { Scenario } from "./scenario/scenario.js";
 import { Clients } from "./workload/clients.js";
 import { Holders } from "./workload/holders.js";
-import { Onlookers } from "./workload/onlookers.js";
+import { WatchClients } from "./workload/watch-clients.js";
 
 export type RunOptions = {
   /** Resolves when every promise that could settle has, and what waited for it has run: on Node, at the next tick. */
@@ -61,34 +61,33 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     world: { engine: new Engine(options.drain), tally: new Tally() },
     observers: [trace, witness, states, kinship, refusals, ...observers],
   });
-  const { engine, watchers } = cluster;
+  const { engine, monitor } = cluster;
   const clients = new Clients({ cluster, workload: scenario.workload, prng: splitPrng(prng) });
   // Randomness of their own: whatever they do moves nothing else.
-  const onlookers = new Onlookers({ cluster, replay: witness.replay, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
+  const watchClients = new WatchClients({ cluster, replay: witness.replay, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
   const { holders: count, loyalty } = scenario.workload;
   const holders = new Holders({ cluster, replay: witness.replay, count, loyalty }, seedPrng(scenario.seed ^ 0x1ea5e));
   const nemesis = new Nemesis(cluster, scenario);
   cluster.startAll(splitPrng(prng), START_MS);
   clients.start();
   holders.start();
-  onlookers.start();
+  watchClients.start();
   states.start(cluster);
   await cluster.run(scenario.durationMs * MICROS_A_MILLI);
   clients.stop();
   holders.stop();
-  if (watchers.failure === null) {
+  if (monitor.failure === null) {
     const core = await heal({ cluster, nemesis, scenario, clients }, splitPrng(prng));
     if (core.length > 0) {
       await holders.demandEnds(core);
       await clients.readAll(core);
-      await onlookers.conclude(core);
+      await watchClients.conclude(core);
     }
     checkWholeRun({ cluster, witness, clients, servers: core });
   }
-  onlookers.stop();
+  watchClients.stop();
   const failure =
-    watchers.failure ??
-    (await recoverNowAndThen({ scenario, cluster, witness, clients, observers: [trace, ...observers] }, splitPrng(prng)));
+    monitor.failure ?? (await maybeRecover({ scenario, cluster, witness, clients, observers: [trace, ...observers] }, splitPrng(prng)));
   trace.add(`${cluster.protocol.decided} ${String(cluster.protocol.history.chains.at(-1))}`);
   for (const { server } of cluster.machines) {
     trace.add(server === null || server.store.busy ? "-" : String(server.store.stateHash()));

@@ -3,7 +3,6 @@
  * the revisions and one that leaves the new replica as the only voter, above every promise and with every id of before. Written down from the
  * protocol, not from the code that makes it.
  */
-
 import type { Merged } from "../../src/offline/merge.js";
 import { type History, historyAfterRecovery } from "../../src/paxos/invariants/cluster.js";
 import { formatBallot } from "../../src/paxos/terms/ballot.js";
@@ -12,7 +11,7 @@ import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import { type Durable, durableDecided } from "../../src/paxos/terms/record.js";
 import { Violation } from "../observer.js";
-import { recoveredLog, type Told } from "./recovery-claims.js";
+import { recoveredLog, type SyncedState } from "./recovery-claims.js";
 
 /** What the tool said, and what is on the disk that it made. */
 export type NewLineage = { readonly merged: Merged; readonly durable: Readonly<Durable> };
@@ -51,7 +50,7 @@ export function votersToBe({ roster, voters }: Configuration): Configuration["ro
 export function checkNewLineage(
   history: History,
   made: NewLineage,
-  { survivors, address }: { readonly survivors: readonly Told[]; readonly address: Address },
+  { survivors, address }: { readonly survivors: readonly SyncedState[]; readonly address: Address },
 ): void {
   const { merged, durable } = made;
   const log = logOfNewLineage(history, made);

@@ -4,7 +4,6 @@
  * something that was not, that nothing which they hold is left out, and that it refuses only what it must. What the disks hold is counted here once
  * more, from what they were told.
  */
-
 import type { Merged } from "../../src/offline/merge.js";
 import { chosenVotes, type History } from "../../src/paxos/invariants/cluster.js";
 import { type Ballot, compareBallots } from "../../src/paxos/terms/ballot.js";
@@ -14,12 +13,12 @@ import { type Durable, durableDecided } from "../../src/paxos/terms/record.js";
 import { Violation } from "../observer.js";
 
 /** What the disk of a survivor was told to hold, and had synced, when it stopped. */
-export type Told = Readonly<Durable>;
+export type SyncedState = Readonly<Durable>;
 
 /** What survivors hold together: whether any has a state to begin with, the end of what they know to be decided, and that of their values without a gap. */
 type Held = { readonly hasState: boolean; readonly knows: number; readonly through: number };
 
-function heldTogether(survivors: readonly Told[]): Held {
+function heldTogether(survivors: readonly SyncedState[]): Held {
   // Who joined begins behind slots that it never had: only its first snapshot is a state.
   const hasState = survivors.some(({ snapshot, trimmed, trimmedConfiguration }) => {
     const isFounder = trimmed === 0 && trimmedConfiguration?.prevEpoch === 0;
@@ -35,7 +34,7 @@ function heldTogether(survivors: readonly Told[]): Held {
 }
 
 /** Throws a Violation where the tool, which says `text`, refuses directories out of which a state can be made. */
-export function checkRefusal(text: string, survivors: readonly Told[]): void {
+export function checkRefusal(text: string, survivors: readonly SyncedState[]): void {
   const { hasState, knows, through } = heldTogether(survivors);
   demand(!hasState || knows > through, `it refuses what can be recovered, up to slot ${through}: ${text}`);
 }
@@ -50,7 +49,7 @@ function baseOf({ base }: Merged): number {
 }
 
 /** Throws a Violation where the recovery lost, or kept, what it must not. `survivors`: the disks that it was given. */
-export function checkRecoveryClaims(history: History, merged: Merged, survivors: readonly Told[]): void {
+export function checkRecoveryClaims(history: History, merged: Merged, survivors: readonly SyncedState[]): void {
   const { knows, through } = heldTogether(survivors);
   demand(merged.last >= through, `it keeps slots up to ${merged.last}, and the survivors hold values up to slot ${through}`);
   demand(merged.decided >= knows, `it calls slots up to ${merged.decided} decided, and a survivor knows it up to slot ${knows}`);

@@ -5,8 +5,8 @@ import type { Operation } from "../../src/linearizability/operation.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { Violation } from "../observer.js";
 import type { Clients } from "../workload/clients.js";
-import { checkEnd } from "./durability.js";
-import type { WitnessChecker } from "./witness.js";
+import { checkEnd } from "./store/durability.js";
+import type { WitnessChecker } from "./store/witness.js";
 
 /** What clients did before those of the run. `witnessed`: as the witness of the run may know it; `seen`: as it explains what is seen now. */
 export type Earlier = { readonly witnessed: readonly Operation[]; readonly seen: readonly Operation[] };
@@ -22,8 +22,8 @@ export type WholeRun = {
 
 /** Fails the run where it broke a promise. */
 export function checkWholeRun({ cluster, witness, clients, servers, earlier }: WholeRun): void {
-  const { tally, watchers } = cluster;
-  if (watchers.failure !== null) {
+  const { tally, monitor } = cluster;
+  if (monitor.failure !== null) {
     return;
   }
   try {
@@ -35,7 +35,7 @@ export function checkWholeRun({ cluster, witness, clients, servers, earlier }: W
     checkEnd(witness.replay, final, (index) => cluster.server(index)?.store ?? null);
     demandLinearizable([...(earlier?.seen ?? []), ...clients.history]);
   } catch (error) {
-    watchers.fail(error);
+    monitor.fail(error);
   }
 }
 

@@ -2,7 +2,7 @@
  * What is done about a violation: the scenario is made smaller, run once more with a narrator, and told. The run is repeated first: one
  * that differs the second time is a fault of the simulator, and said to be.
  */
-import type { Failure } from "../cluster/watchers.js";
+import type { Failure } from "../cluster/monitor.js";
 import type { Narrator, NarratorOptions } from "../narrate/narrator.js";
 import type { RunResult } from "../run.js";
 import type { Scenario } from "../scenario/scenario.js";

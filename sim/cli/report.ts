@@ -3,7 +3,7 @@
  * shows it again. Pure: everything is handed in.
  */
 import { formatDuration } from "../../src/base/quantities.js";
-import type { Failure } from "../cluster/watchers.js";
+import type { Failure } from "../cluster/monitor.js";
 import { describeScheduled, describeTime, nameServers } from "../narrate/words.js";
 import type { Scenario } from "../scenario/scenario.js";
 import type { SimOptions } from "./options.js";

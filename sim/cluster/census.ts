@@ -3,11 +3,10 @@
  * disks are whole. From outside, and surer than any server can be. What a cluster can bear follows from it: a disk may be lost only
  * while the whole ones of the other voters make a quorum of each of those configurations (PROTOCOL §4.5).
  */
-
 import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import { type Address, type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
-import type { ProtocolChecker } from "../checkers/protocol.js";
+import type { ProtocolChecker } from "../checkers/paxos/protocol.js";
 import type { Machine } from "./machine.js";
 
 export class Census {

@@ -8,7 +8,7 @@ import { runScenario } from "../run.js";
 import { drawScenario } from "../scenario/draw.js";
 import type { Fault } from "../scenario/faults.js";
 import type { Scenario } from "../scenario/scenario.js";
-import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/plainer.js";
+import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.js";
 import { drain } from "../testing/drain.js";
 
 function scenarioWith(faults: readonly Fault[], changes: Partial<Scenario> = {}): Scenario {

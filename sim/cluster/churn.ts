@@ -18,7 +18,7 @@ type End = () => void;
 const NOTHING: End = () => {};
 
 /** How long an operator waits for an answer, and between two steps of a replacement. */
-const PATIENCE_MS = 5000;
+const TIMEOUT_MS = 5000;
 const STEP_MS = 250;
 
 export class Churn {
@@ -76,26 +76,26 @@ export class Churn {
     const { cluster } = this;
     const replica = target === null ? UNASSIGNED : this.replicaAt(target.index);
     const { server, host } = via ?? { server: null, host: null };
-    if (replica === UNASSIGNED || server === null || host === null || target === null || !this.isPrudent(kind, target, replica)) {
+    if (replica === UNASSIGNED || server === null || host === null || target === null || !this.isSafeChange(kind, target, replica)) {
       cluster.tally.add("change not asked for");
       return;
     }
     const change: MembershipChange = { kind: kind === "tieBreak" ? "moveTieBreak" : kind, replica };
     host.enter(() => {
-      server.change(change, PATIENCE_MS).then((outcome) => this.onOutcome(change, outcome));
+      server.change(change, TIMEOUT_MS).then((outcome) => this.onOutcome(change, outcome));
     });
     cluster.engine.stir();
   }
 
   private onOutcome(change: MembershipChange, outcome: ChangeOutcome): void {
-    const { tally, census, watchers, protocol } = this.cluster;
+    const { tally, census, monitor, protocol } = this.cluster;
     tally.add(`${change.kind} ${outcome.ok ? "done" : "not done"}`);
     if (!outcome.ok || change.kind !== "remove") {
       return;
     }
     const isListed = census.configuration?.roster.some(({ replica }) => replica === change.replica) === true;
     if (isListed || (outcome.slot > 0 && protocol.history.decided[outcome.slot - 1]?.kind !== "configuration")) {
-      watchers.fail(
+      monitor.fail(
         new Violation("change", `an operator is told that replica ${change.replica} was removed in slot ${outcome.slot}, and it was not`),
       );
     }
@@ -109,7 +109,7 @@ export class Churn {
   }
 
   /** An operator who knows which disks are damaged takes no step after which only damaged ones would make a quorum. */
-  private isPrudent(kind: "promote" | "remove" | "tieBreak", target: Machine, replica: ReplicaId): boolean {
+  private isSafeChange(kind: "promote" | "remove" | "tieBreak", target: Machine, replica: ReplicaId): boolean {
     const { census } = this.cluster;
     if (kind !== "remove") {
       return isWhole(target);

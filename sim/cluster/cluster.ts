@@ -11,7 +11,7 @@ import type { Address } from "../../src/paxos/terms/ids.js";
 import { LIMITS, type ServerConfig } from "../../src/server/config.js";
 import type { Server } from "../../src/server/server.js";
 import { OfOneLineage } from "../checkers/of-one-lineage.js";
-import { ProtocolChecker } from "../checkers/protocol.js";
+import { ProtocolChecker } from "../checkers/paxos/protocol.js";
 import { SimDisk } from "../disk/sim-disk.js";
 import type { Engine } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
@@ -21,7 +21,7 @@ import { serverAddresses } from "../scenario/addresses.js";
 import type { Scenario } from "../scenario/scenario.js";
 import { Census, NOT_THERE } from "./census.js";
 import { Machine } from "./machine.js";
-import { Watchers } from "./watchers.js";
+import { Monitor } from "./monitor.js";
 
 /** What a log keeps for those that lag, as segments: each start copies it anew, and the slowest disks take half a second for a segment. */
 export const SEGMENTS_KEPT = 8;
@@ -45,7 +45,7 @@ export type ClusterOptions = {
 export class Cluster {
   readonly engine: Engine;
   readonly tally: Tally;
-  readonly watchers: Watchers;
+  readonly monitor: Monitor;
   readonly network: SimNetwork;
   readonly machines: readonly Machine[];
   readonly protocol: ProtocolChecker;
@@ -61,8 +61,8 @@ export class Cluster {
     this.founders = scenario.servers;
     this.protocol = new ProtocolChecker(this.addresses, this.tally, history);
     const protocol = isOutsider === undefined ? this.protocol : new OfOneLineage(this.protocol, (server) => !isOutsider(server));
-    this.watchers = new Watchers(this.engine, [protocol, ...observers]);
-    const { engine, tally, watchers, addresses } = this;
+    this.monitor = new Monitor(this.engine, [protocol, ...observers]);
+    const { engine, tally, monitor, addresses } = this;
     const { speeds } = scenario;
     this.network = new SimNetwork({
       engine,
@@ -72,8 +72,8 @@ export class Cluster {
       tally,
       suspectMs: scenario.settings.suspectMs,
       // Nobody listens in most runs, and a message would be read anew for each that is lost.
-      ...(watchers.watchLosses && {
-        onLost: (from, to, message) => watchers.tell((observer) => observer.lost?.(engine.now, from, to, message)),
+      ...(monitor.watchLosses && {
+        onLost: (from, to, message) => monitor.tell((observer) => observer.lost?.(engine.now, from, to, message)),
       }),
     });
     this.machines = addresses.map(
@@ -96,7 +96,7 @@ export class Cluster {
           }),
           prng: splitPrng(prng),
           tally,
-          watchers,
+          monitor,
           onServer: (server, life) => {
             if (isOutsider?.(index) === true) {
               return;
@@ -104,7 +104,7 @@ export class Cluster {
             try {
               this.protocol.begin(index, server.replicaState, life);
             } catch (error) {
-              watchers.fail(error);
+              monitor.fail(error);
             }
           },
         }),
@@ -182,7 +182,7 @@ export class Cluster {
 
   /** Runs until `endMicros`, or until `isDone`, or until a promise is broken. */
   run(endMicros: number, isDone: () => boolean = () => false): Promise<void> {
-    return this.engine.run(endMicros, () => this.watchers.failure !== null || isDone());
+    return this.engine.run(endMicros, () => this.monitor.failure !== null || isDone());
   }
 }
 

@@ -15,10 +15,10 @@ import type { Scenario } from "../scenario/scenario.js";
 import type { Clients } from "../workload/clients.js";
 import { LEFT_DEAD } from "./census.js";
 import { type Cluster, SEGMENTS_KEPT } from "./cluster.js";
+import { coreOf, type HealingContext, introduce, pendingChange, restMs, startAll } from "./healing-goals.js";
 import type { Machine } from "./machine.js";
 import type { Nemesis } from "./nemesis.js";
 import { chooseLeft, leaveBehind } from "./survivors.js";
-import { coreOf, introduce, restlessness, restMs, startAll, type Ward } from "./ward.js";
 
 /** Start, catch-up and back-offs of what was down or unreachable, on top of ten election waits. The slowest of hundreds of seeds took 7 s in all. */
 const SLACK_MS = 15_000;
@@ -35,7 +35,7 @@ const CALM_WAITS = 3;
 const SEGMENT_OPERATIONS = 30;
 
 /** How often the state of things is looked at. */
-const LOOK_MS = 20;
+const CHECK_MS = 20;
 
 /** Between two writes where somebody must show that it accepts none. */
 const WRITE_MS = 200;
@@ -50,28 +50,28 @@ const BLOCKED_MS = 10_000;
 /** Starts, back-offs and the repetition of Genesis. */
 const FOUNDING_MS = 60_000;
 
-export type Patient = { readonly cluster: Cluster; readonly nemesis: Nemesis; readonly scenario: Scenario; readonly clients: Clients };
+export type FaultyRun = { readonly cluster: Cluster; readonly nemesis: Nemesis; readonly scenario: Scenario; readonly clients: Clients };
 
 /**
  * Heals, and waits until the core is well; a core that does not become well is a violation. Returns the core: the servers through which
  * everything must be readable. Empty where nothing can be asked of them.
  */
-export async function heal(patient: Patient, prng: Prng): Promise<readonly number[]> {
-  const { cluster, nemesis, scenario } = patient;
-  const { engine, watchers, tally } = cluster;
+export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[]> {
+  const { cluster, nemesis, scenario } = run;
+  const { engine, monitor, tally } = cluster;
   nemesis.end();
-  if (!(await found(patient))) {
+  if (!(await found(run))) {
     tally.add("never founded");
     return [];
   }
   const outlook = chooseLeft(cluster, scenario);
   const isOneHeard = leaveBehind(cluster, outlook, scenario, prng);
-  const ward: Ward = { cluster, scenario, clients: patient.clients, left: outlook.left };
-  introduce(ward);
-  startAll(ward);
-  watchers.tell((observer) => observer.healing?.(engine.now, coreOf(ward)));
+  const context: HealingContext = { cluster, scenario, clients: run.clients, left: outlook.left };
+  introduce(context);
+  startAll(context);
+  monitor.tell((observer) => observer.healing?.(engine.now, coreOf(context)));
   if (outlook.kind === "blocked") {
-    await demandBlocked(ward);
+    await demandBlocked(context);
     return [];
   }
   if (outlook.kind === "open") {
@@ -79,60 +79,60 @@ export async function heal(patient: Patient, prng: Prng): Promise<readonly numbe
     return [];
   }
   const replayed = tally.of("net replay");
-  const look = new Look(ward);
-  look.start();
-  const isWell = (await demandWell(ward, look)) && (await demandRest(ward, look, isOneHeard));
-  look.isOver = true;
-  if (isWell) {
-    await demandCalm(ward, replayed);
-    demandVotes(ward);
+  const check = new HealthCheck(context);
+  check.start();
+  const isHealthy = (await demandHealthy(context, check)) && (await demandRest(context, check, isOneHeard));
+  check.isOver = true;
+  if (isHealthy) {
+    await demandCalm(context, replayed);
+    demandVotes(context);
   }
-  return isWell ? coreOf(ward) : [];
+  return isHealthy ? coreOf(context) : [];
 }
 
-async function demandWell(ward: Ward, look: Look): Promise<boolean> {
-  const { cluster, scenario } = ward;
-  const { engine, watchers, tally } = cluster;
-  const boundMs = ELECTION_WAITS * (scenario.settings.grantMs + SPREAD_MS) + SLACK_MS + backlogMs(ward) + startMs(ward);
+async function demandHealthy(context: HealingContext, check: HealthCheck): Promise<boolean> {
+  const { cluster, scenario } = context;
+  const { engine, monitor, tally } = cluster;
+  const boundMs = ELECTION_WAITS * (scenario.settings.grantMs + SPREAD_MS) + SLACK_MS + backlogMs(context) + startMs(context);
   const began = engine.now;
-  await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => look.isWell);
-  if (look.isWell) {
+  await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => check.isHealthy);
+  if (check.isHealthy) {
     tally.add("healed");
     tally.add("healing ms", Math.round((engine.now - began) / MICROS_A_MILLI));
   } else if (isUnfoundable(cluster)) {
     tally.add("never founded");
-  } else if (watchers.failure === null) {
-    watchers.fail(
+  } else if (monitor.failure === null) {
+    monitor.fail(
       new Violation(
         "liveness",
-        `the core ${nameServers(coreOf(ward))} is not well ${boundMs} ms after the faults ended: ${look.trouble()}`,
+        `the core ${nameServers(coreOf(context))} is not well ${boundMs} ms after the faults ended: ${check.trouble()}`,
       ),
     );
   }
-  return look.isWell;
+  return check.isHealthy;
 }
 
 /** Whoever came back is a member again, and votes where the autopilot is on; who was left behind does not. */
-async function demandRest(ward: Ward, look: Look, writes: boolean): Promise<boolean> {
-  const { cluster, scenario } = ward;
-  const { engine, watchers, tally } = cluster;
+async function demandRest(context: HealingContext, check: HealthCheck, writes: boolean): Promise<boolean> {
+  const { cluster, scenario } = context;
+  const { engine, monitor, tally } = cluster;
   // Acceptors that fail at random may lose their votes again and again; and partial partitions that are held are not healed.
   if (scenario.settings.failRate > 0 || scenario.held.length > 0) {
     return true;
   }
-  const boundMs = restMs(ward);
+  const boundMs = restMs(context);
   const began = engine.now;
-  const writer = new Writer(ward);
+  const writer = new Writer(context);
   if (writes) {
     writer.start();
   }
-  await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => look.isWell && restlessness(ward) === null);
-  const restless = restlessness(ward);
+  await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => check.isHealthy && pendingChange(context) === null);
+  const pending = pendingChange(context);
   writer.isOver = true; // from now on one that is of no use may seem well
-  await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => writer.isIdle && look.isWell);
-  if (restless !== null || !look.isWell) {
-    watchers.fail(
-      new Violation("liveness", `${restless ?? "the core is not well"} ${boundMs} ms after the cluster was well: ${look.trouble()}`),
+  await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => writer.isIdle && check.isHealthy);
+  if (pending !== null || !check.isHealthy) {
+    monitor.fail(
+      new Violation("liveness", `${pending ?? "the core is not well"} ${boundMs} ms after the cluster was well: ${check.trouble()}`),
     );
     return false;
   }
@@ -146,13 +146,13 @@ function knowsFounded(state: Readonly<ReplicaState>): boolean {
 }
 
 /** A start reads all segments that the log keeps, and copies them into new ones: how long that takes at most. */
-function startMs({ scenario: { settings, speeds } }: Ward): number {
+function startMs({ scenario: { settings, speeds } }: HealingContext): number {
   const segments = SEGMENTS_KEPT + settings.snapshotEveryBytes / settings.segmentBytes;
   return Math.ceil((segments * SEGMENT_OPERATIONS * speeds.diskMax) / MICROS_A_MILLI);
 }
 
 /** Writes that nobody waits for any more are decided all the same, before the new ones: how long that takes at most. */
-function backlogMs({ scenario, clients }: Ward): number {
+function backlogMs({ scenario, clients }: HealingContext): number {
   const { settings, speeds } = scenario;
   const roundMs = (2 * (speeds.linkMax + speeds.diskMax)) / MICROS_A_MILLI;
   return Math.ceil((clients.unknownWrites * roundMs) / (settings.windowSlots * settings.batchMaxCommands));
@@ -162,8 +162,8 @@ function backlogMs({ scenario, clients }: Ward): number {
  * A cluster is founded by all of its servers or not at all (PROTOCOL §4.8): while one of the disks is lost before, nothing can be decided
  * and nothing is asked of the core. False then.
  */
-async function found({ cluster, scenario }: Patient): Promise<boolean> {
-  const { engine, watchers, protocol } = cluster;
+async function found({ cluster, scenario }: FaultyRun): Promise<boolean> {
+  const { engine, monitor, protocol } = cluster;
   const machines = cluster.machines.slice(0, cluster.founders);
   // That all hold Genesis is not enough: until somebody knows it of all, the loss of one of them stops everything.
   const isDone = (): boolean =>
@@ -183,12 +183,12 @@ async function found({ cluster, scenario }: Patient): Promise<boolean> {
   };
   revive();
   const held = scenario.held.length > 0;
-  const lost = machines.some(isSpoilt);
+  const lost = machines.some(isDiskLost);
   await cluster.run(engine.now + FOUNDING_MS * MICROS_A_MILLI, isDone);
   isOver = true;
-  if (!isDone() && !lost && !held && watchers.failure === null) {
+  if (!isDone() && !lost && !held && monitor.failure === null) {
     const missing = machines.filter(({ index }) => !protocol.history.founded.has(cluster.addresses[index] as Address));
-    watchers.fail(
+    monitor.fail(
       new Violation(
         "liveness",
         `${nameServers(missing.map(({ index }) => index))} did not found within ${FOUNDING_MS} ms after the faults ended`,
@@ -196,7 +196,7 @@ async function found({ cluster, scenario }: Patient): Promise<boolean> {
     );
   }
   if (!isDone() && protocol.decided > 0) {
-    watchers.fail(new Violation("39", "something is decided before every server holds Genesis"));
+    monitor.fail(new Violation("39", "something is decided before every server holds Genesis"));
   }
   return isDone();
 }
@@ -206,12 +206,12 @@ function isUnfoundable({ machines, protocol }: Cluster): boolean {
   const isFounding = (text: string | null | undefined): boolean => text?.includes("being founded") === true;
   return (
     protocol.decided === 0 &&
-    machines.some(isSpoilt) &&
+    machines.some(isDiskLost) &&
     machines.every(({ server }) => server === null || isFounding(server.replicaStatus().blocked))
   );
 }
 
-function isSpoilt({ disk }: Machine): boolean {
+function isDiskLost({ disk }: Machine): boolean {
   return disk.damaged || disk.past.wiped;
 }
 
@@ -220,8 +220,8 @@ function isSpoilt({ disk }: Machine): boolean {
  * `replayed`: messages that came again until the healing began. The autopilot may be at work still: a voter whose disk was full until the end
  * loses its vote late, and gets it back.
  */
-async function demandCalm({ cluster, scenario }: Ward, replayed: number): Promise<void> {
-  const { engine, watchers, tally } = cluster;
+async function demandCalm({ cluster, scenario }: HealingContext, replayed: number): Promise<void> {
+  const { engine, monitor, tally } = cluster;
   const waitMicros = (scenario.settings.grantMs + SPREAD_MS) * MICROS_A_MILLI;
   await cluster.run(engine.now + REST_WAITS * waitMicros);
   // The ballot behind an entry that was just decided is still to come.
@@ -231,7 +231,7 @@ async function demandCalm({ cluster, scenario }: Ward, replayed: number): Promis
   // What was said before the end of the faults may come again for two minutes, and a server's former life with it.
   // And acceptors that fail requests at random may keep a slot open until its coordinator gives up.
   if (won > 0 && tally.of("net replay") === replayed && scenario.settings.failRate === 0) {
-    watchers.fail(new Violation("liveness", `${won} elections in ${CALM_WAITS} election waits although nothing fails any more`));
+    monitor.fail(new Violation("liveness", `${won} elections in ${CALM_WAITS} election waits although nothing fails any more`));
   }
 
   /** Elections so far. Each entry of the autopilot costs a ballot, and deposes nobody. */
@@ -245,11 +245,11 @@ async function demandCalm({ cluster, scenario }: Ward, replayed: number): Promis
 const PARTIAL: ReadonlySet<Fault["kind"]> = new Set(["cut", "star", "chain", "ring"]);
 
 /** Partial partitions alone cost nobody its vote: whoever is cut off from the coordinator is heard by others that it hears (PROTOCOL §4.1). */
-function demandVotes({ cluster, scenario }: Ward): void {
+function demandVotes({ cluster, scenario }: HealingContext): void {
   const { configuration } = cluster.census;
   const isInPart = scenario.held.length > 0 && scenario.held.every(({ kind }) => PARTIAL.has(kind));
   if (isInPart && scenario.faults.length === 0 && configuration?.epoch !== 1) {
-    cluster.watchers.fail(new Violation("4.1", `epoch ${configuration?.epoch}: a voter that is only cut off from some lost its vote`));
+    cluster.monitor.fail(new Violation("4.1", `epoch ${configuration?.epoch}: a voter that is only cut off from some lost its vote`));
   }
 }
 
@@ -257,22 +257,22 @@ function demandVotes({ cluster, scenario }: Ward): void {
  * Without a quorum nothing may be decided, however long it lasts, and every server that is left must say whom it needs. What was proposed
  * when the quorum went may be decided first by those who had accepted it.
  */
-async function demandBlocked({ cluster, left, clients }: Ward): Promise<void> {
-  const { engine, watchers, tally, protocol, machines } = cluster;
+async function demandBlocked({ cluster, left, clients }: HealingContext): Promise<void> {
+  const { engine, monitor, tally, protocol, machines } = cluster;
   const living = machines.filter(({ index, unusable }) => unusable === null && !left.includes(index));
   await cluster.run(engine.now + SETTLE_MS * MICROS_A_MILLI);
   const { decided } = protocol;
   for (const { index } of living) {
-    clients.insist(index, () => watchers.fail(new Violation("30", `n${index + 1} acknowledges a write without a quorum`)));
+    clients.writeUntilDone(index, () => monitor.fail(new Violation("30", `n${index + 1} acknowledges a write without a quorum`)));
   }
   await cluster.run(engine.now + BLOCKED_MS * MICROS_A_MILLI);
   if (protocol.decided !== decided) {
-    watchers.fail(new Violation("30", `slots up to ${protocol.decided} are decided without a quorum, after ${decided}`));
+    monitor.fail(new Violation("30", `slots up to ${protocol.decided} are decided without a quorum, after ${decided}`));
   }
   for (const machine of living) {
     const complaint = blockedComplaint(cluster, machine, left);
     if (complaint !== null) {
-      watchers.fail(new Violation("blocked", complaint));
+      monitor.fail(new Violation("blocked", complaint));
     }
   }
   tally.add("blocked");
@@ -302,17 +302,17 @@ function blockedComplaint({ census, machines }: Cluster, { index, server }: Mach
 
 /** Writes through one server of the core, one write after the other. */
 class Writer {
-  private readonly ward: Ward;
+  private readonly context: HealingContext;
   isIdle = true;
   isOver = false;
 
-  constructor(ward: Ward) {
-    this.ward = ward;
+  constructor(context: HealingContext) {
+    this.context = context;
   }
 
   start(): void {
-    const [server] = coreOf(this.ward);
-    const { cluster, clients } = this.ward;
+    const [server] = coreOf(this.context);
+    const { cluster, clients } = this.context;
     if (server !== undefined) {
       this.isIdle = false;
       clients.write(server, () => {
@@ -324,27 +324,27 @@ class Writer {
 }
 
 /** Looks again and again, and asks for a write through each server of the core as soon as it runs. */
-class Look {
-  private readonly ward: Ward;
+class HealthCheck {
+  private readonly context: HealingContext;
   private readonly asked = new Set<number>();
   private readonly written = new Set<number>();
-  isWell = false;
+  isHealthy = false;
   isOver = false;
 
-  constructor(ward: Ward) {
-    this.ward = ward;
+  constructor(context: HealingContext) {
+    this.context = context;
   }
 
   start(): void {
-    this.look();
+    this.check();
     if (!this.isOver) {
-      this.ward.cluster.engine.after(LOOK_MS * MICROS_A_MILLI, () => this.start());
+      this.context.cluster.engine.after(CHECK_MS * MICROS_A_MILLI, () => this.start());
     }
   }
 
   /** What is still missing, for a person. */
   trouble(): string {
-    const { cluster } = this.ward;
+    const { cluster } = this.context;
     const each = cluster.machines.map(({ server, index, unusable, host }) => {
       const status = server?.replicaStatus();
       const what = status === undefined ? (unusable ?? (host === null ? "down" : "starting")) : `${status.role} decided=${status.decided}`;
@@ -353,22 +353,22 @@ class Look {
     return each.join("; ");
   }
 
-  private look(): void {
-    const { cluster, clients } = this.ward;
-    startAll(this.ward); // one that was told to stop before the healing may come to its end only now
-    const core = coreOf(this.ward);
+  private check(): void {
+    const { cluster, clients } = this.context;
+    startAll(this.context); // one that was told to stop before the healing may come to its end only now
+    const core = coreOf(this.context);
     for (const index of core) {
       if (!this.asked.has(index) && cluster.server(index) !== null) {
         this.asked.add(index);
-        clients.insist(index, () => this.written.add(index));
+        clients.writeUntilDone(index, () => this.written.add(index));
       }
     }
-    this.isWell = core.length > 0 && core.every((index) => this.written.has(index)) && this.isOne(core);
+    this.isHealthy = core.length > 0 && core.every((index) => this.written.has(index)) && this.haveSameState(core);
   }
 
   /** Every server of the core has applied the same slots, to the same state. */
-  private isOne(core: readonly number[]): boolean {
-    const { cluster } = this.ward;
+  private haveSameState(core: readonly number[]): boolean {
+    const { cluster } = this.context;
     let slot = -1;
     let hash: Hash64 | null = null;
     for (const index of core) {
@@ -389,5 +389,5 @@ class Look {
 }
 
 function throwDiverged(cluster: Cluster, index: number, slot: number): void {
-  cluster.watchers.fail(new Violation("21", `n${index + 1} has another state at slot ${slot} than the servers before it`));
+  cluster.monitor.fail(new Violation("21", `n${index + 1} has another state at slot ${slot} than the servers before it`));
 }

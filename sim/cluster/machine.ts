@@ -17,7 +17,7 @@ import { Server } from "../../src/server/server.js";
 import { loadStore } from "../../src/server/upkeep/load-store.js";
 import { openStorage, type Storage } from "../../src/storage/storage.js";
 import { StorageFailure } from "../../src/storage/storage-failure.js";
-import type { DiskPast } from "../checkers/recovered.js";
+import type { DiskPast } from "../checkers/paxos/recovered.js";
 import type { SimDisk } from "../disk/sim-disk.js";
 import { SimFileSystem } from "../disk/sim-file-system.js";
 import type { Engine } from "../engine/engine.js";
@@ -27,7 +27,7 @@ import type { Tally } from "../engine/tally.js";
 import type { SimNetwork } from "../network/sim-network.js";
 import { Violation } from "../observer.js";
 import { MachineClock } from "./machine-clock.js";
-import type { Watchers } from "./watchers.js";
+import type { Monitor } from "./monitor.js";
 
 /** Where a server keeps its data. */
 export const DIRECTORY = "/data";
@@ -48,7 +48,7 @@ export type MachineOptions = {
   readonly disk: SimDisk;
   readonly prng: Prng;
   readonly tally: Tally;
-  readonly watchers: Watchers;
+  readonly monitor: Monitor;
   /** A life is about to take its first step: checkers may look at its replica from now on. */
   readonly onServer: (server: Server, life: { readonly durable: Durable; readonly past: DiskPast }) => void;
 };
@@ -86,15 +86,15 @@ export class Machine {
     this.clock = new MachineClock(options.engine, { mono: nextU32(this.prng), wall: 1_000_000 * nextU32(this.prng) });
     this.sink = {
       log: (level, _code, text) => {
-        options.watchers.tell((observer) => observer.logged?.(options.engine.now, this.index, level, text));
+        options.monitor.tell((observer) => observer.logged?.(options.engine.now, this.index, level, text));
         if (level === "fatal") {
-          this.lastWords = text;
+          this.fatalMessage = text;
         }
       },
     };
   }
 
-  private lastWords = "";
+  private fatalMessage = "";
 
   /** The server, once it listens; null while the machine is down or starting. */
   get server(): Server | null {
@@ -111,13 +111,13 @@ export class Machine {
     if (this.current !== null || this.unusable !== null) {
       return;
     }
-    const { engine, tally, watchers } = this.options;
+    const { engine, tally, monitor } = this.options;
     this.life++;
     // Later in the same instant: the server's own code is still on the stack.
     const host: Host = new Host(engine, { index: this.index, life: this.life }, () => engine.after(0, () => this.died(host, CRASHED)));
     this.current = host;
     tally.add(this.life === 1 ? "start" : "restart");
-    watchers.tell((observer) => observer.started?.(engine.now, this.index, this.life));
+    monitor.tell((observer) => observer.started?.(engine.now, this.index, this.life));
     this.boot(host).catch((error: unknown) => {
       if (host.alive) {
         this.refuse(error);
@@ -196,7 +196,7 @@ export class Machine {
   }
 
   private async serve(host: Host, storage: Storage, store: KvStore): Promise<void> {
-    const { network, watchers, address, index } = this.options;
+    const { network, monitor, address, index } = this.options;
     const { join } = this;
     const told = this.isFailing ? { ...this.options.config, failRate: 1 } : this.options.config;
     const config = join.length === 0 ? told : { ...told, replicas: [address], join };
@@ -212,7 +212,7 @@ export class Machine {
         stop: () => port.stop(),
         send: (to, header, message) => {
           if (host.alive) {
-            watchers.sent(index, to, header, message);
+            monitor.sent(index, to, header, message);
             port.send(to, header, message);
           }
         },
@@ -223,14 +223,14 @@ export class Machine {
           diskBytes: () => storage.wal.diskBytes(),
           commit: (records, done) =>
             storage.wal.commit(records, () => {
-              watchers.synced(index, records);
+              monitor.synced(index, records);
               done();
             }),
         },
       },
       log: this.sink,
       trace: {
-        step: (event, effects) => watchers.stepped(index, event, effects),
+        step: (event, effects) => monitor.stepped(index, event, effects),
       },
       durable: storage.durable,
       store,
@@ -271,16 +271,16 @@ export class Machine {
     }
     host.kill();
     if (status === EXIT_STATUS.bug) {
-      this.options.watchers.fail(new Violation("assertion", `n${this.index + 1} stops on a bug: ${this.lastWords}`));
+      this.options.monitor.fail(new Violation("assertion", `n${this.index + 1} stops on a bug: ${this.fatalMessage}`));
     } else if (status === EXIT_STATUS.halted && this.options.isRemoved()) {
       this.options.tally.add("removed server ended");
       this.unusable = "removed";
     } else if (status === EXIT_STATUS.halted && !this.disk.damaged) {
-      this.options.watchers.fail(new Violation("halted", `n${this.index + 1} halts although its disk is whole: ${this.lastWords}`));
+      this.options.monitor.fail(new Violation("halted", `n${this.index + 1} halts although its disk is whole: ${this.fatalMessage}`));
     } else if (status === EXIT_STATUS.halted) {
       this.unusable = "halted";
     } else if (status === EXIT_STATUS.storage && !this.disk.faulty) {
-      this.options.watchers.fail(new Violation("storage", `n${this.index + 1} blames a disk without faults: ${this.lastWords}`));
+      this.options.monitor.fail(new Violation("storage", `n${this.index + 1} blames a disk without faults: ${this.fatalMessage}`));
     }
     this.died(host, how);
   }
@@ -289,12 +289,12 @@ export class Machine {
   private refuse(error: unknown): void {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     if (!(error instanceof StorageFailure)) {
-      this.options.watchers.fail(new Violation("assertion", `n${this.index + 1} cannot start: ${text}`));
+      this.options.monitor.fail(new Violation("assertion", `n${this.index + 1} cannot start: ${text}`));
     } else if (error.kind === "corrupt" && this.disk.damaged) {
       this.options.tally.add("damage refused at start");
       this.unusable = "damaged";
     } else if (!this.disk.faulty) {
-      this.options.watchers.fail(new Violation("storage", `n${this.index + 1} cannot start on a disk without faults: ${text}`));
+      this.options.monitor.fail(new Violation("storage", `n${this.index + 1} cannot start on a disk without faults: ${text}`));
     }
     this.end(`cannot start: ${error instanceof Error ? error.message : text}`);
   }
@@ -310,14 +310,14 @@ export class Machine {
     if (this.current !== host) {
       return;
     }
-    const { engine, network, watchers, tally } = this.options;
+    const { engine, network, monitor, tally } = this.options;
     this.current = null;
     this.running = null;
     this.fail = (_, failure) => this.refuse(failure);
     network.left(this.index);
     this.disk.left();
     tally.add(how.startsWith("ends") ? "death by itself" : `death: ${how.split(":")[0]}`);
-    watchers.tell((observer) => observer.ended?.(engine.now, this.index, how));
+    monitor.tell((observer) => observer.ended?.(engine.now, this.index, how));
     this.onDeath(how);
   }
 

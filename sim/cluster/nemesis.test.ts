@@ -9,11 +9,11 @@ import { drawScenario } from "../scenario/draw.js";
 import type { Fault } from "../scenario/faults.js";
 import { drain } from "../testing/drain.js";
 
-type Told = { readonly ms: number; readonly what: string };
+type SyncedState = { readonly ms: number; readonly what: string };
 
 /** Starts and deaths of the first server under `faults`, the first start left out. */
-async function livesUnder(faults: readonly Fault[]): Promise<readonly Told[]> {
-  const told: Told[] = [];
+async function livesUnder(faults: readonly Fault[]): Promise<readonly SyncedState[]> {
+  const told: SyncedState[] = [];
   const tell = (at: number, server: number, what: string): void => {
     if (server === 0 && at < DURATION_MS * 1000) {
       told.push({ ms: Math.floor(at / 1000), what });

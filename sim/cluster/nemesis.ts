@@ -22,7 +22,7 @@ import { CRASHED, type Machine } from "./machine.js";
 /** A process that ended by itself is started again after so long, as a supervisor of processes does. */
 const SUPERVISED_MS = 1000;
 /** Deaths that a fault brought about, and whose end the fault decides. */
-const BROUGHT_ABOUT: readonly string[] = ["is killed", "loses power", "stops", CRASHED];
+const INJECTED_DEATHS: readonly string[] = ["is killed", "loses power", "stops", CRASHED];
 
 type End = () => void;
 const NOTHING: End = () => {};
@@ -66,7 +66,7 @@ export class Nemesis {
   }
 
   private supervise(machine: Machine, how: string): void {
-    if (!BROUGHT_ABOUT.includes(how)) {
+    if (!INJECTED_DEATHS.includes(how)) {
       this.cluster.engine.after(SUPERVISED_MS * MICROS_A_MILLI, () => this.over || machine.start());
     }
   }
@@ -78,9 +78,9 @@ export class Nemesis {
   }
 
   private announce(fault: Fault): void {
-    const { engine, watchers, tally } = this.cluster;
+    const { engine, monitor, tally } = this.cluster;
     tally.add(`fault ${fault.kind}`);
-    watchers.tell((observer) => observer.fault?.(engine.now, fault, "begins"));
+    monitor.tell((observer) => observer.fault?.(engine.now, fault, "begins"));
   }
 
   private begin(fault: Fault): void {
@@ -96,9 +96,9 @@ export class Nemesis {
 
   private finish(lasting: { readonly fault: Fault; readonly end: End }): void {
     if (this.lasting.delete(lasting)) {
-      const { engine, watchers } = this.cluster;
+      const { engine, monitor } = this.cluster;
       if (lasting.fault.forMs > 0) {
-        watchers.tell((observer) => observer.fault?.(engine.now, lasting.fault, "ends"));
+        monitor.tell((observer) => observer.fault?.(engine.now, lasting.fault, "ends"));
       }
       lasting.end();
     }

@@ -8,7 +8,7 @@ import type { OneByOneFault } from "../scenario/faults.js";
 import type { Cluster } from "./cluster.js";
 import type { Machine } from "./machine.js";
 
-const LOOK_MS = 100;
+const CHECK_MS = 100;
 /** A cluster that lost its quorum has come to rest after so long, and must stay so for as long again. */
 const BLOCKED_MS = 4000;
 
@@ -27,11 +27,11 @@ export class OneByOne {
   }
 
   begin(): () => void {
-    this.look();
+    this.check();
     return () => this.end();
   }
 
-  private look(): void {
+  private check(): void {
     const { cluster } = this;
     if (this.isOver || this.isDone) {
       return;
@@ -46,7 +46,7 @@ export class OneByOne {
         this.blockWhereAsked();
       }
     }
-    cluster.engine.after(LOOK_MS * MICROS_A_MILLI, () => this.look());
+    cluster.engine.after(CHECK_MS * MICROS_A_MILLI, () => this.check());
   }
 
   /** All voters run, the coordinator calls the newest change settled, and writes go on. */
@@ -100,13 +100,13 @@ export class OneByOne {
     cluster.engine.after(BLOCKED_MS * MICROS_A_MILLI, () => {
       const { decided } = cluster.protocol;
       cluster.engine.after(BLOCKED_MS * MICROS_A_MILLI, () => {
-        const { watchers, protocol, tally } = cluster;
+        const { monitor, protocol, tally } = cluster;
         const left = cluster.machines.filter(({ server, index }) => server !== null && cluster.census.isVoter(index));
         const unnamed = left.find(({ server }) => server?.replicaStatus().blocked?.includes(address) !== true);
         if (protocol.decided !== decided) {
-          watchers.fail(new Violation("30", `slots up to ${protocol.decided} are decided without a quorum, after ${decided}`));
+          monitor.fail(new Violation("30", `slots up to ${protocol.decided} are decided without a quorum, after ${decided}`));
         } else if (unnamed !== undefined) {
-          watchers.fail(new Violation("blocked", `n${unnamed.index + 1} does not say that ${address} must be started`));
+          monitor.fail(new Violation("blocked", `n${unnamed.index + 1} does not say that ${address} must be started`));
         }
         tally.add("one by one: blocked");
       });
@@ -117,9 +117,9 @@ export class OneByOne {
     const { cluster, fault } = this;
     this.isOver = true;
     const voters = cluster.census.configuration?.voters.length;
-    if (!this.isDone && cluster.watchers.failure === null) {
+    if (!this.isDone && cluster.monitor.failure === null) {
       const text = `one by one stands still at ${voters} voters: after ${this.taken.length} of them were taken, by ${fault.how}`;
-      cluster.watchers.fail(new Violation("liveness", text));
+      cluster.monitor.fail(new Violation("liveness", text));
     }
     for (const machine of this.taken) {
       machine.kill();

@@ -73,14 +73,14 @@ export function leaveBehind(cluster: Cluster, { kind, left }: Outlook, { setting
       const drawn = pick(prng, fates);
       const fate = kind === "served" ? drawn : "dead";
       cluster.tally.add(`left behind ${fate}`);
-      undergo(cluster, machine, fate);
+      applyFate(cluster, machine, fate);
       isHeard ||= fate !== "dead" && fate !== "cut off";
     }
   }
   return isHeard;
 }
 
-function undergo({ machines, network }: Cluster, machine: Machine, fate: Fate): void {
+function applyFate({ machines, network }: Cluster, machine: Machine, fate: Fate): void {
   switch (fate) {
     case "dead":
       machine.kill();

@@ -2,11 +2,10 @@
  * What a demonstration is: a schedule written by hand, with what clients ask, and what a reader is told on the way. The same one is
  * shown under two rules of what a quorum is; it must never say of one what only holds under the other.
  */
-
 import type { Input } from "../../src/linearizability/operation.js";
 import type { Fault } from "../scenario/faults.js";
 import type { Scenario } from "../scenario/scenario.js";
-import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/plainer.js";
+import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.js";
 
 /** live: a majority of the servers that answer a Ping, as the ancestor counted (PROTOCOL §4.6). majority: of the voters that the log names. */
 export type QuorumRule = "live" | "majority";

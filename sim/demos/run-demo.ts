@@ -17,9 +17,9 @@ import { serverAddresses } from "../scenario/addresses.js";
 import { attempt } from "../workload/attempt.js";
 import { labelOf, textBytes } from "../workload/texts.js";
 import type { Demo, QuorumRule, Step } from "./demo.js";
+import { DemoNarrator, wrap } from "./demo-narrator.js";
 import { PARTITION } from "./partition.js";
 import { RESTART } from "./restart.js";
-import { Teller, wrap } from "./teller.js";
 
 export const DEMO_LIST: readonly Demo[] = [PARTITION, RESTART];
 
@@ -56,12 +56,12 @@ export async function runDemo(demo: Demo, options: DemoOptions): Promise<DemoEnd
   const isLinearizable = judge(run.history, say);
   say("");
   wrap(demo.moral[rule], TEXT_WIDTH).forEach(say);
-  return { isLinearizable, disagreement: run.teller.disagreement };
+  return { isLinearizable, disagreement: run.narrator.disagreement };
 }
 
 class DemoRun {
   readonly history: Operation[] = [];
-  readonly teller: Teller;
+  readonly narrator: DemoNarrator;
   private readonly demo: Demo;
   private readonly rule: QuorumRule;
   private readonly cluster: Cluster;
@@ -69,7 +69,7 @@ class DemoRun {
   constructor(demo: Demo, { rule, drain, say }: DemoOptions) {
     this.demo = demo;
     this.rule = rule;
-    this.teller = new Teller({
+    this.narrator = new DemoNarrator({
       rule,
       say,
       addresses: serverAddresses(demo.scenario.servers),
@@ -77,7 +77,7 @@ class DemoRun {
     });
     this.cluster = new Cluster(demo.scenario, seedPrng(demo.scenario.seed), {
       world: { engine: new Engine(drain), tally: new Tally() },
-      observers: [this.teller],
+      observers: [this.narrator],
     });
   }
 
@@ -117,7 +117,7 @@ class DemoRun {
   }
 
   private tell(text: string, mark = ""): void {
-    this.teller.tell(this.cluster.engine.now, text, mark);
+    this.narrator.tell(this.cluster.engine.now, text, mark);
   }
 
   private ask({ client, server, key, input }: Extract<Step, { kind: "ask" }>): void {
@@ -126,10 +126,10 @@ class DemoRun {
     const start = engine.now;
     const value = input.op === "put" ? textBytes(input.value, 0) : null;
     const timeout = this.demo.scenario.workload.timeoutMs * MICROS_A_MILLI;
-    const patience = { server: timeout, client: timeout + GRACE_MS * MICROS_A_MILLI };
-    cluster.watchers.tell((observer) => observer.asked?.(start, client, server, key, input));
+    const timeouts = { server: timeout, client: timeout + GRACE_MS * MICROS_A_MILLI };
+    cluster.monitor.tell((observer) => observer.asked?.(start, client, server, key, input));
     const request = { key: textBytes(key, 0), input, value, expected: null };
-    attempt(cluster, request, { server, patience, number: null }, (answer) => {
+    attempt(cluster, request, { server, timeouts, number: null }, (answer) => {
       const outcome = answer.kind === "ok" || answer.kind === "unknown" ? answer.kind : "fail";
       const operation: Operation = {
         client,
@@ -142,7 +142,7 @@ class DemoRun {
         output: answer.kind === "ok" ? answer.output : null,
       };
       this.history.push(operation);
-      cluster.watchers.tell((observer) => observer.answered?.(engine.now, operation));
+      cluster.monitor.tell((observer) => observer.answered?.(engine.now, operation));
     });
     engine.stir();
   }

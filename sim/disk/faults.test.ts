@@ -9,17 +9,17 @@ import { StorageFailure } from "../../src/storage/storage-failure.js";
 import { accept } from "../../src/storage/testing/storage-world.js";
 import type { DiskFault } from "../scenario/faults.js";
 import { Inode } from "./inode.js";
-import { DiskWorld, fingerprint, pause } from "./testing/disk-world.js";
+import { fingerprint, pause, StorageRun } from "./testing/storage-run.js";
 
 const window = { at: 0, forMs: 1000, server: 0 } as const;
 
 test("a stalled disk ends nothing, and everything once it goes on", async () => {
-  const world = new DiskWorld(1);
+  const world = new StorageRun(1);
   const { life, storage } = await world.reopen("new");
-  await world.during(life, world.scribble(life, storage, 3));
+  await world.during(life, world.commitAtRandom(life, storage, 3));
   const end = world.disk.begin({ ...window, kind: "stall" });
   let over = false;
-  const more = world.scribble(life, storage, 30).then(() => {
+  const more = world.commitAtRandom(life, storage, 30).then(() => {
     over = true;
   });
   const operations = (): number => world.disk.changes;
@@ -37,12 +37,12 @@ test("a stalled disk ends nothing, and everything once it goes on", async () => 
 });
 
 test("a slow disk takes longer, as long as it is slow", async () => {
-  const world = new DiskWorld(2);
+  const world = new StorageRun(2);
   const { life, storage } = await world.reopen("new");
   const take = async (): Promise<number> => {
     const before = world.engine.now;
     const { changes } = world.disk;
-    await world.during(life, world.scribble(life, storage, 40));
+    await world.during(life, world.commitAtRandom(life, storage, 40));
     await world.during(life, pause(life, 50));
     return (world.engine.now - before) / (world.disk.changes - changes);
   };
@@ -55,9 +55,9 @@ test("a slow disk takes longer, as long as it is slow", async () => {
 });
 
 test("a full disk refuses growth alone, and the storage says so; nothing acknowledged is lost", async () => {
-  const world = new DiskWorld(3);
+  const world = new StorageRun(3);
   const { life, storage } = await world.reopen("new");
-  await world.during(life, world.scribble(life, storage, 3));
+  await world.during(life, world.commitAtRandom(life, storage, 3));
   const end = world.disk.begin({ ...window, kind: "full" });
   await world.during(life, world.commit(life, storage, [accept(100, 100, new Uint8Array(100_000))]));
   assert.equal(life.failures[0]?.kind, "full");
@@ -70,9 +70,9 @@ test("a full disk refuses growth alone, and the storage says so; nothing acknowl
 });
 
 test("a small disk is full when its files fill it", async () => {
-  const world = new DiskWorld(4, { capacity: 300 * 1024 });
+  const world = new StorageRun(4, { capacity: 300 * 1024 });
   const { life, storage } = await world.reopen("new");
-  await world.during(life, world.scribble(life, storage, 3000));
+  await world.during(life, world.commitAtRandom(life, storage, 3000));
   assert.equal(life.failures[0]?.kind, "full");
   const used = [...world.disk.copy().values()].flatMap((names) => [...names.values()]).reduce((sum, { length }) => sum + length, 0);
   assert.ok(used <= 300 * 1024 && used > 200 * 1024, `${used}`);
@@ -80,12 +80,12 @@ test("a small disk is full when its files fill it", async () => {
 
 test("a failed sync ends the life; what was acknowledged before is there, whatever the cache shows", async () => {
   for (let seed = 1; seed <= 60; seed++) {
-    const world = new DiskWorld(seed);
+    const world = new StorageRun(seed);
     const prng = seedPrng(seed);
     const { life, storage } = await world.reopen("new");
-    await world.during(life, world.scribble(life, storage, nextInt(prng, 0, 30)));
+    await world.during(life, world.commitAtRandom(life, storage, nextInt(prng, 0, 30)));
     world.disk.begin({ ...window, kind: "failSync" });
-    await world.during(life, world.scribble(life, storage, 30));
+    await world.during(life, world.commitAtRandom(life, storage, 30));
     if (life.failures.length === 0) {
       continue; // no sync came any more
     }
@@ -95,7 +95,7 @@ test("a failed sync ends the life; what was acknowledged before is there, whatev
     assert.ok(!((await world.during(second, world.open(second))) instanceof StorageFailure), `seed ${seed}`);
     world.end(second.host, true);
     const third = await world.reopen(`seed ${seed}`);
-    await world.during(third.life, world.scribble(third.life, third.storage, 10));
+    await world.during(third.life, world.commitAtRandom(third.life, third.storage, 10));
     world.end(third.life.host, true);
     await world.reopen(`seed ${seed}, again`);
   }
@@ -103,17 +103,17 @@ test("a failed sync ends the life; what was acknowledged before is there, whatev
 
 /** Lives with a fault in the middle of one: what the opening after it says. */
 async function afterDamage(seed: number, fault: DiskFault): Promise<"whole" | "refused" | "none"> {
-  const world = new DiskWorld(seed);
+  const world = new StorageRun(seed);
   const prng = seedPrng(seed);
   const { life, storage } = await world.reopen("new");
-  await world.during(life, world.scribble(life, storage, nextInt(prng, 1, 30)));
+  await world.during(life, world.commitAtRandom(life, storage, nextInt(prng, 1, 30)));
   const end = world.disk.begin(fault);
-  await world.during(life, world.scribble(life, storage, nextInt(prng, 1, 10)));
+  await world.during(life, world.commitAtRandom(life, storage, nextInt(prng, 1, 10)));
   end();
   if (!world.disk.damaged) {
     return "none";
   }
-  await world.during(life, world.scribble(life, storage, nextInt(prng, 0, 3)));
+  await world.during(life, world.commitAtRandom(life, storage, nextInt(prng, 0, 3)));
   world.end(life.host, seed % 2 === 0);
   for (let later = 0; later < 2; later++) {
     const next = world.begin();
@@ -124,7 +124,7 @@ async function afterDamage(seed: number, fault: DiskFault): Promise<"whole" | "r
       return "refused";
     }
     world.check(opened, `seed ${seed}`, fault.kind !== "rot" || fault.what === "snapshot");
-    await world.during(next, world.scribble(next, opened, 5));
+    await world.during(next, world.commitAtRandom(next, opened, 5));
     world.end(next.host, seed % 3 === 0);
   }
   return "whole";
@@ -149,9 +149,9 @@ for (const fault of DAMAGES) {
 }
 
 test("a wiped disk is empty at the next death, not before, and as good as new", async () => {
-  const world = new DiskWorld(5);
+  const world = new StorageRun(5);
   const { life, storage } = await world.reopen("new");
-  await world.during(life, world.scribble(life, storage, 5));
+  await world.during(life, world.commitAtRandom(life, storage, 5));
   world.disk.begin({ ...window, kind: "rot", what: "log", flips: 1 });
   assert.equal(world.disk.damaged, true);
   world.disk.begin({ ...window, kind: "wipe" })();
@@ -167,15 +167,15 @@ test("a wiped disk is empty at the next death, not before, and as good as new", 
 });
 
 test("an old copy comes back at the next death, and it is the state of its moment", async () => {
-  const world = new DiskWorld(6);
+  const world = new StorageRun(6);
   const fault = { ...window, kind: "restoreOld", of: 30 } as const;
   world.disk.announce(fault);
   const { life, storage } = await world.reopen("new");
-  await world.during(life, world.scribble(life, storage, 5));
+  await world.during(life, world.commitAtRandom(life, storage, 5));
   await world.engine.run(30_000);
   const then = fingerprint(world.disk);
   const { issued } = world.commits;
-  await world.during(life, world.scribble(life, storage, 20));
+  await world.during(life, world.commitAtRandom(life, storage, 20));
   world.disk.begin(fault);
   assert.equal(world.disk.damaged, false);
   world.end(life.host, false);

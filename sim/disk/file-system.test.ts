@@ -7,11 +7,11 @@ import { test } from "node:test";
 import type { File } from "../../src/ports/file.js";
 import { fileSystemConformance } from "../../src/storage/testing/file-system-conformance.js";
 import { TestDisk } from "../testing/test-disk.js";
-import { DiskWorld, type Life } from "./testing/disk-world.js";
+import { type Life, StorageRun } from "./testing/storage-run.js";
 
 fileSystemConformance("simulated", async () => ({ fileSystem: new TestDisk().fileSystem(), directory: "/data" }));
 
-async function fileIn(world: DiskWorld, life: Life, durable: boolean): Promise<File> {
+async function fileIn(world: StorageRun, life: Life, durable: boolean): Promise<File> {
   const file = await world.during(
     life,
     life.fileSystem.makeDirectory("/d").then(() => life.fileSystem.open("/d/a", { mode: "create", durable })),
@@ -21,7 +21,7 @@ async function fileIn(world: DiskWorld, life: Life, durable: boolean): Promise<F
 }
 
 test("operations of one file end in their order, of several files beside each other", async () => {
-  const world = new DiskWorld(2);
+  const world = new StorageRun(2);
   const life = world.begin();
   const file = await fileIn(world, life, true);
   const other = await world.during(life, life.fileSystem.open("/d/b", { mode: "create", durable: true }));
@@ -45,7 +45,7 @@ test("operations of one file end in their order, of several files beside each ot
 });
 
 test("a dead process hears nothing, a paused one later, and its locks go with it", async () => {
-  const world = new DiskWorld(3);
+  const world = new StorageRun(3);
   const life = world.begin();
   const file = await fileIn(world, life, true);
   await world.during(life, life.fileSystem.lock("/d"));
@@ -72,7 +72,7 @@ test("a dead process hears nothing, a paused one later, and its locks go with it
 test("a write cut off by a death is there, not there, or there in part; never more than was asked", async () => {
   const seen = new Set<number>();
   for (let seed = 0; seed < 60; seed++) {
-    const world = new DiskWorld(seed);
+    const world = new StorageRun(seed);
     const life = world.begin();
     const file = await fileIn(world, life, true);
     file.write(0, new Uint8Array(16_384).fill(7), () => assert.fail("nobody is told"));
@@ -90,7 +90,7 @@ test("a write cut off by a death is there, not there, or there in part; never mo
 test("names that were not synced are lost from some change on, each of them with its content", async () => {
   const seen = new Set<string>();
   for (let seed = 0; seed < 60; seed++) {
-    const world = new DiskWorld(seed);
+    const world = new StorageRun(seed);
     const life = world.begin();
     const { fileSystem } = life;
     const file = await fileIn(world, life, true);
@@ -110,7 +110,7 @@ test("names that were not synced are lost from some change on, each of them with
 test("a sync of names covers what was changed before it began, and no more", async () => {
   let lost = 0;
   for (let seed = 0; seed < 40; seed++) {
-    const world = new DiskWorld(seed);
+    const world = new StorageRun(seed);
     const life = world.begin();
     const { fileSystem } = life;
     await fileIn(world, life, false);

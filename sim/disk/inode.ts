@@ -56,7 +56,7 @@ export class Inode {
   write(position: number, bytes: Uint8Array, durable: boolean): void {
     const end = position + bytes.length;
     if (!durable) {
-      this.soil(position, end);
+      this.markDirty(position, end);
     }
     this.reach(end);
     this.bytes.set(bytes, position);
@@ -67,7 +67,7 @@ export class Inode {
 
   truncate(size: number): void {
     if (size < this.seenSize) {
-      this.soil(size, this.seenSize);
+      this.markDirty(size, this.seenSize);
       this.bytes.fill(0, size, this.seenSize);
       this.seenSize = size;
     } else {
@@ -167,7 +167,7 @@ export class Inode {
   }
 
   /** Keeps what the disk holds in the range, before it is changed. */
-  private soil(from: number, end: number): void {
+  private markDirty(from: number, end: number): void {
     const limit = Math.min(sectorsIn(end), sectorsIn(this.durableSize));
     for (let sector = sectorOf(from); sector < limit; sector++) {
       if (!this.dirty.has(sector)) {

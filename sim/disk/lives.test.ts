@@ -9,7 +9,7 @@ import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js
 import { StorageFailure } from "../../src/storage/storage-failure.js";
 import { Tally } from "../engine/tally.js";
 import type { DiskFault } from "../scenario/faults.js";
-import { DiskWorld, type Life } from "./testing/disk-world.js";
+import { type Life, StorageRun } from "./testing/storage-run.js";
 
 const window = { at: 0, forMs: 1000, server: 0 } as const;
 const LIVES = 6;
@@ -28,7 +28,7 @@ const DAMAGING: readonly DiskFault[] = [
   { ...window, kind: "rot", what: "snapshot", flips: 2 },
 ];
 
-function plan(world: DiskWorld, prng: Prng, faults: readonly DiskFault[]): void {
+function plan(world: StorageRun, prng: Prng, faults: readonly DiskFault[]): void {
   for (let left = nextInt(prng, 0, 3); left > 0; left--) {
     const fault = faults[nextInt(prng, 0, faults.length)] as DiskFault;
     world.engine.after(nextInt(prng, 0, 50_000), () => {
@@ -38,7 +38,7 @@ function plan(world: DiskWorld, prng: Prng, faults: readonly DiskFault[]): void 
 }
 
 /** One life; false where the disk cannot be used any more. */
-async function live(world: DiskWorld, prng: Prng, life: Life, what: string): Promise<boolean> {
+async function live(world: StorageRun, prng: Prng, life: Life, what: string): Promise<boolean> {
   const opened = await world.during(life, world.open(life));
   if (opened instanceof StorageFailure) {
     assert.ok(world.disk.faulty, `${what} blames a disk without faults: ${opened.message}`);
@@ -47,17 +47,17 @@ async function live(world: DiskWorld, prng: Prng, life: Life, what: string): Pro
   }
   if (opened !== null) {
     world.check(opened, what, world.disk.damaged);
-    const failure = await world.during(life, world.scribble(life, opened, nextInt(prng, 0, 60)));
+    const failure = await world.during(life, world.commitAtRandom(life, opened, nextInt(prng, 0, 60)));
     assert.ok(world.disk.faulty || (life.failures.length === 0 && !(failure instanceof StorageFailure)), `${what}: ${failure}`);
   }
   return true;
 }
 
-async function liveAll(seed: number, faults: readonly DiskFault[]): Promise<DiskWorld> {
+async function liveAll(seed: number, faults: readonly DiskFault[]): Promise<StorageRun> {
   const prng = seedPrng(seed);
   const speeds = { diskMin: 20, diskMax: nextInt(prng, 21, 3000) };
   const segmentBytes = nextInt(prng, 8, 17) * 4096;
-  const world = new DiskWorld(seed, { speeds, segmentBytes, ...(nextChance(prng, 0.1) ? { capacity: 400 * 1024 } : {}) });
+  const world = new StorageRun(seed, { speeds, segmentBytes, ...(nextChance(prng, 0.1) ? { capacity: 400 * 1024 } : {}) });
   for (let number = 1; number <= LIVES; number++) {
     const crash = nextChance(prng, 0.3) ? { boundary: null, count: nextInt(prng, 1, 200), after: nextChance(prng, 0.5) } : null;
     const power = nextChance(prng, 0.5);

@@ -7,11 +7,11 @@ import { test } from "node:test";
 import { nextChance, nextInt, seedPrng } from "../../src/base/prng.js";
 import { StorageFailure } from "../../src/storage/storage-failure.js";
 import { Tally } from "../engine/tally.js";
-import { DiskWorld } from "./testing/disk-world.js";
+import { StorageRun } from "./testing/storage-run.js";
 
 /** How many boundaries the scripted life crosses. */
 async function boundariesOfScript(): Promise<number> {
-  const world = new DiskWorld(1);
+  const world = new StorageRun(1);
   const life = world.begin();
 
   assert.equal(await world.during(life, world.script(life)), true);
@@ -27,7 +27,7 @@ for (const power of [false, true]) {
       for (const after of [false, true]) {
         const seed = 2 * count + (after ? 1 : 0);
         const what = `boundary ${count}, ${after ? "after" : "before"}`;
-        const world = new DiskWorld(1);
+        const world = new StorageRun(1);
         const life = world.begin({ boundary: null, count, after }, power);
         assert.equal(await world.during(life, world.script(life)), null, what);
         assert.equal(life.host.alive, false, what);
@@ -47,12 +47,12 @@ test("random lives, ended at any instant", async () => {
   const tally = new Tally();
   for (let seed = 1; seed <= 60; seed++) {
     const prng = seedPrng(seed);
-    const world = new DiskWorld(seed, { speeds: { diskMin: 20, diskMax: nextInt(prng, 21, 3000) } });
+    const world = new StorageRun(seed, { speeds: { diskMin: 20, diskMax: nextInt(prng, 21, 3000) } });
     for (let number = 0; number < 5; number++) {
       const { life, storage } = await world.reopen(`seed ${seed}, life ${number}`);
       const power = nextChance(prng, 0.6);
       world.engine.after(nextInt(prng, 0, 60_000), () => world.end(life.host, power));
-      await world.during(life, world.scribble(life, storage, 20));
+      await world.during(life, world.commitAtRandom(life, storage, 20));
       if (nextChance(prng, 0.3)) {
         await world.during(life, storage.close());
       }

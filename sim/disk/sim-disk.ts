@@ -135,16 +135,16 @@ export class SimDisk extends Volume {
     }
     const { wipe, restore } = this.atDeath;
     this.atDeath = { wipe: false, restore: null };
-    if (wipe && this.maySpoil()) {
+    if (wipe && this.mayDamage()) {
       this.wipe();
     }
-    if (restore !== null && this.maySpoil()) {
+    if (restore !== null && this.mayDamage()) {
       this.restore(restore);
     }
   }
 
   /** Whether the cluster can do without what is here; a refusal is counted. */
-  private maySpoil(): boolean {
+  private mayDamage(): boolean {
     const may = this.options.bearsLoss?.() !== false;
     if (!may) {
       this.options.tally.add("disk loss withheld");
@@ -293,7 +293,7 @@ export class SimDisk extends Volume {
       inode.failSync(this.fate);
       throw new DiskError("EIO", name);
     }
-    if (!this.faults.waits("misdirect") || !this.maySpoil()) {
+    if (!this.faults.waits("misdirect") || !this.mayDamage()) {
       inode.write(position, bytes, durable);
       return;
     }
@@ -367,7 +367,7 @@ export class SimDisk extends Volume {
   }
 
   private decay(what: "log" | "snapshot", flips: number): void {
-    if (!this.maySpoil()) {
+    if (!this.mayDamage()) {
       return;
     }
     for (const { names } of this.directories.values()) {

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Disguise, Links, NetworkFault } from "../scenario/faults.js";
 import { REDIAL_MS_LAST } from "./peer-stream.js";
-import { bulk, connected, hello, numbers, pair, ping, type SmallWorld } from "./testing/small-world.js";
+import { bulk, connected, hello, numbers, pair, ping, type TestNetwork } from "./testing/test-network.js";
 
 const THERE: Links = { from: [0], to: [1] };
 const BOTH: Links = { from: [0, 1], to: [0, 1] };
@@ -11,7 +11,7 @@ const WHEN = { at: 0, forMs: 0 };
 const COUNT = 400;
 
 /** Sends COUNT numbered messages from 0 to 1, one each half millisecond, under `fault`; ends it, and lets what is late come. */
-async function under(world: SmallWorld, fault: NetworkFault, count = COUNT): Promise<readonly number[]> {
+async function under(world: TestNetwork, fault: NetworkFault, count = COUNT): Promise<readonly number[]> {
   const end = world.begin(fault);
   for (const i of numbers(1, count)) {
     world.send(0, [1], ping(i));
@@ -57,7 +57,7 @@ test("replay brings copies much later", async () => {
 });
 
 test("an intruder speaks on a connection of its own, which ends with what is malformed", async () => {
-  const heardFrom = async (disguise: Disguise): Promise<SmallWorld> => {
+  const heardFrom = async (disguise: Disguise): Promise<TestNetwork> => {
     const world = await pair();
     const end = world.begin({ ...WHEN, kind: "intruder", links: THERE, disguise, chance: 1 });
     world.send(0, [1], hello(world.addressOf(0)));

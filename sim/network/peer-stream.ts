@@ -19,9 +19,9 @@ export const SILENCE_MS_MIN = 2000;
 /** The same in times of `suspectMs`. */
 export const SUSPECTS_SILENT = 3;
 /** How often silence is looked at within its limit. */
-export const SILENCE_LOOKS = 4;
+export const SILENCE_CHECKS = 4;
 /** Looks without a word after which a new stream of the peer means that ours leads nowhere. */
-export const DEAF_LOOKS = 2;
+export const DEAF_CHECKS = 2;
 
 export type PeerStreamOptions = {
   readonly host: Host;
@@ -36,7 +36,7 @@ export type PeerStreamOptions = {
 export class PeerStream implements Dialler, ReturnStream {
   readonly host: Host;
   private readonly options: PeerStreamOptions;
-  private readonly lookMs: number;
+  private readonly checkMs: number;
   /** Dialled or open. */
   private connection: Connection | null = null;
   private isOpen = false;
@@ -49,12 +49,12 @@ export class PeerStream implements Dialler, ReturnStream {
   private timer: Scheduled | null = null;
   private watch: Scheduled | null = null;
   /** Looks at this stream since the peer was last heard: counted, so that a pause of our own is no silence of the peer's. */
-  private silentLooks = 0;
+  private silentChecks = 0;
 
   constructor(options: PeerStreamOptions) {
     this.options = options;
     this.host = options.host;
-    this.lookMs = Math.max(SILENCE_MS_MIN, SUSPECTS_SILENT * options.suspectMs) / SILENCE_LOOKS;
+    this.checkMs = Math.max(SILENCE_MS_MIN, SUSPECTS_SILENT * options.suspectMs) / SILENCE_CHECKS;
   }
 
   dial(): void {
@@ -69,7 +69,7 @@ export class PeerStream implements Dialler, ReturnStream {
 
   /** A message of the peer came, on its own stream. */
   heard(): void {
-    this.silentLooks = 0;
+    this.silentChecks = 0;
   }
 
   /** The peer said Hello. `isNewStream`: on a stream that it has just dialled. */
@@ -77,7 +77,7 @@ export class PeerStream implements Dialler, ReturnStream {
     if (this.connection === null) {
       this.redialMs = REDIAL_MS_FIRST;
       this.dial();
-    } else if (isNewStream && this.silentLooks >= DEAF_LOOKS) {
+    } else if (isNewStream && this.silentChecks >= DEAF_CHECKS) {
       this.giveUp(this.connection);
     }
   }
@@ -115,7 +115,7 @@ export class PeerStream implements Dialler, ReturnStream {
     this.wasConnected = true;
     this.redialMs = REDIAL_MS_FIRST;
     this.helloSent = false;
-    this.look(0);
+    this.checkSilence(0);
     if (this.wasEverConnected) {
       this.options.tally.add("net redialled");
     }
@@ -151,16 +151,16 @@ export class PeerStream implements Dialler, ReturnStream {
     this.onLost(false);
   }
 
-  private look(silentLooks: number): void {
-    this.silentLooks = silentLooks;
-    const watch = this.host.after(this.lookMs * MICROS_A_MILLI, () => {
+  private checkSilence(silentChecks: number): void {
+    this.silentChecks = silentChecks;
+    const watch = this.host.after(this.checkMs * MICROS_A_MILLI, () => {
       if (this.watch !== watch || this.connection === null) {
         return;
       }
-      if (this.silentLooks >= SILENCE_LOOKS) {
+      if (this.silentChecks >= SILENCE_CHECKS) {
         this.giveUp(this.connection);
       } else {
-        this.look(this.silentLooks + 1);
+        this.checkSilence(this.silentChecks + 1);
       }
     });
     this.watch = watch;
@@ -185,7 +185,7 @@ export class PeerStream implements Dialler, ReturnStream {
   private forget(): void {
     this.connection = null;
     this.isOpen = false;
-    this.silentLooks = 0;
+    this.silentChecks = 0;
     this.stopTimer();
     this.watch?.cancel();
     this.watch = null;

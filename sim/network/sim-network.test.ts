@@ -5,10 +5,10 @@ import { test } from "node:test";
 import * as waits from "./peer-stream.js";
 import { CONNECT_TIMEOUT_MS, REDIAL_MS_LAST, SILENCE_MS_MIN } from "./peer-stream.js";
 import { FAREWELL_MICROS } from "./port.js";
-import { bulk, connected, HEADER, numbers, pair, ping, SmallWorld } from "./testing/small-world.js";
+import { bulk, connected, HEADER, numbers, pair, ping, TestNetwork } from "./testing/test-network.js";
 
 test("every server opens a stream to every other, and says Hello on it", async () => {
-  const world = new SmallWorld(3);
+  const world = new TestNetwork(3);
   world.startAll();
   await world.run(50);
   for (let i = 0; i < 3; i++) {
@@ -39,7 +39,7 @@ test("what is sent on a stream arrives in order, each way by itself, and not bef
 });
 
 test("before a stream is open, and on it before Hello, nothing is sent", async () => {
-  const world = new SmallWorld(2);
+  const world = new TestNetwork(2);
   world.startAll();
   world.send(0, [1], ping(1));
   await world.run(20);
@@ -58,7 +58,7 @@ test("no two receivers, and no sender and receiver, share an object", async () =
 });
 
 test("a server that is not started refuses, and is met soon after it starts, without ever having been gone", async () => {
-  const world = new SmallWorld(2);
+  const world = new TestNetwork(2);
   world.start(0);
   await world.run(3000);
   deepEqual(world.of(0), []);

@@ -12,9 +12,9 @@ import { checkNewLineage } from "../checkers/new-lineage.js";
 import { checkRecoveryClaims, checkRefusal } from "../checkers/recovery-claims.js";
 import { isWhole } from "../cluster/census.js";
 import { DIRECTORY } from "../cluster/machine.js";
-import type { Failure } from "../cluster/watchers.js";
+import type { Failure } from "../cluster/monitor.js";
 import { shuffled } from "../scenario/random.js";
-import { type FirstAge, type OutsiderDisk, SecondAge } from "./second-age.js";
+import { type FinishedRun, type OutsiderDisk, RecoveredRun } from "./recovered-run.js";
 import { type Bench, type Files, type Made, recoverOnBench } from "./workbench.js";
 
 /** Why a machine of the first age is not started again. */
@@ -31,7 +31,7 @@ const OUTSIDER_CHANCE = 0.6;
 const POWER_CHANCE = 0.3;
 
 /** Recovers where it is due, runs what comes after, and now and then recovers that once more. The first promise that was broken; null where none was. */
-export async function recoverNowAndThen(first: FirstAge, prng: Prng): Promise<Failure | null> {
+export async function maybeRecover(first: FinishedRun, prng: Prng): Promise<Failure | null> {
   const { cluster, scenario } = first;
   const isBlocked = !cluster.census.isSomeQuorum(({ unusable }) => unusable === null);
   if (cluster.protocol.decided === 0 || scenario.held.length > 0 || (!isBlocked && !nextChance(prng, NEEDLESS_CHANCE))) {
@@ -39,7 +39,7 @@ export async function recoverNowAndThen(first: FirstAge, prng: Prng): Promise<Fa
   }
   for (let age = first; ; ) {
     const next = await recover(age, prng);
-    if (!(next instanceof SecondAge)) {
+    if (!(next instanceof RecoveredRun)) {
       return next;
     }
     if (!nextChance(prng, AGAIN_CHANCE)) {
@@ -51,20 +51,20 @@ export async function recoverNowAndThen(first: FirstAge, prng: Prng): Promise<Fa
 }
 
 /** What came after it; else the promise that was broken, or null where there is nothing to recover. */
-async function recover(age: FirstAge, prng: Prng): Promise<SecondAge | Failure | null> {
-  const { watchers } = age.cluster;
+async function recover(age: FinishedRun, prng: Prng): Promise<RecoveredRun | Failure | null> {
+  const { monitor } = age.cluster;
   try {
     const operator = new Operator(age, prng);
-    const next = operator.isHopeless ? null : await operator.recover();
+    const next = operator.hasNoDisk ? null : await operator.recover();
     return (await next?.run()) ?? next;
   } catch (error) {
-    watchers.fail(error);
-    return watchers.failure;
+    monitor.fail(error);
+    return monitor.failure;
   }
 }
 
 class Operator {
-  private readonly first: FirstAge;
+  private readonly first: FinishedRun;
   private readonly prng: Prng;
   /** What is left of the data directories, by machine. */
   private readonly files: ReadonlyMap<number, Files>;
@@ -72,7 +72,7 @@ class Operator {
   private readonly configurations: readonly Configuration[];
 
   /** Stops all servers for good. */
-  constructor(first: FirstAge, prng: Prng) {
+  constructor(first: FinishedRun, prng: Prng) {
     this.first = first;
     this.prng = prng;
     this.configurations = first.cluster.census.configurations;
@@ -80,12 +80,12 @@ class Operator {
   }
 
   /** No disk is left. */
-  get isHopeless(): boolean {
+  get hasNoDisk(): boolean {
     return this.files.size === 0;
   }
 
   /** Null where the tool refuses, rightly. */
-  async recover(): Promise<SecondAge | null> {
+  async recover(): Promise<RecoveredRun | null> {
     const { cluster } = this.first;
     const { prng } = this;
     const survivors = [...this.files.keys()];
@@ -109,7 +109,7 @@ class Operator {
       }
     }
     disks.delete(target);
-    return new SecondAge(this.first, { made, target, disks }, prng);
+    return new RecoveredRun(this.first, { made, target, disks }, prng);
   }
 
   private filesOf(index: number): Files {
@@ -137,7 +137,7 @@ class Operator {
 
   private stopAll(): ReadonlyMap<number, Files> {
     const { cluster } = this.first;
-    const { engine, machines, watchers } = cluster;
+    const { engine, machines, monitor } = cluster;
     const power = nextChance(this.prng, POWER_CHANCE);
     const whole = machines.filter(isWhole);
     for (const machine of machines) {
@@ -148,7 +148,7 @@ class Operator {
       }
       machine.unusable ??= SET_ASIDE;
     }
-    watchers.tell((observer) => observer.operated?.(engine.now, "all servers are stopped: a forced recovery begins"));
+    monitor.tell((observer) => observer.operated?.(engine.now, "all servers are stopped: a forced recovery begins"));
     const left = whole.filter(({ index, disk }) => !disk.damaged && this.identityOf(index) !== UNASSIGNED);
     return new Map(left.map(({ index, disk }) => [index, present(disk.copy().get(DIRECTORY), "a disk that a server ran on")]));
   }
@@ -156,13 +156,13 @@ class Operator {
   /** Uses the tool, and holds what it says and makes against what the run knows; null where it refuses, rightly. */
   private async use(given: readonly number[], target: number): Promise<Made | null> {
     const { cluster, scenario } = this.first;
-    const { engine, tally, watchers } = cluster;
+    const { engine, tally, monitor } = cluster;
     const bench: Bench = { engine, tally, prng: splitPrng(this.prng) };
     const from = new Map(given.map((index) => [`/n${index + 1}`, this.filesOf(index)]));
     const address = present(cluster.addresses[target], "an address of the cluster");
     const result = await recoverOnBench(bench, { from, address, segmentBytes: scenario.settings.segmentBytes });
     for (const line of result.kind === "made" ? result.report : [result.text]) {
-      watchers.tell((observer) => observer.operated?.(engine.now, line));
+      monitor.tell((observer) => observer.operated?.(engine.now, line));
     }
     const { history } = cluster.protocol;
     const told = given.map((index) => present(cluster.protocol.diskOf(index), "a disk that a server ran on"));

@@ -10,7 +10,7 @@ import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import { address, clusterId, diskId, replicaId, slot } from "../../src/paxos/terms/ids.js";
 import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../../src/paxos/terms/record.js";
 import { checkNewLineage } from "../checkers/new-lineage.js";
-import { checkRecoveryClaims, checkRefusal, type Told } from "../checkers/recovery-claims.js";
+import { checkRecoveryClaims, checkRefusal, type SyncedState } from "../checkers/recovery-claims.js";
 
 const A = replicaId(1);
 const B = replicaId(2);
@@ -70,7 +70,7 @@ function diskWith(replica: number, records: readonly WalRecord[]): Durable {
 }
 
 /** The disk of a replica of `threeSlots`, when it stopped. */
-function told(replica: typeof A, decided: number): Told {
+function told(replica: typeof A, decided: number): SyncedState {
   return diskWith(replica, [...recordsOf(replica), { kind: "decided", slot: slot(decided) }]);
 }
 

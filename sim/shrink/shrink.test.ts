@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Fault } from "../scenario/faults.js";
 import type { Scenario } from "../scenario/scenario.js";
-import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "./plainer.js";
 import { shrink } from "./shrink.js";
+import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "./simpler.js";
 
 const kill = (at: number, server: number): Fault => ({ kind: "kill", at, forMs: 800, server });
 const cut = (at: number, from: number, to: number): Fault => ({ kind: "cut", at, forMs: 2000, links: { from: [from], to: [to] } });

@@ -5,7 +5,7 @@
  */
 import { asyncProperty, check, subarray } from "fast-check";
 import type { Scenario } from "../scenario/scenario.js";
-import { plainerScenarios } from "./plainer.js";
+import { simplerScenarios } from "./simpler.js";
 
 /** When a scenario failed: microseconds of true time. */
 export type Failing = { readonly at: number };
@@ -87,15 +87,15 @@ class Shrinking {
     await minimize(this.best.held, (held) => this.tries({ ...this.best, held }));
   }
 
-  async makePlainer(): Promise<void> {
+  async simplify(): Promise<void> {
     for (let again = true; again && !this.isOver; ) {
       again = false;
-      let candidates = plainerScenarios(this.best);
+      let candidates = simplerScenarios(this.best);
       for (let i = 0; i < candidates.length; i++) {
         const candidate = candidates[i];
         if (candidate !== undefined && (await this.tries(candidate))) {
           again = true;
-          candidates = plainerScenarios(this.best);
+          candidates = simplerScenarios(this.best);
         }
       }
     }
@@ -123,7 +123,7 @@ export async function shrink(scenario: Scenario, at: number, options: ShrinkOpti
     await shrinking.cutTime();
     await shrinking.dropKinds();
     await shrinking.dropFaults();
-    await shrinking.makePlainer();
+    await shrinking.simplify();
     if (shrinking.best === before) {
       break;
     }

@@ -18,7 +18,7 @@ import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
 import { Tally } from "../engine/tally.js";
 import type { Observer } from "../observer.js";
 import type { Speeds } from "../scenario/scenario.js";
-import { PLAIN_SETTINGS } from "../shrink/plainer.js";
+import { PLAIN_SETTINGS } from "../shrink/simpler.js";
 import { drain } from "./drain.js";
 
 /** How a request ended: its value or "ok", or an error's code, outcome and text. */
@@ -107,7 +107,7 @@ export class TestCluster {
   async run(millis: number): Promise<void> {
     this.engine.stir();
     await this.cluster.run(this.engine.now + millis * MICROS_A_MILLI);
-    const { failure } = this.cluster.watchers;
+    const { failure } = this.cluster.monitor;
     if (failure !== null) {
       throw new Error(failure.message);
     }

@@ -50,7 +50,7 @@ export type Request = {
 };
 
 /** Both in microseconds: what the server is given on its own clock, and how long the client waits. */
-export type Patience = { readonly server: number; readonly client: number };
+export type Timeouts = { readonly server: number; readonly client: number };
 
 /** The layer above checks a session's secret; here it is part of the state that replicas must agree on. */
 const SECRET = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
@@ -72,7 +72,7 @@ const DEFINITE: readonly KvErrorKind[] = [
 const found = newFound();
 
 /** Whom to ask, and how long. `number`: where the client has a session. */
-export type Ask = { readonly server: number; readonly patience: Patience; readonly number: WriteNumber | null };
+export type Ask = { readonly server: number; readonly timeouts: Timeouts; readonly number: WriteNumber | null };
 
 /** Asks `server` of `servers`; `settle` is called once, at an event of its own or within the server's turn. */
 export function attempt(servers: Servers, request: Request, ask: Ask, settle: (answer: Answer) => void): void {
@@ -115,8 +115,8 @@ export function enter<T>(
       settle(answer);
     }
   };
-  const timer = servers.engine.after(ask.patience.client, () => end({ kind: "unknown" }));
-  host.enter(() => run(target, { deadline: target.nowMicros() + ask.patience.server, isGone: () => !open }, end));
+  const timer = servers.engine.after(ask.timeouts.client, () => end({ kind: "unknown" }));
+  host.enter(() => run(target, { deadline: target.nowMicros() + ask.timeouts.server, isGone: () => !open }, end));
 }
 
 type Terms = { readonly deadline: number; readonly isGone: () => boolean };

@@ -12,7 +12,7 @@ import type { Input, Operation, Output } from "../../src/linearizability/operati
 import type { WriteNumber } from "../../src/server/requests/write.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Workload } from "../scenario/scenario.js";
-import { type Answer, attempt, type Patience, type Request, register, type Servers } from "./attempt.js";
+import { type Answer, attempt, type Request, register, type Servers, type Timeouts } from "./attempt.js";
 import { textBytes } from "./texts.js";
 
 /** How long a client waits beyond its timeout for the server to say that it is over, as a share of it and in microseconds. */
@@ -29,7 +29,7 @@ const WEIGHED = ["get", "put", "delete", "cas"] as const;
 export type Key = { readonly name: string; readonly bytes: Uint8Array };
 
 /** What all clients share. */
-export type Surroundings = {
+export type ClientContext = {
   readonly servers: Servers;
   readonly workload: Workload;
   readonly keys: readonly Key[];
@@ -59,7 +59,7 @@ export type OneRequest = { readonly server: number; readonly key: Key; readonly 
 
 export class Client {
   readonly id: number;
-  private readonly around: Surroundings;
+  private readonly context: ClientContext;
   private readonly prng: Prng;
   /** The value of each key as this client saw it last, with its bytes. */
   private readonly seen = new Map<string, { readonly label: string; readonly bytes: Uint8Array }>();
@@ -69,11 +69,11 @@ export class Client {
   private current: Open | null = null;
   private session: { readonly id: SessionId; next: number } | null = null;
 
-  constructor(id: number, around: Surroundings, prng: Prng) {
+  constructor(id: number, context: ClientContext, prng: Prng) {
     this.id = id;
-    this.around = around;
+    this.context = context;
     this.prng = prng;
-    this.server = nextInt(prng, 0, around.servers.machines.length);
+    this.server = nextInt(prng, 0, context.servers.machines.length);
   }
 
   /** Whether nothing is under way. */
@@ -111,11 +111,11 @@ export class Client {
   }
 
   private get now(): number {
-    return this.around.servers.engine.now;
+    return this.context.servers.engine.now;
   }
 
   private pause(): void {
-    const { servers, workload } = this.around;
+    const { servers, workload } = this.context;
     servers.engine.after(nextInt(this.prng, 0, 2 * workload.pauseMs * MICROS_A_MILLI + 1), () => {
       if (!this.stopped) {
         this.begin(this.pickKind(), this.pickKey(), workload.retries);
@@ -124,7 +124,7 @@ export class Client {
   }
 
   private begin(kind: Input["op"], key: Key, triesLeft: number): void {
-    const { workload } = this.around;
+    const { workload } = this.context;
     const server = nextChance(this.prng, workload.loyalty) ? this.server : this.anyServer();
     const open: Open = {
       key,
@@ -137,23 +137,23 @@ export class Client {
       onEnd: null,
     };
     this.current = open;
-    this.ask(open, this.patience());
+    this.ask(open, this.timeouts());
   }
 
-  private ask(open: Open, patience: Patience): void {
-    const { servers, workload } = this.around;
+  private ask(open: Open, timeouts: Timeouts): void {
+    const { servers, workload } = this.context;
     const { server, request } = open;
     this.server = server;
     if (workload.sessions && open.onEnd === null && open.number === null && request.input.op !== "get") {
       if (this.session === null) {
-        register(servers, { server, patience, number: null }, (id) => this.onSession(open, id));
+        register(servers, { server, timeouts, number: null }, (id) => this.onSession(open, id));
         return;
       }
       const seq = this.session.next++;
       open.number = { session: this.session.id, seq, firstUnacked: seq };
     }
-    this.around.asked(this.id, server, open.key.name, request.input);
-    attempt(servers, request, { server, patience, number: open.number }, (answer) => this.onAnswer(open, answer));
+    this.context.asked(this.id, server, open.key.name, request.input);
+    attempt(servers, request, { server, timeouts, number: open.number }, (answer) => this.onAnswer(open, answer));
   }
 
   /** The write waits for its session: without one it has not been asked. */
@@ -162,7 +162,7 @@ export class Client {
       this.onAnswer(open, { kind: "refused", final: false });
     } else {
       this.session = { id, next: 1 };
-      this.ask(open, this.patience());
+      this.ask(open, this.timeouts());
     }
   }
 
@@ -182,7 +182,7 @@ export class Client {
     } else {
       open.triesLeft--;
       open.server = this.anotherServer(open.server);
-      this.around.servers.engine.after(RETRY_MICROS, () => this.ask(open, this.patience()));
+      this.context.servers.engine.after(RETRY_MICROS, () => this.ask(open, this.timeouts()));
     }
   }
 
@@ -200,7 +200,7 @@ export class Client {
     } else {
       open.triesLeft--;
       open.server = this.anotherServer(open.server);
-      this.around.servers.engine.after(RETRY_MICROS, () => this.ask(open, this.patience()));
+      this.context.servers.engine.after(RETRY_MICROS, () => this.ask(open, this.timeouts()));
     }
   }
 
@@ -212,15 +212,15 @@ export class Client {
     const end = outcome === "unknown" ? null : this.now;
     const output = answer.kind === "ok" ? answer.output : null;
     const operation: Operation = { client: this.id, server, key: key.name, input: request.input, start, end, outcome, output };
-    this.around.answered(operation);
+    this.context.answered(operation);
     if (answer.kind === "unknown" && answer.odd !== undefined) {
-      this.around.odd(operation, answer.odd);
+      this.context.odd(operation, answer.odd);
     }
     if (open.onEnd !== null) {
       open.onEnd(answer, operation);
     } else if (again > 0) {
       this.server = this.anotherServer(server);
-      this.around.servers.engine.after(RETRY_MICROS, () => {
+      this.context.servers.engine.after(RETRY_MICROS, () => {
         if (!this.stopped) {
           this.begin(request.input.op, key, again - 1);
         }
@@ -238,7 +238,7 @@ export class Client {
     } else if (input.op === "delete" || (input.op === "get" && output.value === null)) {
       this.seen.delete(key.name);
     } else if (input.op === "get" && output.value !== null && output.value !== undefined) {
-      this.seen.set(key.name, { label: output.value, bytes: textBytes(output.value, lengthOf(output.value, this.around.workload)) });
+      this.seen.set(key.name, { label: output.value, bytes: textBytes(output.value, lengthOf(output.value, this.context.workload)) });
     }
   }
 
@@ -247,7 +247,7 @@ export class Client {
       return { key: key.bytes, input: { op: kind }, value: null, expected: null };
     }
     const label = `c${this.id}.${++this.values}`;
-    const value = textBytes(label, lengthOf(label, this.around.workload));
+    const value = textBytes(label, lengthOf(label, this.context.workload));
     if (kind === "put") {
       return { key: key.bytes, input: { op: "put", value: label }, value, expected: null };
     }
@@ -256,14 +256,14 @@ export class Client {
     return { key: key.bytes, input, value, expected: seen?.bytes ?? null };
   }
 
-  private patience(): Patience {
-    const { workload } = this.around;
-    const patience = patienceOf(workload.timeoutMs);
-    return nextChance(this.prng, workload.abandon) ? { server: patience.server, client: nextInt(this.prng, 0, patience.server) } : patience;
+  private timeouts(): Timeouts {
+    const { workload } = this.context;
+    const timeouts = patienceOf(workload.timeoutMs);
+    return nextChance(this.prng, workload.abandon) ? { server: timeouts.server, client: nextInt(this.prng, 0, timeouts.server) } : timeouts;
   }
 
   private pickKind(): Input["op"] {
-    const { weights } = this.around.workload;
+    const { weights } = this.context.workload;
     let at = nextInt(this.prng, 0, Math.max(1, weights.get + weights.put + weights.delete + weights.cas));
     for (const kind of WEIGHED) {
       at -= weights[kind];
@@ -276,22 +276,22 @@ export class Client {
 
   /** The first keys more often than the last. */
   private pickKey(): Key {
-    const { keys } = this.around;
+    const { keys } = this.context;
     const at = Math.min(nextInt(this.prng, 0, keys.length), nextInt(this.prng, 0, keys.length));
     return keys[at] as Key;
   }
 
   private anyServer(): number {
-    return nextInt(this.prng, 0, this.around.servers.machines.length);
+    return nextInt(this.prng, 0, this.context.servers.machines.length);
   }
 
   private anotherServer(than: number): number {
-    const count = this.around.servers.machines.length;
+    const count = this.context.servers.machines.length;
     return count === 1 ? than : (than + nextInt(this.prng, 1, count)) % count;
   }
 }
 
-function patienceOf(timeoutMs: number): Patience {
+function patienceOf(timeoutMs: number): Timeouts {
   const server = timeoutMs * MICROS_A_MILLI;
   return { server, client: Math.ceil(server * (1 + GRACE_SHARE)) + GRACE_MICROS };
 }

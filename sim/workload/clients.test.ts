@@ -51,7 +51,7 @@ class Fake implements World {
   readonly machines = [0, 1, 2].map(() => ({ host: { enter: (work: () => void) => work() } }));
   /** The fate of each request, by its number and server. */
   fate: (number: number, server: number) => Fate = () => "done";
-  readonly watchers = {
+  readonly monitor = {
     tell: (tell: (observer: Observer) => void) =>
       tell({
         asked: (at, client, server, key, input) => this.asked.push({ at, client, server, key, input }),
@@ -237,7 +237,7 @@ test("insist writes until it is decided, and the last reads ask every server for
   const written: number[] = [];
   world.down.add(1);
   for (const server of [0, 1, 2]) {
-    clients.insist(server, () => written.push(server));
+    clients.writeUntilDone(server, () => written.push(server));
   }
   world.engine.after(5 * SECOND, () => world.down.delete(1));
   await world.run(20 * SECOND);

@@ -11,14 +11,14 @@ import { describeOperation } from "../narrate/words.js";
 import { type Observer, Violation } from "../observer.js";
 import type { Workload } from "../scenario/scenario.js";
 import type { Servers } from "./attempt.js";
-import { Client, type Key, type Surroundings } from "./client.js";
+import { Client, type ClientContext, type Key } from "./client.js";
 import { History } from "./history.js";
 import { textBytes } from "./texts.js";
 
 /** What clients need of a simulated cluster. */
 export interface World extends Servers {
   readonly tally: Tally;
-  readonly watchers: { tell(tell: (observer: Observer) => void): void; fail(error: unknown): void };
+  readonly monitor: { tell(tell: (observer: Observer) => void): void; fail(error: unknown): void };
   run(endMicros: number, isDone?: () => boolean): Promise<void>;
 }
 
@@ -45,7 +45,7 @@ const READ_ALL_MS = 60_000;
 
 export class Clients {
   private readonly cluster: World;
-  private readonly around: Surroundings;
+  private readonly context: ClientContext;
   private readonly log: History;
   private nextId: number;
   private readonly clients: readonly Client[];
@@ -59,23 +59,22 @@ export class Clients {
   constructor({ cluster, workload, prng, after }: ClientsOptions) {
     this.cluster = cluster;
     this.nextId = after?.nextId ?? 0;
-    const { engine, watchers } = cluster;
+    const { engine, monitor } = cluster;
     this.log = new History(cluster.tally);
-    this.around = {
+    this.context = {
       servers: cluster,
       workload,
-      keys: after?.around.keys ?? drawKeys(splitPrng(prng), workload.keys),
-      asked: (client, server, key, input) => watchers.tell((observer) => observer.asked?.(engine.now, client, server, key, input)),
+      keys: after?.context.keys ?? drawKeys(splitPrng(prng), workload.keys),
+      asked: (client, server, key, input) => monitor.tell((observer) => observer.asked?.(engine.now, client, server, key, input)),
       answered: (operation) => {
         this.log.add(operation);
-        watchers.tell((observer) => observer.answered?.(engine.now, operation));
+        monitor.tell((observer) => observer.answered?.(engine.now, operation));
       },
-      odd: (operation, what) =>
-        watchers.fail(new Violation("20", `a client is told "${errorText(what)}": ${describeOperation(operation)}`)),
+      odd: (operation, what) => monitor.fail(new Violation("20", `a client is told "${errorText(what)}": ${describeOperation(operation)}`)),
     };
-    this.clients = Array.from({ length: workload.clients }, () => new Client(this.nextId++, this.around, splitPrng(prng)));
-    this.visitors = cluster.machines.map(() => new Client(this.nextId++, this.around, splitPrng(prng)));
-    this.writer = new Client(this.nextId++, this.around, splitPrng(prng));
+    this.clients = Array.from({ length: workload.clients }, () => new Client(this.nextId++, this.context, splitPrng(prng)));
+    this.visitors = cluster.machines.map(() => new Client(this.nextId++, this.context, splitPrng(prng)));
+    this.writer = new Client(this.nextId++, this.context, splitPrng(prng));
   }
 
   /** All operations that are over, in the order in which they were. */
@@ -85,12 +84,12 @@ export class Clients {
 
   /** The keys that are written. */
   get allKeys(): readonly Key[] {
-    return this.around.keys;
+    return this.context.keys;
   }
 
   /** Their names. */
   get keys(): readonly string[] {
-    return this.around.keys.map(({ name }) => name);
+    return this.context.keys.map(({ name }) => name);
   }
 
   /** Writes that may still be on their way to be decided. */
@@ -112,7 +111,7 @@ export class Clients {
   }
 
   /** Writes through `server`, again and again until it says that the write is decided: applied, or refused for want of space. */
-  insist(server: number, written: () => void): void {
+  writeUntilDone(server: number, written: () => void): void {
     this.insistAs(this.visitors[server] as Client, server, written);
   }
 
@@ -123,7 +122,7 @@ export class Clients {
 
   /** The key that is written through a server that is asked by itself. */
   private keyFor(server: number): Key {
-    const { keys } = this.around;
+    const { keys } = this.context;
     return keys[server % keys.length] as Key;
   }
 
@@ -166,14 +165,14 @@ export class Clients {
     const isDone = (): boolean => left === 0 && clients.every((client) => client.idle);
     await cluster.run(cluster.engine.now + READ_ALL_MS * MICROS_A_MILLI, isDone);
     if (!isDone()) {
-      cluster.watchers.fail(new Violation("liveness", `${left} of ${servers.length} servers do not answer reads within ${READ_ALL_MS} ms`));
+      cluster.monitor.fail(new Violation("liveness", `${left} of ${servers.length} servers do not answer reads within ${READ_ALL_MS} ms`));
     }
   }
 
   /** Reads the keys from number `at` on, one after the other, then calls `done`. */
   private readFrom(server: number, at: number, done: () => void): void {
-    const { around, visitors, cluster } = this;
-    const key = around.keys[at];
+    const { context, visitors, cluster } = this;
+    const key = context.keys[at];
     if (key === undefined) {
       done();
       return;

@@ -6,7 +6,7 @@ import { type LeaseId, revision } from "../../src/kv/model.js";
 import type { Command } from "../../src/kv/operations/command.js";
 import type { LeaseWaiter } from "../../src/server/lease/lease-calls.js";
 import type { WriteWaiter } from "../../src/server/requests/write.js";
-import { LeaseChecker } from "../checkers/leases.js";
+import { LeaseChecker } from "../checkers/store/leases.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { Engine } from "../engine/engine.js";
 import { Tally } from "../engine/tally.js";
@@ -55,7 +55,7 @@ test("holders count from the first sending, also of a grant that they asked for 
   }
   const failures: unknown[] = [];
   const cluster = {
-    ...{ engine, tally: new Tally(), watchers: { fail: (error: unknown) => failures.push(error) } },
+    ...{ engine, tally: new Tally(), monitor: { fail: (error: unknown) => failures.push(error) } },
     ...{ machines: [{ host: { enter: (work: () => void) => work() } }], server: () => server },
   } as unknown as Cluster;
   new Holders({ cluster, replay: { onLeaseEnded: () => {} }, checker: new Listening(), count: 4, loyalty: 0 }, seedPrng(3)).start();

@@ -10,8 +10,8 @@ import type { Command } from "../../src/kv/operations/command.js";
 import type { Reply } from "../../src/kv/operations/reply.js";
 import { END_LATE_MS, END_LATE_SHARE } from "../../src/server/lease/lease-clock.js";
 import type { Server } from "../../src/server/server.js";
-import { LeaseChecker } from "../checkers/leases.js";
-import { LOCK, type Replay } from "../checkers/replay.js";
+import { LeaseChecker } from "../checkers/store/leases.js";
+import { LOCK, type Replay } from "../checkers/store/replay.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
@@ -34,7 +34,7 @@ const GRANT_TRIES = 4;
 /** After the last holder has stopped, every lease ends within so long: its time, the take-over of the last election, and the batches of Ends. */
 const ALL_ENDED_SECONDS = 20;
 
-type World = Pick<Cluster, "engine" | "machines" | "tally" | "watchers" | "server" | "run">;
+type World = Pick<Cluster, "engine" | "machines" | "tally" | "monitor" | "server" | "run">;
 export type HoldersOptions = {
   readonly cluster: World;
   /** Says when leases end. */
@@ -77,16 +77,16 @@ export class Holders {
     const left = (): number => Math.max(0, ...servers.map((index) => cluster.server(index)?.store.leases.size ?? 0));
     await cluster.run(cluster.engine.now + ALL_ENDED_SECONDS * MICROS_A_SECOND, () => left() === 0);
     if (left() > 0) {
-      cluster.watchers.fail(new Violation("liveness", `${left()} leases that nobody renews last for ${ALL_ENDED_SECONDS} s and more`));
+      cluster.monitor.fail(new Violation("liveness", `${left()} leases that nobody renews last for ${ALL_ENDED_SECONDS} s and more`));
     }
   }
 }
 
 /** The server's answer; undefined where it said nothing of use. */
-type Told<T> = { readonly told: T | undefined };
+type Response<T> = { readonly told: T | undefined };
 
 /** A lease from its first request to the moment its holder leaves it. */
-type Tenure = { readonly id: LeaseId; readonly ttlMicros: number; readonly firstSentAt: number; leavesAt: number; until: number };
+type HeldLease = { readonly id: LeaseId; readonly ttlMicros: number; readonly firstSentAt: number; leavesAt: number; until: number };
 
 class Holder {
   isStopped = false;
@@ -123,16 +123,16 @@ class Holder {
   }
 
   /** A grant without an answer is asked for again under the same id: the lease may be there since the first time. */
-  private grant(tenure: Tenure, tries: number): void {
-    const { id, ttlMicros, firstSentAt } = tenure;
-    this.submit({ kind: "grantLease", lease: id, ttlSeconds: ttlMicros / MICROS_A_SECOND }, tenure, (reply) => {
+  private grant(heldLease: HeldLease, tries: number): void {
+    const { id, ttlMicros, firstSentAt } = heldLease;
+    this.submit({ kind: "grantLease", lease: id, ttlSeconds: ttlMicros / MICROS_A_SECOND }, heldLease, (reply) => {
       if (reply?.kind === "leaseGranted" || (reply?.kind === "error" && reply.error.kind === "lease-exists")) {
-        this.believe(tenure, firstSentAt);
+        this.believe(heldLease, firstSentAt);
         this.cluster.tally.add("lease granted");
-        this.lock(tenure);
-        this.hold(tenure);
+        this.lock(heldLease);
+        this.hold(heldLease);
       } else if (tries > 1) {
-        this.after(PAUSE_MICROS, () => this.grant(tenure, tries - 1));
+        this.after(PAUSE_MICROS, () => this.grant(heldLease, tries - 1));
       } else {
         this.begin();
       }
@@ -140,12 +140,12 @@ class Holder {
   }
 
   /** Tries once to create the key of a lock. A lock that it may have without knowing is none. */
-  private lock({ id, ...tenure }: Tenure): void {
+  private lock({ id, ...heldLease }: HeldLease): void {
     const name = `${LOCK}${nextInt(this.prng, 0, LOCKS)}`;
     const key = utf8Encode(name);
     const compare = { result: "equal", key, target: "create", operand: 0n } as const;
     const put = { kind: "put", key, value: utf8Encode(`held by ${id}`), lease: id } as const;
-    this.submit({ kind: "txn", compares: [compare], success: [put], failure: [] }, tenure, (reply) => {
+    this.submit({ kind: "txn", compares: [compare], success: [put], failure: [] }, heldLease, (reply) => {
       if (reply?.kind === "txn" && reply.succeeded) {
         this.cluster.tally.add("lock taken");
         this.checker.took(id, name, this.now);
@@ -154,19 +154,19 @@ class Holder {
   }
 
   /** Renews the lease until it wants it no more, or may not believe in it. */
-  private hold(tenure: Tenure): void {
+  private hold(heldLease: HeldLease): void {
     if (nextChance(this.prng, OVERSLEEPS_CHANCE)) {
-      this.oversleep(tenure);
+      this.oversleep(heldLease);
       return;
     }
-    this.after(tenure.ttlMicros / RENEWALS_A_TTL, () => {
-      if (this.now >= tenure.until) {
+    this.after(heldLease.ttlMicros / RENEWALS_A_TTL, () => {
+      if (this.now >= heldLease.until) {
         this.cluster.tally.add("lease not renewed in time");
         this.begin();
-      } else if (this.now >= tenure.leavesAt) {
-        this.leave(tenure);
+      } else if (this.now >= heldLease.leavesAt) {
+        this.leave(heldLease);
       } else {
-        this.renew(tenure);
+        this.renew(heldLease);
       }
     });
   }
@@ -175,17 +175,17 @@ class Holder {
    * It comes back when its lease is over by its own count. Half of the time it renews the lease all the same, and believes again if that
    * was granted. Else it begins anew under the same id: it ends what there may be of the lease, grants it again at once, and relies on neither.
    */
-  private oversleep(tenure: Tenure): void {
-    const { id: lease, ttlMicros } = tenure;
+  private oversleep(heldLease: HeldLease): void {
+    const { id: lease, ttlMicros } = heldLease;
     const ttlSeconds = ttlMicros / MICROS_A_SECOND;
     const untilEnd = ttlMicros * (1 + END_LATE_SHARE) + END_LATE_MS * MICROS_A_MILLI;
     this.after(untilEnd + nextInt(this.prng, 0, OVERSLEPT_MICROS_MAX), () => {
       if (nextChance(this.prng, 0.5)) {
-        this.renew(tenure);
+        this.renew(heldLease);
         return;
       }
       this.ask<Reply>(
-        tenure,
+        heldLease,
         () => this.begin(),
         (server, deadline, end) => {
           const waiter = { deadline, done: end, fail: () => end(undefined) };
@@ -196,57 +196,57 @@ class Holder {
     });
   }
 
-  private renew(tenure: Tenure): void {
+  private renew(heldLease: HeldLease): void {
     const sentAt = this.now;
     const settle = (left: number | null | undefined): void => {
       if (typeof left === "number") {
-        this.believe(tenure, sentAt);
+        this.believe(heldLease, sentAt);
         this.cluster.tally.add("lease renewed");
       }
-      this.hold(tenure);
+      this.hold(heldLease);
     };
-    this.ask<number | null>(tenure, settle, (server, deadline, end) =>
-      server.leases.renew(tenure.id, { deadline, done: end, fail: () => end(undefined) }),
+    this.ask<number | null>(heldLease, settle, (server, deadline, end) =>
+      server.leases.renew(heldLease.id, { deadline, done: end, fail: () => end(undefined) }),
     );
   }
 
   /** Half of them revoke their lease, the others are simply gone. */
-  private leave(tenure: Tenure): void {
+  private leave(heldLease: HeldLease): void {
     if (nextChance(this.prng, 0.5)) {
       this.begin();
       return;
     }
-    this.checker.gaveUp(tenure.id, this.now);
-    this.submit({ kind: "revokeLease", lease: tenure.id }, tenure, () => this.begin());
+    this.checker.gaveUp(heldLease.id, this.now);
+    this.submit({ kind: "revokeLease", lease: heldLease.id }, heldLease, () => this.begin());
   }
 
-  private believe(tenure: Tenure, since: number): void {
-    tenure.until = Math.max(tenure.until, since + Math.floor(tenure.ttlMicros * BELIEVED_SHARE * this.stretch));
-    this.checker.believes(tenure.id, tenure.until, this.now);
+  private believe(heldLease: HeldLease, since: number): void {
+    heldLease.until = Math.max(heldLease.until, since + Math.floor(heldLease.ttlMicros * BELIEVED_SHARE * this.stretch));
+    this.checker.believes(heldLease.id, heldLease.until, this.now);
   }
 
-  private submit(command: Command, tenure: Pick<Tenure, "ttlMicros">, settle: (reply: Reply | undefined) => void): void {
-    this.ask<Reply>(tenure, settle, (server, deadline, end) =>
+  private submit(command: Command, heldLease: Pick<HeldLease, "ttlMicros">, settle: (reply: Reply | undefined) => void): void {
+    this.ask<Reply>(heldLease, settle, (server, deadline, end) =>
       server.submit(command, { deadline, done: (reply) => end(reply), fail: () => end(undefined) }),
     );
   }
 
   /** Asks any server; undefined where no answer came in a part of the lease's time. */
   private ask<T>(
-    { ttlMicros }: Pick<Tenure, "ttlMicros">,
+    { ttlMicros }: Pick<HeldLease, "ttlMicros">,
     settle: (answer: T | undefined) => void,
     run: (server: Server, deadline: number, end: (answer: T | undefined) => void) => void,
   ): void {
     const { cluster } = this;
     const index = this.at !== null && nextChance(this.prng, this.loyalty) ? this.at : nextInt(this.prng, 0, cluster.machines.length);
     const server = cluster.server(index);
-    const patience = { server: ttlMicros / RENEWALS_A_TTL, client: ttlMicros / RENEWALS_A_TTL };
-    const settled = (answer: Answer | Told<T>): void => {
+    const timeouts = { server: ttlMicros / RENEWALS_A_TTL, client: ttlMicros / RENEWALS_A_TTL };
+    const settled = (answer: Answer | Response<T>): void => {
       const told = "told" in answer ? answer.told : undefined;
       this.at = told === undefined ? null : index;
       this.guard(() => settle(told));
     };
-    enter<Told<T>>(cluster, { server: index, patience, number: null }, settled, (_, { deadline }, end) =>
+    enter<Response<T>>(cluster, { server: index, timeouts, number: null }, settled, (_, { deadline }, end) =>
       server === null ? end({ told: undefined }) : run(server, deadline, (told) => end({ told })),
     );
   }
@@ -264,7 +264,7 @@ class Holder {
     try {
       work();
     } catch (error) {
-      this.cluster.watchers.fail(error);
+      this.cluster.monitor.fail(error);
     }
   }
 }

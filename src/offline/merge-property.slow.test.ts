@@ -36,7 +36,7 @@ test(`${SEEDS} storms: nothing known is lost, and nothing decided where a quorum
     new Clients({ cluster, workload: scenario.workload, prng }).start();
     for (let at = EVERY_MICROS; at <= scenario.durationMs * MICROS_A_MILLI; at += EVERY_MICROS) {
       await cluster.run(at);
-      assert.equal(cluster.watchers.failure, null);
+      assert.equal(cluster.monitor.failure, null);
       checkSubsets(cluster, seen, `seed ${seed} at ${at} µs`);
     }
   }

@@ -2,12 +2,12 @@
  * Equal state at equal slot (invariant 21): now and then every server's state is held against what others had after the same slot, and
  * against the model of the log where it is as far. Snapshots tell the hash after their slot, and are compared as well. It changes nothing.
  */
-import type { Hash64 } from "../../src/base/hash64.js";
-import type { KvStore } from "../../src/kv/kv-store.js";
-import type { Effect, Event } from "../../src/paxos/terms/effect.js";
-import type { Engine } from "../engine/engine.js";
-import { seconds } from "../narrate/words.js";
-import { type Observer, Violation } from "../observer.js";
+import type { Hash64 } from "../../../src/base/hash64.js";
+import type { KvStore } from "../../../src/kv/kv-store.js";
+import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
+import type { Engine } from "../../engine/engine.js";
+import { seconds } from "../../narrate/words.js";
+import { type Observer, Violation } from "../../observer.js";
 import { compareState } from "./durability.js";
 import type { Replay } from "./replay.js";
 
@@ -15,17 +15,17 @@ import type { Replay } from "./replay.js";
 export interface Observed {
   readonly engine: Engine;
   readonly machines: readonly { readonly server: { readonly store: KvStore } | null }[];
-  readonly watchers: { fail(error: unknown): void };
+  readonly monitor: { fail(error: unknown): void };
 }
 
 /** How often. */
 const EVERY_MICROS = 2_000_000;
 
-type Sighting = { readonly hash: Hash64; readonly server: number; readonly at: number };
+type StateSample = { readonly hash: Hash64; readonly server: number; readonly at: number };
 
 export class StateChecker implements Observer {
   private readonly replay: Replay;
-  private readonly sightings = new Map<number, Sighting>();
+  private readonly samples = new Map<number, StateSample>();
   /** Times that two servers were found at the same slot. */
   comparisons = 0;
 
@@ -38,16 +38,16 @@ export class StateChecker implements Observer {
   start(observed: Observed): void {
     observed.engine.after(EVERY_MICROS, () => {
       try {
-        this.look(observed);
+        this.check(observed);
       } catch (error) {
-        observed.watchers.fail(error);
+        observed.monitor.fail(error);
       }
       this.start(observed);
     });
   }
 
   /** Compares all servers that are between two batches. */
-  look({ engine, machines }: Observed): void {
+  check({ engine, machines }: Observed): void {
     for (const [index, { server }] of machines.entries()) {
       const store = server?.store;
       if (store !== undefined && !store.busy) {
@@ -69,9 +69,9 @@ export class StateChecker implements Observer {
   }
 
   private see(at: number, server: number, slot: number, hash: Hash64): void {
-    const before = this.sightings.get(slot);
+    const before = this.samples.get(slot);
     if (before === undefined) {
-      this.sightings.set(slot, { hash, server, at });
+      this.samples.set(slot, { hash, server, at });
       return;
     }
     this.comparisons++;

@@ -2,8 +2,8 @@
  * The beliefs that holders of leases may have (PROTOCOL §5.3, rule L5), held against the log: no lease ends before its holder may believe so, and two
  * holders of one lock never overlap (invariant 27). It knows the holders' word and the replayed log, never a server.
  */
-import { seconds } from "../narrate/words.js";
-import { Violation } from "../observer.js";
+import { seconds } from "../../narrate/words.js";
+import { Violation } from "../../observer.js";
 
 /** Times in microseconds of true time. */
 type Belief = {

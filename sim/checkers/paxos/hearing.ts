@@ -3,15 +3,15 @@
  * save the cluster (PROTOCOL §4.1). Kept for one life of one server, and asked when it proposes to take a vote. Knows nothing of the
  * autopilot's own watch. All times are by the clock of that server: by no other one can it know how old a Pong is.
  */
-import type { ReplicaState } from "../../src/paxos/replica.js";
-import { currentConfiguration } from "../../src/paxos/safety/log.js";
-import { equalBallots } from "../../src/paxos/terms/ballot.js";
-import { type Configuration, isVoter } from "../../src/paxos/terms/configuration.js";
-import type { Event } from "../../src/paxos/terms/effect.js";
-import type { Micros, ReplicaId } from "../../src/paxos/terms/ids.js";
-import type { WalRecord } from "../../src/paxos/terms/record.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { Violation } from "../observer.js";
+import type { ReplicaState } from "../../../src/paxos/replica.js";
+import { currentConfiguration } from "../../../src/paxos/safety/log.js";
+import { equalBallots } from "../../../src/paxos/terms/ballot.js";
+import { type Configuration, isVoter } from "../../../src/paxos/terms/configuration.js";
+import type { Event } from "../../../src/paxos/terms/effect.js";
+import type { Micros, ReplicaId } from "../../../src/paxos/terms/ids.js";
+import type { WalRecord } from "../../../src/paxos/terms/record.js";
+import { MICROS_A_MILLI } from "../../engine/engine.js";
+import { Violation } from "../../observer.js";
 
 export class Hearing {
   /** When a voter that supported the coordinator last said that it hears this one. */

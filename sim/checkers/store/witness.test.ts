@@ -4,9 +4,9 @@
  */
 import { equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import type { Command } from "../../src/kv/operations/command.js";
-import type { Input, Operation, Output } from "../../src/linearizability/operation.js";
-import type { Violation } from "../observer.js";
+import type { Command } from "../../../src/kv/operations/command.js";
+import type { Input, Operation, Output } from "../../../src/linearizability/operation.js";
+import type { Violation } from "../../observer.js";
 import { applyEffect, cas, type Entry, payloadOf, put, register, remove } from "./testing/log.js";
 import { WitnessChecker } from "./witness.js";
 
@@ -118,7 +118,7 @@ test("an acknowledged write that is not in the log", () => {
 
 test("an acknowledged write under another revision, key or compare than the log's", () => {
   const asked = (input: Input): Story => new Story().ask(10, input);
-  breaks("25", /revision 1; the log says.*revision 2/, () =>
+  breaks("25", /revision 1\); the log says.*revision 2/, () =>
     asked(putOf("a")).write(15, put("k0", "a")).ok(10, 20, putOf("a"), { revision: 1 }),
   );
   breaks("25", /the newest revision of the log is 2/, () =>

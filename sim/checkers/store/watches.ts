@@ -1,40 +1,40 @@
 /** Holds what a watcher is told against the log: every change of its keys from its start on, once, in order, whole revisions (PROTOCOL §5.4). */
-import type { HistoryEvent } from "../../src/kv/model.js";
-import { Violation } from "../observer.js";
-import { labelOf } from "../workload/texts.js";
+import type { HistoryEvent } from "../../../src/kv/model.js";
+import { Violation } from "../../observer.js";
+import { labelOf } from "../../workload/texts.js";
 import type { Change, Replay } from "./replay.js";
 
 /** The changes that one watcher has yet to hear of, by the labels of keys. */
-export type Sight = { readonly who: string; readonly wants: (key: string) => boolean; readonly next: number };
+export type WatchPosition = { readonly who: string; readonly wants: (key: string) => boolean; readonly next: number };
 
 /** Demands that `events` are all that `sight` lacks up to `revision`, and that the pair before each is right where there is one. */
-export function demandExact(replay: Replay, sight: Sight, events: readonly HistoryEvent[], revision: number): void {
+export function demandExact(replay: Replay, position: WatchPosition, events: readonly HistoryEvent[], revision: number): void {
   if (revision > replay.revision) {
-    throw new Violation("48", `${sight.who} is told of revision ${revision}, and the log ends at ${replay.revision}`);
+    throw new Violation("48", `${position.who} is told of revision ${revision}, and the log ends at ${replay.revision}`);
   }
-  const due = changesBetween(replay, sight.next, revision).filter(({ key }) => sight.wants(key));
+  const due = changesBetween(replay, position.next, revision).filter(({ key }) => position.wants(key));
   const told = events.map(changeOf);
   for (let i = 0; i < Math.max(due.length, told.length); i++) {
     if (describe(due[i]) !== describe(told[i])) {
       const text = `next comes ${describe(told[i])}; the log says ${describe(due[i])}`;
-      throw new Violation("48", `${sight.who} has everything below revision ${sight.next} and is told up to ${revision}: ${text}`);
+      throw new Violation("48", `${position.who} has everything below revision ${position.next} and is told up to ${revision}: ${text}`);
     }
   }
   for (const event of events) {
-    demandPrevious(replay, sight, event);
+    demandPrevious(replay, position, event);
   }
 }
 
 /** Demands that nothing is missing below the progress that is told. */
-export function demandProgress(replay: Replay, sight: Sight, revision: number): void {
-  const [missing] = changesBetween(replay, sight.next, revision).filter(({ key }) => sight.wants(key));
-  if (missing !== undefined || revision + 1 < sight.next || revision > replay.revision) {
-    const text = missing === undefined ? `it has everything below ${sight.next}` : `it was not told ${describe(missing)}`;
-    throw new Violation("50", `${sight.who} hears of progress up to revision ${revision}, and ${text}`);
+export function demandProgress(replay: Replay, position: WatchPosition, revision: number): void {
+  const [missing] = changesBetween(replay, position.next, revision).filter(({ key }) => position.wants(key));
+  if (missing !== undefined || revision + 1 < position.next || revision > replay.revision) {
+    const text = missing === undefined ? `it has everything below ${position.next}` : `it was not told ${describe(missing)}`;
+    throw new Violation("50", `${position.who} hears of progress up to revision ${revision}, and ${text}`);
   }
 }
 
-function demandPrevious(replay: Replay, { who }: Sight, event: HistoryEvent): void {
+function demandPrevious(replay: Replay, { who }: WatchPosition, event: HistoryEvent): void {
   if (event.previous !== undefined) {
     const { key, revision } = changeOf(event);
     const due = replay.versionAt(key, revision - 1);

@@ -2,8 +2,8 @@
  * The invariants of the protocol over a whole run (PROTOCOL §7.1, sort S): feeds paxos/invariants.ts with what every replica
  * wrote, sent and decided, across lives. It looks at replicas and changes none.
  */
-import { present } from "../../src/base/assert.js";
-import type { Operation } from "../../src/linearizability/operation.js";
+import { present } from "../../../src/base/assert.js";
+import type { Operation } from "../../../src/linearizability/operation.js";
 import {
   checkActivation,
   checkAlarms,
@@ -22,20 +22,20 @@ import {
   governing,
   type History,
   readFloor,
-} from "../../src/paxos/invariants/cluster.js";
-import { isSameConfiguration, settledFault } from "../../src/paxos/invariants/configuration.js";
-import type { ReplicaState } from "../../src/paxos/replica.js";
-import { currentConfiguration, needsSnapshot } from "../../src/paxos/safety/log.js";
-import { type Ballot, equalBallots } from "../../src/paxos/terms/ballot.js";
-import type { Batch } from "../../src/paxos/terms/batch.js";
-import { type Configuration, FOUNDING_EPOCH } from "../../src/paxos/terms/configuration.js";
-import type { Effect, Event, PledgeSend } from "../../src/paxos/terms/effect.js";
-import { type Address, type DiskId, type ReplicaId, type Slot, slot, UNASSIGNED } from "../../src/paxos/terms/ids.js";
-import type { Header, Message, PromiseEntry, PromiseReply } from "../../src/paxos/terms/message.js";
-import { applyRecord, copyDurable, type Durable, durableDecided, type WalRecord } from "../../src/paxos/terms/record.js";
-import type { Tally } from "../engine/tally.js";
-import { type Observer, Violation } from "../observer.js";
-import { casesOfMessage, casesOfStep, changesBetween, isTie } from "./cases.js";
+} from "../../../src/paxos/invariants/cluster.js";
+import { isSameConfiguration, settledFault } from "../../../src/paxos/invariants/configuration.js";
+import type { ReplicaState } from "../../../src/paxos/replica.js";
+import { currentConfiguration, needsSnapshot } from "../../../src/paxos/safety/log.js";
+import { type Ballot, equalBallots } from "../../../src/paxos/terms/ballot.js";
+import type { Batch } from "../../../src/paxos/terms/batch.js";
+import { type Configuration, FOUNDING_EPOCH } from "../../../src/paxos/terms/configuration.js";
+import type { Effect, Event, PledgeSend } from "../../../src/paxos/terms/effect.js";
+import { type Address, type DiskId, type ReplicaId, type Slot, slot, UNASSIGNED } from "../../../src/paxos/terms/ids.js";
+import type { Header, Message, PromiseEntry, PromiseReply } from "../../../src/paxos/terms/message.js";
+import { applyRecord, copyDurable, type Durable, durableDecided, type WalRecord } from "../../../src/paxos/terms/record.js";
+import type { Tally } from "../../engine/tally.js";
+import { type Observer, Violation } from "../../observer.js";
+import { casesOfMessage, casesOfStep, changesBetween, isTie } from "../cases.js";
 import { checkGone, checkGrant, checkIdentity, checkNomination, checkPong } from "./conduct.js";
 import { Hearing } from "./hearing.js";
 import { checkRecovered, type DiskPast } from "./recovered.js";

@@ -10,7 +10,7 @@ import type { Cluster } from "./cluster.js";
 import type { Machine } from "./machine.js";
 
 /** `left`: who is dead or cut off for good. */
-export type Ward = {
+export type HealingContext = {
   readonly cluster: Cluster;
   readonly scenario: Scenario;
   readonly clients: Clients;
@@ -24,7 +24,7 @@ const REST_SLACK_MS = 20_000;
 const CHANGE_MS = 1500;
 
 /** The servers that must be well: those with a whole disk that are members by now. */
-export function coreOf({ cluster, scenario, left }: Ward): readonly number[] {
+export function coreOf({ cluster, scenario, left }: HealingContext): readonly number[] {
   if (scenario.held.length > 0) {
     return scenario.core;
   }
@@ -33,7 +33,7 @@ export function coreOf({ cluster, scenario, left }: Ward): readonly number[] {
     .map(({ index }) => index);
 }
 
-export function startAll({ cluster, left }: Ward): void {
+export function startAll({ cluster, left }: HealingContext): void {
   for (const machine of cluster.machines) {
     if (!left.includes(machine.index)) {
       machine.start();
@@ -42,7 +42,7 @@ export function startAll({ cluster, left }: Ward): void {
 }
 
 /** Whoever is no member, and knows none of them any more, is told of some by its operator: an empty disk alone, for others cannot. */
-export function introduce({ cluster, left }: Ward): void {
+export function introduce({ cluster, left }: HealingContext): void {
   const { census, members, machines } = cluster;
   const reachable = machines
     .filter(({ index }) => !left.includes(index) && census.isMember(index))
@@ -58,7 +58,7 @@ export function introduce({ cluster, left }: Ward): void {
 }
 
 /** What is not at rest yet, for a person; null when all is. */
-export function restlessness({ cluster, scenario, left }: Ward): string | null {
+export function pendingChange({ cluster, scenario, left }: HealingContext): string | null {
   const { census, machines } = cluster;
   const { configuration } = census;
   if (configuration === undefined || isChanging(cluster)) {
@@ -108,7 +108,7 @@ function mayKeepItsVote(cluster: Cluster, { index, isFailing, isStarved, isHung 
 }
 
 /** How long that may take: each change waits for those before it, and whoever lost its vote often waits for long. Milliseconds. */
-export function restMs({ cluster, scenario }: Ward): number {
+export function restMs({ cluster, scenario }: HealingContext): number {
   const { removeAfterMs, stableMs } = scenario.settings;
   let times = 1;
   for (const { server } of cluster.machines) {

@@ -45,7 +45,7 @@ export type Life = { readonly host: Host; readonly fileSystem: FileSystem; reado
 
 export type WorldOptions = Partial<Pick<SimDiskOptions, "speeds">> & { readonly capacity?: number; readonly segmentBytes?: number };
 
-export class DiskWorld {
+export class StorageRun {
   readonly engine = new Engine(drain);
   readonly tally = new Tally();
   readonly disk: SimDisk;
@@ -175,7 +175,7 @@ export class DiskWorld {
   }
 
   /** A short life of `count` commits of random kinds after what the model holds. */
-  async scribble(life: Life, storage: Storage, count: number): Promise<true> {
+  async commitAtRandom(life: Life, storage: Storage, count: number): Promise<true> {
     const prng = splitPrng(this.prng);
     const { durable } = this.model;
     if (durable.replica === 0) {

@@ -2,14 +2,14 @@
  * Nothing is lost (invariant 22): after the healing every server of the core answers for every key what the log says, and holds exactly
  * the state that the log makes: totals, keys, values, versions.
  */
-import { equalBytes } from "../../src/base/bytes.js";
-import type { KvStore } from "../../src/kv/kv-store.js";
-import { FIRST_KEY, OPEN_END, type Pair } from "../../src/kv/model.js";
-import type { Operation } from "../../src/linearizability/operation.js";
-import type { Model } from "../model/model.js";
-import { describeOperation } from "../narrate/words.js";
-import { Violation } from "../observer.js";
-import { labelOf } from "../workload/texts.js";
+import { equalBytes } from "../../../src/base/bytes.js";
+import type { KvStore } from "../../../src/kv/kv-store.js";
+import { FIRST_KEY, OPEN_END, type Pair } from "../../../src/kv/model.js";
+import type { Operation } from "../../../src/linearizability/operation.js";
+import type { Model } from "../../model/model.js";
+import { describeOperation } from "../../narrate/words.js";
+import { Violation } from "../../observer.js";
+import { labelOf } from "../../workload/texts.js";
 import type { Replay } from "./replay.js";
 
 /** What was read at the end: `reads` are all that was answered, of every key in `keys` through every server in `servers`. */

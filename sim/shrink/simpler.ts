@@ -35,7 +35,7 @@ const PAUSE_MS_PLAIN = 500;
 const WINDOW_MS_MIN = 50;
 
 /** Everything to try on `scenario`, the greatest relief first. Only what differs from it. */
-export function plainerScenarios(scenario: Scenario): readonly Scenario[] {
+export function simplerScenarios(scenario: Scenario): readonly Scenario[] {
   const candidates = [
     ...fewerServers(scenario),
     ...workloads(scenario.workload).map((workload) => ({ ...scenario, workload })),

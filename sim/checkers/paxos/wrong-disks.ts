@@ -2,12 +2,12 @@
  * Checks what becomes of disks that went back in time or hold another log (PROTOCOL §7.1, invariants 41 to 43): such a server is neither counted
  * nor asked, and nobody raises that alarm about a whole disk. It looks at replicas and changes none.
  */
-import type { Operation } from "../../src/linearizability/operation.js";
-import type { ReplicaState } from "../../src/paxos/replica.js";
-import type { Effect } from "../../src/paxos/terms/effect.js";
-import type { ReplicaId, Slot } from "../../src/paxos/terms/ids.js";
-import type { Tally } from "../engine/tally.js";
-import { Violation } from "../observer.js";
+import type { Operation } from "../../../src/linearizability/operation.js";
+import type { ReplicaState } from "../../../src/paxos/replica.js";
+import type { Effect } from "../../../src/paxos/terms/effect.js";
+import type { ReplicaId, Slot } from "../../../src/paxos/terms/ids.js";
+import type { Tally } from "../../engine/tally.js";
+import { Violation } from "../../observer.js";
 import type { DiskPast } from "./recovered.js";
 
 /** Notices that only a damaged or restored disk may cause. */
@@ -24,7 +24,7 @@ export class WrongDisks {
   private readonly lives = new Map<number, Life>();
   private readonly tally: Tally;
   /** Some life began on a disk that was damaged or put back. */
-  private wereThere = false;
+  private sawWrongDisk = false;
 
   constructor(tally: Tally) {
     this.tally = tally;
@@ -32,7 +32,7 @@ export class WrongDisks {
 
   begin(server: number, past: DiskPast): void {
     this.lives.set(server, { past, accepted: new Set(), quarantinedAt: null });
-    this.wereThere ||= past.restored || past.forgetful;
+    this.sawWrongDisk ||= past.restored || past.forgetful;
   }
 
   ended(server: number): void {
@@ -87,7 +87,7 @@ export class WrongDisks {
   checkAlarm(code: string, text: string): void {
     // A replayed or imitated Hello of an earlier life looks like an older disk.
     const mayBeLate = code === "old-disk" && this.tally.of("net replay") + this.tally.of("fault intruder") > 0;
-    if (ALARMS.includes(code) && !this.wereThere && !mayBeLate) {
+    if (ALARMS.includes(code) && !this.sawWrongDisk && !mayBeLate) {
       throw new Violation("43", `although every disk is whole: ${text}`);
     }
   }

@@ -3,9 +3,9 @@
  * the next, whatever crash lay between and however many segments were recycled. A damaged disk may be refused, and may have lost its newest
  * snapshot and what it knew to be decided; what is left must still be true to what was promised and accepted.
  */
-import { compareBallots, formatBallot } from "../../src/paxos/terms/ballot.js";
-import { type Durable, durableDecided } from "../../src/paxos/terms/record.js";
-import { Violation } from "../observer.js";
+import { compareBallots, formatBallot } from "../../../src/paxos/terms/ballot.js";
+import { type Durable, durableDecided } from "../../../src/paxos/terms/record.js";
+import { Violation } from "../../observer.js";
 
 /** What happened to a disk since it was made. */
 export type DiskPast = {

@@ -51,7 +51,7 @@ export function hello(own: Address): Hello {
   };
 }
 
-export class SmallWorld {
+export class TestNetwork {
   readonly engine = new Engine(() => new Promise((resolve) => setImmediate(resolve)));
   readonly tally = new Tally();
   readonly network: SimNetwork;
@@ -222,15 +222,15 @@ export function numbers(from: number, count: number): number[] {
 }
 
 /** A world of two servers that are connected and have said Hello, its log emptied. */
-export async function pair(options: Partial<SimNetworkOptions> & { readonly seed?: number } = {}): Promise<SmallWorld> {
+export async function pair(options: Partial<SimNetworkOptions> & { readonly seed?: number } = {}): Promise<TestNetwork> {
   return connected(2, options);
 }
 
 export async function connected(
   servers: number,
   options: Partial<SimNetworkOptions> & { readonly seed?: number } = {},
-): Promise<SmallWorld> {
-  const world = new SmallWorld(servers, options);
+): Promise<TestNetwork> {
+  const world = new TestNetwork(servers, options);
   world.startAll();
   await world.run(100);
   world.log.length = 0;

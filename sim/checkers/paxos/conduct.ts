@@ -2,16 +2,15 @@
  * What may be asked of one replica's step or message by itself: whom it waits for, whom it grants its support, under which identity it
  * speaks. Called by the checker of the whole protocol; remembers nothing.
  */
-
-import type { ReplicaState } from "../../src/paxos/replica.js";
-import { compareBallots, formatBallot } from "../../src/paxos/terms/ballot.js";
-import { isQuorum } from "../../src/paxos/terms/configuration.js";
-import type { Event } from "../../src/paxos/terms/effect.js";
-import { type Address, UNASSIGNED } from "../../src/paxos/terms/ids.js";
-import type { Header, Message, Pong } from "../../src/paxos/terms/message.js";
-import type { Durable } from "../../src/paxos/terms/record.js";
-import type { Candidate } from "../../src/paxos/terms/state.js";
-import { Violation } from "../observer.js";
+import type { ReplicaState } from "../../../src/paxos/replica.js";
+import { compareBallots, formatBallot } from "../../../src/paxos/terms/ballot.js";
+import { isQuorum } from "../../../src/paxos/terms/configuration.js";
+import type { Event } from "../../../src/paxos/terms/effect.js";
+import { type Address, UNASSIGNED } from "../../../src/paxos/terms/ids.js";
+import type { Header, Message, Pong } from "../../../src/paxos/terms/message.js";
+import type { Durable } from "../../../src/paxos/terms/record.js";
+import type { Candidate } from "../../../src/paxos/terms/state.js";
+import { Violation } from "../../observer.js";
 
 /**
  * A soft grant ends when its giver learns that the coordinator's process is gone (PROTOCOL §2.2): else a take-over takes longer. Where a server

@@ -1,11 +1,11 @@
 /** Replays the decided log in the reference model, and reports the results by the labels that clients use. It never looks at a server. */
-import { assert } from "../../src/base/assert.js";
-import { SESSIONS_MAX } from "../../src/kv/limits.js";
-import { BatchCursor } from "../../src/kv/operations/batch.js";
-import { type Command, decodeCommand } from "../../src/kv/operations/command.js";
-import type { Reply } from "../../src/kv/operations/reply.js";
-import { Model, type Origin } from "../model/model.js";
-import { labelOf } from "../workload/texts.js";
+import { assert } from "../../../src/base/assert.js";
+import { SESSIONS_MAX } from "../../../src/kv/limits.js";
+import { BatchCursor } from "../../../src/kv/operations/batch.js";
+import { type Command, decodeCommand } from "../../../src/kv/operations/command.js";
+import type { Reply } from "../../../src/kv/operations/reply.js";
+import { Model, type Origin } from "../../model/model.js";
+import { labelOf } from "../../workload/texts.js";
 
 /** The prefix of keys that are locks. Their holders keep no history, so writes to them are not reported. */
 export const LOCK = "lock";

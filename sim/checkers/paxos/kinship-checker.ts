@@ -2,10 +2,10 @@
  * No message crosses lineages (PROTOCOL §7.1, invariant 28): what comes from a server of another lineage or cluster has no effect, but for
  * the few kinds that introduce servers to each other. Compares with fields of its own reading, not with the code that it checks.
  */
-import type { Effect, Event } from "../../src/paxos/terms/effect.js";
-import type { Message } from "../../src/paxos/terms/message.js";
-import type { Durable } from "../../src/paxos/terms/record.js";
-import { type Observer, Violation } from "../observer.js";
+import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
+import type { Message } from "../../../src/paxos/terms/message.js";
+import type { Durable } from "../../../src/paxos/terms/record.js";
+import { type Observer, Violation } from "../../observer.js";
 
 /** Found, join and introduce; PROTOCOL §1.3. */
 const INTRODUCING: ReadonlySet<Message["kind"]> = new Set(["hello", "genesis", "genesisAck", "join", "joinReply"]);

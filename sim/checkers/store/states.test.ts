@@ -1,9 +1,9 @@
 /** The checks that compare a store with the log, and stores with each other, find each difference that is made on purpose. */
 import { equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import type { Command } from "../../src/kv/operations/command.js";
-import { Store } from "../../src/kv/store.js";
-import type { Engine } from "../engine/engine.js";
+import type { Command } from "../../../src/kv/operations/command.js";
+import { Store } from "../../../src/kv/store.js";
+import type { Engine } from "../../engine/engine.js";
 import { checkEnd } from "./durability.js";
 import { type Execution, Replay } from "./replay.js";
 import { StateChecker } from "./states.js";
@@ -67,17 +67,17 @@ test("servers at one slot have one state", () => {
   const errors: unknown[] = [];
   const machines = [{ server: { store } }, { server: null }, { server: { store: other } }];
   const engine = { now: 5, after: () => ({ cancel: () => {} }) } as unknown as Engine;
-  const observed = { engine, machines, watchers: { fail: (error: unknown) => errors.push(error) } };
+  const observed = { engine, machines, monitor: { fail: (error: unknown) => errors.push(error) } };
   const checker = new StateChecker(replay);
-  checker.look(observed);
+  checker.check(observed);
   equal(checker.comparisons, 1);
   const payload = payloadOf([{ session: 1, seq: 3, command: put("k0", "c") }]);
   store.applyBatch(3, payload, SILENT);
   other.applyBatch(3, payloadOf([{ session: 1, seq: 3, command: put("k0", "d") }]), SILENT);
   replay.apply(3, payload, 3);
-  throws(() => checker.look(observed), /21: after slot 3 n3 has state .* and n1 had/);
+  throws(() => checker.check(observed), /21: after slot 3 n3 has state .* and n1 had/);
   const alone = new StateChecker(replay);
-  alone.look({ ...observed, machines: [{ server: { store } }] });
+  alone.check({ ...observed, machines: [{ server: { store } }] });
   const meta = { index: 3, stateHash: other.stateHash() } as never;
   throws(() => alone.stepped(7, 1, { kind: "snapshotTaken", meta, now: 0 }, []), /after slot 3 n2 has state/);
 });

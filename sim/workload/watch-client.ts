@@ -8,8 +8,8 @@ import { type HistoryEvent, OPEN_END, type Revision } from "../../src/kv/model.j
 import type { Server } from "../../src/server/server.js";
 import type { Interest } from "../../src/server/watch/interest.js";
 import { type WatchClient, Watcher } from "../../src/server/watch/watcher.js";
-import type { Replay } from "../checkers/replay.js";
-import { demandExact, demandProgress, type Sight } from "../checkers/sight.js";
+import type { Replay } from "../checkers/store/replay.js";
+import { demandExact, demandProgress, type WatchPosition } from "../checkers/store/watches.js";
 import type { Host } from "../engine/host.js";
 import { Violation } from "../observer.js";
 import type { Key } from "./client.js";
@@ -24,7 +24,7 @@ const LEAVE_CHANCE = 0.04;
 const ASK_CHANCE = 0.2;
 
 /** The world that onlookers share. `server`: as the cluster's. */
-export type Scenery = {
+export type WatchContext = {
   readonly cluster: Omit<World, "server" | "machines"> & {
     readonly machines: readonly { readonly host: Host | null }[];
     server(index: number): Pick<Server, "watches" | "store"> | null;
@@ -33,24 +33,24 @@ export type Scenery = {
   readonly keys: readonly Key[];
 };
 
-export class Onlooker {
+export class SimWatchClient {
   readonly name: string;
-  private readonly scenery: Scenery;
+  private readonly context: WatchContext;
   private readonly prng: Prng;
   private readonly interest: Interest;
   private readonly wants: (key: string) => boolean;
   /** The first revision that it has not heard of; 0 before it began. */
   private next: number;
-  private visit: Visit | null = null;
+  private visit: WatchConnection | null = null;
   private stopped = true;
   /** Where it shall end, and what it shall have heard of by then. */
   private last: { readonly server: number; readonly revision: number } | null = null;
 
-  constructor(id: number, scenery: Scenery, prng: Prng) {
+  constructor(id: number, context: WatchContext, prng: Prng) {
     this.name = `onlooker ${id}`;
-    this.scenery = scenery;
+    this.context = context;
     this.prng = prng;
-    const key = scenery.keys[nextInt(prng, 0, scenery.keys.length)] as Key;
+    const key = context.keys[nextInt(prng, 0, context.keys.length)] as Key;
     const kinds = { puts: true, deletes: true, withPrevious: nextChance(prng, 0.5) };
     const isAll = nextChance(prng, 0.5);
     this.interest = isAll ? { key: OPEN_END, rangeEnd: OPEN_END, ...kinds } : { key: key.bytes, ...kinds };
@@ -80,7 +80,7 @@ export class Onlooker {
   }
 
   private later(): void {
-    this.scenery.cluster.engine.after(nextInt(this.prng, 1, 2 * LOOK_MICROS), () => {
+    this.context.cluster.engine.after(nextInt(this.prng, 1, 2 * LOOK_MICROS), () => {
       if (!this.stopped) {
         this.look();
         this.later();
@@ -93,17 +93,17 @@ export class Onlooker {
       this.leave();
     }
     if (this.visit === null || this.visit.isOver) {
-      this.go(this.last?.server ?? nextInt(this.prng, 0, this.scenery.cluster.machines.length));
+      this.go(this.last?.server ?? nextInt(this.prng, 0, this.context.cluster.machines.length));
     } else if (this.last !== null || nextChance(this.prng, ASK_CHANCE)) {
       this.visit.askProgress();
     }
   }
 
   private go(index: number): void {
-    const { cluster } = this.scenery;
+    const { cluster } = this.context;
     const server = cluster.server(index);
     const host = cluster.machines[index]?.host ?? null;
-    this.visit = server === null || host === null ? null : new Visit(this, server, host);
+    this.visit = server === null || host === null ? null : new WatchConnection(this, server, host);
     this.visit?.begin(this.interest, this.next);
   }
 
@@ -115,7 +115,7 @@ export class Onlooker {
   // --- what a visit tells -------------------------------------------------------------------------------------------
 
   onBegun(since: number): void {
-    if (since > this.scenery.replay.revision) {
+    if (since > this.context.replay.revision) {
       this.fail(new Violation("48", `${this.name} is told that revision ${since} is applied, and the log ends before it`));
     }
     if (this.next === 0) {
@@ -125,19 +125,19 @@ export class Onlooker {
   }
 
   onEvents(events: readonly HistoryEvent[], revision: number): void {
-    this.check(() => demandExact(this.scenery.replay, this.sight, events, revision));
+    this.check(() => demandExact(this.context.replay, this.position, events, revision));
     this.next = revision + 1;
     this.note("watch event");
   }
 
   onProgress(revision: number): void {
-    this.check(() => demandProgress(this.scenery.replay, this.sight, revision));
+    this.check(() => demandProgress(this.context.replay, this.position, revision));
     this.next = revision + 1;
     this.note("watch progress");
   }
 
   onCompacted(lowest: number): void {
-    const { compacted } = this.scenery.replay.model.versions;
+    const { compacted } = this.context.replay.model.versions;
     if (lowest <= this.next || lowest > compacted + 1) {
       const text = `that history begins at ${lowest}; it wants ${this.next}, and the log is compacted up to ${compacted}`;
       this.fail(new Violation("48", `${this.name} is told ${text}`));
@@ -152,14 +152,14 @@ export class Onlooker {
   }
 
   after(micros: number, work: () => void): void {
-    this.scenery.cluster.engine.after(micros, work);
+    this.context.cluster.engine.after(micros, work);
   }
 
   note(what: string): void {
-    this.scenery.cluster.tally.add(what);
+    this.context.cluster.tally.add(what);
   }
 
-  private get sight(): Sight {
+  private get position(): WatchPosition {
     return { who: this.name, wants: this.wants, next: this.next };
   }
 
@@ -173,22 +173,22 @@ export class Onlooker {
   }
 
   private fail(error: unknown): void {
-    this.scenery.cluster.watchers.fail(error);
+    this.context.cluster.monitor.fail(error);
   }
 }
 
 /** One connection to one life of one server, with one watcher. */
-class Visit implements WatchClient {
-  private readonly onlooker: Onlooker;
+class WatchConnection implements WatchClient {
+  private readonly watchClient: SimWatchClient;
   private readonly server: Pick<Server, "watches" | "store">;
   private readonly host: Host;
   private readonly store: KvStore;
-  private readonly watchers = new Set<Watcher>();
+  private readonly monitor = new Set<Watcher>();
   private isEnded = false;
   private isFull = false;
 
-  constructor(onlooker: Onlooker, server: Visit["server"], host: Host) {
-    this.onlooker = onlooker;
+  constructor(watchClient: SimWatchClient, server: WatchConnection["server"], host: Host) {
+    this.watchClient = watchClient;
     this.server = server;
     this.store = server.store;
     this.host = host;
@@ -202,8 +202,8 @@ class Visit implements WatchClient {
     this.enter(() => {
       const watcher = this.server.watches.watch(interest, from, this);
       if (watcher instanceof Watcher) {
-        this.watchers.add(watcher);
-        this.onlooker.onBegun(watcher.since);
+        this.monitor.add(watcher);
+        this.watchClient.onBegun(watcher.since);
       } else {
         this.isEnded = true;
       }
@@ -213,18 +213,18 @@ class Visit implements WatchClient {
   leave(): void {
     this.isEnded = true;
     this.host.enter(() => {
-      for (const watcher of this.watchers) {
+      for (const watcher of this.monitor) {
         this.server.watches.end(watcher);
       }
-      this.watchers.clear();
+      this.monitor.clear();
     });
   }
 
   askProgress(): void {
     this.enter(() =>
-      this.server.watches.askProgress(this.watchers, (revision) => {
+      this.server.watches.askProgress(this.monitor, (revision) => {
         if (!this.isEnded && revision !== null) {
-          this.onlooker.onProgress(revision);
+          this.watchClient.onProgress(revision);
         }
       }),
     );
@@ -234,23 +234,23 @@ class Visit implements WatchClient {
     if (this.isFull || this.isEnded) {
       return this.isEnded;
     }
-    const stall = this.onlooker.stall();
+    const stall = this.watchClient.stall();
     if (stall > 0) {
       this.isFull = true;
-      this.onlooker.note("watch stalled");
-      this.onlooker.after(stall, () => this.enter(() => this.goOn()));
+      this.watchClient.note("watch stalled");
+      this.watchClient.after(stall, () => this.enter(() => this.goOn()));
       return false;
     }
-    this.onlooker.onEvents(events, revision);
+    this.watchClient.onEvents(events, revision);
     if (this.store !== this.server.store) {
-      this.onlooker.note("watch over a snapshot");
+      this.watchClient.note("watch over a snapshot");
     }
     return true;
   }
 
   onCompacted(lowest: Revision): void {
     if (!this.isEnded) {
-      this.onlooker.onCompacted(lowest);
+      this.watchClient.onCompacted(lowest);
       this.leave();
     }
   }
@@ -261,7 +261,7 @@ class Visit implements WatchClient {
 
   private goOn(): void {
     this.isFull = false;
-    for (const watcher of this.watchers) {
+    for (const watcher of this.monitor) {
       this.server.watches.resume(watcher);
     }
   }

@@ -7,17 +7,17 @@ import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.j
 import type { Operation } from "../../src/linearizability/operation.js";
 import { historyAfterRecovery } from "../../src/paxos/invariants/cluster.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
-import { KinshipChecker } from "../checkers/kinship-checker.js";
 import { configurationBefore, logOfNewLineage, votersToBe } from "../checkers/new-lineage.js";
 import { OfOneLineage } from "../checkers/of-one-lineage.js";
-import { StateChecker } from "../checkers/states.js";
+import { KinshipChecker } from "../checkers/paxos/kinship-checker.js";
+import { StateChecker } from "../checkers/store/states.js";
+import type { WitnessChecker } from "../checkers/store/witness.js";
 import { checkWholeRun, type Earlier } from "../checkers/whole-run.js";
-import type { WitnessChecker } from "../checkers/witness.js";
 import { Cluster } from "../cluster/cluster.js";
 import { heal } from "../cluster/healing.js";
 import { DIRECTORY } from "../cluster/machine.js";
+import type { Failure } from "../cluster/monitor.js";
 import { Nemesis } from "../cluster/nemesis.js";
-import type { Failure } from "../cluster/watchers.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { type Observer, Violation } from "../observer.js";
 import { range, shuffled } from "../scenario/random.js";
@@ -26,7 +26,7 @@ import { Clients, type World } from "../workload/clients.js";
 import type { Files, Made } from "./workbench.js";
 
 /** A run that is over, or what came of a recovery, to go on from. `observers`: those that know of no log. */
-export type FirstAge = {
+export type FinishedRun = {
   readonly scenario: Scenario;
   readonly cluster: Cluster;
   readonly witness: WitnessChecker;
@@ -39,14 +39,14 @@ export type FirstAge = {
 /** How likely the new server is killed once. */
 const KILL_CHANCE = 0.4;
 /** How long others are about, on top of so many grants, and until the new server is killed. Milliseconds. */
-const ABOUT_MS = 6000;
-const ABOUT_GRANTS = 10;
+const OUTSIDERS_MS = 6000;
+const OUTSIDERS_GRANTS = 10;
 const KILL_FOR_MS = 500;
 /** How long a server on an old disk may try to write, well below ABOUT_GRANTS grants; and how often it is looked whether it runs. */
-const TEMPT_MS = 1000;
-const TEMPT_MICROS = 100_000;
+const PROBE_MS = 1000;
+const POLL_MICROS = 100_000;
 /** How long it may take until both sides say who is turned away: the slowest disks take a while to start from. */
-const SAID_MS = 60_000;
+const WARNING_MS = 60_000;
 
 /** What runs on a disk that is not of the new lineage. */
 type Outsider = "older" | "rival";
@@ -59,8 +59,8 @@ export type Start = {
   readonly disks: ReadonlyMap<number, OutsiderDisk>;
 };
 
-export class SecondAge {
-  private readonly first: FirstAge;
+export class RecoveredRun {
+  private readonly first: FinishedRun;
   private readonly start: Start;
   private readonly prng: Prng;
   private readonly cluster: Cluster;
@@ -75,7 +75,7 @@ export class SecondAge {
   /** Where voters were in the configuration that the recovery began from, and members that were to vote as soon as they could. */
   private readonly votersBefore: ReadonlySet<Address>;
 
-  constructor(first: FirstAge, start: Start, prng: Prng) {
+  constructor(first: FinishedRun, start: Start, prng: Prng) {
     this.first = first;
     this.start = start;
     this.prng = prng;
@@ -96,10 +96,10 @@ export class SecondAge {
       observers: [...first.observers, this.kinship, new OfOneLineage(this.witness, belongs), new OfOneLineage(states, belongs)],
     });
     this.nemesis = new Nemesis(this.cluster, this.scenario);
-    const { machines, watchers } = this.cluster;
+    const { machines, monitor } = this.cluster;
     states.start({
       engine,
-      watchers,
+      monitor,
       get machines() {
         return machines.map((machine) => (belongs(machine.index) ? machine : { server: null }));
       },
@@ -114,7 +114,7 @@ export class SecondAge {
       engine: cluster.engine,
       machines: cluster.machines,
       tally: cluster.tally,
-      watchers: cluster.watchers,
+      monitor: cluster.monitor,
       server: (index) => (outsiders.get(index) === "rival" ? null : cluster.server(index)),
       run: (end, isDone) => cluster.run(end, isDone),
     };
@@ -122,19 +122,19 @@ export class SecondAge {
 
   async run(): Promise<Failure | null> {
     const { cluster, scenario, clients, prng } = this;
-    const { watchers, engine } = cluster;
+    const { monitor, engine } = cluster;
     this.startServers();
     clients.start();
     for (const [index, kind] of this.outsiders) {
       if (kind === "older") {
-        this.tempt(index, engine.now + ABOUT_MS * MICROS_A_MILLI);
+        this.probeWrite(index, engine.now + OUTSIDERS_MS * MICROS_A_MILLI);
       }
     }
-    await cluster.run(engine.now + (ABOUT_MS + ABOUT_GRANTS * scenario.settings.grantMs) * MICROS_A_MILLI);
+    await cluster.run(engine.now + (OUTSIDERS_MS + OUTSIDERS_GRANTS * scenario.settings.grantMs) * MICROS_A_MILLI);
     clients.stop();
     await this.demandTurnedAway();
     this.emptyOutsiders();
-    if (watchers.failure === null) {
+    if (monitor.failure === null) {
       const core = await heal({ cluster, nemesis: this.nemesis, scenario, clients }, splitPrng(prng));
       if (core.length > 0) {
         this.demandVotes(core);
@@ -143,14 +143,14 @@ export class SecondAge {
       checkWholeRun({ cluster, witness: this.witness, clients, servers: core, earlier: this.earlier });
     }
     cluster.tally.add("message of another lineage turned away", this.kinship.turnedAway);
-    if (watchers.failure === null) {
+    if (monitor.failure === null) {
       cluster.tally.add("went on after recovery");
     }
-    return watchers.failure;
+    return monitor.failure;
   }
 
   /** Once it has run: as an age to go on from. */
-  over(): FirstAge {
+  over(): FinishedRun {
     const { scenario, cluster, witness, clients, earlier } = this;
     return { scenario, cluster, witness, clients, observers: this.first.observers, earlier };
   }
@@ -192,27 +192,27 @@ export class SecondAge {
   }
 
   /** Asks a server on an old disk for a write, as soon as it runs: none may be acknowledged there any more. */
-  private tempt(index: number, until: number): void {
+  private probeWrite(index: number, until: number): void {
     const { cluster } = this;
     if (cluster.server(index) !== null) {
-      this.clients.ask(index, TEMPT_MS, () =>
-        cluster.watchers.fail(new Violation("28", `n${index + 1} acknowledges a write on a disk of before the recovery`)),
+      this.clients.ask(index, PROBE_MS, () =>
+        cluster.monitor.fail(new Violation("28", `n${index + 1} acknowledges a write on a disk of before the recovery`)),
       );
     } else if (cluster.engine.now < until) {
-      cluster.engine.after(TEMPT_MICROS, () => this.tempt(index, until));
+      cluster.engine.after(POLL_MICROS, () => this.probeWrite(index, until));
     }
   }
 
   /** Both sides say what is wrong, as soon as both run. */
   private async demandTurnedAway(): Promise<void> {
     const { cluster, outsiders } = this;
-    const until = cluster.engine.now + SAID_MS * MICROS_A_MILLI;
-    while (this.unsaid() !== null && cluster.engine.now < until && cluster.watchers.failure === null) {
-      await cluster.run(cluster.engine.now + TEMPT_MICROS);
+    const until = cluster.engine.now + WARNING_MS * MICROS_A_MILLI;
+    while (this.missingWarning() !== null && cluster.engine.now < until && cluster.monitor.failure === null) {
+      await cluster.run(cluster.engine.now + POLL_MICROS);
     }
-    const unsaid = this.unsaid();
-    if (unsaid !== null) {
-      cluster.watchers.fail(new Violation("28", unsaid));
+    const missingWarning = this.missingWarning();
+    if (missingWarning !== null) {
+      cluster.monitor.fail(new Violation("28", missingWarning));
     }
     for (const kind of outsiders.values()) {
       cluster.tally.add(`${kind} lineage turned away`);
@@ -220,7 +220,7 @@ export class SecondAge {
   }
 
   /** Who does not say yet that another is of another lineage; null where all do. */
-  private unsaid(): string | null {
+  private missingWarning(): string | null {
     const { target } = this.start;
     for (const [index, kind] of this.outsiders) {
       const what = kind === "older" ? "from before a forced recovery" : "another forced recovery";
@@ -246,12 +246,12 @@ export class SecondAge {
   private demandVotes(core: readonly number[]): void {
     const { cluster, scenario } = this;
     const { removeAfterMs, failRate } = scenario.settings;
-    if (removeAfterMs === 0 || failRate > 0 || cluster.watchers.failure !== null) {
+    if (removeAfterMs === 0 || failRate > 0 || cluster.monitor.failure !== null) {
       return; // nobody is given its vote, or may keep it
     }
     const silent = core.find((index) => this.votersBefore.has(cluster.census.addressOf(index)) && !cluster.census.isVoter(index));
     if (silent !== undefined) {
-      cluster.watchers.fail(new Violation("recover", `n${silent + 1} voted before the recovery, and never again`));
+      cluster.monitor.fail(new Violation("recover", `n${silent + 1} voted before the recovery, and never again`));
     }
   }
 
@@ -268,11 +268,11 @@ export class SecondAge {
 }
 
 /** No faults but a kill of the new server; some servers never come back. */
-function secondScenario({ scenario, cluster }: FirstAge, { target }: Start, prng: Prng): Scenario {
+function secondScenario({ scenario, cluster }: FinishedRun, { target }: Start, prng: Prng): Scenario {
   const now = Math.ceil(cluster.engine.now / MICROS_A_MILLI);
   const others = range(cluster.founders).filter((index) => index !== target);
   const left = nextChance(prng, 0.5) ? [] : shuffled(prng, others).slice(0, nextInt(prng, 0, others.length + 1));
-  const at = now + nextInt(prng, 0, ABOUT_MS);
+  const at = now + nextInt(prng, 0, OUTSIDERS_MS);
   return {
     ...scenario,
     faults: nextChance(prng, KILL_CHANCE) ? [{ kind: "kill", at, forMs: KILL_FOR_MS, server: target }] : [],

@@ -2,9 +2,9 @@
  * A message that is refused changes nothing (PROTOCOL §7.1, invariant 51): no record, no answer, not even what was due anyway. People may be
  * told. It looks at the count of refusals that each replica keeps, and at the effects of the step.
  */
-import type { ReplicaState } from "../../src/paxos/replica.js";
-import type { Effect, Event } from "../../src/paxos/terms/effect.js";
-import { type Observer, Violation } from "../observer.js";
+import type { ReplicaState } from "../../../src/paxos/replica.js";
+import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
+import { type Observer, Violation } from "../../observer.js";
 
 export class RefusalChecker implements Observer {
   private readonly stateOf: (server: number) => Readonly<ReplicaState> | undefined;

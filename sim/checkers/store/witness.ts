@@ -4,12 +4,12 @@
  * revision may be older than one that was told before the request; no write may happen before it was asked for, after it was answered,
  * twice, or although it was said not to. O(n log n) in all. It never looks at a server.
  */
-import { SESSIONS_MAX } from "../../src/kv/limits.js";
-import type { Input, Operation, Output } from "../../src/linearizability/operation.js";
-import type { Batch } from "../../src/paxos/terms/batch.js";
-import type { Effect, Event } from "../../src/paxos/terms/effect.js";
-import { describeInput, describeOperation, seconds } from "../narrate/words.js";
-import { type Observer, Violation } from "../observer.js";
+import { SESSIONS_MAX } from "../../../src/kv/limits.js";
+import type { Input, Operation, Output } from "../../../src/linearizability/operation.js";
+import type { Batch } from "../../../src/paxos/terms/batch.js";
+import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
+import { describeInput, describeOperation, seconds } from "../../narrate/words.js";
+import { type Observer, Violation } from "../../observer.js";
 import { type Execution, Replay } from "./replay.js";
 
 /** Deletes carry no value of their own: which of them ran is found by time and revision. */

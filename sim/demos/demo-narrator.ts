@@ -16,7 +16,7 @@ import type { QuorumRule } from "./demo.js";
 const TIME_WIDTH = 8;
 const TEXT_WIDTH = 100;
 
-export type TellerOptions = {
+export type DemoNarratorOptions = {
   readonly rule: QuorumRule;
   readonly say: (line: string) => void;
   /** How many servers, itself included, have answered this one lately. */
@@ -28,8 +28,8 @@ export type TellerOptions = {
 /** A value of a slot, and the server that decided it first. */
 type Decision = { readonly words: string; readonly server: number };
 
-export class Teller implements Observer {
-  private readonly options: TellerOptions;
+export class DemoNarrator implements Observer {
+  private readonly options: DemoNarratorOptions;
   /** The values of each slot by their digests, in the order in which they were first decided somewhere. */
   private readonly decided = new Map<number, Map<string, Decision>>();
   /** `server slot` to the digest of what that server decided there last, its former lives included. */
@@ -40,7 +40,7 @@ export class Teller implements Observer {
   /** The first slot in which two servers differ. */
   disagreement: number | null = null;
 
-  constructor(options: TellerOptions) {
+  constructor(options: DemoNarratorOptions) {
     this.options = options;
   }
 

@@ -13,7 +13,7 @@ import { type Observer, Violation } from "../observer.js";
 
 export type Failure = { readonly invariant: string; readonly message: string /** Microseconds of true time. */; readonly at: number };
 
-export class Watchers {
+export class Monitor {
   private readonly engine: Engine;
   private readonly observers: readonly Observer[];
   /** Those who want to hear of what happens with every message. */

@@ -1,0 +1,47 @@
+/** The clients of a run that watch, and the demand that in the end each has heard of everything. */
+import { type Prng, splitPrng } from "../../src/base/prng.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
+import { Violation } from "../observer.js";
+import { SimWatchClient, type WatchContext } from "./watch-client.js";
+
+const WATCH_CLIENTS = 3;
+/** How long the last of them may take at the end. Virtual milliseconds. */
+const CONCLUDE_MS = 30_000;
+
+export class WatchClients {
+  private readonly context: WatchContext;
+  private readonly all: readonly SimWatchClient[];
+
+  constructor(context: WatchContext, prng: Prng) {
+    this.context = context;
+    this.all = Array.from({ length: WATCH_CLIENTS }, (_, id) => new SimWatchClient(id, context, splitPrng(prng)));
+  }
+
+  start(): void {
+    for (const watchClient of this.all) {
+      watchClient.start();
+    }
+  }
+
+  /** Each goes to one of `servers`, which are well, and must hear of all that was written; then they are gone. */
+  async conclude(servers: readonly number[]): Promise<void> {
+    const { cluster, replay } = this.context;
+    for (const [i, watchClient] of this.all.entries()) {
+      watchClient.conclude(servers[i % servers.length] as number, replay.revision);
+    }
+    const isDone = (): boolean => this.all.every((watchClient) => watchClient.isDone);
+    await cluster.run(cluster.engine.now + CONCLUDE_MS * MICROS_A_MILLI, isDone);
+    for (const watchClient of this.all) {
+      if (!watchClient.isDone) {
+        cluster.monitor.fail(new Violation("48", `${watchClient.name} has not heard of everything ${CONCLUDE_MS} ms after the end`));
+      }
+      watchClient.stop();
+    }
+  }
+
+  stop(): void {
+    for (const watchClient of this.all) {
+      watchClient.stop();
+    }
+  }
+}
