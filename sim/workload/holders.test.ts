@@ -58,7 +58,10 @@ test("holders count from the first sending, also of a grant that they asked for 
     ...{ engine, tally: new Tally(), monitor: { fail: (error: unknown) => failures.push(error) } },
     ...{ machines: [{ host: { enter: (work: () => void) => work() } }], server: () => server },
   } as unknown as Cluster;
-  new Holders({ cluster, replay: { onLeaseEnded: () => {} }, checker: new Listening(), count: 4, loyalty: 0 }, seedPrng(3)).start();
+  new Holders(
+    { cluster, replay: { onLeaseGranted: () => {}, onLeaseEnded: () => {} }, checker: new Listening(), count: 4, loyalty: 0 },
+    seedPrng(3),
+  ).start();
   await engine.run(60_000_000, () => failures.length > 0);
   ok(failures.length === 0, String(failures[0]));
   ok(renewals > 20 && repeated > 10, `${renewals} renewals, ${repeated} grants asked for again`);

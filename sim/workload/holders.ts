@@ -38,7 +38,7 @@ type World = Pick<Cluster, "engine" | "machines" | "tally" | "monitor" | "server
 export type HoldersOptions = {
   readonly cluster: World;
   /** Says when leases end. */
-  readonly replay: Pick<Replay, "onLeaseEnded">;
+  readonly replay: Pick<Replay, "onLeaseGranted" | "onLeaseEnded">;
   readonly count: number;
   /** The chance that a holder stays with the server it has; else it takes a random one for each question. */
   readonly loyalty: number;
@@ -51,6 +51,7 @@ export class Holders {
 
   constructor({ cluster, replay, count, loyalty, checker = new LeaseChecker() }: HoldersOptions, prng: Prng) {
     this.cluster = cluster;
+    replay.onLeaseGranted = (lease) => checker.granted(lease);
     replay.onLeaseEnded = (lease, at) => {
       cluster.tally.add("lease ended");
       checker.ended(lease, at);

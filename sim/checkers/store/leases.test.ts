@@ -17,6 +17,15 @@ test("a lease may end when its holder believes no more, and not before, whicheve
   doesNotThrow(() => checker.ended(4n, 60));
 });
 
+test("an id that is granted again names a new lease, which must not end early either", () => {
+  const checker = new LeaseChecker();
+  checker.believes(1n, 100, 10);
+  checker.ended(1n, 120);
+  checker.granted(1n);
+  doesNotThrow(() => checker.believes(1n, 230, 130));
+  throws(() => checker.ended(1n, 229), /27: lease 1 ended/);
+});
+
 test("two holders of one lock never overlap", () => {
   const checker = new LeaseChecker();
   checker.believes(1n, 100, 10);

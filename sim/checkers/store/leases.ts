@@ -52,6 +52,13 @@ export class LeaseChecker {
     }
   }
 
+  /** The log grants a lease. A late copy of a grant can reuse the id of one that has ended: that is a new lease, without keys. */
+  granted(lease: bigint): void {
+    if (this.beliefs.has(lease)) {
+      this.beliefs.set(lease, { until: 0, endedAt: null, lock: null });
+    }
+  }
+
   private check(lease: bigint, { until, endedAt, lock }: Belief, now: number): void {
     if (endedAt !== null && until > endedAt) {
       const text = `lease ${lease} ended at ${seconds(endedAt)} s, and its holder may believe in it until ${seconds(until)} s`;

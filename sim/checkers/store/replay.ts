@@ -41,6 +41,7 @@ export class Replay {
   slot = 0;
   /** The model's versions, with labels. */
   readonly changes: Change[] = [];
+  onLeaseGranted: (id: bigint) => void = () => {};
   /** Called when a lease ends, with the time at which its slot was first applied. */
   onLeaseEnded: (id: bigint, at: number) => void = () => {};
   private readonly onExecution: (execution: Execution) => void;
@@ -88,7 +89,9 @@ export class Replay {
     for (const { revision, key } of model.versions.all.slice(changes.length)) {
       changes.push({ revision, key: write?.key ?? labelOf(key), value: write?.value ?? null });
     }
-    if (reply.kind === "leaseEnded" && (command.kind === "endLease" || command.kind === "revokeLease")) {
+    if (reply.kind === "leaseGranted") {
+      this.onLeaseGranted(reply.lease);
+    } else if (reply.kind === "leaseEnded" && (command.kind === "endLease" || command.kind === "revokeLease")) {
       this.onLeaseEnded(command.lease, at);
     } else if (write !== null && !write.key.startsWith(LOCK)) {
       const { slot, session, seq } = origin;
