@@ -71,7 +71,7 @@ async function runSeeds(path, before) {
   const { drawScenario, runScenario } = await import(pathToFileURL(path).href);
   const drain = () => new Promise((resolve) => process.nextTick(resolve));
   for (const seed of before.only ?? seedsFor(before, drawScenario)) {
-    const scenario = drawScenario(seed, { storm: before.storm });
+    const scenario = drawScenario(seed);
     const { violation } = await runScenario(scenario, { drain }).catch((error) => ({
       violation: { invariant: "error", message: String(error) },
     }));
@@ -116,11 +116,9 @@ async function huntByTest(bug, test) {
 
 /** Finds a check that fails with the bug and passes without it; null if there is none. */
 export async function hunt(bug, before = { seed: 0, schedule: "swarm" }) {
-  const storm = bug.mode === "storm";
-  const caught = await (bug.test === null ? huntBySeeds(await bundle(bug), { ...before, storm }) : huntByTest(bug, bug.test));
+  const caught = await (bug.test === null ? huntBySeeds(await bundle(bug), before) : huntByTest(bug, bug.test));
   const plain =
-    caught &&
-    (bug.test === null ? await huntBySeeds(await bundle(null), { only: [caught.seed], storm }) : await huntByTest(null, bug.test));
+    caught && (bug.test === null ? await huntBySeeds(await bundle(null), { only: [caught.seed] }) : await huntByTest(null, bug.test));
   if (plain !== null) {
     throw new Error(`without any planted bug there is a failure: ${plain.by}, seed ${plain.seed}`);
   }

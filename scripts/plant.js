@@ -50,7 +50,7 @@ export function readBugs() {
 function readBug(text, file) {
   const [heading, ...lines] = text.split("\n");
   const [, name, what] = /^([a-z0-9-]+): (.+)$/.exec(heading) ?? fail(`${file}: this is not "name: what is wrong": ${heading}`);
-  const bug = { name, what, file, breaks: "", test: null, mode: null, uses: [], edits: [] };
+  const bug = { name, what, file, breaks: "", test: null, uses: [], edits: [] };
   for (const line of lines) {
     const [, word, rest] = /^(\S+) ?(.*)$/.exec(line) ?? fail(`${file}, ${name}: cannot read "${line}"`);
     const edit = bug.edits.at(-1);
@@ -60,7 +60,7 @@ function readBug(text, file) {
       edit[word === "-" ? "find" : "put"] += `${rest}\n`;
     } else if (word === "uses") {
       bug.uses.push(...rest.split(" "));
-    } else if (word === "breaks" || word === "test" || word === "mode") {
+    } else if (word === "breaks" || word === "test") {
       bug[word] = rest;
     } else {
       fail(`${file}, ${name}: cannot read "${line}"`);
