@@ -25,21 +25,27 @@ export function readRecord() {
   return new Map([...rows].map(([, name, by, seed, schedule = "swarm"]) => [name, { by, seed: Number(seed), schedule }]));
 }
 
+/** Sorts the bugs that break no numbered invariant last. */
+function invariantOf({ breaks }) {
+  return Number(/^invariant (\d+)/.exec(breaks)?.[1] ?? Number.MAX_SAFE_INTEGER);
+}
+
 function write(bugs, record) {
-  const rows = bugs.map(({ name, what, breaks }) => {
+  const sorted = bugs.toSorted((a, b) => invariantOf(a) - invariantOf(b));
+  const rows = sorted.map(({ name, what, breaks }) => {
     const { by, seed, schedule } = record.get(name) ?? { by: "**nothing yet**", seed: 0 };
     const where = seed === 0 ? "" : schedule === "swarm" ? `${seed}` : `${seed} (${schedule})`;
-    return `| ${name} | ${what} | ${breaks} | ${by} | ${where} |`;
+    return `| ${name} | ${what} | ${breaks} | ${by.split(":")[0]} | ${where} |`;
   });
   writeFileSync(
     page,
     `# Planted bugs
 
-A test that finds nothing proves little. Each of these bugs is planted on purpose in a copy of the program, and the checks that
-the program itself must pass must catch it. Invariants are those of [PROTOCOL §7.1](PROTOCOL.md).
+These bugs test the tests. Each is [planted](../sim/mutants/README.md) in a copy of the program, and the ordinary checks
+must catch it. Every implemented invariant of [PROTOCOL §7.1](PROTOCOL.md) has at least one.
 
-\`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught. \`npm run mutants\` hunts them all and writes this page.
-[Their descriptions](../sim/mutants/README.md) are patches of functions.
+\`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught. \`npm run mutants\` tries them all and writes this
+page. The column "caught by" names the first check that fails, which may belong to another invariant.
 
 | name | what is wrong | breaks | caught by | seed |
 |---|---|---|---|---|
@@ -91,9 +97,6 @@ function huntBySeeds(path, before) {
   });
 }
 
-/** Names of tests may be long: the first words tell which one it is. */
-const TEST_NAME_MAX = 90;
-
 /** The name of the first test that fails in the file that `test` names, such as paxos/learner; null if none does. */
 async function huntByTest(bug, test) {
   const [folder, file] = test.split("/");
@@ -110,8 +113,8 @@ async function huntByTest(bug, test) {
   if (failed === undefined) {
     return null;
   }
-  const name = failed.length > TEST_NAME_MAX ? `${failed.slice(0, TEST_NAME_MAX)}…` : failed;
-  return { by: `test ${test}: ${name.replaceAll("|", "\\|")}`, seed: 0, schedule: "swarm" };
+
+  return { by: `test ${test}: ${failed}`, seed: 0, schedule: "swarm" };
 }
 
 /** Finds a check that fails with the bug and passes without it; null if there is none. */

@@ -27,9 +27,5 @@ test("each invariant that is built has a bug that breaks it", () => {
 
 test("docs/MUTANTS.md says what caught each of them", () => {
   const listed = [...readDocument("MUTANTS").matchAll(/^\| ([a-z0-9-]+) \| (?!.*\*\*nothing yet\*\*)/gm)].map(([, name]) => name);
-  deepEqual(
-    listed.filter((name) => name !== "name"),
-    bugs.map(({ name }) => name),
-    "npm run mutants writes that page",
-  );
+  deepEqual(listed.filter((name) => name !== "name").sort(), bugs.map(({ name }) => name).sort(), "npm run mutants writes that page");
 });
