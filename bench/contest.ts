@@ -126,7 +126,7 @@ export class Contest {
       const outcome = await this.run({ ...baseJob(row, cluster, before), ...row.load, ports, warmUpMs, measureMs });
       const after = await cluster.view();
       if (after.servers[0]?.pid !== coordinator?.pid) {
-        throw new Error("another server coordinates than at the start");
+        throw new Error("the coordinator changed during the turn");
       }
       if (after.revision - before.revision !== outcome.puts) {
         throw new Error(`${outcome.puts} puts were acknowledged, and the revision rose by ${after.revision - before.revision}`);

@@ -114,7 +114,7 @@ function runPiece(from: number, seeds: number, commit: string): Promise<Piece> {
         .map((line) => JSON.parse(line) as Line);
       const total = lines.find((line) => line.summary === true);
       if (total === undefined || total.seeds !== seeds) {
-        reject(new Error(`seeds ${from} to ${from + seeds - 1} did not come to their end: ${text.slice(-500)}`));
+        reject(new Error(`seeds ${from} to ${from + seeds - 1} did not finish: ${text.slice(-500)}`));
         return;
       }
       const broken = lines.filter((line) => line.seed !== undefined && line.violation !== null);
@@ -184,7 +184,7 @@ function page(pieces: readonly Piece[], speed: Speed | null, facts: readonly str
     lines.push(
       `Seeds ${first} to ${first + seeds - 1}: ${broken.length === 0 ? "no violation" : `${broken.length} violations: ${JSON.stringify(broken)}`}.`,
       `${Math.round(sum(({ virtualMs }) => virtualMs) / 3_600_000)} hours of virtual time, ${sum(({ events }) => events)} events, ${sum(({ decided }) => decided)} decided slots, ${sum(({ operations }) => operations)} operations of clients.`,
-      missing.length === 0 ? "Every case that a batch must have seen was seen." : `Never seen: ${missing.join(", ")}.`,
+      missing.length === 0 ? "Every required case was seen." : `Never seen: ${missing.join(", ")}.`,
       "",
       "| seen | times |",
       "|---|---|",

@@ -187,7 +187,7 @@ export class Connection implements FrameSink {
     }
     const answer = call.answer as Buffer;
     if (call.answerBytes + end - from > answer.length) {
-      call.fault = "the answer is longer than it says";
+      call.fault = "the answer exceeds its declared length";
       return;
     }
     bytes.copy(answer, call.answerBytes, from, end);

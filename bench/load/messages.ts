@@ -124,6 +124,6 @@ export class Gets implements Method {
     }
     const value = this.value.of(key);
     const isSame = cursor.end - cursor.from === value.length && value.compare(bytes, cursor.from, cursor.end) === 0;
-    return isSame ? null : `key ${key} has another value than was put`;
+    return isSame ? null : `key ${key} does not have the value that was put`;
   }
 }

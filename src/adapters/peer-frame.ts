@@ -50,5 +50,5 @@ export function decodePeerFrame(frame: Uint8Array): Uint8Array {
       return frame.subarray(at + 1);
     }
   }
-  throw new MalformedBytes(`frame of ${frame.length} bytes whose payload has another length`);
+  throw new MalformedBytes(`frame of ${frame.length} bytes whose payload length does not match`);
 }

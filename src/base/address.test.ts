@@ -37,7 +37,7 @@ const BAD: ReadonlyArray<readonly [text: string, problem: string]> = [
   ["::1:9000", "has more than one colon: IPv6 goes in brackets"],
   ["[::1:9000", "opens a bracket that does not end before the port"],
   ["[::1]9000", "opens a bracket that does not end before the port"],
-  ["[localhost]:9000", "has brackets around what is not IPv6"],
+  ["[localhost]:9000", "has brackets, but is not an IPv6 address"],
   ["[1:2]:9000", "has the host '1:2', which is not an IPv6 address"],
   ["[1::2::3]:9000", "has the host '1::2::3', which is not an IPv6 address"],
   ["[12345::]:9000", "has the host '12345::', which is not an IPv6 address"],

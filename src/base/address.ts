@@ -102,7 +102,7 @@ function splitHostPort(text: string): { readonly host: string; readonly port: st
       return { problem: "opens a bracket that does not end before the port", allowed: ALLOWED_FORM };
     }
     const host = match[1] ?? "";
-    return host.includes(":") ? { host, port: match[2] } : { problem: "has brackets around what is not IPv6", allowed: ALLOWED_FORM };
+    return host.includes(":") ? { host, port: match[2] } : { problem: "has brackets, but is not an IPv6 address", allowed: ALLOWED_FORM };
   }
   const parts = text.split(":");
   if (parts.length > 2) {

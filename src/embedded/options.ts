@@ -72,7 +72,7 @@ function rawValue(setting: Setting, given: unknown): RawValue {
   const where = `option ${optionOf(setting)}`;
   const value = typeof given === "boolean" ? String(given) : given;
   if (typeof value !== "string" && typeof value !== "number") {
-    throw new SettingError(`${setting.name} (${where}) is ${inspect(given, { depth: -1 })}; allowed is ${allowedFor(setting)}`);
+    throw new SettingError(`${setting.name} (${where}) is ${inspect(given, { depth: -1 })}; expected ${allowedFor(setting)}`);
   }
   return { value, isQuoted: typeof given === "string", origin: { layer: "argument", where } };
 }

@@ -43,11 +43,11 @@ const WRONG: ReadonlyArray<readonly [line: string | object, says: RegExp, remedy
   [{ ...GOOD, key: 7 }, /"key" is 7/, /a string/],
   [{ ...GOOD, input: null }, /"input" is null/, /the value that was put/],
   [{ ...GOOD, outcome: "maybe" }, /"outcome" is "maybe"/, /"ok" or "fail" or "unknown"/],
-  [{ ...GOOD, op: "get", input: null, output: undefined }, /"output" is not that of a get/, /null for absent/],
-  [{ ...GOOD, op: "delete", input: null, output: "yes" }, /"output" is not that of a delete/, /true if it removed/],
-  [{ ...GOOD, op: "cas", input: "v", output: true }, /"input" is not that of a cas/, /"expected"/],
-  [{ ...GOOD, op: "cas", input: { value: "v" }, output: true }, /"input" is not that of a cas/, /"expected"/],
-  [{ ...GOOD, op: "cas", input: { expected: null, value: "v" }, output: 1 }, /"output" is not that of a cas/, /true if it swapped/],
+  [{ ...GOOD, op: "get", input: null, output: undefined }, /"output" is not valid for a get/, /null for absent/],
+  [{ ...GOOD, op: "delete", input: null, output: "yes" }, /"output" is not valid for a delete/, /true if it removed/],
+  [{ ...GOOD, op: "cas", input: "v", output: true }, /"input" is not valid for a cas/, /"expected"/],
+  [{ ...GOOD, op: "cas", input: { value: "v" }, output: true }, /"input" is not valid for a cas/, /"expected"/],
+  [{ ...GOOD, op: "cas", input: { expected: null, value: "v" }, output: 1 }, /"output" is not valid for a cas/, /true if it swapped/],
 ];
 
 test("a wrong line is named, with its field and what to write instead", () => {

@@ -164,7 +164,7 @@ function readInput(fields: Fields): Input {
       const given = fields.of("input");
       const { expected, value } = (typeof given === "object" && given !== null ? given : {}) as Readonly<Record<string, unknown>>;
       if ((typeof expected !== "string" && expected !== null) || typeof value !== "string") {
-        throw fields.wrong("input", "is not that of a cas", remedy);
+        throw fields.wrong("input", "is not valid for a cas", remedy);
       }
       return { op, expected, value };
     }
@@ -177,7 +177,7 @@ function readOutput(fields: Fields, input: Input): Output {
   switch (input.op) {
     case "get":
       if (typeof output !== "string" && output !== null) {
-        throw fields.wrong("output", "is not that of a get", "the value that was read, a string, or null for absent");
+        throw fields.wrong("output", "is not valid for a get", "the value that was read, a string, or null for absent");
       }
       return { value: output, revision };
     case "put":
@@ -190,7 +190,7 @@ function readOutput(fields: Fields, input: Input): Output {
       if (typeof output !== "boolean") {
         throw fields.wrong(
           "output",
-          `is not that of a ${input.op}`,
+          `is not valid for a ${input.op}`,
           `true if it ${input.op === "cas" ? "swapped" : "removed something"}, else false, or null where that was not told`,
         );
       }

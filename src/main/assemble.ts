@@ -147,7 +147,7 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
     return shut(EXIT_STATUS.storage, failure);
   }
   if (server.life.failure === null) {
-    log.log("info", "stopped", "The server has stopped; its data is kept.");
+    log.log("info", "stopped", "The server has stopped.");
     shut(EXIT_STATUS.ok);
   }
 }
@@ -198,9 +198,9 @@ function pressureText(port: string, { idleEnded, refused, heaviestEnded }: Press
   const parts = [
     idleEnded > 0 ? `${idleEnded} idle connections were ended to make room for new ones` : "",
     refused > 0 ? `${refused} new connections were refused, since all others are busy` : "",
-    heaviestEnded > 0 ? `${heaviestEnded} connections were ended that held too much memory` : "",
+    heaviestEnded > 0 ? `${heaviestEnded} connections were ended for holding too much memory` : "",
   ];
-  return `Too many or too heavy connections on ${port}: ${parts.filter((part) => part !== "").join("; ")}.`;
+  return `The connections on ${port} reached their limits: ${parts.filter((part) => part !== "").join("; ")}.`;
 }
 
 /** The state machine as the newest snapshot left it. The replica applies the rest of the log. */

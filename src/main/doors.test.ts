@@ -135,7 +135,7 @@ test("new files hold for new connections; a wrong one changes nothing; an author
 
   copyFileSync(join(testdata, "other.pem"), files.paths.cert);
   doors.reload();
-  assert.match(log.join("\n"), /error: .*it is not the key of the certificate.* The certificate that was read before is used\./);
+  assert.match(log.join("\n"), /error: .*it is not the key of the certificate.* The previous certificate stays in use\./);
   assert.equal(await nameOf(port), "server");
 
   files.put("other", "ca");
@@ -195,6 +195,6 @@ test("a server that other machines reach says what they can do there without a p
     [told("127.0.0.1", null, true), told("10.0.0.1", { ...own, ca: "a" }, false), told("10.0.0.1", null, false)],
     ["", "", ""],
   );
-  assert.equal(told("0.0.0.0", null, true), `${open("port 1 on any interface of this machine")}, and others on the way can see it`);
+  assert.equal(told("0.0.0.0", null, true), `${open("port 1 on any interface of this machine")}, and the traffic is not encrypted`);
   assert.equal(told("10.0.0.1", own, false), open("a:1"));
 });

@@ -172,7 +172,7 @@ export class Doors {
 
   private follow<T>(what: "secret" | "certificate", options: Omit<FollowOptions<T>, "onUnusable">): Following {
     const onUnusable = ({ message }: StorageFailure): void =>
-      this.options.log.log("error", what, `${message} The ${what} that was read before is used.`);
+      this.options.log.log("error", what, `${message} The previous ${what} stays in use.`);
     return follow({ ...options, onUnusable });
   }
 
@@ -209,7 +209,7 @@ export function exposureOf(
   if (isLocal || !(plainText || clientCertificate?.ca === null)) {
     return null;
   }
-  const how = plainText ? ", and others on the way can see it" : "";
+  const how = plainText ? ", and the traffic is not encrypted" : "";
   const where = isWildcard(clientListen.host) ? `port ${clientListen.port} on any interface of this machine` : clientAddress;
   return `Everybody who reaches ${where} can read and change all data${how}. To ask for certificates, set cert, key and client_ca.`;
 }

@@ -95,7 +95,7 @@ test("two directories become one, and neither is written to", async () => {
   const report = recoveryReport(recovery, "/new", "127.0.0.1:9002");
   assert.match(report.join("\n"), /\/two: replica 2 \(127\.0\.0\.1:9002\), knows slots up to 0 to be decided, holds values up to slot 30/);
   assert.match(report.join("\n"), /Kept: everything up to slot 28\.\n {2}Not known to be decided, and kept all the same: slots 5 to 28\./);
-  assert.match(report.join("\n"), /Given up: the value of slot 30, because nobody holds the one of slot 29 before\./);
+  assert.match(report.join("\n"), /Given up: the value of slot 30, because no directory holds the earlier slot 29\./);
   assert.match(
     report.join("\n"),
     /Missing: replica 3 \(127\.0\.0\.1:9003\)\.\nThey are not a quorum: nothing that was acknowledged is lost\./,

@@ -49,7 +49,7 @@ function beyondLines({ last, beyond }: Merged): readonly string[] {
   }
   const { first, last: highest, count } = beyond;
   return [
-    `Given up: ${count === 1 ? `the value of slot ${first}` : `${count} values of ${slots(first, highest)}`}, because nobody holds the one of slot ${last + 1} before.`,
+    `Given up: ${count === 1 ? `the value of slot ${first}` : `${count} values of ${slots(first, highest)}`}, because no directory holds the earlier slot ${last + 1}.`,
   ];
 }
 

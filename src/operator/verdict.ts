@@ -27,7 +27,7 @@ const SAFE = "Nothing that was acknowledged is lost.";
 const WORKS = "Reads and writes work.";
 const WAITS = "Requests wait, then fail with UNAVAILABLE.";
 const IF_LOST =
-  "Are their disks gone for good? Read “When a majority is lost for good” in docs/OPERATIONS.md first: to start over can lose writes.";
+  "Are their disks gone for good? Read “When a majority is lost for good” in docs/OPERATIONS.md first: starting over can lose writes.";
 
 /** `health` is what `judge` says of `rows`. */
 export function explain(rows: readonly ServerRow[], health: Health): Verdict {
@@ -153,7 +153,7 @@ function explainWarnings(rows: readonly ServerRow[], { state }: Health, view: St
   if (warning !== "") {
     return { headline: "The cluster works, and a server warns.", remedy: warning, urgency: "later" };
   }
-  const headline = state === "healthy" ? "All is well." : "The cluster works, and settles a change of its members.";
+  const headline = state === "healthy" ? "All is well." : "The cluster works, and is completing a change of its members.";
   return { headline, remedy: "", urgency: "none" };
 }
 

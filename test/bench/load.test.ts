@@ -113,7 +113,7 @@ for (const api of ["synod", "etcd"] as const) {
       const get = (key: string, value = ""): Uint8Array | null => HONEST[api].get(key, key.endsWith("2") ? lie(value) : value);
       const found = await faults(api, { ...HONEST[api], get });
       assert.deepEqual(found.slice(0, 6), GOOD.slice(0, 6));
-      assert.equal(found[6], "key 2 has another value than was put");
+      assert.equal(found[6], "key 2 does not have the value that was put");
     }
   });
 }

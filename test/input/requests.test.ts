@@ -147,7 +147,7 @@ const PAXOS_CALLS: readonly Call[] = [
   ["an unknown method", "/keyvaluestore.MultiPaxos/Conquer", bytes(), "UNIMPLEMENTED", /Conquer/],
   ["garbage as the first frame of a peer", EXCHANGE, bytes(1, 2, 3, 4), "FAILED_PRECONDITION", /begins with its payload/],
   ["an empty frame of a peer", EXCHANGE, bytes(), "FAILED_PRECONDITION", /begins with its payload/],
-  ["a frame whose length lies", EXCHANGE, bytes(0x0a, 200, 1), "FAILED_PRECONDITION", /payload has another length/],
+  ["a frame whose length lies", EXCHANGE, bytes(0x0a, 200, 1), "FAILED_PRECONDITION", /payload length does not match/],
   ["a frame whose payload is garbage", EXCHANGE, bytes(0x0a, 4, 0xde, 0xad, 0xbe, 0xef), "FAILED_PRECONDITION", /./],
   [
     "a peer that does not begin with Hello",

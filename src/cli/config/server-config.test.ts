@@ -25,7 +25,7 @@ test("the secret is a file, or SYNOD_SECRET unless a stronger layer names a file
     { secretFile: "/e", secret: "ab" },
     { secretFile: "/w/s", secret: null },
   ]);
-  assert.match(refusal({ text: `${THREE} secret_file:''` }), /secret_file .* is ''; allowed is a path in quotes, not empty/);
+  assert.match(refusal({ text: `${THREE} secret_file:''` }), /secret_file .* is ''; expected a path in quotes, not empty/);
 });
 
 test("defaults", () => {
@@ -120,13 +120,13 @@ test("join: what is refused, and what to do", () => {
     ],
     [`${JOINER} join:'10.0.0.4:9000'`, /join '10.0.0.4:9000' .* is this server's own my_paxos.*running server/],
     [`${JOINER} join:'10.0.0.1:9000' join:'10.0.0.1:9000'`, /join '10.0.0.1:9000' is listed twice/],
-    [`${JOINER} join:'10.0.0.1'`, /join '10.0.0.1' .*allowed is.*join:'127.0.0.1:9000'/],
-    [`${JOINER} join:9000`, /join .* is '?9000'?; allowed is one host:port in quotes .* join:'127.0.0.1:9000'/],
+    [`${JOINER} join:'10.0.0.1'`, /join '10.0.0.1' .*expected.*join:'127.0.0.1:9000'/],
+    [`${JOINER} join:9000`, /join .* is '?9000'?; expected one host:port in quotes .* join:'127.0.0.1:9000'/],
     [
       "my_addr:'0.0.0.0:8000' my_paxos:'0.0.0.0:9001' join:'10.0.0.1:9000'",
       /known to other servers as 127.0.0.1:9001.*this machine's address/,
     ],
-    [`${JOINER} join:'10.0.0.1:9000' electable:maybe`, /electable .* is 'maybe'; allowed is true, false/],
+    [`${JOINER} join:'10.0.0.1:9000' electable:maybe`, /electable .* is 'maybe'; expected true, false/],
     [JOINER, /replica is missing: (.|\n)*to add this server to a running cluster, give join/],
   ];
   for (const [text, refused] of cases) {

@@ -65,14 +65,14 @@ function checkJoin(paxos: Written, join: readonly Written[]): void {
   const own = join.find((member) => member.address.canonical === paxos.address.canonical);
   if (own !== undefined) {
     throw new SettingError(
-      `join '${own.text}' (${own.where}) is this server's own my_paxos; allowed are addresses of servers that run already`,
+      `join '${own.text}' (${own.where}) is this server's own my_paxos; expected addresses of running servers`,
       `join:${exampleFor("join")}, the my_paxos of a running server`,
     );
   }
   const remote = join.find((member) => !isLoopback(member.address.host) && !isWildcard(member.address.host));
   if (remote !== undefined && (isLoopback(paxos.address.host) || isWildcard(paxos.address.host))) {
     throw new SettingError(
-      `my_paxos '${paxos.text}' is known to other servers as ${paxos.address.canonical}, which means themselves, while '${remote.text}' is on a network; allowed is an address by which they reach this server`,
+      `my_paxos '${paxos.text}' is known to other servers as ${paxos.address.canonical}, a loopback address, while '${remote.text}' is on a network; expected an address by which they reach this server`,
       `my_paxos:'${joinAddress("10.0.0.4", paxos.address.port)}', with this machine's address`,
     );
   }
@@ -83,7 +83,7 @@ function written(field: string, raw: RawValue): Written {
   const address = parseAddress(text);
   if ("problem" in address) {
     throw new SettingError(
-      `${field} '${text}' ${address.problem} (${raw.origin.where}); allowed is ${address.allowed}`,
+      `${field} '${text}' ${address.problem} (${raw.origin.where}); expected ${address.allowed}`,
       `${field}:${exampleFor(field)}`,
     );
   }
@@ -107,7 +107,7 @@ function checkList(replicas: readonly Written[]): void {
   const field = replicas[0]?.field ?? "replica";
   if (replicas.length > REPLICAS_MAX) {
     throw new SettingError(
-      `${field} is given ${replicas.length} times; allowed are at most ${REPLICAS_MAX} servers`,
+      `${field} is given ${replicas.length} times; expected at most ${REPLICAS_MAX} servers`,
       "an odd number of servers, 3 or 5",
     );
   }
@@ -117,13 +117,13 @@ function checkList(replicas: readonly Written[]): void {
     const earlier = seen.get(canonical);
     if (earlier !== undefined && earlier.text === replica.text) {
       throw new SettingError(
-        `${field} '${replica.text}' is listed twice (${earlier.where}, then ${replica.where}); allowed is each server once`,
+        `${field} '${replica.text}' is listed twice (${earlier.where}, then ${replica.where}); expected each server once`,
         "leaving out one of them",
       );
     }
     if (earlier !== undefined) {
       throw new SettingError(
-        `${field} '${earlier.text}' and ${field} '${replica.text}' are the same server, ${canonical} (localhost, 0.0.0.0 and 127.0.0.1 are all dialled as loopback); allowed is each server once`,
+        `${field} '${earlier.text}' and ${field} '${replica.text}' are the same server, ${canonical} (localhost, 0.0.0.0 and 127.0.0.1 are all dialled as loopback); expected each server once`,
         "leaving out one of them, and one spelling for all",
       );
     }
@@ -146,7 +146,7 @@ function checkMembership(paxos: Written, replicas: readonly Written[]): void {
   }
   const known = paxos.text === paxos.address.canonical ? "" : ` (${paxos.address.canonical})`;
   throw new SettingError(
-    `my_paxos '${paxos.text}'${known} is not among the replicas (${list}); allowed is one of them`,
+    `my_paxos '${paxos.text}'${known} is not among the replicas (${list}); expected one of them`,
     samePort === undefined ? `adding replica:'${paxos.text}' to the list of every server` : `my_paxos:'${samePort.text}'`,
   );
 }
@@ -157,7 +157,7 @@ function checkReach(replicas: readonly Written[]): void {
   const remote = replicas.find((replica) => !isLoopback(replica.address.host));
   if (local !== undefined && remote !== undefined) {
     throw new SettingError(
-      `replica '${local.text}' is dialled as ${local.address.canonical}, by every server on its own machine, while replica '${remote.text}' is on a network; allowed is one kind for all`,
+      `replica '${local.text}' is dialled as ${local.address.canonical}, by every server on its own machine, while replica '${remote.text}' is on a network; expected only loopback addresses or only network addresses`,
       "an address that every server can dial for each replica",
     );
   }

@@ -154,7 +154,7 @@ function converted(setting: Setting, raw: RawValue): string | number {
 
 function notAllowed(setting: Setting, raw: RawValue) {
   return new SettingError(
-    `${setting.name} (${raw.origin.where}) is ${quoted(raw)}; allowed is ${allowedFor(setting)}`,
+    `${setting.name} (${raw.origin.where}) is ${quoted(raw)}; expected ${allowedFor(setting)}`,
     raw.origin.layer === "flag" || raw.origin.layer === "environment"
       ? `${raw.origin.where}=${setting.example.replaceAll("'", "")}`
       : `${setting.name}:${setting.example}`,
@@ -170,20 +170,20 @@ function checkTogether(scalars: Scalars): readonly string[] {
   const { maxKeyBytes, maxRequestBytes, batchMaxBytes, segmentBytes, windowBytes, pingMs, suspectMs, grantMs } = scalars;
   if (maxKeyBytes > maxRequestBytes) {
     throw new SettingError(
-      `max_key_bytes is ${maxKeyBytes}, more than max_request_bytes ${maxRequestBytes}; allowed is at most the request that carries the key`,
+      `max_key_bytes is ${maxKeyBytes}, more than max_request_bytes ${maxRequestBytes}; expected a key that fits into a request`,
       `max_request_bytes:${maxKeyBytes * 2}`,
     );
   }
   const largest = Math.max(batchMaxBytes, maxRequestBytes);
   if (segmentBytes < 2 * largest) {
     throw new SettingError(
-      `segment_bytes is ${segmentBytes}; allowed is at least twice the larger of batch_max_bytes ${batchMaxBytes} and max_request_bytes ${maxRequestBytes}`,
+      `segment_bytes is ${segmentBytes}; expected at least twice the larger of batch_max_bytes ${batchMaxBytes} and max_request_bytes ${maxRequestBytes}`,
       `segment_bytes:${2 * largest}`,
     );
   }
   if (windowBytes < largest) {
     throw new SettingError(
-      `window_bytes is ${windowBytes}; allowed is at least the larger of batch_max_bytes ${batchMaxBytes} and max_request_bytes ${maxRequestBytes}`,
+      `window_bytes is ${windowBytes}; expected at least the larger of batch_max_bytes ${batchMaxBytes} and max_request_bytes ${maxRequestBytes}`,
       `window_bytes:${largest}`,
     );
   }
@@ -227,7 +227,7 @@ function listsOf(merged: RawSettings): { readonly replicas: readonly RawValue[];
   const [joined] = join;
   if (replica !== undefined && joined !== undefined) {
     throw new SettingError(
-      `replica (${replica.origin.where}) and join (${joined.origin.where}) are both given; allowed is replica for servers that found a cluster together, or join for one that is added to a running cluster`,
+      `replica (${replica.origin.where}) and join (${joined.origin.where}) are both given; expected replica for servers that found a cluster together, or join for one that is added to a running cluster`,
       "leaving out replica, to add this server",
     );
   }
@@ -261,7 +261,7 @@ function pathOf(merged: RawSettings, name: string, workingDir: string): string |
   const path = String(raw.value);
   if (!raw.isQuoted || path === "" || path.includes("\0")) {
     const example = SETTINGS.find((setting) => setting.name === name)?.example;
-    throw new SettingError(`${name} (${raw.origin.where}) is '${path}'; allowed is a path in quotes, not empty`, `${name}:${example}`);
+    throw new SettingError(`${name} (${raw.origin.where}) is '${path}'; expected a path in quotes, not empty`, `${name}:${example}`);
   }
   return resolve(workingDir, path);
 }

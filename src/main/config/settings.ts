@@ -104,7 +104,7 @@ export const SETTINGS: readonly Setting[] = [
     name: "secret_file",
     key: "secretFile",
     kind: "path",
-    summary: "file with the secret that all servers of the cluster share; made where it is missing",
+    summary: "file with the secret that all servers of the cluster share; made if it is missing",
     example: "'/etc/synod/secret'",
     isRequired: false,
   },

@@ -85,7 +85,7 @@ export class Lifecycle {
       log.log(
         "fatal",
         "close-stuck",
-        `The disk did not close within ${CLOSE_MS} ms: the process ends by force. Nothing acknowledged is lost.`,
+        `The disk did not close within ${CLOSE_MS} ms: the server ends by force. Nothing acknowledged is lost.`,
       );
       onStuck();
     }
