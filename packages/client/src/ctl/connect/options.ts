@@ -1,6 +1,6 @@
 /**
  * Finds the servers of a command and the way to connect, from flags, a context and variables. It must never dial, and never use the
- * certificates or the user of a context for servers that were named elsewhere.
+ * certificates or the user of the current context for servers that were named elsewhere.
  */
 import { asksForTls, parseAddress } from "../../../../../src/base/address.js";
 import { type CallerOptions, DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS } from "../../calls/settings.js";
@@ -41,6 +41,8 @@ export type Lookup = (name: string) => Given | undefined;
 export type ConnectionOptions = CallerOptions & {
   /** `host:port` as dialled, without repetition. */
   readonly endpoints: readonly string[];
+  /** The endpoints as the user wrote them; undefined for the default. */
+  readonly typedEndpoints?: readonly string[] | undefined;
   readonly timeoutMs: number;
   readonly dialTimeoutMs: number;
 };
@@ -77,6 +79,7 @@ export async function connectionOptions(lookup: Lookup, defaultPort: number): Pr
   const wantsTls = endpoints.text.split(",").some(asksForTls) || switchOf(lookup("insecure-transport")) === false;
   return {
     endpoints: parseEndpoints(endpoints, defaultPort),
+    typedEndpoints: lookup("endpoints") && splitList(endpoints.text),
     timeoutMs: duration("command-timeout", DEFAULT_TIMEOUT_MS),
     dialTimeoutMs: duration("dial-timeout", DEFAULT_DIAL_TIMEOUT_MS),
     silenceMs: duration("keepalive-time", KEEPALIVE.timeMs) + duration("keepalive-timeout", KEEPALIVE.timeoutMs),
@@ -88,7 +91,7 @@ export async function connectionOptions(lookup: Lookup, defaultPort: number): Pr
 
 /** The addresses in a list with commas, as they are dialled. */
 export function parseEndpoints({ text, where }: Given, defaultPort?: number): readonly string[] {
-  const parts = text.split(",").flatMap((part) => part.trim() || []);
+  const parts = splitList(text);
   const example = `localhost:${defaultPort ?? "PORT"}`;
   if (parts.length === 0) {
     throw badArgument(`${where} names no server; expected host:port, or several with commas between them`, example);
@@ -135,6 +138,10 @@ async function loginOf(lookup: Lookup): Promise<CallerOptions["login"]> {
   }
   const [user, password] = separate ? [name, separate] : splitUser(name);
   return { user, password: password ?? (await readPassword("Password: ")) };
+}
+
+function splitList(text: string): readonly string[] {
+  return text.split(",").flatMap((part) => part.trim() || []);
 }
 
 function switchOf(given: Given | undefined): boolean | undefined {

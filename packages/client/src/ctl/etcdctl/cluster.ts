@@ -118,7 +118,9 @@ async function endpointsOf({ flags, caller, connection }: Job): Promise<readonly
   if (isSet(flags, "cluster")) {
     return (await caller.read(Cluster.memberList, {})).members.flatMap(({ clientUrls }) => clientUrls);
   }
-  return connection.endpoints;
+  // Scripts look for an endpoint as they wrote it. One without a port cannot be dialled in that form.
+  const { endpoints, typedEndpoints } = connection;
+  return typedEndpoints?.every((typed) => /:\d+\/?$/.test(typed)) ? typedEndpoints : endpoints;
 }
 
 /** A server that denies the read has a quorum, so it counts as healthy. */
