@@ -14,6 +14,7 @@ import {
   type FakeBehaviour,
   FakeFailure,
   type FakeServer,
+  FakeSessions,
   freePort,
   startFakeServer,
 } from "../../packages/client/src/testing/fake-server.js";
@@ -231,6 +232,18 @@ test("exit statuses, and one thing to try", async () => {
     assert.deepEqual([args.join(" "), run.code, run.stdout], [args.join(" "), code, ""]);
     assert.match(run.stderr, stderr);
   }
+});
+
+test("a write that was in doubt, then refused, is reported with one outcome", async () => {
+  const answers = ["The coordinator changed. The write may still be applied."];
+  const server = await fake({
+    sessions: new FakeSessions(),
+    beforePut: () => {
+      throw new FakeFailure(status.UNAVAILABLE, answers.pop() ?? "No server coordinates. Nothing was written.");
+    },
+  });
+  const { stderr } = await synod(["put", "k", "v", "--command-timeout", "3s", "--endpoints", server.endpoint]);
+  assert.match(stderr, /^Error: \S+ No server coordinates; an earlier attempt may have applied the write, or may apply it later\ntry: /);
 });
 
 test("-w json gives errors as JSON", async () => {

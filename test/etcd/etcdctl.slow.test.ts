@@ -1,98 +1,67 @@
-/** `etcdctl` prints the same whether it asks Synod or a real etcd: the same lines are run against both, and their output compared. */
+/** `etcdctl` prints the same whether it asks Synod or a real etcd, and `synodctl` prints what `etcdctl` prints. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
+import { runProgram, SYNODCTL } from "../support/processes.js";
 import { until } from "../support/wait.js";
-import { Etcdctl, LACKS_ETCDCTL, type Line } from "./etcdctl.js";
+import { Etcdctl, LACKS_ETCDCTL, type Line, Synodctl } from "./etcdctl.js";
+import { AUTH_LINES, LINES, SYNTAX_LINES } from "./etcdctl-lines.js";
 import { HAS_ETCD, withBothSystems } from "./systems.js";
 
 const SKIP = LACKS_ETCDCTL || (HAS_ETCD ? false : "etcd is not installed (Debian: etcd-server)");
 
-const LINES: readonly Line[] = [
-  // Keys and their options. The first write of a new store makes revision 2.
-  { words: "get a" },
-  { words: "put a 1" },
-  { words: "put a 2 --prev-kv" },
-  { words: "put b/1 one" },
-  { words: "put b/2", input: "from the standard input" },
-  { words: "put c '' -w json" },
-  { words: "get a" },
-  { words: "get a -w json" },
-  { words: "get a -w fields" },
-  { words: "get a --rev 2 --print-value-only" },
-  { words: "get a --rev 99" },
-  { words: "get a --consistency s" },
-  { words: "get a --user root:password" },
-  { words: "get b/ --prefix" },
-  { words: "get b/ --prefix --limit 1 -w json" },
-  { words: "get b/ --prefix --keys-only" },
-  { words: "get '' --prefix --sort-by MODIFY --order DESCEND" },
-  { words: "get a b/2" },
-  { words: "get b --from-key" },
-  { words: "put a --ignore-value" },
-  { words: "put missing --ignore-value" },
-  { words: "put '' value" },
-  { words: "put a 3 --lease 123" },
-  { words: "del b/1 --prev-kv" },
-  { words: "del missing" },
-  { words: "del b/ --prefix -w json" },
-  // Transactions: compares, then what to do, then what else to do.
-  { words: "txn", input: 'mod("a") > "0"\nvalue("a") = "2"\n\nput a 4\nget a\n\nget b\n\n' },
-  { words: "txn", input: 'create("a") = "0"\n\nput a 5\n\nget a\nput a 6\n\n' },
-  { words: "txn", input: 'ver("a") = "1"\n\nput a 7\nput a 8\n\n\n' },
-  { words: "txn -w json", input: 'ver("a") > "1"\n\nget a\ndel c\n\n\n' },
-  // Watches of what has happened.
-  { words: "watch a --rev 2", until: "PUT\na\n6\n" },
-  { words: "watch '' --prefix --prev-kv --rev 2", until: "\na\n6\n" },
-  { words: "watch a --rev 2 -w json", until: "]" },
-  { words: "watch a --rev 2 -w fields", until: '"Value" : "6"' },
-  // Leases.
-  { words: "lease list" },
-  { words: "lease grant 60" },
-  { words: "put leased 1 --lease LEASE" },
-  { words: "get leased -w json" },
-  { words: "lease list" },
-  { words: "lease timetolive LEASE --keys" },
-  { words: "lease keep-alive LEASE --once" },
-  { words: "put leased 2 --ignore-lease" },
-  { words: "lease revoke LEASE" },
-  { words: "get leased" },
-  { words: "lease revoke LEASE" },
-  { words: "lease timetolive LEASE" },
-  { words: "lease keep-alive LEASE --once" },
-  { words: "lease grant 0" },
-  // Compaction, and what it refuses from then on.
-  { words: "compaction 9" },
-  { words: "compaction 9" },
-  { words: "compaction 99" },
-  { words: "get a --rev 8" },
-  { words: "get a --rev 9" },
-  { words: "watch a --rev 8" },
-  { words: "watch a --rev 9", until: "PUT\na\n6\n" },
-  // The server.
-  { words: "endpoint health" },
-  { words: "endpoint status" },
-  { words: "endpoint status -w json" },
-  { words: "member list" },
-  { words: "member list -w json" },
-  { words: "alarm list" },
-];
-
 test("etcdctl prints what it prints against etcd", { skip: SKIP }, async () => {
   await withBothSystems(async ({ ports }) => {
-    await compare(ports, async (etcdctl) => {
-      const shown: string[] = [];
-      for (const line of LINES) {
-        shown.push(await etcdctl.run(line));
-      }
-      return shown;
-    });
+    await compare(ports, (etcdctl) => runAll(etcdctl, LINES));
     await compare(ports, async (etcdctl) => [
       await etcdctl.run({ words: "lock hall printenv ETCD_LOCK_KEY ETCD_LOCK_REV" }),
       await etcdctl.run({ words: "lock hall false" }),
       ...(await contend(etcdctl, "lock hall --ttl 2", "SIGKILL")),
       ...(await contend(etcdctl, "elect mayor ann", "SIGINT")),
     ]);
+  });
+});
+
+test("synodctl beside etcdctl: the same output and exit status", { skip: SKIP }, async (t) => {
+  await withBothSystems(async ({ ports }) => {
+    const [synod = "", etcd = ""] = ports.map((port) => `127.0.0.1:${port}`);
+    await t.test("ours on Synod, theirs on etcd", async () => {
+      const session = async (ctl: Etcdctl): Promise<readonly string[]> => [
+        ...(await runAll(ctl, [...LINES, ...SYNTAX_LINES])),
+        await ctl.run({ words: "lock hall printenv ETCD_LOCK_KEY ETCD_LOCK_REV" }),
+        await ctl.run({ words: "lock hall false" }),
+        ...(await contend(ctl, "elect mayor ann", "SIGINT")),
+      ];
+      const [ours, theirs] = await Promise.all([session(new Synodctl(synod)), session(new Etcdctl(etcd))]);
+      assertSame(ours.map(withoutErrorText), theirs.map(withoutErrorText));
+    });
+    await t.test("reads of the same server, with nothing masked", async () => {
+      const lines = ["get q --prefix -w protobuf", "get q --prefix -w json", "member list -w table", "member list -w fields"];
+      for (const words of [...lines, "endpoint status -w table", "endpoint status --cluster -w fields"]) {
+        const run = (program: string) => runProgram(program, words.split(" "), { env: { ETCDCTL_ENDPOINTS: `http://${etcd}` } });
+        // etcd's size and indexes move in the background, so ours must equal the answer just before or just after.
+        const [before, ours, after] = [await run("etcdctl"), await run(SYNODCTL), await run("etcdctl")];
+        assert.deepEqual(ours, ours.stdout === before.stdout ? before : after);
+      }
+    });
+    await t.test("each waits for the other's lock, and sees the other's leader", async () => {
+      const [ours, theirs] = [new Synodctl(etcd), new Etcdctl(etcd)];
+      for (const [holder, rival] of [
+        [ours, theirs],
+        [theirs, ours],
+      ] as const) {
+        const [, whileWaiting, , ...whileHolding] = await contend(holder, "lock gate", "SIGINT", rival);
+        assert.deepEqual([whileWaiting, ...whileHolding.slice(0, 2)], ["", "gate/ID\n\n", "gate/ID\n\n"]);
+      }
+      const leader = theirs.start("elect mayor bob");
+      const listen = { words: "elect -l mayor", until: "bob\n" };
+      assert.equal(await ours.run(listen), await theirs.run(listen));
+      await leader.end("SIGINT");
+    });
+    await t.test("users and roles on etcd", async () => {
+      const theirs = await runAll(new Etcdctl(etcd), AUTH_LINES);
+      assertSame((await runAll(new Synodctl(etcd), AUTH_LINES)).map(withoutErrorText), theirs.map(withoutErrorText));
+    });
   });
 });
 
@@ -120,24 +89,41 @@ test("a lock is held, and a watch goes on, while the servers that they talk to a
   });
 });
 
-/** Does the same with both systems at once; only what differs is shown. */
+async function runAll(etcdctl: Etcdctl, lines: readonly Line[]): Promise<readonly string[]> {
+  const shown: string[] = [];
+  for (const line of lines) {
+    shown.push(await etcdctl.run(line));
+  }
+  return shown;
+}
+
+/** Our errors have their own words and a remedy. That there is one, and its exit status, are still compared. */
+function withoutErrorText(shown: string): string {
+  return shown.replace(/^(watch was canceled|Error: |\{"error":).*(?=^\[\d+\]\n)/ms, "ERROR\n");
+}
+
+/** Does the same with both systems at once. */
 async function compare(ports: readonly number[], shownBy: (etcdctl: Etcdctl) => Promise<readonly string[]>): Promise<void> {
   const [ours = [], theirs = []] = await Promise.all(ports.map((port) => shownBy(new Etcdctl(`127.0.0.1:${port}`))));
+  assertSame(ours, theirs);
+}
+
+/** Shows only the lines that differ. */
+function assertSame(ours: readonly string[], theirs: readonly string[]): void {
   const differing = theirs.flatMap((text, i) => (text === ours[i] ? [] : [i]));
   assert.deepEqual(
     differing.map((i) => ours[i]),
     differing.map((i) => theirs[i]),
-    "Synod's output, then etcd's",
   );
 }
 
 /** Two run `words`: the second holds once the first has ended, and if that was killed, once its lease has. */
-async function contend(etcdctl: Etcdctl, words: string, end: NodeJS.Signals): Promise<readonly string[]> {
+async function contend(etcdctl: Etcdctl, words: string, end: NodeJS.Signals, rival = etcdctl): Promise<readonly string[]> {
   const keys = `${words.split(" ")[1]}/`;
   const list = { words: `get ${keys} --prefix --sort-by CREATE -w fields` };
   const first = etcdctl.start(words);
   await first.prints(keys);
-  const second = etcdctl.start(words);
+  const second = rival.start(words);
   await until("the second to wait", async () => ((await etcdctl.run(list)).includes('"Count" : 2') ? true : null));
   const shown = [await etcdctl.run(list), second.shown];
   await first.end(end);

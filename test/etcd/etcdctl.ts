@@ -1,6 +1,6 @@
 /** `etcdctl` as a user runs it; and what it prints, without what must differ from server to server. */
 import { spawnSync } from "node:child_process";
-import { ending, runProgram, startProgram } from "../support/processes.js";
+import { ending, runProgram, SYNODCTL, startProgram } from "../support/processes.js";
 import { until } from "../support/wait.js";
 
 /** Says what is missing, where it is. */
@@ -19,6 +19,7 @@ const PATIENCE_MS = 20_000;
 
 export class Etcdctl {
   private readonly endpoints: readonly string[];
+  protected readonly program: string = "etcdctl";
   private lease = "";
 
   constructor(...endpoints: readonly string[]) {
@@ -33,14 +34,14 @@ export class Etcdctl {
       await running.end("SIGINT");
       return `$ etcdctl ${words}\n${running.shown}`;
     }
-    const { stdout, stderr, status } = await runProgram("etcdctl", this.argumentsOf(words), { input: input ?? "" });
+    const { stdout, stderr, status } = await runProgram(this.program, this.argumentsOf(words), { input: input ?? "" });
     this.lease = /^lease ([0-9a-f]+) granted/.exec(stdout)?.[1] ?? this.lease;
     return `$ etcdctl ${words}\n${comparable(stdout + stderr)}[${status}]\n`;
   }
 
   /** Starts a line that goes on until it is ended. */
   start(words: string): RunningEtcdctl {
-    return new RunningEtcdctl(this.argumentsOf(words));
+    return new RunningEtcdctl(this.program, this.argumentsOf(words));
   }
 
   private argumentsOf(words: string): readonly string[] {
@@ -49,14 +50,19 @@ export class Etcdctl {
   }
 }
 
+/** Our own command line in the place of etcdctl. */
+export class Synodctl extends Etcdctl {
+  protected override readonly program = SYNODCTL;
+}
+
 export class RunningEtcdctl {
   private readonly words: readonly string[];
   private readonly child: ReturnType<typeof startProgram>;
   private output = "";
 
-  constructor(words: readonly string[]) {
+  constructor(program: string, words: readonly string[]) {
     this.words = words;
-    this.child = startProgram("etcdctl", words);
+    this.child = startProgram(program, words);
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream.setEncoding("utf8").on("data", (text: string) => {
         this.output += text;
@@ -89,8 +95,8 @@ const NAMES: ReadonlyArray<readonly [RegExp, string]> = [
   [/^\{"level":.*\n/gm, ""],
   [/\bhttps?:\/\/127\.0\.0\.1:\d+/g, "URL"],
   [/\b127\.0\.0\.1:\d+/g, "ADDRESS"],
-  [/"(cluster_id|member_id|raft_term|ID|leader|raftTerm|raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|lease)":[1-9]\d*/g, '"$1":N'],
-  [/"(ClusterID|MemberID|RaftTerm|Lease)" : [1-9]\d*/g, '"$1" : N'],
+  [/"(cluster_id|member_id|raft_term|ID|id|leader|raftTerm|raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|lease)":[1-9]\d*/g, '"$1":N'],
+  [/"(ClusterID|MemberID|RaftTerm|Lease|ID)" : [1-9]\d*/g, '"$1" : N'],
   [/"version":"\d+\.\d+\.\d+"/g, '"version":"VERSION"'],
   [/"name":"[^"]+"/g, '"name":"NAME"'],
   [/^[0-9a-f]+, started, [^, ]+, /gm, "ID, started, NAME, "],

@@ -13,6 +13,8 @@ import { fileURLToPath } from "node:url";
 /** The checkout. */
 export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const SYNOD = join(ROOT, "bin", "synod");
+/** The command line of the client's package. */
+export const SYNODCTL = join(ROOT, "packages", "client", "bin", "synodctl");
 /** Below the range from which the system takes the ports of outgoing connections: a server that is down finds its port free again. */
 const PORT_FIRST = 11_000;
 const PORT_BLOCK = 20;
@@ -38,7 +40,7 @@ function environment(extra: Readonly<Record<string, string>> = {}): NodeJS.Proce
   const kept = Object.entries(process.env).filter(
     ([name]) => !/^(SYNOD_|ETCDCTL_|NODE_TEST_CONTEXT$|NODE_OPTIONS$|FORCE_COLOR$)/.test(name),
   );
-  return { ...Object.fromEntries(kept), NO_COLOR: "1", SYNOD_SECRET: SECRET, ...extra };
+  return { ...Object.fromEntries(kept), NO_COLOR: "1", XDG_CONFIG_HOME: "/no/contexts", SYNOD_SECRET: SECRET, ...extra };
 }
 
 function tracked<T extends ChildProcess>(child: T): T {
@@ -101,7 +103,8 @@ export function spawnSynod(args: readonly string[], options: Pick<RunOptions, "e
   return spawnProgram(process.execPath, [SYNOD, ...args], options);
 }
 
-function spawnProgram(command: string, args: readonly string[], { env, cwd }: Pick<RunOptions, "env" | "cwd">) {
+/** Starts another program with pipes. */
+export function spawnProgram(command: string, args: readonly string[], { env, cwd }: Pick<RunOptions, "env" | "cwd">) {
   const where = cwd === undefined ? {} : { cwd };
   return tracked(spawn(command, args, { stdio: ["pipe", "pipe", "pipe"], env: environment(env), ...where }));
 }
