@@ -1,4 +1,4 @@
-/** Tests `synod check-history` as a process: verdicts with their exit statuses, the drawing, stdin, and files that are no histories. */
+/** Tests `synod check-history` as a process: verdicts with their exit statuses, the drawing, stdin, and malformed files. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

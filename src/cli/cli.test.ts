@@ -220,7 +220,7 @@ test("exit statuses, and one thing to try", async () => {
     [["mutex", "--help"], 128, /^Error: unknown command 'mutex'\ntry: bin\/synod --help\n$/],
     [["mutex", "hall", "--ttl", "5"], 128, /^Error: unknown command 'mutex'\n/],
     [["lease", "grant", "soon"], 128, /^Error: the ttl is 'soon'; expected a whole number\ntry: bin\/synod lease grant 60\n$/],
-    [["client", "localhost:8000", "maybe"], 128, /^Error: the second argument of synod client is 'maybe'; allowed are true and false\n/],
+    [["client", "localhost:8000", "maybe"], 128, /^Error: the second argument of synod client is 'maybe'; expected true or false\n/],
     [["client", "localhost:x"], 128, /^Error: the address 'localhost:x' has the port 'x'; expected a port from 1 to 65535\n/],
     [["up", "many"], 128, /^Error: the number of servers is 'many'/],
     [["server"], 128, /^Error: my_addr is missing/],

@@ -43,7 +43,7 @@ ${SETTINGS.map((setting) => `  ${setting.name.padEnd(22)} ${setting.summary}${se
 
 const CHECK_HISTORY_HELP = `
 A line: {"client":1,"start_ns":0,"end_ns":900,"op":"put","key":"k","input":"v","output":null,"outcome":"ok"}
-op is get, put, delete or cas; outcome is ok, fail (never happened) or unknown (end_ns may be null). docs/HISTORIES.md has it all.
+op is get, put, delete or cas; outcome is ok, fail (never happened) or unknown (end_ns may be null). See docs/HISTORIES.md.
 Exit status: 0 linearizable, 1 not linearizable, 3 a line is wrong, 6 the file cannot be read, 7 undecided within the limits.
 `;
 

@@ -1,4 +1,4 @@
-/** Where the secret of a cluster comes from on this machine: for servers, and for commands that prove themselves to them. */
+/** Finds the cluster's secret on this machine, for servers and for operators' commands. It must never use a file that others can read. */
 import { readFileSync } from "node:fs";
 import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
 import { type Environment, type Flags, textFlag, variable } from "../../packages/client/src/ctl/frame/flags.js";
@@ -8,8 +8,8 @@ import { isOpenToOthers, usualSecretFile } from "../main/secret-file.js";
 export const SECRET_VARIABLE = "SYNOD_SECRET";
 
 /**
- * The text of the secret for a command that operates servers: of --secret-file, SYNOD_SECRET, SYNOD_SECRET_FILE, or the usual file. Undefined
- * where nobody named one and there is none: the server then says what it needs.
+ * The secret for an operator's command, from --secret-file, SYNOD_SECRET, SYNOD_SECRET_FILE or the default file. Undefined if none was
+ * named and the default file is missing; the server's refusal then explains the remedy.
  */
 export function operatorSecret(flags: Flags, environment: Environment): string | undefined {
   const flag = textFlag(flags, "secretFile");

@@ -1,4 +1,4 @@
-/** What the storage says of a directory or file, as a person is told. It must not load the storage: it knows its error by the shape. */
+/** Words a storage failure for the user. It must never load the storage, so it recognises the error by its shape. */
 
 import { CliError } from "../../packages/client/src/ctl/frame/errors.js";
 import { EXIT_STATUS } from "../server/lifecycle/exit-status.js";

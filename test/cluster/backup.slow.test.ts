@@ -32,7 +32,7 @@ test("backup under load, verify, restore, join", async (t) => {
         await meanwhile.awaitAcknowledged(20);
         const made = await synod(["backup", file(server.index), "--endpoints", server.clientAddress]);
         assert.equal(made.status, 0, made.stderr);
-        assert.match(made.stdout, /read back and whole/);
+        assert.match(made.stdout, /read back and verified/);
       }
       await meanwhile.awaitAcknowledged(20);
       await meanwhile.stop();

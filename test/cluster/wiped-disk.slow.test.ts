@@ -130,6 +130,6 @@ test("a data directory that is deleted under a running server is noticed: no wri
     assert.match(put.stderr, said);
     assert.match(put.stderr, /Nothing was written/);
     const file = join(cluster.folder, "saved");
-    assert.match((await synod(["backup", file, ...at])).stdout, /read back and whole/);
+    assert.match((await synod(["backup", file, ...at])).stdout, /read back and verified/);
   });
 });

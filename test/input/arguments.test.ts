@@ -144,7 +144,7 @@ const COMMANDS: readonly Row[] = [
   { args: ["put", "a", "b", "--endpoints", NOBODY], status: 2, message: /no connection to 127\.0\.0\.1:1/ },
   { args: ["put", "a", "b", "-w", "json", "--endpoints", NOBODY], status: 2, message: /^\{"error":.*"exitCode":2.*\}$/m },
   { args: ["client", "a:b:c"], status: BAD_ARGUMENTS, message: /a:b:c/ },
-  { args: ["client", "localhost:8000", "maybe"], status: BAD_ARGUMENTS, message: /'maybe'; allowed are true and false/ },
+  { args: ["client", "localhost:8000", "maybe"], status: BAD_ARGUMENTS, message: /'maybe'; expected true or false/ },
   { args: ["client", NOBODY], input: "GET a\n", status: 2, message: /line 1: no connection/ },
   { args: ["client", NOBODY], input: "FROB x\n", status: 3, message: /Invalid command\.[\s\S]*GET key, PUT key value, DELETE key/ },
   { args: ["client", NOBODY], input: "PUT a\n", status: 3, message: /Invalid command\. Usage: PUT key value/ },

@@ -1,4 +1,4 @@
-/** `synod backup` and `synod restore`: the state of a running store to a file, what such a file holds, and a new cluster from it. */
+/** `synod backup` and `synod restore`: save a running store to a file, verify such a file, and start a new cluster from it. */
 import { resolve } from "node:path";
 import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
 import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
@@ -21,7 +21,7 @@ export async function runBackup(file: string, flags: Flags): Promise<number> {
   const client = new AdminClient(await operatorOptions(flags));
   try {
     const { slot, bytes } = await told(saveBackup(path, client.backup()));
-    process.stdout.write(`${path}: the state of slot ${slot}, ${bytes} bytes, read back and whole.\n`);
+    process.stdout.write(`${path}: the state of slot ${slot}, ${bytes} bytes, read back and verified.\n`);
     return EXIT.ok;
   } finally {
     client.close();
@@ -52,7 +52,7 @@ function factLines({ slot, revision, keys, dataBytes, sessions, bytes, stateHash
 `;
 }
 
-/** The result of `work`, or its failure as a person is told. */
+/** Runs `work`, and words a storage failure for the user. */
 async function told<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;

@@ -1,6 +1,6 @@
 /**
- * `synod check-history FILE`: reads what clients of a real run recorded, says whether it is linearizable, and if not shows and draws
- * the few operations that prove it. It must never print a verdict on a history that it did not read to the end.
+ * `synod check-history FILE`: says whether a recorded history is linearizable. If not, it lists and draws the operations that prove it. It
+ * must never print a verdict on a history that it did not read to the end.
  */
 import { createReadStream, writeFileSync } from "node:fs";
 import type { Readable } from "node:stream";
@@ -15,13 +15,15 @@ import { DEFAULT_LIMITS, type SearchLimits } from "../../linearizability/search.
 import { drawTimeline } from "../../linearizability/timeline.js";
 import { answerText, askedText, secondsText, valueText } from "../../linearizability/words.js";
 
-/** Operations of a contradiction that are listed; more say less. */
+/** The most operations of a contradiction that are listed. */
 const LISTED_MAX = 50;
-/** Between two notes of progress, operations. */
+/** The number of operations between two progress notes. */
 const NOTE_EVERY = 50_000;
 const STDIN = "-";
 
-/** Resolves to 0 if the history is linearizable, 1 if it is not, 7 if the search gave up; throws `CliError` on a file that is no history. */
+/**
+ * Resolves to 0 if the history is linearizable, 1 if it is not, 7 if the search gave up. Throws `CliError` if the file is not a history.
+ */
 export async function runCheckHistory(file: string, flags: Flags): Promise<number> {
   const name = file === STDIN ? "stdin" : file;
   const stepsMax = readSteps(textFlag(flags, "steps"));
@@ -31,7 +33,7 @@ export async function runCheckHistory(file: string, flags: Flags): Promise<numbe
   if (operations.length === 0) {
     throw new CliError(`${name} holds no operation`, {
       exitCode: EXIT.invalidInput,
-      hint: "a file with one JSON object a line: docs/HISTORIES.md",
+      hint: "a file with one JSON object per line: docs/HISTORIES.md",
     });
   }
   const result = checkHistory(operations, {
@@ -67,7 +69,7 @@ function undecided(name: string, key: string, limit: keyof SearchLimits): string
   const reached = limit === "stepsMax" ? "its limit of steps" : "its limit of memory";
   return (
     `${name}: undecided: at key ${valueText(key)} the search reached ${reached}; no other key is bad\n` +
-    `try: ${limit === "stepsMax" ? "more --steps, or " : ""}a history whose writes have values of their own, or with fewer clients on one key\n`
+    `try: ${limit === "stepsMax" ? "more --steps, or " : ""}a history whose writes have unique values, or with fewer clients on one key\n`
   );
 }
 
@@ -98,7 +100,7 @@ function report(name: string, { operations, originNs }: History, { key, contradi
     writeFileSync(svg, drawTimeline({ key, contradiction, history: ofKey, explanation }));
     process.stdout.write(`Timeline: ${svg}\n`);
   } catch (error) {
-    // The verdict stands without its picture, and its exit status is what scripts wait for.
+    // A failed drawing does not change the exit status, because scripts read the verdict from it.
     process.stderr.write(
       `The timeline could not be written: ${error instanceof Error ? error.message : String(error)}\ntry: --svg with a file that can be written\n`,
     );
@@ -147,7 +149,7 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The lines of a stream, without their ends. A line longer than allowed comes out cut, just too long: the reader refuses it. */
+/** The lines of a stream, without their ends. An overlong line is cut just above the limit, so the reader still refuses it. */
 async function* linesOf(stream: Readable): AsyncGenerator<string> {
   const decoder = new TextDecoder("utf-8", { fatal: true });
   let rest = "";
@@ -166,7 +168,7 @@ async function* linesOf(stream: Readable): AsyncGenerator<string> {
   }
 }
 
-/** One line on a terminal that is written over and over; nothing elsewhere. */
+/** A progress line that is overwritten in place. It is shown on a terminal only. */
 class Progress {
   private isShown = false;
 

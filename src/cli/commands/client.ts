@@ -47,7 +47,7 @@ export async function runClient(address: string | undefined, tour: string | unde
 function readTour(text: string | undefined): boolean {
   const lower = text?.toLowerCase();
   if (lower !== undefined && lower !== "true" && lower !== "false") {
-    throw badArgument(`the second argument of synod client is '${text}'; allowed are true and false`, "synod client localhost:8000 true");
+    throw badArgument(`the second argument of synod client is '${text}'; expected true or false`, "synod client localhost:8000 true");
   }
   return lower === "true";
 }

@@ -9,7 +9,7 @@ import { readVersion } from "../../main/package.js";
 import { readSources } from "../config/read-sources.js";
 import { quoteText } from "../config/text-format.js";
 
-/** Prints the settings; where a server could not start with them it says why, and the status is 128. */
+/** Prints the settings. If a server could not start with them, it says why and the status is 128. */
 export function runConfigShow(text: string | undefined, flags: Flags): number {
   const sources = readSources(text, flags);
   const shown = showSettings({ ...sources, workingDir: process.cwd() });
@@ -68,7 +68,7 @@ function textLines(one: ShownSetting, shown: readonly ShownSetting[]): readonly 
   return values.map((value) => `${name}: ${typeof value === "number" ? value : quoteText(value)}\n`);
 }
 
-/** What is said of a setting without a value: a server needs it, or one of two, or has the other one. */
+/** The placeholder of a setting without a value. It says whether the setting is required. */
 function missing({ setting }: ShownSetting, shown: readonly ShownSetting[]): string {
   if (setting.isRequired) {
     return "required";

@@ -11,7 +11,7 @@ export async function runConsole(flags: Flags): Promise<number> {
   const options = await operatorOptions(flags);
   const { secret } = options;
   if (secret === undefined) {
-    throw new CliError("this user has no secret of a cluster, which the address is made from", {
+    throw new CliError("the link is made from the cluster's secret, which this user does not have", {
       exitCode: EXIT.invalidInput,
       hint: "--secret-file with the file of a server's user, or a copy of it",
     });
@@ -24,7 +24,7 @@ export async function runConsole(flags: Flags): Promise<number> {
   return EXIT.ok;
 }
 
-/** A server that takes clients by TLS only refuses this question. */
+/** Tries plain HTTP, which a TLS-only server refuses. */
 async function schemeOf(address: string, timeoutMs: number): Promise<"http" | "https"> {
   try {
     const { ok } = await fetch(`http://${address}/version`, { signal: AbortSignal.timeout(timeoutMs) });

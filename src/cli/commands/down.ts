@@ -1,4 +1,6 @@
-/** `synod down`: stops the servers that `synod up` started, from anywhere, and removes their data where asked. It must never end a process that is not ours. */
+/**
+ * `synod down`: stops the servers that `synod up` started, and removes their data on request. It must never end a process that is not ours.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
@@ -7,11 +9,11 @@ import { upDataDir } from "../up/plan.js";
 import { isRunning, type ProcessRecord } from "../up/processes.js";
 import { readClusterFile, readUpFile, stillRunning, unlockUp, wipe } from "../up/state.js";
 
-/** `up` itself waits STOP_MS_MAX for its servers before it kills them; the rest is room to say so. */
+/** `up` waits STOP_MS_MAX for its servers before it kills them, and then needs time to report. */
 const UP_MS_MAX = STOP_MS_MAX + 5000;
 const POLL_MS = 50;
 
-/** Resolves to the exit status: 0 also where nothing ran. */
+/** Resolves to the exit status, which is 0 even if nothing was running. */
 export async function runDown(flags: Flags): Promise<number> {
   const { dataDir, shown } = upDataDir(flags);
   const cluster = readClusterFile(dataDir);
@@ -42,7 +44,7 @@ export async function runDown(flags: Flags): Promise<number> {
   return EXIT.ok;
 }
 
-/** SIGTERM, then SIGKILL for those that run on. */
+/** Sends SIGTERM, then SIGKILL to the processes that are still running. */
 async function end(processes: readonly ProcessRecord[], timeoutMs: number): Promise<void> {
   for (const signal of ["SIGTERM", "SIGKILL"] as const) {
     const left = processes.filter(isRunning);
@@ -59,7 +61,7 @@ async function end(processes: readonly ProcessRecord[], timeoutMs: number): Prom
 function send(target: ProcessRecord, signal: "SIGTERM" | "SIGKILL"): void {
   try {
     process.kill(target.pid, signal);
-    process.kill(target.pid, "SIGCONT"); // a server that was paused would not hear of it
+    process.kill(target.pid, "SIGCONT"); // a paused server cannot handle the signal
   } catch (error) {
     if (error instanceof Error && "code" in error && error.code === "ESRCH") {
       return; // it ended in between

@@ -1,6 +1,6 @@
 /**
- * `synod member list | add | remove | promote | replace`, and `synod handover`. Whether the cluster can bear a change is the
- * coordinator's to say; here it is asked for, waited for until it is settled, and told.
+ * `synod member` and `synod handover`. The coordinator decides whether a change is safe. This file requests the change, waits until it is
+ * settled, and reports it.
  */
 
 import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
@@ -17,11 +17,11 @@ import { findMember, idOf, isIdentity, isNobody } from "../members/names.js";
 import { Operator } from "../members/operator.js";
 import { type MembersFormat, renderChange, renderMembers } from "../views/members.js";
 
-/** How long a change may take until it is settled, and a new server until it votes: data has to be copied. Milliseconds. */
+/** How long to wait until a change is settled, and until a new server has copied the data and votes. Milliseconds. */
 const SETTLE_MS = 30_000;
 const ARRIVE_MS = 600_000;
 
-/** Prints the members as the coordinator knows them; 5 where the cluster is blocked. */
+/** Prints the members as the coordinator knows them. The status is 5 if the cluster is blocked. */
 export async function runMemberList(flags: Flags): Promise<number> {
   using operator = await operatorOf(flags);
   const view = await operator.view();
@@ -65,7 +65,7 @@ export async function runMemberAdd(text: string | undefined, flags: Flags): Prom
   return report(operator, flags, { done, slot, waitMs });
 }
 
-/** The new server votes before the old one goes, so that no fault in between costs more than it would have before. */
+/** The new server votes before the old one is removed, so the cluster tolerates as many failures throughout. */
 export async function runMemberReplace(oldName: string, newText: string, flags: Flags): Promise<number> {
   const waitMs = waitOf(flags, ARRIVE_MS);
   using operator = await operatorOf(flags);
@@ -75,7 +75,7 @@ export async function runMemberReplace(oldName: string, newText: string, flags: 
   const successor = newestAt(view, address);
   if (successor?.kind === "voter" && isNobody(view, oldName, self)) {
     const wasSo = `${describeMember(successor)} votes already, and ${oldName} is not a member`;
-    // The coordinator knows which ids it gave, so that a mistaken one is refused; of an address that has no member nobody knows more.
+    // The coordinator can tell a removed id from a mistyped one. It keeps no such record of addresses.
     return isIdentity(oldName)
       ? change(operator, flags, { change: { kind: "remove", replica: idOf(view, oldName, self) }, done: wasSo, wasSo, waitMs })
       : report(operator, flags, { done: wasSo, slot: 0, waitMs });
@@ -88,7 +88,7 @@ export async function runMemberReplace(oldName: string, newText: string, flags: 
     });
   }
   if (old.replicaId === newestAt(view, address)?.replicaId) {
-    throw new CliError(`${describeMember(old)} cannot replace itself; allowed is the my_paxos of another server`, {
+    throw new CliError(`${describeMember(old)} cannot replace itself; expected the my_paxos of another server`, {
       exitCode: EXIT.invalidInput,
       hint: "synod member replace OLD NEW; a server whose disk was lost comes back by itself, under a new id",
     });
@@ -132,7 +132,7 @@ async function change(operator: Operator, flags: Flags, wanted: Wanted): Promise
   return report(operator, flags, { done: slot === 0 ? wanted.wasSo : wanted.done, slot, waitMs: wanted.waitMs });
 }
 
-/** A change is told once it is settled: until then a power loss of all could leave voters that do not know of it. */
+/** Reports a change once it is settled. Before that, a power loss of all servers could leave voters that do not know it. */
 async function report(operator: Operator, flags: Flags, { done, slot, waitMs }: Done): Promise<number> {
   const { isSettled, view } = await operator.settled(slot, waitMs);
   process.stdout.write(asTyped(renderChange({ text: done, slot, settled: isSettled, view }, formatOf(flags))));

@@ -1,6 +1,6 @@
 /**
- * `synod recover`: one new data directory out of those that are left, when a majority of the voters is lost for good. It says what may
- * be lost, and makes nothing before a person, or --yes, has said so.
+ * `synod recover`: builds one new data directory from the remaining ones, when a majority of the voters is lost for good. It warns of
+ * possible losses, and must never write before the user or --yes has confirmed.
  */
 import { realpathSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
@@ -11,7 +11,7 @@ import { type Flags, isSet, textFlag } from "../../../packages/client/src/ctl/fr
 import { parseAddress } from "../../base/address.js";
 import { storageError } from "../storage-error.js";
 
-/** What a person types to go on. */
+/** The word that the user types to confirm. */
 const WORD = "recover";
 
 /** Resolves to the exit status. */
@@ -58,7 +58,7 @@ function directories(flags: Flags): readonly string[] {
   return paths;
 }
 
-/** One spelling of each directory: absolute, and without links as far as it exists. */
+/** The canonical path: absolute, with links resolved as far as the path exists. */
 function realPath(text: string): string {
   const path = resolve(text);
   try {
@@ -88,7 +88,7 @@ function required(flags: Flags, name: string, what: string, example: string): st
 function paxosAddress(text: string): string {
   const address = parseAddress(text);
   if ("problem" in address) {
-    throw badArgument(`--address '${text}' ${address.problem}; allowed is ${address.allowed}`, "--address 127.0.0.1:9000");
+    throw badArgument(`--address '${text}' ${address.problem}; expected ${address.allowed}`, "--address 127.0.0.1:9000");
   }
   return address.canonical;
 }
@@ -98,7 +98,7 @@ async function confirm(isAgreed: boolean): Promise<void> {
     return;
   }
   if (!process.stdin.isTTY) {
-    throw new CliError("nothing was made: this is to be confirmed at a terminal", { exitCode: EXIT.error, hint: "--yes, if you agree" });
+    throw new CliError("nothing was made: confirmation needs a terminal", { exitCode: EXIT.error, hint: "--yes, if you agree" });
   }
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
   // Ctrl-C and Ctrl-D are answers too.
@@ -109,7 +109,7 @@ async function confirm(isAgreed: boolean): Promise<void> {
   }
 }
 
-/** Directories that do not belong together, known by the error's name: this file loads no protocol. */
+/** Recognises the error for mismatched directories by its name, so that this file need not load the protocol. */
 function refusal(error: unknown): CliError | undefined {
   return error instanceof Error && error.name === "RecoveryRefused"
     ? new CliError(error.message, { exitCode: EXIT.invalidInput, cause: error })

@@ -14,7 +14,7 @@ import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
 import { readSources } from "../config/read-sources.js";
 import { storageError } from "../storage-error.js";
 
-/** The status of a process that a signal ended, as shells count: 128 and the signal's number. */
+/** Shells report a death by signal as 128 plus the signal's number. */
 const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 /** Runs until the server has ended; resolves to its exit status. */
@@ -65,7 +65,7 @@ export function startFailure(error: unknown, config: ServerConfig): unknown {
     case "EADDRINUSE":
       return new CliError(`${settingOf(error, config)} is in use by another program`, {
         exitCode: EXIT_STATUS.startup,
-        hint: "stopping that program (synod down, where synod up started it), or another port",
+        hint: "stopping that program (synod down, if synod up started it), or another port",
         cause: error,
       });
     case "EADDRNOTAVAIL":

@@ -1,4 +1,4 @@
-/** `synod status`: every server that can be found, as a row; exit status 5 where anything is missing or blocked. */
+/** `synod status`: one row for each server that can be found. The exit status is 5 if a server is missing or the cluster is blocked. */
 
 import { EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
@@ -10,7 +10,7 @@ import { clientOptions } from "../client-options.js";
 import { operatorSecret } from "../secret.js";
 import { renderStatus } from "../views/status.js";
 
-/** Prints the table; resolves to 0 only where the cluster is healthy. */
+/** Prints the table. Resolves to 0 only if the cluster is healthy. */
 export async function runStatus(flags: Flags): Promise<number> {
   const rows = await gather(flags);
   const health = judge(rows);
@@ -25,7 +25,7 @@ export async function runStatus(flags: Flags): Promise<number> {
   return health.state === "healthy" ? EXIT.ok : EXIT.unhealthy;
 }
 
-/** Where every server turns us away as we are, the secret of this user may open the door: an operator need not name it. */
+/** If every server refuses the request, tries again with the user's secret, so that an operator need not name it. */
 async function gather(flags: Flags): Promise<readonly ServerRow[]> {
   const options = await clientOptions(flags);
   try {
@@ -39,7 +39,7 @@ async function gather(flags: Flags): Promise<readonly ServerRow[]> {
     using client = new AdminClient({ ...options, secret });
     const rows = await gatherStatus(client, options.endpoints);
     if (rows.every(({ status }) => status === undefined)) {
-      throw refusal; // it is the secret of other servers
+      throw refusal; // the secret belongs to another cluster
     }
     return rows;
   }

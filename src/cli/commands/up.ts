@@ -24,12 +24,12 @@ import { secretFor } from "../up/secret.js";
 import { lockUp, readClusterFile, refuseForeign, refuseIfRunning, writeClusterFile } from "../up/state.js";
 import { Trial } from "../up/trial/trial.js";
 
-/** How long the servers may take to agree before the prompt comes all the same. Milliseconds. */
+/** How long to wait for a coordinator before the prompt opens anyway. Milliseconds. */
 const AGREE_MS_MAX = 15_000;
-/** One status call while waiting; short, since it is asked again. Milliseconds. */
+/** The timeout of one status call. It is short because the call is repeated. Milliseconds. */
 const STATUS_MS = 1000;
 
-/** Stops asked for from outside: the first gracefully, the second at once. */
+/** Requests to stop: the first is graceful, the second immediate. */
 type Stops = { readonly asked: AbortController; readonly hurry: AbortController; isTerminalGone: boolean };
 
 /** Runs until the user leaves or a signal comes. Resolves to the exit status. */
@@ -88,7 +88,7 @@ type ServeContext = {
   readonly reports: { announce: (text: string) => void };
 };
 
-/** The prompt on a terminal; elsewhere waits to be stopped. */
+/** Runs the prompt on a terminal. Without one, waits for a signal. */
 async function serve(cluster: Cluster, options: AdminOptions, context: ServeContext): Promise<void> {
   const stop = AbortSignal.any([context.stops.asked.signal, ...(process.stdin.isTTY ? [] : [context.ended])]);
   if (!process.stdin.isTTY) {
@@ -159,7 +159,7 @@ function listenForStops(): Stops {
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     process.on(signal, () => (stops.asked.signal.aborted ? stops.hurry : stops.asked).abort());
   }
-  // A terminal that is closed says so by SIGHUP, and by errors of its streams, in any order: the servers are stopped all the same.
+  // A closed terminal causes SIGHUP and stream errors, in any order. The servers must be stopped in either case.
   const hangUp = (): void => {
     stops.isTerminalGone = true;
     stops.asked.abort();
@@ -170,7 +170,7 @@ function listenForStops(): Stops {
   return stops;
 }
 
-/** Ends the process by the signal that a closed terminal sends: an ordinary exit would reset the terminal, and Node aborts where it cannot. */
+/** Ends the process by SIGHUP. An ordinary exit would try to reset the closed terminal, and Node aborts if that fails. */
 function endHungUp(): void {
   process.removeAllListeners("SIGHUP");
   process.kill(process.pid, "SIGHUP");

@@ -1,6 +1,6 @@
 /**
- * A new server on its way in: the wait until it has joined, caught up and votes. The server asks for
- * its place itself, since the cluster knows a disk and not a name; nothing is written for a server that never comes.
+ * Waits until a new server has joined, has caught up and votes. The server requests its membership itself, because members are identified
+ * by their disks. Nothing is written for a server that never starts.
  */
 
 import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
@@ -16,17 +16,17 @@ export type Arrival = {
   /** Paxos address of the new server. */
   readonly address: string;
   readonly waitMs: number;
-  /** It is to stay an observer: it is awaited until it has caught up. */
+  /** The server stays an observer, so the wait ends when it has caught up. */
   readonly staysObserver: boolean;
-  /** Tells a person how far it is; each line once. */
+  /** Reports progress to the user, each line once. */
   readonly say: (line: string) => void;
 };
 
-/** The Paxos address of a server that is to come. Throws `CliError` where `text` is none, or a member's client address. */
+/** The Paxos address of a new server. Throws `CliError` if `text` is not an address, or is a member's client address. */
 export function newAddress(view: StatusResponse, text: string): string {
   const parsed = parseAddress(text);
   if ("problem" in parsed) {
-    throw new CliError(`the new server's address '${text}' ${parsed.problem}; allowed is ${parsed.allowed}`, {
+    throw new CliError(`the new server's address '${text}' ${parsed.problem}; expected ${parsed.allowed}`, {
       exitCode: EXIT.invalidInput,
       hint: "its my_paxos, such as 10.0.0.4:9000",
     });
@@ -34,7 +34,7 @@ export function newAddress(view: StatusResponse, text: string): string {
   const wrong = membersOf(view).find((member) => member.clientAddress === parsed.canonical && member.paxosAddress !== parsed.canonical);
   if (wrong !== undefined) {
     throw new CliError(
-      `${parsed.canonical} is where clients reach replica ${wrong.replicaId}; allowed is the new server's address for servers (my_paxos)`,
+      `${parsed.canonical} is where clients reach replica ${wrong.replicaId}; expected the new server's address for servers (my_paxos)`,
       {
         exitCode: EXIT.invalidInput,
         hint: "a my_paxos that is not taken, such as 10.0.0.4:9000",
@@ -44,7 +44,7 @@ export function newAddress(view: StatusResponse, text: string): string {
   return parsed.canonical;
 }
 
-/** Waits until the server has joined and, but for an observer, votes. Throws `CliError` when time is up. */
+/** Waits until the server has joined and, unless it stays an observer, votes. Throws `CliError` at the timeout. */
 export async function arrive(operator: Operator, arrival: Arrival): Promise<{ readonly member: Member; readonly slot: number }> {
   const { address, waitMs, staysObserver } = arrival;
   const say = onceEach(arrival.say);
@@ -62,7 +62,7 @@ export async function arrive(operator: Operator, arrival: Arrival): Promise<{ re
       return false;
     }
     say(`${address} has joined as replica ${member.replicaId}.`);
-    const missing = member.lag === undefined ? "has not said yet how far it is" : `lacks ${member.lag} slots`;
+    const missing = member.lag === undefined ? "has not reported its progress yet" : `lacks ${member.lag} slots`;
     if (member.kind === "voter") {
       done = { member, slot: 0 };
       return true;
@@ -89,11 +89,11 @@ export async function arrive(operator: Operator, arrival: Arrival): Promise<{ re
   }
   throw new CliError(`${address} has not arrived within ${formatDuration(waitMs)}: ${last}`, {
     exitCode: EXIT.error,
-    hint: "the log of the new server; then the same command again, which goes on where it was",
+    hint: "the log of the new server; then the same command again, which continues the change",
   });
 }
 
-/** The same line is said once, however often it holds. */
+/** Drops repeated lines. */
 function onceEach(say: (line: string) => void): (line: string) => void {
   const said = new Set<string>();
   return (line) => {

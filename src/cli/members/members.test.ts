@@ -1,4 +1,4 @@
-/** Tests how members are named, shown and awaited, against views and fakes: which name means whom, what is refused, what is told to type. */
+/** Tests how members are named, shown and awaited, against views and fake servers. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
@@ -26,7 +26,7 @@ function member(id: number, changes: MemberInit = {}): MemberInit {
   return { replicaId: BigInt(id), paxosAddress, clientAddress, kind: "voter", electable: true, live: true, lag: 0n, ...changes };
 }
 
-/** Three voters, and 5 that took the place of the disk of 3. */
+/** Three voters, and replica 5, which replaced the lost disk of replica 3. */
 const MEMBERS: readonly MemberInit[] = [
   member(1),
   member(2),
@@ -82,7 +82,7 @@ test("names that mean nobody, or two, are refused with what to type", () => {
     ["10.0.0.3:9000", /is two members, 3 and 5: its disk was lost.* \| the id: 3 is the lost disk/],
     ["bob", /'bob' is not a member/],
     ["-1", /'-1' is not a member/],
-    ["0", /'0' is not a ReplicaId; allowed is a whole number above 0/],
+    ["0", /'0' is not a member id; expected a whole number above 0/],
   ];
   for (const [name, text] of cases) {
     assert.match(
@@ -111,7 +111,7 @@ test("the address of a new server: what is taken, and what is refused", () => {
   );
   assert.match(
     refusal(() => newAddress(view, "10.0.0.2:8000")),
-    /10.0.0.2:8000 is where clients reach replica 2; allowed is .*my_paxos/,
+    /10.0.0.2:8000 is where clients reach replica 2; expected .*my_paxos/,
   );
 });
 

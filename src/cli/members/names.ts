@@ -1,6 +1,6 @@
 /**
- * How people name a member: its ReplicaId, its Paxos address, its client address, or `self` for the server that is asked. Resolves
- * names against a server's view. It must never guess between two.
+ * Resolves the name of a member: its ReplicaId, its Paxos address, its client address, or `self` for the server that is asked. It must
+ * never guess between two members.
  */
 
 import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
@@ -10,7 +10,7 @@ import { describeMember, membersOf } from "../../operator/members.js";
 
 const REPLICA_ID = /^[0-9]{1,15}$/;
 
-/** The member that `name` means; undefined for a ReplicaId that no member has. Throws `CliError` where it means none, or two. */
+/** The member with this name; undefined for an unused ReplicaId. Throws `CliError` if any other name matches no member, or two. */
 export function findMember(view: StatusResponse, name: string, self: bigint): Member | undefined {
   const members = membersOf(view);
   if (name === "self") {
@@ -25,7 +25,7 @@ export function findMember(view: StatusResponse, name: string, self: bigint): Me
     const list = members.map(describeMember).join(", ");
     throw new CliError(`'${name}' is not a member; the members are ${list}`, {
       exitCode: EXIT.invalidInput,
-      hint: "synod member list; one that was removed is known by its id alone, not by an address",
+      hint: "synod member list; a removed member can be named by its id alone",
     });
   }
   if (second !== undefined) {
@@ -40,7 +40,7 @@ export function findMember(view: StatusResponse, name: string, self: bigint): Me
   return first;
 }
 
-/** Whether `name` is an id or an address that no member has, as those of a member that was removed. */
+/** Whether `name` is an id or address that no member has, for example after a removal. */
 export function isNobody(view: StatusResponse, name: string, self: bigint): boolean {
   if (isIdentity(name)) {
     return findMember(view, name, self) === undefined;
@@ -54,11 +54,11 @@ export function isIdentity(name: string): boolean {
   return name === "self" || REPLICA_ID.test(name);
 }
 
-/** The ReplicaId that `name` means, of a member or not. */
+/** The ReplicaId for `name`, whether or not it belongs to a member. */
 export function idOf(view: StatusResponse, name: string, self: bigint): number {
   const id = findMember(view, name, self)?.replicaId ?? (name === "self" ? self : BigInt(name));
   if (id === 0n) {
-    throw new CliError(`'${name}' is not a ReplicaId; allowed is a whole number above 0`, {
+    throw new CliError(`'${name}' is not a member id; expected a whole number above 0`, {
       exitCode: EXIT.invalidInput,
       hint: "synod member list",
     });

@@ -1,6 +1,6 @@
 /**
- * An operator's side of a change: the coordinator's view of the members, one change, and the wait until it is settled. Knows every
- * member's client address once it was told, so that it goes on when the server it asked first is the one that leaves.
+ * The client side of a membership change: reads the coordinator's view, requests the change, and waits until it is settled. It remembers
+ * all client addresses, so it can continue if the server that it asked first is removed.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { ConnectionOptions } from "../../../packages/client/src/ctl/connect/options.js";
@@ -8,15 +8,15 @@ import { StoreError } from "../../../packages/client/src/error.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../admin-client.js";
 
-/** How often a server is asked while somebody waits. Milliseconds. */
+/** The interval between status calls during a wait. Milliseconds. */
 const POLL_MS = 200;
 
 export class Operator {
   private readonly options: ConnectionOptions;
   private readonly client: AdminClient;
-  /** As given first, then as members were heard of. */
+  /** The given endpoints, then those of discovered members. */
   private endpoints: readonly string[];
-  /** What the changes that are asked for were decided on. */
+  /** The view on which the requested changes are based. */
   private seen: StatusResponse | undefined;
 
   constructor(options: ConnectionOptions) {
@@ -25,7 +25,7 @@ export class Operator {
     this.endpoints = options.endpoints;
   }
 
-  /** What the coordinator knows or, where none is found, what the first server knows that answers. Rejects with `StoreError`. */
+  /** The coordinator's view or, without a coordinator, that of the first server that answers. Rejects with `StoreError`. */
   async view(): Promise<StatusResponse> {
     let failure: unknown;
     for (const endpoint of this.endpoints) {
@@ -46,7 +46,7 @@ export class Operator {
     return (await this.client.status()).replicaId;
   }
 
-  /** Asks for the change, through any server. Resolves with its slot, 0 where nothing had to be changed. */
+  /** Asks for the change, through any server. Resolves with its slot, 0 if nothing had to be changed. */
   async change(change: MemberChange): Promise<number> {
     using client = this.clientOfAll();
     return await client.changeMembers(change, this.basis);
@@ -57,7 +57,7 @@ export class Operator {
     return await client.handover(successor, this.basis);
   }
 
-  /** Until the coordinator says that the configuration of `slot`, or a newer one, is settled. `isSettled` false: time was up. */
+  /** Waits until the configuration of `slot`, or a newer one, is settled. `isSettled` is false after a timeout. */
   async settled(slot: number, waitMs: number): Promise<{ readonly isSettled: boolean; readonly view: StatusResponse }> {
     return this.until(waitMs, (view) => view.decidedSlot >= BigInt(slot) && view.configuration?.settled === true).then(
       ({ isReached, view }) => ({
@@ -67,7 +67,7 @@ export class Operator {
     );
   }
 
-  /** Asks until `reached` holds, or time is up; a server that does not answer meanwhile is no reason to give up. */
+  /** Polls until `reached` holds or the time is up. Failed calls are repeated. */
   async until(
     waitMs: number,
     reached: (view: StatusResponse) => boolean | Promise<boolean>,

@@ -1,4 +1,4 @@
-/** The lines typed at earlier prompts, in a file of the user's. A history that cannot be read or written is no error: the prompt works without. */
+/** The history file of the prompt. A file that cannot be read or written must never stop the prompt. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { type Environment, variable } from "../../../packages/client/src/ctl/fra
 /** Lines kept. */
 export const HISTORY_MAX = 1000;
 
-/** Where the history is: SYNOD_HISTORY, or `.synod_history` at home. */
+/** The path of the history: SYNOD_HISTORY, or `~/.synod_history`. */
 export function historyPath(environment: Environment): string {
   return variable(environment, "SYNOD_HISTORY") ?? join(homedir(), ".synod_history");
 }
@@ -21,7 +21,7 @@ export function loadHistory(path: string): string[] {
       .slice(-HISTORY_MAX)
       .reverse();
   } catch {
-    return []; // no history yet, or none to be had
+    return []; // the file is missing or unreadable
   }
 }
 

@@ -9,7 +9,7 @@ import { parseLine } from "./parse.js";
 
 /** A command of the prompt. */
 export type ReplCommand = {
-  /** Upper case; typed in any. */
+  /** In upper case. The user may type it in any case. */
   readonly name: string;
   /** Other words for it. */
   readonly aliases?: readonly string[];
@@ -22,7 +22,7 @@ export type ReplCommand = {
   readonly run: (words: readonly string[], signal: AbortSignal) => Promise<string>;
 };
 
-/** What a line came to: what to print, if anything, and the error, if it failed. */
+/** The result of a line: its output, if any, and its error, if it failed. */
 export type LineResult = {
   /** An empty text is a result too: the value may be empty. */
   readonly output: string | undefined;
@@ -72,7 +72,7 @@ export class Interpreter {
     }
   }
 
-  /** For readline: what the word under the cursor may become, and that word. */
+  /** For readline: the completions of the word under the cursor, and that word. */
   complete(line: string): [string[], string] {
     const words = line.trimStart().split(/\s+/);
     const last = words.at(-1) ?? "";
@@ -185,7 +185,7 @@ const EXIT_COMMAND: ReplCommand = {
   run: async () => "",
 };
 
-/** More words than a command takes are most often one value with spaces. */
+/** Extra words are usually one value with spaces. */
 function quotesHint(command: ReplCommand, words: readonly string[]): string {
   return words.length > command.wordsMax && command.wordsMax > 0 ? ". Put quotes around text with spaces: PUT city 'New York'" : "";
 }

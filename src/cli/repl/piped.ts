@@ -1,4 +1,4 @@
-/** Commands from a pipe or a file: one a line, results on stdout, errors on stderr, no prompt. It must never go on after EXIT. */
+/** Runs commands from a pipe or file, one per line, with results on stdout and errors on stderr. It must never continue after EXIT. */
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { EXIT, renderHint } from "../../../packages/client/src/ctl/frame/errors.js";
@@ -6,7 +6,7 @@ import type { Interpreter } from "./interpreter.js";
 
 export type PipedStreams = { readonly input: Readable; readonly output: Writable; readonly errors: Writable };
 
-/** Runs every line of `input` in order. Resolves to 0, or the exit status of the first line that failed; later lines run all the same. */
+/** Runs every line of `input` in order, even after a failure. Resolves to 0, or the exit status of the first line that failed. */
 export async function runPiped(interpreter: Interpreter, streams: PipedStreams, signal: AbortSignal): Promise<number> {
   let exitCode: number = EXIT.ok;
   let number = 0;

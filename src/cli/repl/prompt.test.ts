@@ -1,4 +1,4 @@
-/** Tests the prompt over streams that are no terminal, with a scripted store, and the history file: kept in order, private, and no error where it cannot be. */
+/** Tests the prompt over plain streams with a scripted store, and the history file: its order, its permissions and its failures. */
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -73,7 +73,7 @@ export class Prompt {
     }
   }
 
-  /** Leaves, as EXIT does, from outside: the line being typed is left as it is. */
+  /** Closes the prompt from outside, as EXIT does. A partly typed line stays on the screen. */
   close(): void {
     if (!this.isClosed) {
       this.options.output.write("\n");

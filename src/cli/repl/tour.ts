@@ -4,7 +4,7 @@ import { EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { Interpreter } from "./interpreter.js";
 import { quoteWord } from "./parse.js";
 
-/** What the store is filled with: cities and their countries. */
+/** The sample data: cities and their countries. */
 export const SAMPLE_PAIRS: ReadonlyArray<readonly [key: string, value: string]> = [
   ["Paris", "France"],
   ["Kyoto", "Japan"],
@@ -40,7 +40,7 @@ export const TOUR_LINES: readonly string[] = [
   "DELETE 'no such city'",
 ];
 
-/** Runs it, printing every command and what it gave. Resolves to 0, or the exit status of the first line that failed. */
+/** Prints every command of the tour and its result. Resolves to 0, or the exit status of the first line that failed. */
 export async function runTour(interpreter: Interpreter, output: Writable, signal: AbortSignal): Promise<number> {
   let exitCode: number = EXIT.ok;
   const fill = SAMPLE_PAIRS.map(([key, value]) => `PUT ${quoteWord(key)} ${quoteWord(value)}`);

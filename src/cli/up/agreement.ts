@@ -1,4 +1,4 @@
-/** Waits until the servers agree on a coordinator, or a server answers, by asking for their status. It must never wait without an end. */
+/** Polls servers until they agree on a coordinator, or until one answers. It must never wait without a timeout. */
 import { setTimeout as delay } from "node:timers/promises";
 import { gatherStatus, type ServerRow } from "../../operator/gather.js";
 import type { AdminClient } from "../admin-client.js";
@@ -7,7 +7,7 @@ const POLL_MS = 100;
 
 export type WaitOptions = {
   readonly timeoutMs: number;
-  /** The Paxos addresses of the servers by those for clients, as far as known. */
+  /** The known Paxos addresses, by client address. */
   readonly paxosOf?: ReadonlyMap<string, string>;
   /** Ends the waiting. */
   readonly signal: AbortSignal;

@@ -1,6 +1,6 @@
 /**
- * The servers of one `synod up`: starts, kills, pauses and stops them by number, and says when one has ended that nobody asked to.
- * It must never start a server that the user has not asked for.
+ * The servers of one `synod up`: starts, kills, pauses and stops them by number, and reports unexpected exits. It must never start a server
+ * that the user has not asked for.
  */
 
 import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
@@ -15,15 +15,15 @@ import { unlockUp, writeEndpoints, writeUpFile } from "./state.js";
 /** How long a server may take to stop gracefully before it is killed. Milliseconds. */
 export const STOP_MS_MAX = 10_000;
 
-/** Told of each server that ended without being asked. */
+/** Called for each server that ends unexpectedly. */
 export type DeathListener = (server: ServerProcess, ending: Ending) => void;
 
 /** The servers, by number. */
 export class Cluster {
   readonly plan: UpPlan;
-  /** Change it by `suffer`, so that the servers hear of it. */
+  /** Change it through `changeFaults`, which informs the servers. */
   readonly faults: FaultPlan;
-  /** Answers what pages ask of a server and only this process can do. */
+  /** Answers the web page's requests that servers pass on to this process. */
   answer: AnswerTrial = async () => ({ status: GRPC_STATUS.UNAVAILABLE, text: "`synod up` is still starting. Try again." });
   private readonly processes = new Map<number, ServerProcess>();
   private readonly onDeath: DeathListener;
@@ -32,7 +32,7 @@ export class Cluster {
     this.plan = plan;
     this.faults = new FaultPlan(plan.servers);
     this.onDeath = onDeath;
-    // However this process ends, unless it is killed: a server that stands still would stay behind.
+    // Runs at every exit except SIGKILL. Otherwise a paused server would stay behind.
     process.once("exit", () => {
       for (const server of this.running) {
         server.resume();
@@ -56,7 +56,7 @@ export class Cluster {
     }
   }
 
-  /** Starts server `number`. Throws `CliError` where it runs or is none of ours. */
+  /** Starts server `number`. Throws `CliError` if it is running or does not exist. */
   start(number: number): ServerProcess {
     const planned = this.planned(number);
     const process = this.processes.get(number);
@@ -76,12 +76,12 @@ export class Cluster {
     return server.ended;
   }
 
-  /** Stops server `number` gracefully; kills it where that takes too long. */
+  /** Stops server `number` gracefully; kills it if that takes too long. */
   async stop(number: number): Promise<Ending> {
     return stopOne(this.runningServer(number));
   }
 
-  /** Lets server `number` stand still, or go on. */
+  /** Pauses or resumes server `number`. */
   pause(number: number, isPaused: boolean): void {
     const server = this.runningServer(number);
     if (isPaused) {
@@ -91,15 +91,15 @@ export class Cluster {
     }
   }
 
-  /** Changes the faults that servers do to themselves, and tells them. */
-  suffer(change: (faults: FaultPlan) => void): void {
+  /** Changes the injected faults, and sends them to the servers. */
+  changeFaults(change: (faults: FaultPlan) => void): void {
     change(this.faults);
     for (const server of this.running) {
-      server.suffer(this.faults.of(server.planned.number));
+      server.changeFaults(this.faults.of(server.planned.number));
     }
   }
 
-  /** Stops all; `hurry` (a second Ctrl-C) kills those that are left. Gives the data directory up when nothing runs. */
+  /** Stops all servers, then unlocks the data directory. `hurry` (a second Ctrl-C) kills those that are left. */
   async stopAll(hurry: AbortSignal): Promise<void> {
     const killAll = (): void => {
       for (const server of this.running) {
@@ -182,14 +182,14 @@ export function describeServerEnding(server: ServerProcess, ending: Ending): str
   return `server ${server.planned.number} (${server.planned.clientAddress}) ${describeEnding(ending)}`;
 }
 
-/** What a person does about a server that ended by itself. One that was removed, or is damaged, would end again on the data it has. */
+/** The remedy for a server that ended by itself. A removed or damaged server would end again on the same data. */
 export function describeReturn({ number, dataDir }: PlannedServer, { code }: Ending): string {
   return code === EXIT_STATUS.halted
     ? `Its data cannot be used any more. Move ${dataDir} away, then START ${number} adds it as a new member`
     : `START ${number} starts it again`;
 }
 
-/** What a person does where START has failed: again on the same data helps only once the log says what was wrong. */
+/** The remedy for a failed START. It points to the log, because a second try would probably fail too. */
 export function describeFailedStart(server: PlannedServer, ending: Ending): string {
   const log = `its log, ${server.logFile}`;
   return ending.code === EXIT_STATUS.halted ? `${describeReturn(server, ending)}; or see ${log}` : log;

@@ -57,7 +57,7 @@ export function clusterCommands(cluster: Cluster, client: AdminClient, trial: Tr
     byNumber("START", "start a server again", async (number, signal) => {
       await trial.cause("start", [number]);
       const server = cluster.processOf(number);
-      return server === undefined ? `server ${number} has ended at once` : startedText(server, client, signal);
+      return server === undefined ? `server ${number} ended right after its start` : startedText(server, client, signal);
     }),
   ];
 }

@@ -3,8 +3,8 @@ import { mkdirSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 
 /**
- * Makes the directory and those above it; throws the system's error where it cannot. One level at a time: where a file system makes
- * none and says ENOENT (/proc), Node's own recursive mkdir asks again for ever.
+ * Creates the directory and its parents, or throws the system's error. It works one level at a time, because Node's recursive mkdir loops
+ * for ever on a file system that answers ENOENT, such as /proc.
  */
 export function makeDirectories(directory: string): void {
   const levels = [directory];
@@ -35,6 +35,6 @@ function isDirectory(path: string): boolean {
   try {
     return statSync(path).isDirectory();
   } catch {
-    return false; // what made the mkdir fail is told, not this
+    return false; // the caller reports the error of mkdir instead
   }
 }

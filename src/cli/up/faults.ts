@@ -1,13 +1,13 @@
 /**
- * Which servers of one `synod up` are cut off from the others, and whose disks are slow. It outlives their processes: a server that is
- * started again is still cut off. It must never touch a process.
+ * The partitions and slow disks of one `synod up`. They outlive the processes, so a restarted server is still cut off. It must never touch
+ * a process.
  */
 import type { Faults } from "../../main/overseer.js";
 import type { PlannedServer } from "./plan.js";
 
 /** How much longer a sync takes on a slow disk. Milliseconds. */
 export const SLOW_DISK_MS = 50;
-/** The side of all that nobody cut off. */
+/** The side of the servers that are not cut off. */
 const MAIN_SIDE = 0;
 
 export class FaultPlan {
@@ -53,7 +53,7 @@ export class FaultPlan {
     return this.slow.has(number);
   }
 
-  /** What server `number` has to be told. */
+  /** The faults to send to server `number`. */
   of(number: number): Faults {
     const others = this.servers.filter((other) => this.sideOf(other.number) !== this.sideOf(number));
     return { cutFrom: others.map(({ paxosAddress }) => paxosAddress), diskDelayMs: this.slow.has(number) ? SLOW_DISK_MS : 0 };

@@ -1,6 +1,6 @@
 /**
- * What `synod up` shall start: how many servers, where, with which data. Reads arguments and what an earlier `up` left in the
- * data directory; the servers' list is part of their data, so it never changes behind the user's back. Starts nothing.
+ * Plans the servers of `synod up` from the arguments and the saved cluster file. It must never start anything, and never change the list of
+ * servers of existing data.
  */
 import { join, resolve } from "node:path";
 import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
@@ -31,7 +31,7 @@ export type PlannedServer = {
   readonly paxosAddress: string;
   readonly dataDir: string;
   readonly logFile: string;
-  /** The same below the data directory as the user wrote it. */
+  /** The same path, below the data directory as the user wrote it. */
   readonly logFileShown: string;
   /** The argument of `synod server`. */
   readonly argument: string;
@@ -87,12 +87,12 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
   return { dataDir, dataDirShown: shown, host, failRate, servers };
 }
 
-/** The servers' Paxos addresses by those for clients: known here also of a server that never answered. */
+/** The Paxos addresses by client address, including servers that never answered. */
 export function paxosOf(plan: UpPlan): ReadonlyMap<string, string> {
   return new Map(plan.servers.map(({ clientAddress, paxosAddress }) => [clientAddress, paxosAddress]));
 }
 
-/** What the next `up` on this data directory must know. */
+/** The facts to save for the next `up` on this data directory. */
 export function clusterFileOf(plan: UpPlan): ClusterFile {
   const portOf = (address: string | undefined): number => Number(address?.slice(address.lastIndexOf(":") + 1));
   return {
@@ -104,7 +104,7 @@ export function clusterFileOf(plan: UpPlan): ClusterFile {
   };
 }
 
-/** All servers are on this machine: where clients may come from anywhere, the servers' own port still need not be open. */
+/** All servers are on this machine, so their Paxos ports stay on loopback even if clients may connect from anywhere. */
 function paxosHostOf(host: string): string {
   if (isWildcard(host)) {
     return host === "::" ? "::1" : DEFAULT_HOST;
@@ -123,7 +123,7 @@ function readCount(text: string | undefined): number | undefined {
   }
   const count = /^[0-9]{1,3}$/.test(text) ? Number(text) : 0;
   if (count < 1 || count > REPLICAS_MAX) {
-    throw badArgument(`the number of servers is '${text}'; allowed is a whole number from 1 to ${REPLICAS_MAX}`, "synod up 5");
+    throw badArgument(`the number of servers is '${text}'; expected a whole number from 1 to ${REPLICAS_MAX}`, "synod up 5");
   }
   return count;
 }
@@ -131,7 +131,7 @@ function readCount(text: string | undefined): number | undefined {
 function readHost(text: string): string {
   const parsed = parseAddress(joinAddress(text.replace(/^\[|\]$/g, ""), 1));
   if ("problem" in parsed || text === "") {
-    throw badArgument(`--host is '${text}'; allowed is a host name or an IP address of this machine, without a port`, "--host 127.0.0.1");
+    throw badArgument(`--host is '${text}'; expected a host name or an IP address of this machine, without a port`, "--host 127.0.0.1");
   }
   return parsed.host;
 }
@@ -143,7 +143,7 @@ function readPort(flag: string, text: string | undefined): number | undefined {
   const port = /^[1-9][0-9]{0,4}$/.test(text) ? Number(text) : 0;
   if (port < 1 || port > PORT_MAX) {
     throw badArgument(
-      `${flag} is '${text}'; allowed is a port from 1 to ${PORT_MAX}`,
+      `${flag} is '${text}'; expected a port from 1 to ${PORT_MAX}`,
       `${flag} ${flag === "--port" ? DEFAULT_PORT : DEFAULT_PAXOS_PORT}`,
     );
   }
@@ -156,7 +156,7 @@ function readFailRate(text: string | undefined): string | undefined {
   }
   const rate = /^(0|1)?\.?[0-9]+$/.test(text) ? Number(text) : Number.NaN;
   if (!(rate >= 0 && rate < 1)) {
-    throw badArgument(`--fail-rate is '${text}'; allowed is a number from 0 up to but not including 1`, "--fail-rate 0.3");
+    throw badArgument(`--fail-rate is '${text}'; expected a number from 0 up to but not including 1`, "--fail-rate 0.3");
   }
   return String(rate);
 }
@@ -165,13 +165,13 @@ function checkRanges(count: number, port: number, paxosPort: number): void {
   const last = Math.max(port, paxosPort) + count - 1;
   if (last > PORT_MAX) {
     throw badArgument(
-      `${count} servers from port ${Math.max(port, paxosPort)} would need port ${last}; allowed are ports up to ${PORT_MAX}`,
+      `${count} servers from port ${Math.max(port, paxosPort)} would need port ${last}; expected ports up to ${PORT_MAX}`,
       "lower ports",
     );
   }
   if (Math.abs(port - paxosPort) < count) {
     throw badArgument(
-      `--port ${port} and --paxos-port ${paxosPort} overlap: ${count} servers need ${count} ports from each on`,
+      `--port ${port} and --paxos-port ${paxosPort} overlap: ${count} servers need ${count} ports starting at each`,
       `--port ${port} --paxos-port ${port + 1000 <= PORT_MAX - count ? port + 1000 : port - 1000}`,
     );
   }

@@ -1,4 +1,4 @@
-/** Looks before starting whether the ports are free, since a server that finds its port taken can only die. It must never keep one. */
+/** Checks that the ports are free before any server starts. It must never keep a port open. */
 import { createServer } from "node:net";
 import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { parseAddress } from "../../base/address.js";
@@ -28,7 +28,7 @@ export async function checkPortsFree(plan: UpPlan): Promise<void> {
   }
 }
 
-/** The code of the error that listening there gives; undefined where it works. */
+/** The error code of listening on the address; undefined if it is free. */
 async function listenProblem(text: string): Promise<string | undefined> {
   const address = parseAddress(text);
   if ("problem" in address) {

@@ -1,11 +1,8 @@
-/** Tells whether a process is the one that was started, although its number may have been given to another since. It must never end one itself. */
+/** Recognises a process that we started, even though pids are reused. It must never end a process. */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 
-/**
- * A text that no other process with the same number has, as long as the machine runs: when it started. Undefined where the
- * process is gone, or has ended and waits for its parent.
- */
+/** The start time of a process, which tells it from others with the same pid. Undefined if the process is gone or a zombie. */
 export function processToken(pid: number): string | undefined {
   if (process.platform !== "linux") {
     const started = spawnSync("ps", ["-o", "lstart=", "-p", String(pid)], { encoding: "utf8" }).stdout?.trim();
@@ -30,7 +27,7 @@ export function isRunning(record: ProcessRecord): boolean {
   return processToken(record.pid) === record.token;
 }
 
-/** What to write down about `pid`, which runs. */
+/** The record of the running process `pid`. */
 export function recordOf(pid: number): ProcessRecord {
   return { pid, token: processToken(pid) ?? "" };
 }

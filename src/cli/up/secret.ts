@@ -1,6 +1,6 @@
 /**
- * The secret that `synod up` shares with its servers. By it the prompt gets in where clients must use TLS, and the address of the web page gets
- * its token.
+ * The secret that `synod up` shares with its servers. The prompt connects with it if TLS is required, and the web page's token is made from
+ * it.
  */
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -16,7 +16,7 @@ export type UpSecret = {
   readonly plainText: boolean;
 };
 
-/** Makes the secret where there is none. The servers' settings beside the plan come from the environment. */
+/** Creates the secret if there is none. Settings that are not in the plan come from the environment. */
 export async function secretFor({ servers }: UpPlan): Promise<UpSecret> {
   const sources = readSources(servers[0]?.argument, {});
   const { plainText, secret, secretFile } = resolveServerConfig({ ...sources, version: readVersion(), workingDir: process.cwd() }).config;
@@ -25,7 +25,7 @@ export async function secretFor({ servers }: UpPlan): Promise<UpSecret> {
   }
   const { openSecretFile } = await import("../../main/secret-file.js");
   try {
-    openSecretFile(secretFile, randomBytes); // made now where it is missing: the first server would do so after we have looked
+    openSecretFile(secretFile, randomBytes); // created now, because the first server would create it too late for us
   } catch (error) {
     throw storageError(error) ?? error;
   }

@@ -18,10 +18,10 @@ export type Ending = {
   readonly wasAsked: boolean;
 };
 
-/** Answers a call of synod.Trial that a server was asked. */
+/** Answers a call of synod.Trial that a server passes on. */
 export type AnswerTrial = (method: string, message: Uint8Array) => Promise<Uint8Array | ApiError>;
 
-/** The variable by which a server knows that it has us to listen to; its module is too heavy to load for a name. */
+/** Tells a server that `up` is its parent. The name is repeated here, because the server's module is slow to load. */
 const UP_MARK: { readonly [name in typeof UP_VARIABLE]: string } = { SYNOD_UP: "1" };
 
 /** A log larger than this is set aside as server.log.1 when the server starts. Bytes. */
@@ -41,7 +41,7 @@ export class ServerProcess {
   private hasEnded = false;
   private isStopped = false;
 
-  /** Starts it with `faults`. Throws `CliError` where the log cannot be written. */
+  /** Starts it with `faults`. Throws `CliError` if the log cannot be written. */
   constructor(planned: PlannedServer, faults: Faults, answer: AnswerTrial) {
     this.planned = planned;
     const log = openLog(planned.logFile);
@@ -49,7 +49,7 @@ export class ServerProcess {
     // A session of its own: Ctrl-C reaches only `up`, which then stops the servers in order.
     this.child = spawn(process.execPath, [...process.execArgv, LAUNCHER, "server", planned.argument], {
       stdio: ["ignore", log.descriptor, log.descriptor, "ipc"],
-      serialization: "advanced", // bytes stay bytes
+      serialization: "advanced", // keeps byte arrays intact
       detached: true,
       env: { SYNOD_LOG_FORMAT: "pretty", ...process.env, ...UP_MARK },
     });
@@ -75,7 +75,7 @@ export class ServerProcess {
     return !this.hasEnded;
   }
 
-  /** Whether the process stands still. */
+  /** Whether the process is paused. */
   get isPaused(): boolean {
     return this.isStopped && this.isRunning;
   }
@@ -84,10 +84,10 @@ export class ServerProcess {
   send(signal: "SIGTERM" | "SIGKILL"): void {
     this.wasAsked = true;
     this.child.kill(signal);
-    this.resume(); // standing still, it would not hear of the first
+    this.resume(); // a paused process cannot handle the first signal
   }
 
-  /** Lets the process stand still, as a machine that hangs: its connections stay open, and nobody answers on them. */
+  /** Pauses the process like a hung machine: its connections stay open, but nothing answers. */
   pause(): void {
     this.isStopped = this.child.kill("SIGSTOP");
   }
@@ -100,18 +100,18 @@ export class ServerProcess {
   }
 
   /** Gives the server its faults while it runs. */
-  suffer(faults: Faults): void {
+  changeFaults(faults: Faults): void {
     this.tell({ kind: "faults", faults });
   }
 
-  /** Of a server that has ended nobody reads it. */
+  /** A message to a server that has ended is dropped. */
   private tell(message: ToServer): void {
     if (this.child.connected) {
       this.child.send(message, () => {});
     }
   }
 
-  /** The last lines that this life of the server wrote to its log. */
+  /** The last lines that the server has logged since its start. */
   tail(): string {
     const descriptor = openSync(this.planned.logFile, "r");
     try {

@@ -1,6 +1,6 @@
 /**
- * The files of `synod up` in its data directory: cluster.json says what the data belongs to, up.json which processes run now
- * (and is the lock: one `up` per data directory). It must never remove what it does not know.
+ * The files of `synod up` in its data directory. cluster.json describes the cluster. up.json lists the running processes, and locks the
+ * directory against a second `up`. It must never remove a file that it does not know.
  */
 import {
   closeSync,
@@ -21,7 +21,7 @@ import { dataDirFlag, ENDPOINTS_NAME } from "../local-cluster.js";
 import { makeDirectories } from "./directories.js";
 import { isRunning, type ProcessRecord, recordOf } from "./processes.js";
 
-/** What the data belongs to. */
+/** The content of cluster.json. */
 export type ClusterFile = {
   readonly format: 1;
   readonly servers: number;
@@ -29,19 +29,19 @@ export type ClusterFile = {
   readonly port: number;
   readonly paxosPort: number;
 };
-/** What runs. */
+/** The content of up.json. */
 export type UpFile = { readonly up: ProcessRecord; readonly servers: ReadonlyArray<ProcessRecord & { readonly number: number }> };
 
 const CLUSTER_NAME = "cluster.json";
 const UP_NAME = "up.json";
-/** What `synod server` makes in the same folder where it is told no data_dir: `127.0.0.1_9000`. */
+/** The default data directories of `synod server` in the same folder, such as `127.0.0.1_9000`. */
 const OF_SERVER = /_[0-9]+$/;
-/** In every file system of its own that is mounted. */
+/** Exists at the root of a mounted file system. */
 const LOST_FOUND = "lost+found";
-/** Names that are listed of a folder that is not ours. */
+/** How many foreign files an error lists. */
 const NAMES_SHOWN = 3;
 
-/** Throws `CliError` where a new cluster would be made among things that are not of `up`: `down --wipe` might take one for its own. */
+/** Throws `CliError` if a new cluster would share its directory with foreign files, which `down --wipe` might delete. */
 export function refuseForeign(dataDir: string, shown: string): void {
   const names = existsSync(dataDir) && statSync(dataDir).isDirectory() ? readdirSync(dataDir) : [];
   const strange = names.filter((name) => !name.startsWith(UP_NAME) && !OF_SERVER.test(name) && name !== LOST_FOUND).sort();
@@ -54,7 +54,7 @@ export function refuseForeign(dataDir: string, shown: string): void {
   }
 }
 
-/** What an earlier `up` left; undefined where none was here. Throws `CliError` where the file is damaged. */
+/** The cluster file of an earlier `up`, if any. Throws `CliError` if it is damaged. */
 export function readClusterFile(dataDir: string): ClusterFile | undefined {
   const path = join(dataDir, CLUSTER_NAME);
   if (!existsSync(path)) {
@@ -67,7 +67,7 @@ export function readClusterFile(dataDir: string): ClusterFile | undefined {
   return parsed;
 }
 
-/** Makes the data directory and says in it what it belongs to. */
+/** Creates the data directory and its cluster file. */
 export function writeClusterFile(dataDir: string, file: ClusterFile): void {
   try {
     makeDirectories(dataDir);
@@ -82,7 +82,7 @@ export function writeClusterFile(dataDir: string, file: ClusterFile): void {
   }
 }
 
-/** What runs here, as last written; undefined where nothing was written or it cannot be read. */
+/** The recorded processes; undefined if the file is missing or unreadable. */
 export function readUpFile(dataDir: string): UpFile | undefined {
   const parsed = parseJson(join(dataDir, UP_NAME));
   return isUpFile(parsed) ? parsed : undefined;
@@ -96,7 +96,7 @@ export function stillRunning(file: UpFile | undefined): { readonly up: ProcessRe
   };
 }
 
-/** Throws `CliError` where another `up` runs on `dataDir`, or servers of an earlier one still do. */
+/** Throws `CliError` if another `up` runs on `dataDir`, or servers of an earlier one still do. */
 export function refuseIfRunning(dataDir: string, shown: string): void {
   const { up, servers } = stillRunning(readUpFile(dataDir));
   if (up !== undefined) {
@@ -140,13 +140,13 @@ export function writeEndpoints(dataDir: string, endpoints: readonly string[]): v
   writeFileSync(join(dataDir, ENDPOINTS_NAME), `${endpoints.join(",")}\n`);
 }
 
-/** Gives the data directory up, once nothing runs. */
+/** Unlocks the data directory. Call it once nothing runs. */
 export function unlockUp(dataDir: string): void {
   rmSync(join(dataDir, ENDPOINTS_NAME), { force: true });
   rmSync(join(dataDir, UP_NAME), { force: true });
 }
 
-/** Removes what `up` made in `dataDir`, and the directory where nothing else is in it. Returns what was removed. */
+/** Removes the files of `up`, and `dataDir` itself if it is then empty. Returns the removed server directories. */
 export function wipe(dataDir: string, cluster: ClusterFile): readonly string[] {
   const removed: string[] = [];
   for (let number = 1; number <= cluster.servers; number++) {
@@ -168,7 +168,7 @@ function parseJson(path: string): unknown {
   try {
     return JSON.parse(readFileSync(path, "utf8"));
   } catch {
-    return undefined; // absent or damaged: the caller says which matters
+    return undefined; // absent or damaged; the caller decides whether that matters
   }
 }
 

@@ -64,17 +64,17 @@ test("the plan resumes what the data holds; client ports may change", () => {
 });
 
 const WRONG: ReadonlyArray<readonly [count: string | undefined, flags: Record<string, string>, message: RegExp]> = [
-  ["0", {}, /^the number of servers is '0'; allowed is a whole number from 1 to 64$/],
+  ["0", {}, /^the number of servers is '0'; expected a whole number from 1 to 64$/],
   ["65", {}, /^the number of servers is '65'/],
   ["-1", {}, /^the number of servers is '-1'/],
   ["five", {}, /^the number of servers is 'five'/],
   ["5.5", {}, /^the number of servers is '5\.5'/],
-  [undefined, { port: "0" }, /^--port is '0'; allowed is a port from 1 to 65535$/],
+  [undefined, { port: "0" }, /^--port is '0'; expected a port from 1 to 65535$/],
   [undefined, { paxosPort: "x" }, /^--paxos-port is 'x'/],
-  ["5", { port: "65533" }, /^5 servers from port 65533 would need port 65537; allowed are ports up to 65535$/],
-  ["5", { port: "9003" }, /^--port 9003 and --paxos-port 9000 overlap: 5 servers need 5 ports from each on$/],
-  [undefined, { host: "127.0.0.1:8000" }, /^--host is '127\.0\.0\.1:8000'; allowed is a host name or an IP address/],
-  [undefined, { failRate: "1" }, /^--fail-rate is '1'; allowed is a number from 0 up to but not including 1$/],
+  ["5", { port: "65533" }, /^5 servers from port 65533 would need port 65537; expected ports up to 65535$/],
+  ["5", { port: "9003" }, /^--port 9003 and --paxos-port 9000 overlap: 5 servers need 5 ports starting at each$/],
+  [undefined, { host: "127.0.0.1:8000" }, /^--host is '127\.0\.0\.1:8000'; expected a host name or an IP address/],
+  [undefined, { failRate: "1" }, /^--fail-rate is '1'; expected a number from 0 up to but not including 1$/],
   [undefined, { failRate: "30%" }, /^--fail-rate is '30%'/],
 ];
 

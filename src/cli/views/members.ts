@@ -1,4 +1,4 @@
-/** How members and changes look: a table, comma-separated lines, or JSON. It must never ask a server. */
+/** Renders members and changes as a table, comma-separated lines or JSON. It must never ask a server. */
 
 import { type Paint, renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
@@ -28,7 +28,7 @@ export function renderMembers(view: StatusResponse, format: MembersFormat, paint
   return `${table}\n${configurationLine(view)}\n${blocked}`;
 }
 
-/** What a change that was made prints: the change in words, and the voters it left. */
+/** The output of a completed change: its description and the resulting voters. */
 export function renderChange(
   done: { readonly text: string; readonly slot: number; readonly settled: boolean; readonly view: StatusResponse },
   format: MembersFormat,

@@ -1,4 +1,7 @@
-/** How `synod status` looks: a table, two of half the width or blocks where the terminal is narrow, comma-separated lines, or JSON. It must never judge. */
+/**
+ * Renders `synod status` as a table, comma-separated lines or JSON. A narrow terminal gets two tables, or blocks. It must never judge the
+ * cluster's health.
+ */
 
 import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
 import { type Paint, renderTable, width } from "../../../packages/client/src/ctl/output/table.js";
@@ -10,7 +13,7 @@ import { explain } from "../../operator/verdict.js";
 
 export type StatusView = {
   readonly format: "table" | "simple" | "json";
-  /** Columns of the terminal; undefined where there is none. */
+  /** Columns of the terminal; undefined if there is none. */
   readonly columns: number | undefined;
   readonly paint: Paint;
 };
@@ -43,7 +46,7 @@ export function renderStatus(rows: readonly ServerRow[], health: Health, view: S
 function renderPeople(rows: readonly ServerRow[], health: Health, view: StatusView): string {
   const table = rows.map((row) => cells(row, view.paint));
   const whole = tableOf(table, () => true);
-  // Who they are above, how they are below: half as wide, and still one line a server in each.
+  // Two tables of half the width: identities above, states below.
   const halves = `${tableOf(table, (heading) => WHO.has(heading))}\n${tableOf(table, (heading) => heading === "ID" || !WHO.has(heading))}`;
   const blocks = table.map(block).join("\n");
   const fits = (text: string): boolean => text.split("\n").every((line) => width(line) <= (view.columns ?? Number.POSITIVE_INFINITY));
@@ -55,7 +58,7 @@ function renderPeople(rows: readonly ServerRow[], health: Health, view: StatusVi
 
 const URGENCY = { none: "", later: "Not urgent. ", now: "Urgent. " } as const;
 
-/** What the web page says above all; nothing where all is well. */
+/** The headline of the web page; nothing if all is well. */
 function advice(rows: readonly ServerRow[], health: Health): readonly string[] {
   const { headline, remedy, urgency } = explain(rows, health);
   return health.state === "healthy" ? [] : [headline, ...(remedy === "" ? [] : [`${URGENCY[urgency]}${remedy}`])];
@@ -99,11 +102,11 @@ function cells(row: ServerRow, paint: Paint): readonly Cell[] {
   ];
 }
 
-/** Replica ids of the addresses that this server knows; a set of ids fits a column where a set of addresses does not. */
+/** Replica ids by address. A list of ids fits into a column; a list of addresses does not. */
 function idsByAddress(row: ServerRow): ReadonlyMap<string, number> {
   const ids = new Map<string, number>();
   for (const { paxosAddress, replicaId } of [...(row.status?.voters ?? []), ...(row.status?.members ?? [])]) {
-    // A lost disk and its successor have one address: who answers there is the newer.
+    // A lost disk and its successor share an address, and the newer one answers there.
     ids.set(paxosAddress, Math.max(Number(replicaId), ids.get(paxosAddress) ?? 0));
   }
   if (row.replicaId !== 0) {

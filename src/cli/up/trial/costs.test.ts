@@ -1,4 +1,4 @@
-/** What faults cost, told from the answers of a client that a test plays; times are milliseconds. */
+/** Tests the costs of faults with a scripted client. Times are milliseconds. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COSTS_MAX, Costs } from "./costs.js";

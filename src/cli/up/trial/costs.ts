@@ -1,13 +1,13 @@
 /**
- * What each fault cost the clients: the longest while without an answered write from then on, and whether another server took over.
- * It knows only what the writing client was told, so it must never call a fault harmless while nobody wrote.
+ * The cost of each fault: the longest gap between answered writes, and whether another server took over. It sees only the writing client's
+ * answers, so it must never call a fault harmless while nobody wrote.
  */
 
-/** A while without an answer that begins later than this after a fault is not its cost; one that lasts counts until the next fault. Milliseconds. */
+/** A gap counts for a fault if it begins within this time after it, and then until the next fault at most. Milliseconds. */
 export const COST_MS = 10_000;
 /** Faults that are kept. */
 export const COSTS_MAX = 30;
-/** A while without an answer is told from here on; below it, the slowest write says more. Milliseconds. */
+/** The shortest gap that is reported. Below it, the slowest write is reported instead. Milliseconds. */
 const GAP_MS_MIN = 20;
 
 const SECOND_MS = 1000;
@@ -19,7 +19,7 @@ export type Cost = {
   readonly cause: string;
   readonly result: string;
   readonly commands: readonly string[];
-  /** The longest while without an answered write. */
+  /** The longest gap between answered writes. */
   readonly gap: { readonly fromMs: number; readonly ms: number };
   readonly isOpen: boolean;
 };
@@ -57,7 +57,7 @@ export class Costs {
     this.entries.splice(0, this.entries.length - COSTS_MAX);
   }
 
-  /** The client begins to write, or ends. */
+  /** Records that the client starts or stops writing. */
   writes(atMs: number, isWriting: boolean): void {
     if (isWriting && !this.isWriting) {
       this.lastAnswerMs = atMs;
@@ -96,7 +96,7 @@ export class Costs {
     });
   }
 
-  /** Whether the while that goes on now belongs to `entry`: it began in its time, and may end long after. */
+  /** Whether the current gap began in the window of `entry`. It may end long after. */
   private isWaiting({ atMs, nextMs }: Entry): boolean {
     return nextMs === Number.POSITIVE_INFINITY && this.lastAnswerMs < atMs + COST_MS;
   }

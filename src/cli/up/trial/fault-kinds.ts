@@ -1,6 +1,6 @@
 /**
- * The faults that people can cause in a cluster of `synod up`, from its prompt and from the web page: when each makes sense, what it does, how it
- * is told, and what does the same by hand.
+ * The faults that users can cause from the prompt of `synod up` and from the web page. Each has a condition, an action, a description and
+ * an equivalent shell command.
  */
 import type { Cluster } from "../cluster.js";
 import { SLOW_DISK_MS } from "../faults.js";
@@ -13,9 +13,9 @@ export type Fault = {
   readonly cause: (cluster: Cluster, numbers: readonly number[]) => Promise<unknown>;
   /** `servers`: such as "server 1" or "servers 1 and 2". */
   readonly text: (servers: string) => string;
-  /** Does the same by hand to one server; undefined where only `synod up` can do it. */
+  /** The shell command that does the same to one server; undefined if only `synod up` can do it. */
   readonly command?: (cluster: Cluster, number: number) => string;
-  /** Whether a server that it is done to answers no page any more. */
+  /** Whether the server then stops answering the web page. */
   readonly silences?: true;
 };
 
@@ -74,22 +74,22 @@ export const FAULTS: Readonly<Record<FaultKind, Fault>> = {
   },
   "cut-off": {
     fits: () => true,
-    cause: async (cluster, numbers) => cluster.suffer((faults) => faults.cutOff(numbers)),
+    cause: async (cluster, numbers) => cluster.changeFaults((faults) => faults.cutOff(numbers)),
     text: (servers) => `Cut off ${servers}`,
   },
   reconnect: {
     fits: ({ faults }, number) => faults.isCutOff(number),
-    cause: async (cluster, numbers) => cluster.suffer((faults) => faults.reconnect(numbers)),
+    cause: async (cluster, numbers) => cluster.changeFaults((faults) => faults.reconnect(numbers)),
     text: (servers) => `Reconnected ${servers}`,
   },
   "slow-disk": {
     fits: ({ faults }, number) => !faults.isSlow(number),
-    cause: async (cluster, numbers) => cluster.suffer((faults) => faults.slowDisk(numbers, true)),
+    cause: async (cluster, numbers) => cluster.changeFaults((faults) => faults.slowDisk(numbers, true)),
     text: (servers) => `Slowed the disk of ${servers} to ${SLOW_DISK_MS} ms a write`,
   },
   "restore-disk": {
     fits: ({ faults }, number) => faults.isSlow(number),
-    cause: async (cluster, numbers) => cluster.suffer((faults) => faults.slowDisk(numbers, false)),
+    cause: async (cluster, numbers) => cluster.changeFaults((faults) => faults.slowDisk(numbers, false)),
     text: (servers) => `Made the disk of ${servers} fast again`,
   },
 };

@@ -1,16 +1,16 @@
-/** The slowest answered write in each twentieth of a second, for the last half minute: what the page draws. It must never grow. */
+/** The data of the page's latency chart: the slowest write of each 50 ms, for the last half minute. It must never grow beyond that. */
 import { MICROS_A_MILLI } from "../../../base/time.js";
 
 /** Milliseconds. */
 export const PIECE_MS = 50;
-/** Half a minute, and what a late poll still wants. */
+/** Half a minute, plus a margin for late polls. */
 export const PIECES_MAX = 700;
 
 /** `first`: the number of the first piece, in pieces since 1970. */
 export type Pieces = { readonly first: number; readonly slowestUs: readonly number[] };
 
 export class Latencies {
-  /** Microseconds, 0 where no write was answered. The last one may still grow. */
+  /** Microseconds, 0 if no write was answered. The last one may still grow. */
   private readonly slowest: number[] = [];
   private end = 0;
 
@@ -21,7 +21,7 @@ export class Latencies {
     this.slowest[last] = Math.max(this.slowest[last] ?? 0, Math.max(1, Math.round(ms * MICROS_A_MILLI)));
   }
 
-  /** All pieces behind `after` that are over at `nowMs`. */
+  /** All pieces later than `after` that are complete at `nowMs`. */
   since(after: number, nowMs: number): Pieces {
     this.advance(nowMs);
     const from = this.end - this.slowest.length;

@@ -1,4 +1,4 @@
-/** Knows which server coordinates and who votes, by asking all servers again and again while somebody wants to know. It must never wait for one. */
+/** Polls all servers for the coordinator and the voters, for as long as that is needed. It must never wait for a slow server. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { StatusResponse } from "../../../gen/admin_pb.js";
 import type { AdminClient } from "../../admin-client.js";
@@ -8,9 +8,9 @@ const LOOK_EVERY_MS = 250;
 const STATUS_MS_MAX = 250;
 
 export class Lookout {
-  /** The newest word of a server that coordinates, or of the one that knows the newest members; null before any answer. */
+  /** The newest status of a coordinator, or else of the server with the newest membership; null before any answer. */
   view: StatusResponse | null = null;
-  /** The server that coordinates, as `synod up` counts them; 0 where none does. */
+  /** The server that coordinates, as `synod up` counts them; 0 if none does. */
   coordinator = 0;
   private readonly cluster: Cluster;
   private readonly client: AdminClient;
@@ -21,10 +21,10 @@ export class Lookout {
     this.client = client;
   }
 
-  /** Looks as long as `isWanted`; `onCoordinator` hears of each that begins. */
+  /** Polls while `isWanted` holds. `onCoordinator` is called for each new coordinator. */
   async watch(isWanted: () => boolean, onCoordinator: (number: number) => void): Promise<void> {
     if (this.isLooking) {
-      return; // that one goes on
+      return; // the running loop continues
     }
     this.isLooking = true;
     while (isWanted()) {
@@ -36,7 +36,7 @@ export class Lookout {
       await delay(LOOK_EVERY_MS);
     }
     this.isLooking = false;
-    this.coordinator = 0; // nobody looks any more, so nobody knows
+    this.coordinator = 0; // without polling the value would go stale
   }
 
   private async look(): Promise<void> {
@@ -45,7 +45,7 @@ export class Lookout {
       asked.map(({ planned }) => this.client.status({ endpoint: planned.clientAddress, timeoutMs: STATUS_MS_MAX }).catch(() => null)),
     );
     const known = answers.filter((answer) => answer !== null);
-    // One that was cut off may believe for a moment that it still coordinates: the higher ballot is the newer.
+    // A server that was cut off may briefly believe that it still coordinates, so the higher ballot wins.
     const [first] = known.filter(({ role, blocked }) => role === "coordinator" && blocked === "").sort((a, b) => roundOf(b) - roundOf(a));
     const [newest] = known.toSorted((a, b) => Number((b.configuration?.epoch ?? 0n) - (a.configuration?.epoch ?? 0n)));
     this.view = first ?? newest ?? this.view;

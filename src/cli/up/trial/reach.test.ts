@@ -1,4 +1,4 @@
-/** Which group of voters goes on, by the rule of the agreement: more than half, or half with the voter that breaks ties. */
+/** Tests which group of voters has a quorum: more than half, or half with the voter that breaks ties. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";

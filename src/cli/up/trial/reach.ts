@@ -1,10 +1,10 @@
-/** How many voters can talk to each other, and how many make a quorum. The faults say so at once, before the servers have noticed. */
+/** Counts the voters that can reach each other. It works from the injected faults, so it knows before the servers do. */
 import type { StatusResponse } from "../../../gen/admin_pb.js";
 
 /** The largest group of voters that reach each other, of `voters` in all; `needed` of them are a quorum. */
 export type Reach = { readonly connected: number; readonly voters: number; readonly needed: number };
 
-/** `sideOf`: servers on one side reach each other; undefined for one that does not work. By Paxos address. */
+/** `sideOf` gives the side of a Paxos address, or undefined if that server is down. Servers on one side reach each other. */
 export function reachOf(
   { voters, configuration }: Pick<StatusResponse, "voters" | "configuration">,
   sideOf: (paxosAddress: string) => number | undefined,

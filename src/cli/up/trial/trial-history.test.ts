@@ -1,4 +1,4 @@
-/** The writing client's history: what is lost is found, what is kept is bounded, and what is given out can be checked by others. */
+/** Tests the writing client's history: it finds lost writes, stays bounded, and can be checked by other tools. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkHistory } from "../../../linearizability/check.js";

@@ -1,13 +1,13 @@
 /**
- * What the writing client asked and was told: judged while it runs, kept for `synod check-history`, and bounded. Keys are written once and
- * come in pieces, so a piece stands alone, and old ones can go. Whether a write is lost is the checker's word, never that of this file.
+ * The history of the writing client, checked while it runs and kept for `synod check-history`. Each key belongs to one piece, so old pieces
+ * can be dropped. It must never declare a write lost by itself: the linearizability checker decides.
  */
 import { checkHistory } from "../../../linearizability/check.js";
 import { explain } from "../../../linearizability/explain.js";
 import { formatOperation } from "../../../linearizability/history-format.js";
 import type { Operation } from "../../../linearizability/operation.js";
 
-/** Characters of all pieces together: some minutes. */
+/** The limit for all pieces together, in characters. It lasts some minutes. */
 export const HISTORY_CHARS_MAX = 32 * 1024 * 1024;
 
 type OfKey = { readonly operations: Operation[]; isChecked: boolean; isLost: boolean };
@@ -16,9 +16,9 @@ type Piece = { readonly number: number; readonly lines: string; readonly hasLoss
 export class TrialHistory {
   /** Keys whose operations were checked. */
   checked = 0;
-  /** Keys of which no order of the answers is possible: a write that was answered is not there, or not the newest. */
+  /** Keys whose history is not linearizable: an acknowledged write is missing, or a read was stale. */
   lost = 0;
-  /** What shows the last loss. */
+  /** The evidence of the last loss. */
   evidence = "";
   private readonly charsMax: number;
   private readonly pieces: Piece[] = [];
@@ -45,7 +45,7 @@ export class TrialHistory {
     }
   }
 
-  /** Checks all that was asked of `key`, after it was read. */
+  /** Checks all operations on `key`. Call it after the key was read. */
   judge(key: string): void {
     const known = this.open.get(key);
     if (known === undefined || known.isLost) {
@@ -79,7 +79,7 @@ export class TrialHistory {
     }
   }
 
-  /** The piece `from`, or the next one that is kept; `next` is 0 behind the last. */
+  /** The piece `from`, or the next one that is kept. `next` is 0 after the last piece. */
   part(from: number): { readonly lines: string; readonly next: number } {
     const piece = this.pieces.find(({ number }) => number >= from);
     return piece === undefined ? { lines: this.openLines(), next: 0 } : { lines: piece.lines, next: piece.number + 1 };

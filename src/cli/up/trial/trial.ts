@@ -1,6 +1,6 @@
 /**
- * "Break it": people try to make the cluster of this `synod up` lose a write, from the prompt and from the web page. Causes the faults, lets a
- * client write while somebody looks, and tells what came of it. It must never leave a server without which the page could not undo a fault.
+ * "Break it": users try to make the cluster of `synod up` lose a write. This file causes the faults, runs a writing client while the page
+ * is open, and reports the results. It must never let the page take down the last server that could undo a fault.
  */
 
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
@@ -30,11 +30,11 @@ import { reachOf } from "./reach.js";
 import { TrialHistory } from "./trial-history.js";
 import { Writer } from "./writer.js";
 
-/** The client writes for so long after the page has asked last. Milliseconds. */
+/** How long the client keeps writing after the page's last request. Milliseconds. */
 const WANTED_MS = 3000;
-/** A write that waits is told from here on. Milliseconds. */
+/** A pending write is reported after this time. Milliseconds. */
 const WAIT_MS_MIN = 100;
-/** A fault that was asked for longer ago is not caused any more. Milliseconds. */
+/** An older request for a fault is refused. Milliseconds. */
 const FAULT_MS_MAX = 3000;
 
 const now = (): number => performance.timeOrigin + performance.now();
@@ -66,7 +66,7 @@ export class Trial {
     });
   }
 
-  /** Does `kind` to servers, and remembers it. Throws `CliError` where one is not in a state for it. */
+  /** Applies a fault to servers and records it. Throws `CliError` if a server's state does not allow it. */
   async cause(kind: FaultKind, numbers: readonly number[]): Promise<void> {
     const { fits, cause, text, command } = FAULTS[kind];
     const fitting = numbers.filter((number) => fits(this.cluster, number));
@@ -80,7 +80,7 @@ export class Trial {
     await cause(this.cluster, numbers);
   }
 
-  /** A server ended, and nobody asked for it here: somebody may have killed it by hand. */
+  /** Records an unexpected exit, such as a kill from a shell. */
   noteEnd({ planned }: ServerProcess, ending: Ending): void {
     const role = planned.number === this.lookout.coordinator ? ", the coordinator," : "";
     this.costs.note(now(), `Server ${planned.number}${role} ${describeEnding(ending)}`, []);
@@ -112,7 +112,7 @@ export class Trial {
         case "Fault": {
           const { kind, servers, askedMs } = fromBinary(FaultRequestSchema, message);
           if (askedMs !== 0n && now() - Number(askedMs) > FAULT_MS_MAX) {
-            return { status: GRPC_STATUS.FAILED_PRECONDITION, text: "This was asked too long ago. Ask again." };
+            return { status: GRPC_STATUS.FAILED_PRECONDITION, text: "The request has expired. Try again." };
           }
           return (await this.onFault(kind, [...new Set(servers)])) ?? toBinary(FaultResponseSchema, create(FaultResponseSchema));
         }
@@ -143,7 +143,7 @@ export class Trial {
     if (!isFaultKind(kind)) {
       return {
         status: GRPC_STATUS.INVALID_ARGUMENT,
-        text: `'${kind}' is not a fault; allowed are ${Object.keys(FAULTS).join(", ")}, undo.`,
+        text: `'${kind}' is not a fault; expected one of ${Object.keys(FAULTS).join(", ")}, undo.`,
       };
     }
     const count = this.cluster.plan.servers.length;
@@ -239,7 +239,7 @@ export class Trial {
     };
   }
 
-  /** On which side of the cuts the server is; undefined where it cannot talk to anybody. */
+  /** The server's side of the partition; undefined if it cannot talk at all. */
   private sideOf(paxosAddress: string): number | undefined {
     const number = this.cluster.plan.servers.find((server) => server.paxosAddress === paxosAddress)?.number;
     const process = number === undefined ? undefined : this.cluster.processOf(number);

@@ -14,24 +14,24 @@ import { MICROS_A_MILLI } from "../../../base/time.js";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
 import type { TrialHistory } from "./trial-history.js";
 
-/** All keys of the client begin so; it removes them again. */
+/** The prefix of the client's keys, which it removes again. */
 export const KEY_PREFIX = "synod-break-it/";
 /** Keys that are read once more together, and then removed. */
 const KEYS_A_PIECE = 200;
 /** Between two keys. Milliseconds. */
 const PAUSE_MS = 2;
-/** A server that says nothing for so long is left for the next. Milliseconds. */
+/** After this silence the client tries the next server. Milliseconds. */
 const ATTEMPT_MS = 250;
 /** A request without an answer after this counts as an error, as it would for most programs. Milliseconds. */
 const GIVE_UP_MS = 5000;
-/** Before the servers are asked again that all did not answer. Milliseconds. */
+/** The pause after all servers have failed. Milliseconds. */
 const ROUND_PAUSE_MS = 20;
 const COUNT_DIGITS = 9;
 
 export type WriterOptions = {
   readonly settings: Settings;
   readonly history: TrialHistory;
-  /** Asked before each key: whether anybody still looks. */
+  /** Checked before each key: whether the page is still open. */
   readonly isWanted: () => boolean;
   /** A write was answered after `ms`. */
   readonly onAnswer: (ms: number) => void;
@@ -42,13 +42,13 @@ type Answer<T> = { readonly message: T; readonly start: number; readonly end: nu
 export class Writer {
   /** Writes that were refused or given up. */
   errors = 0;
-  /** Since when the write of now waits, on the clock of `performance.now`; null between two writes. */
+  /** The start of the pending write on the clock of `performance.now`; null between two writes. */
   waitsSince: number | null = null;
   private readonly options: WriterOptions;
   private readonly servers: readonly Connection[];
-  /** The next to be asked first; one that fails becomes the last. */
+  /** In the order in which they are asked. A server that fails moves to the end. */
   private readonly order: Connection[];
-  /** Later ones sort behind earlier ones, also those of other runs: what is removed too late is none of theirs. */
+  /** Later keys sort after earlier ones, across runs too, so a delayed delete cannot hit newer keys. */
   private readonly run = `${KEY_PREFIX}${Date.now()}/`;
   private count = 0;
 
@@ -104,7 +104,7 @@ export class Writer {
     await this.readBack(key);
   }
 
-  /** At another server than the one that has just answered the write. */
+  /** Reads at a different server than the one that answered the write. */
   private async readBack(key: string): Promise<void> {
     const answer = await this.ask(KV.range, { key: utf8Encode(key) }, 1);
     if (answer !== undefined) {
@@ -132,8 +132,8 @@ export class Writer {
   }
 
   /**
-   * Asks one server after another until one answers, beginning with that at `place` of the order; undefined where none does in time.
-   * `onDoubt` hears of each attempt that may have had an effect. Times are microseconds.
+   * Asks one server after another, beginning at `place`; undefined if none answers in time. `onDoubt` is called for each attempt that may
+   * have had an effect. Times are microseconds.
    */
   private async ask<I, O>(
     method: Method<I, O>,
