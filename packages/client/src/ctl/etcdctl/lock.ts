@@ -38,7 +38,9 @@ Example:
     if (held.signal.aborted) {
       throw lost(`the lock '${name}'`, held);
     }
-    return status;
+    if (status !== EXIT.ok) {
+      throw new CliError(`exit status ${status}`, { exitCode: status });
+    }
   },
 });
 
