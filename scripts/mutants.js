@@ -100,7 +100,7 @@ function huntBySeeds(path, before) {
 /** The name of the first test that fails in the file that `test` names, such as paxos/learner; null if none does. */
 async function huntByTest(bug, test) {
   const [folder, file] = test.split("/");
-  const within = existsSync(join(root, "src", folder)) ? join("src", folder) : folder;
+  const within = [join("src", folder), join("packages", folder, "src"), folder].find((path) => existsSync(join(root, path)));
   const found = readdirSync(join(root, within), { recursive: true }).find((name) => `/${name}`.endsWith(`/${file}.test.ts`));
   const entry = join(within, found);
   const child = spawn(process.execPath, ["--test", "--test-reporter=tap", await bundle(bug, entry)], {

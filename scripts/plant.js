@@ -14,7 +14,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const notes = join(root, "sim", "mutants");
 
 /** Checks must not share the planted bug, so these files import the checked layers unchanged. */
-const CHECKS = ["sim/checkers/", "src/linearizability/", "src/paxos/invariants/cluster.ts"];
+const CHECKS = ["sim/checkers/", "sim/model/", "src/linearizability/", "src/paxos/invariants/cluster.ts"];
 const CHECKED = ["src/paxos/", "src/kv/", "src/storage/", "src/server/", "src/offline/"];
 /** A check and its callers must agree what a violation is. */
 const SHARED = ["src/paxos/invariants/cluster.ts"];
@@ -24,7 +24,7 @@ const isWithin = (places, path) => places.some((place) => relative(root, path).s
 let sources = null;
 function readSources() {
   sources ??= new Map(
-    ["src", "sim"]
+    ["src", "sim", "packages/client/src"]
       .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((name) => join(root, folder, name)))
       .filter((path) => path.endsWith(".ts") && !/\.test\.ts$|\btesting\b/.test(path))
       .map((path) => [path, readFileSync(path, "utf8")]),
