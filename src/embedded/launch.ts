@@ -87,10 +87,16 @@ async function start(prepared: Prepared, replica: readonly string[], undo: Undo)
 }
 
 function handleOf(running: RunningServer, { clientAddress, paxosAddress }: ServerConfig): EmbeddedServer {
-  const closed = running.closed.then(({ failure }) => (failure === null ? undefined : Promise.reject(failure)));
+  let beginStop: (() => void) | null = running.stop;
+  const closed = running.closed.then(({ failure }) => {
+    beginStop = null; // a caller that keeps the handle must not keep the whole store in memory
+    if (failure !== null) {
+      throw failure;
+    }
+  });
   closed.catch(() => {}); // an unhandled rejection would end the caller's process; `stop` reports the failure too
   const stop = (): Promise<void> => {
-    running.stop();
+    beginStop?.();
     return closed;
   };
   return { endpoint: clientAddress, peerAddress: paxosAddress, closed, stop, [Symbol.asyncDispose]: stop };

@@ -6,6 +6,8 @@ import { until } from "../support/wait.js";
 
 const listeners = (): unknown => process.eventNames().map((name) => [name, process.listenerCount(name)]);
 const before = listeners();
+/** A caller may keep the handle of a stopped server. */
+const handles: unknown[] = [];
 
 /** Every server holds its `onLog`, so that function is collected only when the servers are. */
 async function useServers(): Promise<WeakRef<object>> {
@@ -19,6 +21,7 @@ async function useServers(): Promise<WeakRef<object>> {
     await until("a lease", async () => (await askHttp(endpoint, "/v3/lease/grant", '{"TTL":600}')).status === 200 || null);
   }
   assert.deepEqual(listeners(), before);
+  handles.push(quiet, cluster);
   return new WeakRef(onLog);
 }
 
@@ -31,3 +34,4 @@ assert.deepEqual(
   process.getActiveResourcesInfo().filter((name) => name.startsWith("TCP")),
   [],
 );
+assert.equal(handles.length, 2);
