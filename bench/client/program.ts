@@ -32,7 +32,7 @@ function ours(): Library {
       onPut();
     }
   };
-  return { put: (key, value) => db.put(key, value), get: (key) => db.get(key), watch };
+  return { put: (key, value) => db.put(key, value), get: (key) => db.get(key), watch: (...given) => void watch(...given) };
 }
 
 function etcd3(): Library {
