@@ -3,7 +3,7 @@
  * command, the web page, the README's program and the embedded server. Needs the npm registry, and skips without it.
  */
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,17 +11,14 @@ import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { ending, freePorts, ROOT } from "../support/processes.js";
 import { until } from "../support/wait.js";
+import { npmOnline, type Packed, run } from "./npm.js";
 
-const INSTALL_MS_MAX = 300_000;
 const SERVERS = 3;
 const PACKAGE_BYTES_MAX = 400_000;
 /** Every file that the package may hold. */
 const SHIPPED = /^(LICENSE|README\.md|package\.json|bin\/synod|proto\/\w+\.proto|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
 /** Names from the simulator, its planted bugs and the tests, and the mark of a source map. */
 const NOT_THE_PRODUCT = /runScenario|drawScenario|live-quorum|node:test|fast-check|sourceMappingURL/;
-
-/** The report of `npm pack --json`. */
-type Packed = { readonly filename: string; readonly size: number; readonly files: ReadonlyArray<{ readonly path: string }> };
 
 /** Valid both as an ES module and as CommonJS. Prints a value, then an error with its stack. */
 const EMBEDDING = `
@@ -38,15 +35,6 @@ async function main(): Promise<void> {
 }
 void main();
 `;
-/** How npm says that no registry can be reached. */
-const OFFLINE = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT/;
-
-/** Runs a program in `cwd` to its end; what it printed. */
-function run(cwd: string, command: string, ...args: readonly string[]): string {
-  const { status, stdout, stderr } = spawnSync(command, args, { cwd, encoding: "utf8", timeout: INSTALL_MS_MAX });
-  assert.equal(status, 0, `${command} ${args.join(" ")}\n${stdout}${stderr}`);
-  return stdout;
-}
 
 /** The README's program, with `endpoints` in place of its own. */
 function readmeProgram(endpoints: readonly string[]): string {
@@ -66,13 +54,11 @@ test("the package is small, installs, and works", async (context) => {
   try {
     writeFileSync(join(folder, "package.json"), JSON.stringify({ name: "empty-project", private: true, type: "module" }));
     const source = `git+${pathToFileURL(ROOT).href}`;
-    const words = ["pack", "--json", "--loglevel=error", source];
-    const packing = spawnSync("npm", words, { cwd: folder, encoding: "utf8", timeout: INSTALL_MS_MAX });
-    if (packing.status !== 0 && OFFLINE.test(packing.stderr)) {
+    const report = npmOnline(folder, "pack", "--json", source);
+    if (report === undefined) {
       return context.skip("the npm registry cannot be reached");
     }
-    assert.equal(packing.status, 0, packing.stderr);
-    const [packed] = JSON.parse(packing.stdout) as [Packed];
+    const [packed] = JSON.parse(report) as [Packed];
     run(folder, "npm", "install", "--no-audit", "--no-fund", "--prefer-offline", `./${packed.filename}`);
     await context.test("it holds the product alone", () => checkContents(folder, packed));
     await context.test("a server is embedded by import and by require", () => embed(folder));
