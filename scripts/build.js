@@ -24,7 +24,7 @@ export async function buildCommand() {
 /** Makes packages/client/dist: the library with its types, and the program behind `synodctl`. */
 async function buildClientPackage() {
   const outdir = "packages/client/dist";
-  await bundle({ index: MODULES.client }, outdir);
+  await bundle({ index: MODULES.client, ctl: "packages/client/src/ctl/main.ts" }, outdir);
   await Promise.all([shrink(outdir), declare(MODULES.client, `${outdir}/index`)]);
   cpSync(join(root, "LICENSE"), join(root, outdir, "LICENSE"));
 }
