@@ -4,7 +4,7 @@
  * `node scripts/build.js client` makes the contents of the package synod-client.
  */
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { argv } from "node:process";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { brotliCompressSync } from "node:zlib";
@@ -15,6 +15,26 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 export const COMMON = { absWorkingDir: root, format: "esm", platform: "node", target: "node20", logLevel: "warning" };
 /** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
 const MODULES = { index: "src/embedded/index.ts", client: "packages/client/src/index.ts" };
+
+/**
+ * esbuild makes one file for each set of commands that share code, and each file costs `synod get` over a millisecond. This plugin lets
+ * every lazily loaded command import the program, which is loaded by then anyway, so the code for the start stays together.
+ */
+const FEW_FILES_AT_START = {
+  name: "few-files-at-start",
+  setup(plugin) {
+    const cli = join(root, "src", "cli");
+    plugin.onResolve({ filter: /^\./ }, ({ kind, path, resolveDir }) =>
+      kind === "dynamic-import" && resolveDir.startsWith(cli)
+        ? { path: relative(cli, join(resolveDir, path)), namespace: "lazy" }
+        : undefined,
+    );
+    plugin.onLoad({ filter: /./, namespace: "lazy" }, ({ path }) => ({
+      contents: `import "./program.js"; export * from ${JSON.stringify(`./${path}`)};`,
+      resolveDir: cli,
+    }));
+  },
+};
 
 /** Makes dist/synod: the program behind `bin/synod` with one file for each command, the two modules, and the files that they share. */
 export async function buildCommand() {
@@ -31,7 +51,7 @@ async function buildClientPackage() {
 
 async function bundle(entryPoints, outdir) {
   rmSync(join(root, outdir), { recursive: true, force: true });
-  await build({ ...COMMON, entryPoints, outdir, bundle: true, splitting: true, packages: "external" });
+  await build({ ...COMMON, entryPoints, outdir, bundle: true, splitting: true, packages: "external", plugins: [FEW_FILES_AT_START] });
 }
 
 /** Shrinks a bundle for its package. Functions and classes keep their names and are not inlined, so stack traces stay readable. */
