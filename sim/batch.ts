@@ -1,7 +1,4 @@
-/**
- * Many seeds, one after another, and the sum of what they saw. Whether the batch has seen enough is judged by checkers/coverage.ts. It
- * must keep nothing of a clean run: ten thousand of them take no more memory than one.
- */
+/** Runs many seeds in turn and sums up what they covered. It must keep nothing else of a clean run, so that memory stays constant. */
 import { Tally } from "./engine/tally.js";
 import type { Observer } from "./observer.js";
 import { type RunResult, runScenario } from "./run.js";
@@ -9,14 +6,14 @@ import { type DrawOptions, drawScenario } from "./scenario/draw.js";
 import type { Scenario } from "./scenario/scenario.js";
 
 export type BatchOptions = {
-  /** The first seed, and how many from it on. */
+  /** The first seed, and the number of seeds. */
   readonly from: number;
   readonly count: number;
-  /** What is fixed of each scenario. */
+  /** The parts of each scenario that are not drawn. */
   readonly draw: DrawOptions;
   /** As for runScenario. */
   readonly drain: () => Promise<void>;
-  /** Who watches the run of a scenario beside its checkers. */
+  /** Observers in addition to the checkers. */
   readonly observersOf?: (scenario: Scenario) => readonly Observer[];
   /** Asked before each seed; false ends the batch. */
   readonly keepGoing?: () => boolean;
@@ -27,7 +24,7 @@ export type BatchOptions = {
 export type BatchTotals = {
   readonly tally: Tally;
   seeds: number;
-  /** Seeds that broke a promise. */
+  /** Seeds with a violation. */
   violations: number;
   virtualMicros: number;
   events: number;

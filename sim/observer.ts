@@ -1,6 +1,6 @@
 /**
- * Who watches a run: checkers, coverage, the narrator. Called in the order in which things happen, at their true time; an observer
- * must change nothing of what it is given. It stops the run by throwing a Violation.
+ * The interface of checkers and narrators, which hear of a run's events in order. An observer must change nothing that it is given. It
+ * stops the run by throwing a Violation.
  */
 
 import type { Operation } from "../src/linearizability/operation.js";
@@ -10,7 +10,7 @@ import type { Header, Message } from "../src/paxos/terms/message.js";
 import type { WalRecord } from "../src/paxos/terms/record.js";
 import type { Fault } from "./scenario/faults.js";
 
-/** The run showed that a promise is broken. `invariant` is stable: what a shrunk run must still break. */
+/** A broken invariant. A shrunk run must fail with the same `invariant`. */
 export class Violation extends Error {
   override readonly name = "Violation";
   readonly invariant: string;
@@ -37,7 +37,7 @@ export interface Observer {
   synced?(at: number, server: number, records: readonly WalRecord[]): void;
   /** A fault begins or ends; a fault of an instant only begins. */
   fault?(at: number, fault: Fault, phase: "begins" | "ends"): void;
-  /** An operator does something beside the servers, and is told something. */
+  /** An operator acts, or a tool answers. */
   operated?(at: number, text: string): void;
   /** The faults are over and the core is being healed. */
   healing?(at: number, core: readonly number[]): void;

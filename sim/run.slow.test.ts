@@ -1,7 +1,4 @@
-/**
- * Whole runs, many: a slice of seeds is clean and saw what it is there for; one seed gives one trace on another Node too, where
- * SYNOD_OTHER_NODE names its binary (`.ci/run` sets it). Nothing here looks at real time.
- */
+/** Many whole runs: storms are clean and cover the hard cases. A seed gives the same trace on the Node that SYNOD_OTHER_NODE names. */
 import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";

@@ -1,7 +1,4 @@
-/**
- * Whole runs, a few: they are clean, and one seed gives one trace, again in the same process with others between. Nothing here looks at
- * real time. More seeds, and another Node: run.slow.test.ts.
- */
+/** A few whole runs: they are clean, and a seed gives the same trace twice in one process. run.slow.test.ts has more. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { type RunResult, runScenario } from "./run.js";

@@ -1,6 +1,6 @@
 /**
- * One run of the simulator: a cluster, its clients and the faults of a scenario, then the healing, then the checks of everything that
- * was seen. The same scenario gives the same result on every machine. Real time, files and output are its caller's.
+ * One run of the simulator: clients and faults, then the healing, then the final checks. The same scenario gives the same result on every
+ * machine. It must not use real time, files or output.
  */
 import { seedPrng, splitPrng } from "../src/base/prng.js";
 import type { Operation } from "../src/linearizability/operation.js";
@@ -32,11 +32,11 @@ export type RunOptions = {
 
 export type RunResult = {
   readonly scenario: Scenario;
-  /** The first promise that was broken; null for a clean run. */
+  /** The first violation; null for a clean run. */
   readonly violation: Failure | null;
   /** Equal for equal runs. */
   readonly traceHash: string;
-  /** What was seen, by name. */
+  /** The cases that the run covered. */
   readonly tally: Tally;
   readonly virtualMicros: number;
   readonly events: number;
@@ -44,10 +44,10 @@ export type RunResult = {
   readonly operations: readonly Operation[];
 };
 
-/** The servers start within so long of each other. */
+/** The servers start within this time of each other. */
 const START_MS = 500;
 
-/** Runs a scenario to its end, or to the first violation. Rejects only where the simulator itself is broken. */
+/** Runs a scenario to its end, or to the first violation. Rejects only if the simulator itself is broken. */
 export async function runScenario(scenario: Scenario, options: RunOptions): Promise<RunResult> {
   const prng = seedPrng(scenario.seed ^ 0x5eed);
   const observers = options.observers ?? [];
@@ -63,7 +63,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   });
   const { engine, monitor } = cluster;
   const clients = new Clients({ cluster, workload: scenario.workload, prng: splitPrng(prng) });
-  // Randomness of their own: whatever they do moves nothing else.
+  // These have their own random streams, so that they do not shift the others.
   const watchClients = new WatchClients({ cluster, replay: witness.replay, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
   const { holders: count, loyalty } = scenario.workload;
   const holders = new Holders({ cluster, replay: witness.replay, count, loyalty }, seedPrng(scenario.seed ^ 0x1ea5e));

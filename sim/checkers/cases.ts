@@ -1,11 +1,11 @@
-/** What a step or an entry shows to have happened to the members, by name, for the gates of coverage. Pure. */
+/** Names the protocol cases that a message, a step or a configuration entry shows, for coverage.ts. Pure. */
 import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
 import type { ReplicaState } from "../../src/paxos/replica.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Message } from "../../src/paxos/terms/message.js";
 
-/** What one configuration entry did. */
+/** The membership changes between two configurations. */
 export function changesBetween(before: Configuration, after: Configuration): readonly string[] {
   const newcomers = after.roster.filter(({ replica }) => replica >= before.nextReplicaId);
   const isGone = before.roster.some(({ replica }) => !after.roster.some((entry) => entry.replica === replica));
@@ -26,7 +26,7 @@ export function isTie(configuration: Configuration, acceptors: ReadonlySet<numbe
   );
 }
 
-/** What the autopilot did, and whoever waits for a change that is not settled. */
+/** The autopilot's actions in this step, and requests that wait for an unsettled change. */
 export function casesOfStep(state: Readonly<ReplicaState>, event: Event, effects: readonly Effect[]): readonly string[] {
   const { membership, coordinator, now, options } = state;
   const cases: string[] = [];

@@ -1,13 +1,13 @@
 /**
- * What a batch of seeds must have seen before its silence says anything: cases whose handling is never run are not tested. A name
- * here is a count of the tally.
+ * The cases that a batch of seeds must cover, because a clean run says nothing about code that it never reached. Each is a name in the
+ * tally.
  */
 import type { Tally } from "../engine/tally.js";
 import { FAULT_KINDS } from "../scenario/faults.js";
 
 /** A smaller batch may miss a case by chance and is not judged. */
 export const COVERAGE_SEEDS_MIN = 200;
-/** From so many seeds on the rare cases are demanded too. */
+/** Batches of at least this size must cover the rare cases too. */
 export const RARE_SEEDS_MIN = 5000;
 
 /** Seen in fewer than one seed in a hundred: each comes from some runs of one schedule, or takes several accidents at once. */
@@ -23,7 +23,7 @@ const RARE: ReadonlySet<string> = new Set([
   "recovered once more",
 ]);
 
-/** What the network and the disk did because of them. */
+/** Effects of network and disk faults. */
 const EFFECTS: readonly string[] = [
   "net drop",
   "net duplicate",
@@ -60,7 +60,7 @@ const EFFECTS: readonly string[] = [
   "damage refused at start",
 ];
 
-/** What the servers came to do. */
+/** Reactions of the servers. */
 const CONDUCT: readonly string[] = [
   "genesis",
   "preVote",
@@ -93,7 +93,7 @@ const CONDUCT: readonly string[] = [
   "blocked",
 ];
 
-/** What became of the members. */
+/** Membership changes. */
 const MEMBERS: readonly string[] = [
   "voters 1 to 2",
   "voters 2 to 1",
@@ -135,7 +135,7 @@ const MEMBERS: readonly string[] = [
   "one by one: blocked",
 ];
 
-/** What came of a forced recovery. */
+/** Outcomes of forced recoveries. */
 const RECOVERY: readonly string[] = [
   "recovery that loses nothing",
   "recovery that may lose",
@@ -158,13 +158,13 @@ const WATCHES: readonly string[] = [
   "watch progress",
 ];
 
-/** What the clients were told. */
+/** Answers to clients. */
 const ANSWERS: readonly string[] = [
   ...["lease granted", "lease renewed", "lease not renewed in time", "lease ended", "lock taken"],
   ...["get ok", "get fail", "put ok", "put fail", "put unknown", "delete ok", "cas ok", "cas unknown"],
 ];
 
-/** Every kind of fault, and what must have come of them. */
+/** Every kind of fault, and every case above. */
 export const COVERAGE_GATES: readonly string[] = [
   ...FAULT_KINDS.map((kind) => `fault ${kind}`),
   ...EFFECTS,
@@ -175,7 +175,7 @@ export const COVERAGE_GATES: readonly string[] = [
   ...ANSWERS,
 ];
 
-/** The gates that a batch of so many seeds must have passed, and by its `tally` never did. */
+/** The cases that a batch of this size had to cover and did not. */
 export function missingCoverage(tally: Tally, seeds: number): readonly string[] {
   return COVERAGE_GATES.filter((name) => tally.of(name) === 0 && (seeds >= RARE_SEEDS_MIN || !RARE.has(name)));
 }

@@ -1,7 +1,6 @@
 /**
- * The directory that a forced recovery makes (PROTOCOL §4.7), as a start would find it: the log that the tool said, then one entry that moves
- * the revisions and one that leaves the new replica as the only voter, above every promise and with every id of before. Written down from the
- * protocol, not from the code that makes it.
+ * Checks the directory that a forced recovery creates (PROTOCOL §4.7). It must hold the reported log, an entry that skips revisions, and
+ * one that makes the new replica the only voter. The checks follow the specification, never the tool's code.
  */
 import type { Merged } from "../../src/offline/merge.js";
 import { type History, historyAfterRecovery } from "../../src/paxos/invariants/cluster.js";
@@ -13,13 +12,13 @@ import { type Durable, durableDecided } from "../../src/paxos/terms/record.js";
 import { Violation } from "../observer.js";
 import { recoveredLog, type SyncedState } from "./recovery-claims.js";
 
-/** What the tool said, and what is on the disk that it made. */
+/** The tool's report, and the state on the disk that it created. */
 export type NewLineage = { readonly merged: Merged; readonly durable: Readonly<Durable> };
 
 /** The entries that follow what was kept: revisions, configuration. */
 const APPENDED = 2;
 
-/** The whole log of the new directory, from slot 1 on. Throws a Violation where it is not the one that the tool said. */
+/** The whole log of the new directory. Throws a Violation if it differs from the tool's report. */
 export function logOfNewLineage(history: History, { merged, durable }: NewLineage): readonly Batch[] {
   const log = [...recoveredLog(history, merged)];
   const learned: ReadonlyMap<number, Batch> = durable.learned;
@@ -32,7 +31,7 @@ export function logOfNewLineage(history: History, { merged, durable }: NewLineag
   return log;
 }
 
-/** The configuration that the recovery began from: in force behind what was kept. `log`: that of the new directory. */
+/** The configuration in force after the slots that the recovery kept. `log` is the new directory's. */
 export function configurationBefore(
   history: History,
   { merged }: Pick<NewLineage, "merged">,
@@ -46,7 +45,7 @@ export function votersToBe({ roster, voters }: Configuration): Configuration["ro
   return roster.filter((entry) => entry.electable || voters.includes(entry.replica));
 }
 
-/** Throws a Violation where the new directory is not what it must be. `address`: of the server that will run on it. */
+/** Throws a Violation if the new directory, made for the server at `address`, is wrong. */
 export function checkNewLineage(
   history: History,
   made: NewLineage,
@@ -77,7 +76,7 @@ export function checkNewLineage(
   }
 }
 
-/** `after` leaves the replica of the new disk as the only voter, under an id that nobody had, and forgets no other member and no vote. */
+/** The new replica must be the only voter and have an unused id. All other members must stay listed, and able to vote again. */
 function checkOnlyVoter(before: Configuration, after: Configuration, { replica, diskId }: Readonly<Durable>, address: Address): void {
   demand(
     after.voters.length === 1 && after.voters[0] === replica && after.tieBreak === replica,

@@ -1,6 +1,6 @@
 /**
- * Lets a checker that knows one log see the servers of that log alone: after a forced recovery others may still run, on disks of an
- * older lineage or of another recovery, and what they do is right by another log. What clients ask and hear passes as it is.
+ * Hides the servers of other lineages from a checker. After a forced recovery they may still run, and they follow a different log. Clients'
+ * requests and answers pass unfiltered.
  */
 
 import type { Operation } from "../../src/linearizability/operation.js";

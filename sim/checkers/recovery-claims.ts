@@ -1,8 +1,9 @@
 /**
- * What a forced recovery claims (PROTOCOL §4.7), held against what the run knows and no operator can: that nothing which was acknowledged
- * is lost where it says so, that what the survivors knew to be decided is kept, that what may have been decided is not given up for
- * something that was not, that nothing which they hold is left out, and that it refuses only what it must. What the disks hold is counted here once
- * more, from what they were told.
+ * Compares the claims of a forced recovery (PROTOCOL §4.7) with the run's true history. The tool must:
+ * - lose nothing if it says so;
+ * - keep what the survivors know to be decided, and every value that they hold without a gap;
+ * - never replace a value that may be decided with one that is not;
+ * - refuse only when it has to.
  */
 import type { Merged } from "../../src/offline/merge.js";
 import { chosenVotes, type History } from "../../src/paxos/invariants/cluster.js";
@@ -12,14 +13,14 @@ import type { ReplicaId, Slot } from "../../src/paxos/terms/ids.js";
 import { type Durable, durableDecided } from "../../src/paxos/terms/record.js";
 import { Violation } from "../observer.js";
 
-/** What the disk of a survivor was told to hold, and had synced, when it stopped. */
+/** The state that a survivor had synced when it stopped. */
 export type SyncedState = Readonly<Durable>;
 
-/** What survivors hold together: whether any has a state to begin with, the end of what they know to be decided, and that of their values without a gap. */
+/** The survivors together: whether one has a base state, their last decided slot, and their last slot before a gap. */
 type Held = { readonly hasState: boolean; readonly knows: number; readonly through: number };
 
 function heldTogether(survivors: readonly SyncedState[]): Held {
-  // Who joined begins behind slots that it never had: only its first snapshot is a state.
+  // A server that joined lacks the first slots, so it has a base state only once it has a snapshot.
   const hasState = survivors.some(({ snapshot, trimmed, trimmedConfiguration }) => {
     const isFounder = trimmed === 0 && trimmedConfiguration?.prevEpoch === 0;
     return snapshot !== null || isFounder;
@@ -33,13 +34,13 @@ function heldTogether(survivors: readonly SyncedState[]): Held {
   return { hasState, knows: Math.max(0, ...survivors.map(durableDecided)), through };
 }
 
-/** Throws a Violation where the tool, which says `text`, refuses directories out of which a state can be made. */
+/** Throws a Violation if the tool refused, with `text`, directories that can be recovered. */
 export function checkRefusal(text: string, survivors: readonly SyncedState[]): void {
   const { hasState, knows, through } = heldTogether(survivors);
   demand(!hasState || knows > through, `it refuses what can be recovered, up to slot ${through}: ${text}`);
 }
 
-/** The log that the new lineage begins with: what was decided up to the base, and what the merge made of the slots behind it. */
+/** The log of the new lineage: the decided slots up to the base, then the merged ones. */
 export function recoveredLog(history: History, merged: Merged): readonly Batch[] {
   return [...history.decided.slice(0, baseOf(merged)), ...merged.entries];
 }
@@ -48,7 +49,7 @@ function baseOf({ base }: Merged): number {
   return base?.snapshot.index ?? 0;
 }
 
-/** Throws a Violation where the recovery lost, or kept, what it must not. `survivors`: the disks that it was given. */
+/** Throws a Violation if the recovery from `survivors` lost or kept the wrong values. */
 export function checkRecoveryClaims(history: History, merged: Merged, survivors: readonly SyncedState[]): void {
   const { knows, through } = heldTogether(survivors);
   demand(merged.last >= through, `it keeps slots up to ${merged.last}, and the survivors hold values up to slot ${through}`);

@@ -24,7 +24,7 @@ export class TraceHash implements Observer {
     }
   }
 
-  /** What a client was told, and when. */
+  /** Adds a client's answer and its time. */
   answered(at: number, { client, outcome, output }: Operation): void {
     this.mix(at);
     this.mix(client);

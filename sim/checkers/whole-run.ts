@@ -1,4 +1,4 @@
-/** The checks of a whole run, once it is over: every answer against the log, the end state of every server, and all that clients saw, from outside. */
+/** The checks at the end of a run: the answers against the log, the final state of every server, and linearizability. */
 import { checkHistory } from "../../src/linearizability/check.js";
 import { explain } from "../../src/linearizability/explain.js";
 import type { Operation } from "../../src/linearizability/operation.js";
@@ -8,19 +8,19 @@ import type { Clients } from "../workload/clients.js";
 import { checkEnd } from "./store/durability.js";
 import type { WitnessChecker } from "./store/witness.js";
 
-/** What clients did before those of the run. `witnessed`: as the witness of the run may know it; `seen`: as it explains what is seen now. */
+/** Operations from before a forced recovery: `witnessed` for the witness, `seen` for the linearizability check. */
 export type Earlier = { readonly witnessed: readonly Operation[]; readonly seen: readonly Operation[] };
 
 export type WholeRun = {
   readonly cluster: Cluster;
   readonly witness: WitnessChecker;
   readonly clients: Clients;
-  /** Those that every key was read through at the end. */
+  /** The servers of the final reads. */
   readonly servers: readonly number[];
   readonly earlier?: Earlier;
 };
 
-/** Fails the run where it broke a promise. */
+/** Reports any violation to the cluster's monitor. */
 export function checkWholeRun({ cluster, witness, clients, servers, earlier }: WholeRun): void {
   const { tally, monitor } = cluster;
   if (monitor.failure !== null) {

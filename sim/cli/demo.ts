@@ -6,7 +6,7 @@ import { drain, loadSimulator } from "./simulator.js";
 /** The planted bug that is the unsafe rule. */
 const LIVE_RULE = "live-quorum";
 
-/** Tells the demonstration under `rule`, or under one after the other; resolves to 0: that the unsafe rule fails is no failure. */
+/** Shows the demonstration under `rule`, or under both rules. Resolves to 0, because the unsafe rule is meant to fail. */
 export async function tellDemo(name: DemoName, rule: QuorumRule | null, say: (line: string) => void): Promise<number> {
   const rules: readonly QuorumRule[] = rule === null ? ["live", "majority"] : [rule];
   for (const [i, each] of rules.entries()) {

@@ -1,6 +1,6 @@
 /**
- * What is done about a violation: the scenario is made smaller, run once more with a narrator, and told. The run is repeated first: one
- * that differs the second time is a fault of the simulator, and said to be.
+ * Investigates a violation: shrinks the scenario, runs it with a narrator, and reports it. The run is repeated first, to detect a simulator
+ * that is not deterministic.
  */
 import type { Failure } from "../cluster/monitor.js";
 import type { Narrator, NarratorOptions } from "../narrate/narrator.js";
@@ -12,19 +12,19 @@ import { writeReplay } from "./replay-file.js";
 import { type Report, renderReport } from "./report.js";
 import { drain, type Simulator } from "./simulator.js";
 
-/** How long a scenario is made smaller where nobody asked for more. */
+/** The default time limit for shrinking. */
 const SHRINK_SECONDS = 60;
 
 export type Investigation = {
   readonly simulator: Simulator;
-  /** The bug that was planted; null where none was. */
+  /** The bug that was planted; null if none was. */
   readonly mutant: string | null;
   readonly result: RunResult;
   readonly violation: Failure;
   readonly mode: ShrinkMode;
   readonly revision: string;
   readonly command: string;
-  /** Told now and then what goes on. */
+  /** Receives progress messages. */
   readonly say: (text: string) => void;
   readonly keepGoing: () => boolean;
 };
@@ -50,7 +50,7 @@ export async function investigate(options: Investigation): Promise<string> {
   return renderReport(report) + (same ? "" : warning);
 }
 
-/** Runs `scenario` under a narrator, which keeps the last lines and, where told so, gives them all to a sink. */
+/** Runs `scenario` with a narrator. */
 export async function narrate(
   { Narrator, runScenario }: Simulator,
   scenario: Scenario,

@@ -1,6 +1,4 @@
-/**
- * What `npm run sim` was told, checked: every mistake names the flag and what would be right. It must start nothing.
- */
+/** Parses and checks the flags of `npm run sim`. Every error names the flag and the allowed values. It must start nothing. */
 import { resolve } from "node:path";
 import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
 import { type Flags, isSet, textFlag } from "../../packages/client/src/ctl/frame/flags.js";
@@ -21,13 +19,13 @@ export type DemoName = (typeof DEMOS)[number];
 export const QUORUMS = ["live", "majority"] as const;
 export type QuorumRule = (typeof QUORUMS)[number];
 
-/** How long a failing scenario is made smaller. auto: SHRINK_SECONDS for the first one; full: to the end, for each; off: not. */
+/** auto: shrink the first failure for SHRINK_SECONDS. full: shrink every failure completely. off: do not shrink. */
 export type ShrinkMode = "auto" | "full" | "off";
 
 export type SimOptions = {
   readonly seed: number;
   readonly seeds: number;
-  /** Null where drawn. */
+  /** Null if the seed decides. */
   readonly minutes: number | null;
   readonly servers: number | null;
   readonly faults: readonly FaultKind[] | null;
@@ -41,7 +39,7 @@ export type SimOptions = {
   /** The planted bug that is switched on. */
   readonly mutant: string | null;
   readonly demo: DemoName | null;
-  /** Null: one after the other. */
+  /** Null shows both rules. */
   readonly quorum: QuorumRule | null;
 };
 

@@ -1,13 +1,10 @@
-/**
- * How far a batch of seeds has come: a bar on a terminal, elsewhere a plain line every few seconds, so that a log stays short. Reads
- * the sum of what was seen; it must never slow a run down.
- */
+/** Shows the progress of a batch: a bar on a terminal, otherwise a line every few seconds. It must never slow a run down. */
 
 import { formatDuration } from "../../src/base/quantities.js";
 import type { BatchTotals } from "../batch.js";
 import { FAMILIES } from "./options.js";
 
-/** What the progress writes to. */
+/** The output stream. */
 export type Screen = { readonly isTTY?: boolean; readonly columns?: number; write(text: string): unknown };
 
 const BAR_WIDTH = 24;
@@ -56,7 +53,9 @@ export function makeProgress(screen: Screen, seeds: number, now: () => number): 
   };
 }
 
-/** `12/200 seeds, 2.3/s, 31x real time, violations 0, elections 40, snapshots 12, faults: network 31 disk 9 process 12 clock 3 members 5`. */
+/**
+ * `12/200 seeds, 2.3/s, 31x real time, violations 0, elections 40, snapshots 12, faults: network 31 disk 9 process 12 clock 3 members 5`.
+ */
 export function describeProgress(totals: BatchTotals, seeds: number, elapsedMs: number): string {
   const { tally } = totals;
   const faults = Object.keys(FAMILIES).map((family) => `${family} ${faultsOf(totals, family)}`);
@@ -78,7 +77,7 @@ export function describeSpeed(totals: BatchTotals, elapsedMs: number): string {
   return `${(totals.seeds / seconds).toFixed(1)} seeds/s, ${virtual} of virtual time in ${formatDuration(elapsedMs)} (${ratio.toFixed(ratio < 10 ? 1 : 0)}x)`;
 }
 
-/** Faults of a family that were brought about. */
+/** The number of injected faults of a family. */
 export function faultsOf(totals: BatchTotals, family: string): number {
   return (FAMILIES[family] ?? []).reduce((sum, kind) => sum + totals.tally.of(`fault ${kind}`), 0);
 }

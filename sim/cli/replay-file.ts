@@ -7,7 +7,7 @@ import { CliError, EXIT } from "../../packages/client/src/ctl/frame/errors.js";
 import { FAULT_KINDS, type FaultKind } from "../scenario/faults.js";
 import type { Scenario } from "../scenario/scenario.js";
 
-/** What a file holds: the scenario, what it broke, and the bug that was planted, null where none was. */
+/** The contents of a replay file: the scenario, the broken invariant, and the planted bug if there was one. */
 export type Replayed = { readonly scenario: Scenario; readonly invariant: string | null; readonly mutant: string | null };
 
 const FORMAT = 1;
@@ -39,10 +39,7 @@ const scenario = z.looseObject({
 });
 const file = z.looseObject({ format: z.literal(FORMAT), invariant: text.nullable(), mutant: text.nullable(), scenario });
 
-/**
- * Writes the scenario to `synod-sim-<seed>.json` in the present folder, or where that takes no file in the one for temporary files: a
- * report must not be lost for it. Returns the file's absolute path.
- */
+/** Writes the scenario to `synod-sim-<seed>.json` in the current folder or, failing that, the temporary one. Returns the absolute path. */
 export function writeReplay(replayed: Replayed, commit: string): string {
   const name = `synod-sim-${replayed.scenario.seed}.json`;
   const content = `${JSON.stringify({ format: FORMAT, commit, ...replayed }, null, 2)}\n`;

@@ -1,7 +1,4 @@
-/**
- * A violation as a person reads it: what broke, in which run, which faults it takes, how it came about, and the one command that
- * shows it again. Pure: everything is handed in.
- */
+/** Formats a violation: the invariant, the run, its faults, the last messages, and the command that replays it. Pure. */
 import { formatDuration } from "../../src/base/quantities.js";
 import type { Failure } from "../cluster/monitor.js";
 import { describeScheduled, describeTime, nameServers } from "../narrate/words.js";
@@ -18,7 +15,7 @@ export type Report = {
   readonly revision: string;
   /** The command that runs the seed again. */
   readonly command: string;
-  /** Null where the scenario was not made smaller. */
+  /** Null if the scenario was not made smaller. */
   readonly shrunk: { readonly scenario: Scenario; readonly runs: number; readonly isFinished: boolean; readonly file: string } | null;
   readonly transcript: readonly string[];
   /** Lines of the whole transcript, of which `transcript` has the last. */

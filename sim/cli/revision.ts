@@ -1,4 +1,4 @@
-/** Which program ran: the commit where this is a checkout, else the version. */
+/** Names the code that ran: the commit in a checkout, otherwise the version. */
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { PACKAGE_ROOT, readVersion } from "../../src/main/package.js";
@@ -15,6 +15,6 @@ export function describeRevision(): string {
     const isChanged = git("status", "--porcelain", "--untracked-files=no") !== "";
     return `commit ${git("rev-parse", "--short=12", "HEAD")}${isChanged ? " with changes" : ""}`;
   } catch {
-    return version; // a checkout without the command git: nothing is wrong, the version says less
+    return version; // git is not installed; the version will do
   }
 }

@@ -1,7 +1,4 @@
-/**
- * `npm run sim`: runs the production code of a whole cluster in virtual time, under faults, and checks all that it does. Exit status 0: no
- * promise was broken; 1: one was, or a case was never seen; 5: interrupted before the end.
- */
+/** Runs a batch, a replay or a demonstration for `npm run sim`, prints the results and chooses the exit status. */
 
 import { EXIT } from "../../packages/client/src/ctl/frame/errors.js";
 import type { Flags } from "../../packages/client/src/ctl/frame/flags.js";
@@ -37,7 +34,7 @@ export async function runSim(flags: Flags): Promise<number> {
   }
 }
 
-/** Interrupts: the first ends what runs, its summary is still printed. */
+/** The first Ctrl-C ends the batch; its summary is still printed. */
 function interruption(): { readonly happened: Promise<"interrupted">; readonly isOver: () => boolean; readonly end: () => void } {
   let over = false;
   let stop = (): void => {};
@@ -60,7 +57,7 @@ class Batch {
   private readonly began = performance.now();
   private readonly progress;
   private totals: BatchTotals = newTotals();
-  /** What was broken, and by which seeds. */
+  /** The seeds that broke each invariant. */
   private readonly broken = new Map<string, number[]>();
 
   constructor(options: SimOptions, simulator: Simulator, trace: TraceFile | null) {

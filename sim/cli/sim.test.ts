@@ -1,4 +1,7 @@
-/** The parts of `npm run sim`: flags, the bar of progress against a made-up screen, summary, report and files. The command itself: sim.slow.test.ts. */
+/**
+ * The parts of `npm run sim`: flags, the bar of progress against a made-up screen, summary, report and files. The command itself:
+ * sim.slow.test.ts.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -17,11 +17,11 @@ type Planter = {
   readonly plantedSimulator: (name: string) => Promise<Simulator>;
 };
 
-/** So often the event loop has a turn, for signals and output. */
+/** The event loop gets a turn after this many drains, for signals and output. */
 const LOOP_EVERY = 1000;
 let drains = 0;
 
-/** Lets promises settle: what the engine asks of the runtime. Node runs every promise that can settle before the next tick, which costs a fraction of a turn of the event loop. */
+/** Lets promises settle. Waiting for the next tick is enough, and much cheaper than a turn of the event loop. */
 export function drain(): Promise<void> {
   drains++;
   return new Promise((resolve) => {

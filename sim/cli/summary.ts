@@ -1,4 +1,4 @@
-/** What a batch of seeds has seen, as a table, and whether that was enough. Pure. */
+/** Formats what a batch of seeds covered, and says whether that was enough. Pure. */
 
 import { width } from "../../packages/client/src/ctl/output/table.js";
 import type { BatchTotals } from "../batch.js";

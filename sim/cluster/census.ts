@@ -1,7 +1,6 @@
 /**
- * Who is who at this moment of a run: the voters of the newest decided configuration, and of those that may take effect next, and whose
- * disks are whole. From outside, and surer than any server can be. What a cluster can bear follows from it: a disk may be lost only
- * while the whole ones of the other voters make a quorum of each of those configurations (PROTOCOL §4.5).
+ * The true membership of a run: the voters, possible future voters, and intact disks. A disk may be lost only if the remaining intact ones
+ * form a quorum of every configuration that may count (PROTOCOL §4.5).
  */
 import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
@@ -20,7 +19,7 @@ export class Census {
     this.protocol = protocol;
   }
 
-  /** Configurations that the next decision may need a quorum of, to be taken or to be known. None before the founding. */
+  /** The configurations whose quorum the next decision may need; none before the founding. */
   get configurations(): readonly Configuration[] {
     const { configuration, supersededConfiguration, proposedConfigurations } = this.protocol;
     return [configuration, supersededConfiguration, ...proposedConfigurations].filter((one) => one !== undefined);
@@ -40,7 +39,7 @@ export class Census {
     return this.addresses[index] as Address;
   }
 
-  /** Whose id is on the disk of this machine is a member. */
+  /** Whether the id on this machine's disk belongs to a member. */
   isMember(index: number): boolean {
     return this.protocol.configuration?.roster.some(({ replica }) => replica === this.identityOf(index)) === true;
   }
@@ -49,19 +48,19 @@ export class Census {
     return this.protocol.configuration?.voters.includes(this.identityOf(index)) === true;
   }
 
-  /** Was a member, and never will be again. */
+  /** Whether that id belonged to a member and was removed. */
   isRemoved(index: number): boolean {
     const { configuration } = this.protocol;
     const replica = this.identityOf(index);
     return configuration !== undefined && replica !== UNASSIGNED && replica < configuration.nextReplicaId && !this.isMember(index);
   }
 
-  /** The machine that holds the disk of a replica; undefined where that disk is lost. */
+  /** The machine that holds the disk of a replica; undefined if that disk is lost. */
   holderOf(replica: ReplicaId): Machine | undefined {
     return this.machines.find(({ index }) => this.identityOf(index) === replica);
   }
 
-  /** Whether the voters that `isIn` holds of, with their disks, are a quorum of every configuration that may count. */
+  /** Whether the machines that `isIn` selects are a quorum of every configuration that may count. */
   isQuorum(isIn: (machine: Machine) => boolean): boolean {
     const holds = (replica: ReplicaId): boolean => {
       const holder = this.holderOf(replica);
@@ -80,8 +79,8 @@ export class Census {
   }
 
   /**
-   * Until every founder holds Genesis a lost disk costs the founding, and nothing that was decided. Without the last disk that holds it
-   * they may found once more, rightly: but a run, and whoever checks it, knows one cluster.
+   * Before the founding is complete, a lost disk loses no decision. The last disk with Genesis must stay, or the servers would found a
+   * second cluster, which the checkers cannot follow.
    */
   private isOnlyFounding(index: number): boolean {
     const { history, decided } = this.protocol;
@@ -99,12 +98,12 @@ export class Census {
   }
 }
 
-/** Nothing on its disk was damaged, and no copy put in its place; its server can be started. */
+/** Whether the disk is neither damaged nor restored, and its server can start. */
 export function isWhole({ disk, unusable }: Machine): boolean {
   return !disk.damaged && unusable === null;
 }
 
-/** Why a machine stays dead that was left behind. */
+/** Marks a machine that the healing leaves dead. */
 export const LEFT_DEAD = "left dead";
-/** Why a spare has no server: none was added yet. */
+/** Marks a spare machine that has no server yet. */
 export const NOT_THERE = "not there yet";

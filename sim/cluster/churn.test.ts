@@ -1,7 +1,4 @@
-/**
- * What operators and lost disks do in whole runs: a server that is added votes; servers are taken away one by one as far as they can be, and a cluster
- * that cannot follow is told apart; of three disks only one is lost at a time; a removed server ends, and its machine comes back under another id.
- */
+/** Tests membership changes in whole runs: adding, removing and rejoining, losing servers one by one, and the limit on lost disks. */
 import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { runScenario } from "../run.js";

@@ -1,6 +1,6 @@
 /**
- * What operators do to the members of a run: add servers, give and take votes, replace, bring a machine back on an empty disk, and take one server
- * after another away. They ask running servers, as `synod member` does, and believe what they are told; what they are told is checked.
+ * Simulates operators who add, promote, remove and replace members. They ask running servers, as `synod member` does, and the answers are
+ * checked.
  */
 import { unreachable } from "../../src/base/assert.js";
 import { type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
@@ -28,7 +28,7 @@ export class Churn {
     this.cluster = cluster;
   }
 
-  /** Begins a fault; the result ends what is not over by itself. */
+  /** Begins a fault, and returns the function that ends it. */
   begin(fault: MemberFault): End {
     switch (fault.kind) {
       case "add":
@@ -51,7 +51,7 @@ export class Churn {
     }
   }
 
-  /** The machine that is meant; null where nobody coordinates, or nobody breaks ties. */
+  /** The machine that a fault names; null if no server has that role. */
   victim(whom: Victim): Machine | null {
     const { cluster } = this;
     if (whom === "tie-break") {
@@ -108,7 +108,7 @@ export class Churn {
     return census.isMember(index) ? census.identityOf(index) : (lost ?? UNASSIGNED);
   }
 
-  /** An operator who knows which disks are damaged takes no step after which only damaged ones would make a quorum. */
+  /** The operator knows which disks are damaged, and makes no change after which a quorum would need one of them. */
   private isSafeChange(kind: "promote" | "remove" | "tieBreak", target: Machine, replica: ReplicaId): boolean {
     const { census } = this.cluster;
     if (kind !== "remove") {

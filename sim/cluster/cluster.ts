@@ -1,6 +1,6 @@
 /**
- * A whole simulated cluster: machines with their disks and clocks, the network between them, and who watches. It has no faults and
- * no clients of its own. Everything that is random draws from a stream of its own, in a fixed order, so that a change of one thing moves no other.
+ * A simulated cluster: machines, their network and the observers, without faults or clients. Each part has its own random stream, so that a
+ * change to one part does not disturb the others.
  */
 import { present } from "../../src/base/assert.js";
 import { nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
@@ -23,20 +23,20 @@ import { Census, NOT_THERE } from "./census.js";
 import { Machine } from "./machine.js";
 import { Monitor } from "./monitor.js";
 
-/** What a log keeps for those that lag, as segments: each start copies it anew, and the slowest disks take half a second for a segment. */
+/** Segments kept for lagging peers. Few, because each start copies them, which takes the slowest disks half a second each. */
 export const SEGMENTS_KEPT = 8;
 
 /** The part of a scenario that describes the machines. */
 export type Layout = Pick<Scenario, "servers" | "spares" | "settings" | "speeds">;
 
 export type ClusterOptions = {
-  /** Everyone who watches: checkers that know one log must leave out whom `isOutsider` names. */
+  /** Checkers that follow one log must themselves ignore the servers that `isOutsider` selects. */
   readonly observers: readonly Observer[];
-  /** The time that the cluster lives in: its own, or that of a former one. */
+  /** A recovered cluster shares these with its predecessor. */
   readonly world: { readonly engine: Engine; readonly tally: Tally };
-  /** What a forced recovery kept, as its log; left out where the servers found a cluster. */
+  /** The log that a forced recovery kept; absent for a new cluster. */
   readonly history?: History;
-  /** Whether a server runs on a disk of another lineage: what it does is right by another log. Nobody does where it is left out. */
+  /** Selects the servers of another lineage, which the protocol checker ignores. Default: none. */
   readonly isOutsider?: (server: number) => boolean;
   /** Overrides what the scenario tells the servers. */
   readonly config?: Partial<ServerConfig>;
@@ -51,7 +51,7 @@ export class Cluster {
   readonly protocol: ProtocolChecker;
   readonly addresses: readonly Address[];
   readonly census: Census;
-  /** The first so many machines found the cluster; the others are spares. */
+  /** The number of machines that found the cluster; the rest are spares. */
   readonly founders: number;
 
   constructor(scenario: Layout, prng: Prng, { world, observers, history, isOutsider, config }: ClusterOptions) {
@@ -71,7 +71,7 @@ export class Cluster {
       speeds,
       tally,
       suspectMs: scenario.settings.suspectMs,
-      // Nobody listens in most runs, and a message would be read anew for each that is lost.
+      // Only on request, because each lost message has to be decoded for it.
       ...(monitor.watchLosses && {
         onLost: (from, to, message) => monitor.tell((observer) => observer.lost?.(engine.now, from, to, message)),
       }),
@@ -121,8 +121,8 @@ export class Cluster {
   }
 
   /**
-   * A founder that lost its disk comes back with its old list of servers, as long as another one on it is a member and knows the cluster. Else
-   * the list would found a second one, and the manual says to start it by joining (PROTOCOL §4.8).
+   * A wiped founder keeps its list of servers while another founder is still a member. Otherwise the list would found a second cluster, so
+   * the server joins instead (PROTOCOL §4.8).
    */
   private onWiped(index: number): void {
     this.protocol.emptied(index);
@@ -135,7 +135,7 @@ export class Cluster {
     }
   }
 
-  /** A new server on a spare machine; nothing where it has one. */
+  /** Starts a server on a spare machine, unless it has one. */
   add(index: number): void {
     if (this.machine(index).unusable === NOT_THERE) {
       this.startJoining(index);
@@ -143,7 +143,7 @@ export class Cluster {
     }
   }
 
-  /** A server on this machine, whose disk is empty, that is told the members to ask. */
+  /** Starts a server on this machine's empty disk, and tells it to join the members. */
   startJoining(index: number): void {
     const machine = this.machine(index);
     machine.joinThrough(this.members.filter((member) => member !== this.addresses[index]));
@@ -166,7 +166,7 @@ export class Cluster {
     }
   }
 
-  /** The server that may propose, of the highest ballot where several think so. */
+  /** The active coordinator; if there are several, the one with the highest ballot. */
   coordinator(): number | null {
     let best: number | null = null;
     let round = -1;
@@ -180,7 +180,7 @@ export class Cluster {
     return best;
   }
 
-  /** Runs until `endMicros`, or until `isDone`, or until a promise is broken. */
+  /** Runs until `endMicros`, `isDone` or a violation. */
   run(endMicros: number, isDone: () => boolean = () => false): Promise<void> {
     return this.engine.run(endMicros, () => this.monitor.failure !== null || isDone());
   }

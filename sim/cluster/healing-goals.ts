@@ -1,6 +1,6 @@
 /**
- * What is asked of the servers that are not left behind: who of them must be well, and when their membership has come to rest: whoever
- * came back is a member, the autopilot has given each its vote, and nobody votes who is gone.
+ * The goals of the healing: which servers must become healthy, and when the membership is final. Returned servers must be members and vote,
+ * and lost servers must not vote.
  */
 import type { Address, ReplicaId } from "../../src/paxos/terms/ids.js";
 import type { Scenario } from "../scenario/scenario.js";
@@ -9,7 +9,7 @@ import { isWhole } from "./census.js";
 import type { Cluster } from "./cluster.js";
 import type { Machine } from "./machine.js";
 
-/** `left`: who is dead or cut off for good. */
+/** A run that is being healed. `left` lists the servers that stay dead or useless. */
 export type HealingContext = {
   readonly cluster: Cluster;
   readonly scenario: Scenario;
@@ -17,13 +17,13 @@ export type HealingContext = {
   readonly left: readonly number[];
 };
 
-/** The longest that the autopilot lets somebody wait for its vote, however often it lost it (PROTOCOL §0). */
+/** The longest that the autopilot makes a server wait for its vote (PROTOCOL §0). */
 const STABLE_MS_MAX = 300_000;
 /** Starts, joins, snapshots, and a change with its election and its settling. */
 const REST_SLACK_MS = 20_000;
 const CHANGE_MS = 1500;
 
-/** The servers that must be well: those with a whole disk that are members by now. */
+/** The servers that must become healthy: the members with intact disks. */
 export function coreOf({ cluster, scenario, left }: HealingContext): readonly number[] {
   if (scenario.held.length > 0) {
     return scenario.core;
@@ -41,7 +41,7 @@ export function startAll({ cluster, left }: HealingContext): void {
   }
 }
 
-/** Whoever is no member, and knows none of them any more, is told of some by its operator: an empty disk alone, for others cannot. */
+/** Gives the members' addresses to each server that has an empty disk and knows no reachable member, as its operator would. */
 export function introduce({ cluster, left }: HealingContext): void {
   const { census, members, machines } = cluster;
   const reachable = machines
@@ -57,7 +57,7 @@ export function introduce({ cluster, left }: HealingContext): void {
   }
 }
 
-/** What is not at rest yet, for a person; null when all is. */
+/** Describes a membership change that is still due; null if there is none. */
 export function pendingChange({ cluster, scenario, left }: HealingContext): string | null {
   const { census, machines } = cluster;
   const { configuration } = census;
@@ -86,7 +86,7 @@ export function pendingChange({ cluster, scenario, left }: HealingContext): stri
     : null;
 }
 
-/** A change that only an acceptor holds, from a ballot that is over, is not under way: nothing may ever be proposed in its slot again. */
+/** An entry that only an acceptor holds, from an old ballot, does not count: its slot may never be used again. */
 function isChanging(cluster: Cluster): boolean {
   const coordinator = cluster.coordinator();
   const office = coordinator === null ? null : cluster.server(coordinator)?.replicaState.coordinator;
@@ -94,8 +94,8 @@ function isChanging(cluster: Cluster): boolean {
 }
 
 /**
- * An acceptor that refuses everything follows all the same, and a coordinator needs no values from others. Whose disk hangs cannot say Hello
- * on a new stream: where it lost the one to the coordinator others may hear it still, and nobody knows better than that it is cut off.
+ * A failing acceptor still follows the log, and a starved coordinator needs no values from others. A server with a hung disk cannot open a
+ * new stream to the coordinator, so it looks merely cut off.
  */
 function mayKeepItsVote(cluster: Cluster, { index, isFailing, isStarved, isHung }: Machine): boolean {
   const coordinator = cluster.coordinator();
@@ -107,7 +107,7 @@ function mayKeepItsVote(cluster: Cluster, { index, isFailing, isStarved, isHung 
   );
 }
 
-/** How long that may take: each change waits for those before it, and whoever lost its vote often waits for long. Milliseconds. */
+/** The time limit for the membership to become final. Changes run in turn, and a server that often lost its vote waits longer. */
 export function restMs({ cluster, scenario }: HealingContext): number {
   const { removeAfterMs, stableMs } = scenario.settings;
   let times = 1;

@@ -1,6 +1,6 @@
 /**
- * After the faults: those that last are ended, some servers are left dead or cut off for good, and the core must become well within a
- * bound: a coordinator, a new write through every server of the core, and one state everywhere (PROTOCOL §7.5; after TigerBeetle's liveness mode).
+ * Ends the faults, leaves some servers behind, and checks liveness (PROTOCOL §7.5; after TigerBeetle's liveness mode). Within a time limit
+ * the core must have a coordinator, take a write through each server, and agree on one state.
  */
 import type { Hash64 } from "../../src/base/hash64.js";
 import type { Prng } from "../../src/base/prng.js";
@@ -20,30 +20,30 @@ import type { Machine } from "./machine.js";
 import type { Nemesis } from "./nemesis.js";
 import { chooseLeft, leaveBehind } from "./survivors.js";
 
-/** Start, catch-up and back-offs of what was down or unreachable, on top of ten election waits. The slowest of hundreds of seeds took 7 s in all. */
+/** Time for starts, catch-up and back-offs, on top of ten election waits. The slowest of hundreds of seeds took 7 s in all. */
 const SLACK_MS = 15_000;
 const ELECTION_WAITS = 10;
 
 /** The longest random part of an election wait (PROTOCOL §0). */
 const SPREAD_MS = 350;
 
-/** Election waits until a cluster that is well must have come to rest, and for how many it must then keep its coordinator. */
+/** In election waits: the time for a healthy cluster to settle, and the time for which it must then keep its coordinator. */
 const REST_WAITS = 1;
 const CALM_WAITS = 3;
 
 /** Operations of the disk for each segment of a log at a start. */
 const SEGMENT_OPERATIONS = 30;
 
-/** How often the state of things is looked at. */
+/** The time between two health checks. */
 const CHECK_MS = 20;
 
-/** Between two writes where somebody must show that it accepts none. */
+/** The time between the writes that expose a voter which accepts nothing. */
 const WRITE_MS = 200;
 
 /** How often a server that is down is started again until the cluster is founded. */
 const REVIVE_MS = 200;
 
-/** Until a cluster that lost its quorum has come to rest, and how long it must stay so. */
+/** The time for a cluster without a quorum to stop deciding, and the time for which it is then watched. */
 const SETTLE_MS = 10_000;
 const BLOCKED_MS = 10_000;
 
@@ -53,8 +53,8 @@ const FOUNDING_MS = 60_000;
 export type FaultyRun = { readonly cluster: Cluster; readonly nemesis: Nemesis; readonly scenario: Scenario; readonly clients: Clients };
 
 /**
- * Heals, and waits until the core is well; a core that does not become well is a violation. Returns the core: the servers through which
- * everything must be readable. Empty where nothing can be asked of them.
+ * Heals the cluster and waits until the core is healthy; a timeout is a violation. Returns the core, or no servers if the cluster cannot be
+ * expected to work.
  */
 export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[]> {
   const { cluster, nemesis, scenario } = run;
@@ -112,7 +112,7 @@ async function demandHealthy(context: HealingContext, check: HealthCheck): Promi
   return check.isHealthy;
 }
 
-/** Whoever came back is a member again, and votes where the autopilot is on; who was left behind does not. */
+/** Returned servers must be members again. With the autopilot on they must vote, and servers left behind must not. */
 async function demandRest(context: HealingContext, check: HealthCheck, writes: boolean): Promise<boolean> {
   const { cluster, scenario } = context;
   const { engine, monitor, tally } = cluster;
@@ -128,7 +128,7 @@ async function demandRest(context: HealingContext, check: HealthCheck, writes: b
   }
   await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => check.isHealthy && pendingChange(context) === null);
   const pending = pendingChange(context);
-  writer.isOver = true; // from now on one that is of no use may seem well
+  writer.isOver = true; // without writes a useless voter may look healthy again
   await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => writer.isIdle && check.isHealthy);
   if (pending !== null || !check.isHealthy) {
     monitor.fail(
@@ -145,13 +145,13 @@ function knowsFounded(state: Readonly<ReplicaState>): boolean {
   return hasIdentity(state) && isFounded(state);
 }
 
-/** A start reads all segments that the log keeps, and copies them into new ones: how long that takes at most. */
+/** The longest time that a start takes to read and copy the log's segments. */
 function startMs({ scenario: { settings, speeds } }: HealingContext): number {
   const segments = SEGMENTS_KEPT + settings.snapshotEveryBytes / settings.segmentBytes;
   return Math.ceil((segments * SEGMENT_OPERATIONS * speeds.diskMax) / MICROS_A_MILLI);
 }
 
-/** Writes that nobody waits for any more are decided all the same, before the new ones: how long that takes at most. */
+/** The longest time needed to decide abandoned writes, which come before new ones. */
 function backlogMs({ scenario, clients }: HealingContext): number {
   const { settings, speeds } = scenario;
   const roundMs = (2 * (speeds.linkMax + speeds.diskMax)) / MICROS_A_MILLI;
@@ -159,13 +159,13 @@ function backlogMs({ scenario, clients }: HealingContext): number {
 }
 
 /**
- * A cluster is founded by all of its servers or not at all (PROTOCOL §4.8): while one of the disks is lost before, nothing can be decided
- * and nothing is asked of the core. False then.
+ * Waits for the founding, which needs all servers (PROTOCOL §4.8). Returns false if it does not complete, for example after an early disk
+ * loss.
  */
 async function found({ cluster, scenario }: FaultyRun): Promise<boolean> {
   const { engine, monitor, protocol } = cluster;
   const machines = cluster.machines.slice(0, cluster.founders);
-  // That all hold Genesis is not enough: until somebody knows it of all, the loss of one of them stops everything.
+  // It is not enough that all hold Genesis: until the servers know that, losing one of them stops everything.
   const isDone = (): boolean =>
     cluster.addresses.slice(0, cluster.founders).every((address) => protocol.history.founded.has(address)) &&
     (protocol.decided > 0 || machines.every(({ server }) => server !== null && knowsFounded(server.replicaState)));
@@ -178,7 +178,7 @@ async function found({ cluster, scenario }: FaultyRun): Promise<boolean> {
       machine.start();
     }
     if (!isOver) {
-      engine.after(REVIVE_MS * MICROS_A_MILLI, revive); // one may come to its end only now: a stop, or a start on a disk that was full
+      engine.after(REVIVE_MS * MICROS_A_MILLI, revive); // a server may still end: it was stopping, or starting on a full disk
     }
   };
   revive();
@@ -201,7 +201,7 @@ async function found({ cluster, scenario }: FaultyRun): Promise<boolean> {
   return isDone();
 }
 
-/** A disk was lost after it held Genesis and before anyone knew: then nobody ever will, and nothing was decided. */
+/** A disk was lost before the others learned that it held Genesis, so the founding can never complete. */
 function isUnfoundable({ machines, protocol }: Cluster): boolean {
   const isFounding = (text: string | null | undefined): boolean => text?.includes("being founded") === true;
   return (
@@ -216,25 +216,23 @@ function isDiskLost({ disk }: Machine): boolean {
 }
 
 /**
- * Where nothing fails any more nobody may depose the coordinator: servers that fight over ballots may be well for a moment, and useless.
- * `replayed`: messages that came again until the healing began. The autopilot may be at work still: a voter whose disk was full until the end
- * loses its vote late, and gets it back.
+ * Without faults the coordinator must not be deposed, though the autopilot may still change the voters. `replayed` counts the messages that
+ * were replayed before the healing.
  */
 async function demandCalm({ cluster, scenario }: HealingContext, replayed: number): Promise<void> {
   const { engine, monitor, tally } = cluster;
   const waitMicros = (scenario.settings.grantMs + SPREAD_MS) * MICROS_A_MILLI;
   await cluster.run(engine.now + REST_WAITS * waitMicros);
-  // The ballot behind an entry that was just decided is still to come.
+  // A configuration entry that was just decided still needs its election.
   const before = ballotsDue() + (cluster.coordinator() === null ? 1 : 0);
   await cluster.run(engine.now + CALM_WAITS * waitMicros);
   const won = ballotsDue() - before;
-  // What was said before the end of the faults may come again for two minutes, and a server's former life with it.
-  // And acceptors that fail requests at random may keep a slot open until its coordinator gives up.
+  // Two faults outlast the healing and can cause elections: replays for up to two minutes, and acceptors that fail at random.
   if (won > 0 && tally.of("net replay") === replayed && scenario.settings.failRate === 0) {
     monitor.fail(new Violation("liveness", `${won} elections in ${CALM_WAITS} election waits although nothing fails any more`));
   }
 
-  /** Elections so far. Each entry of the autopilot costs a ballot, and deposes nobody. */
+  /** Elections so far, without the one that each configuration entry needs. */
   function ballotsDue(): number {
     const { configurations, staleEntries } = cluster.protocol.history;
     return tally.of("election won") - configurations.length - staleEntries;
@@ -244,7 +242,7 @@ async function demandCalm({ cluster, scenario }: HealingContext, replayed: numbe
 /** Cuts after which everybody still reaches everybody through others. */
 const PARTIAL: ReadonlySet<Fault["kind"]> = new Set(["cut", "star", "chain", "ring"]);
 
-/** Partial partitions alone cost nobody its vote: whoever is cut off from the coordinator is heard by others that it hears (PROTOCOL §4.1). */
+/** A partial partition must not cost a vote, because others still hear the voter that the coordinator cannot reach (PROTOCOL §4.1). */
 function demandVotes({ cluster, scenario }: HealingContext): void {
   const { configuration } = cluster.census;
   const isInPart = scenario.held.length > 0 && scenario.held.every(({ kind }) => PARTIAL.has(kind));
@@ -254,8 +252,8 @@ function demandVotes({ cluster, scenario }: HealingContext): void {
 }
 
 /**
- * Without a quorum nothing may be decided, however long it lasts, and every server that is left must say whom it needs. What was proposed
- * when the quorum went may be decided first by those who had accepted it.
+ * Without a quorum nothing may be decided, and each remaining server must name the servers that it needs. Proposals already under way get
+ * time to finish first.
  */
 async function demandBlocked({ cluster, left, clients }: HealingContext): Promise<void> {
   const { engine, monitor, tally, protocol, machines } = cluster;
@@ -278,22 +276,22 @@ async function demandBlocked({ cluster, left, clients }: HealingContext): Promis
   tally.add("blocked");
 }
 
-/** What is wrong with what this server says of its being blocked: it names servers that together with those that live make a quorum. */
+/** A blocked server must name enough servers to restore a quorum. Returns what is wrong with its status, or null. */
 function blockedComplaint({ census, machines }: Cluster, { index, server }: Machine, left: readonly number[]): string | null {
   const text = server?.replicaStatus().blocked;
   if (server === null || (text ?? "") === "") {
     return server === null ? null : `n${index + 1} says nothing although no quorum is left`;
   }
   if (!census.isVoter(index) || server.replicaStatus().configuration?.epoch !== census.configuration?.epoch) {
-    return null; // it may know no better
+    return null; // its configuration may be out of date
   }
   if (server.replicaState.durable.quarantinedAt > 0) {
-    return null; // it says what is wrong with itself
+    return null; // it reports its quarantine instead
   }
   const isNamed = (machine: Machine): boolean => text?.includes(census.addressOf(machine.index)) === true;
   const isEnough = census.isSomeQuorum((machine) => (machine.unusable === null && !left.includes(machine.index)) || isNamed(machine));
   const isLost = !census.isSomeQuorum(({ unusable }) => unusable === null || unusable === LEFT_DEAD);
-  // While it does not know of all that they hold Genesis it names those, and they would make a quorum. What is lost for good nobody can start.
+  // If the quorum is lost for good, the status must point to a recovery. During the founding it names the missing founders.
   const isRight = isEnough || (isLost && text?.includes("recover") === true);
   return isRight || (machines.length > 0 && text?.includes("being founded") === true)
     ? null
@@ -323,7 +321,7 @@ class Writer {
   }
 }
 
-/** Looks again and again, and asks for a write through each server of the core as soon as it runs. */
+/** Polls the health of the core, and sends a write through each of its servers as soon as that runs. */
 class HealthCheck {
   private readonly context: HealingContext;
   private readonly asked = new Set<number>();
@@ -342,7 +340,7 @@ class HealthCheck {
     }
   }
 
-  /** What is still missing, for a person. */
+  /** Describes each server's state, for a violation. */
   trouble(): string {
     const { cluster } = this.context;
     const each = cluster.machines.map(({ server, index, unusable, host }) => {
@@ -355,7 +353,7 @@ class HealthCheck {
 
   private check(): void {
     const { cluster, clients } = this.context;
-    startAll(this.context); // one that was told to stop before the healing may come to its end only now
+    startAll(this.context); // a server that was told to stop before the healing may only just have ended
     const core = coreOf(this.context);
     for (const index of core) {
       if (!this.asked.has(index) && cluster.server(index) !== null) {

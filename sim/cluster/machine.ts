@@ -1,6 +1,6 @@
 /**
- * One machine of a simulated cluster: a disk and clocks that outlive processes, and at most one process, which is the production
- * server on the production storage. It starts, kills and restarts that process; what goes wrong in it is judged here, never hidden.
+ * One simulated machine: a disk, clocks, and at most one process, which is the production server on the production storage. It must never
+ * hide a failure of that process: one without a cause is a violation.
  */
 import { nextU32, type Prng, splitPrng } from "../../src/base/prng.js";
 import type { KvStore } from "../../src/kv/kv-store.js";
@@ -29,17 +29,17 @@ import { Violation } from "../observer.js";
 import { MachineClock } from "./machine-clock.js";
 import type { Monitor } from "./monitor.js";
 
-/** Where a server keeps its data. */
+/** The server's data directory. */
 export const DIRECTORY = "/data";
 const CARRIES_VALUES: ReadonlySet<Message["kind"]> = new Set(["propose", "catchUpReply", "snapshotChunk"]);
-/** How a planned crash is told. */
+/** The cause of death after a planned crash. */
 export const CRASHED = "crashes at a boundary";
 
 export type MachineOptions = {
   readonly index: number;
   readonly address: Address;
   readonly config: ServerConfig;
-  /** Whether the log says that the id on this disk is never given again: its server ends then. */
+  /** Whether the log has removed the id on this disk, in which case the server may end. */
   readonly isRemoved: () => boolean;
   /** Limits of the state machine. */
   readonly sessions: SessionLimits;
@@ -65,17 +65,17 @@ export class Machine {
   private running: Server | null = null;
   /** Why it cannot be started again; null while it can. */
   unusable: string | null = null;
-  /** The members that its server asks to let it join; empty where it is one of those that found the cluster. */
+  /** The members that the server asks when it joins; empty for a founder. */
   private join: readonly Address[] = [];
-  /** From its next start on its acceptor refuses everything: `fail_rate` 1. */
+  /** After the next start the acceptor refuses everything: `fail_rate` 1. */
   isFailing = false;
   /** Its disk does nothing any more. */
   isHung = false;
-  /** No message that carries values reaches it from now on, as on a path that lets small packets through alone. */
+  /** Messages that carry values are lost on arrival, as on a path that passes only small packets. */
   isStarved = false;
   /** Lets a test hold back chosen messages on arrival, for some milliseconds or for ever. */
   delayOf: (from: Address, message: Message) => number | "lost" = () => 0;
-  /** What to do when the process has died by a planned crash or by itself. */
+  /** Called whenever the process has died. */
   onDeath: (how: string) => void = () => {};
 
   constructor(options: MachineOptions) {
@@ -126,12 +126,12 @@ export class Machine {
     engine.stir();
   }
 
-  /** From its next start on its server is told to join the cluster of `members`. */
+  /** Makes the server join through `members` at its next start. */
   joinThrough(members: readonly Address[]): void {
     this.join = members;
   }
 
-  /** The members it is told to ask, or with whom it was told to found the cluster. */
+  /** The addresses that the server uses to join or found the cluster. */
   get contacts(): readonly string[] {
     return this.join.length > 0 ? this.join : this.options.config.replicas;
   }
@@ -148,13 +148,13 @@ export class Machine {
     this.end("is killed");
   }
 
-  /** The power fails: of what was not synced any part may be lost. */
+  /** Cuts the power. Any part of the unsynced data may be lost. */
   losePower(): void {
     this.end("loses power");
     this.disk.losePower();
   }
 
-  /** SIGTERM: hands over, drains, syncs, ends. Kills what has not come to its end of starting. */
+  /** SIGTERM: the server hands over, drains, syncs and ends. A server that is still starting is killed. */
   stop(): void {
     const { current: host, running } = this;
     if (host === null || running === null) {
@@ -261,10 +261,10 @@ export class Machine {
     };
   }
 
-  /** What the storage of this life reports its failure to; before the server exists it refuses the start. */
+  /** Receives the failures of this life's storage. Before the server exists, a failure ends the start. */
   private fail: (host: Host, failure: StorageFailure) => void = (_, failure) => this.refuse(failure);
 
-  /** The process ended by itself. A bug is a violation; a failing or damaged disk is one where nobody damaged it. */
+  /** The process ended by itself. That is a violation unless it was removed or its disk had a fault. */
   private ended(host: Host, how: string, status: number | null): void {
     if (!host.alive) {
       return;

@@ -1,6 +1,6 @@
 /**
- * Tells every observer what happens, and keeps the first violation. What an observer throws must not reach the code under test,
- * which would take it for a failure of its own: it is kept here and ends the run after the present event.
+ * Passes events to the observers and keeps the first violation, which ends the run. An observer's exception must never reach the code under
+ * test, which would take it for its own failure.
  */
 import { AssertionFailure } from "../../src/base/assert.js";
 import { InvariantViolation } from "../../src/paxos/invariants/cluster.js";
@@ -16,7 +16,7 @@ export type Failure = { readonly invariant: string; readonly message: string /**
 export class Monitor {
   private readonly engine: Engine;
   private readonly observers: readonly Observer[];
-  /** Those who want to hear of what happens with every message. */
+  /** The observers of the frequent events. */
   private readonly ofSteps: readonly Observer[];
   private readonly ofSends: readonly Observer[];
   private readonly ofSyncs: readonly Observer[];
@@ -50,7 +50,7 @@ export class Monitor {
     }
   }
 
-  // What follows is told so often that a closure for each would count.
+  // These events are too frequent to allocate a closure for each.
 
   stepped(server: number, event: Event, effects: readonly Effect[]): void {
     for (const observer of this.ofSteps) {

@@ -1,7 +1,4 @@
-/**
- * How long processes stay down: whole runs of a cluster with one or two faults, their starts and deaths as observers hear them. A crash that was
- * planned and did not come leaves nothing behind, and a process that ended by itself is started again, as a supervisor would.
- */
+/** Tests how long processes stay down. A planned crash that never came has no effect, and a process that ended by itself is restarted. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { runScenario } from "../run.js";

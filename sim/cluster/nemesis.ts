@@ -1,7 +1,4 @@
-/**
- * Brings the faults of a scenario about, each at its time, and takes them back when its window ends. It draws nothing: what
- * happens is written in the scenario.
- */
+/** Injects the faults of a scenario, and ends each when its window closes. It must draw nothing: the scenario says what happens. */
 import { unreachable } from "../../src/base/assert.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import {
@@ -19,9 +16,9 @@ import { Churn } from "./churn.js";
 import type { Cluster } from "./cluster.js";
 import { CRASHED, type Machine } from "./machine.js";
 
-/** A process that ended by itself is started again after so long, as a supervisor of processes does. */
+/** A process that ended by itself is restarted after this time, as a supervisor would do. */
 const SUPERVISED_MS = 1000;
-/** Deaths that a fault brought about, and whose end the fault decides. */
+/** Deaths caused by a fault, which also decides when the server restarts. */
 const INJECTED_DEATHS: readonly string[] = ["is killed", "loses power", "stops", CRASHED];
 
 type End = () => void;
@@ -30,7 +27,7 @@ const NOTHING: End = () => {};
 export class Nemesis {
   private readonly cluster: Cluster;
   private readonly churn: Churn;
-  /** What ends each fault that lasts. */
+  /** The active faults, each with the function that ends it. */
   private readonly lasting = new Set<{ readonly fault: Fault; readonly end: End }>();
   /** Machines that a rolling restart has stopped and not started again yet. */
   private readonly stopping = new Set<Machine>();
@@ -212,7 +209,7 @@ export class Nemesis {
     machine.onDeath = (how) => {
       machine.onDeath = before;
       before(how);
-      // Another fault may have been faster, or this one be over: then that one says how long the machine is down.
+      // If another fault killed the process first, that fault decides how long it stays down.
       if (isOpen && how === CRASHED) {
         if (fault.power) {
           machine.losePower();

@@ -1,6 +1,6 @@
 /**
- * One server after another is taken away, the next as soon as `status` shows that the change before is settled and a write got through: what
- * the cluster promises to survive (PROTOCOL §4.5). That it comes to a stand before it should is a violation.
+ * Takes servers away one by one, each as soon as the previous change is settled and a write has succeeded. The cluster must survive this
+ * (PROTOCOL §4.5).
  */
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
@@ -9,14 +9,14 @@ import type { Cluster } from "./cluster.js";
 import type { Machine } from "./machine.js";
 
 const CHECK_MS = 100;
-/** A cluster that lost its quorum has come to rest after so long, and must stay so for as long again. */
+/** The time for a cluster without a quorum to stop deciding. It is then watched for as long again. */
 const BLOCKED_MS = 4000;
 
 export class OneByOne {
   private readonly cluster: Cluster;
   private readonly fault: OneByOneFault;
   private readonly taken: Machine[] = [];
-  /** What was decided when the last was taken. */
+  /** The decided slot when the last server was taken. */
   private decided = 0;
   private isDone = false;
   private isOver = false;
@@ -89,7 +89,7 @@ export class OneByOne {
     }
   }
 
-  /** One more than the cluster bears: nothing is decided then, and whoever is left names whom to start. */
+  /** Takes one server too many. Nothing may be decided then, and the remaining servers must name the one to start. */
   private blockWhereAsked(): void {
     const { cluster, fault } = this;
     if (!fault.thenBlock) {

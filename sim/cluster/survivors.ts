@@ -1,7 +1,6 @@
 /**
- * Who is left behind when the faults are over. A scenario wishes it before anybody knows who will vote by then: where its wish would leave no
- * quorum some are spared, and where it wishes that none is left, others are left behind too. Disks that are damaged are left behind in any
- * case: their servers may refuse to start.
+ * Chooses the servers that the healing leaves behind. The scenario's list is drawn before the voters are known, so it is adjusted to keep
+ * or to break the quorum, as intended. Servers with damaged disks are always left behind.
  */
 import type { Prng } from "../../src/base/prng.js";
 import { pick } from "../scenario/random.js";
@@ -13,13 +12,10 @@ import type { Machine } from "./machine.js";
 const FOREVER_MS = 1e9;
 const WIDE_WINDOW = 16;
 
-/**
- * served: the whole disks that stay are a quorum. blocked: whoever stays is none. open: it depends on damaged disks, of which nobody can tell
- * before whether they serve.
- */
+/** served: the remaining intact disks are a quorum. blocked: the remaining servers are not a quorum. open: it depends on damaged disks. */
 export type Outlook = { readonly kind: "served" | "blocked" | "open"; readonly left: readonly number[] };
 
-/** Decides it by the newest configuration and those that may follow it. */
+/** Chooses by the newest configuration and those that may follow it. */
 export function chooseLeft({ census, machines }: Cluster, { core, left: wish, held }: Scenario): Outlook {
   if (held.length > 0) {
     return { kind: "served", left: wish };
@@ -57,15 +53,15 @@ export function chooseLeft({ census, machines }: Cluster, { core, left: wish, he
 }
 
 /**
- * What becomes of one that is left behind. Where its disk hangs, or no value reaches it, it is heard still and must lose its vote all the
- * same; where its acceptor refuses all it is asked it may keep it, for it follows (PROTOCOL §4.1).
+ * The fate of a server that is left behind. A hung or starved one is still heard, but must lose its vote. A failing one may keep it,
+ * because it follows the log (PROTOCOL §4.1).
  */
 type Fate = "dead" | "cut off" | "hung" | "starved" | "failing";
 const FATES: readonly Fate[] = ["dead", "dead", "dead", "cut off", "hung", "starved", "failing"];
 
-/** Leaves them behind, for good. Whether one of them is heard still: it shows by writes alone that it is of no use, and may seem well between them. */
+/** Leaves the servers behind for good. Returns whether one is still heard, in which case only writes can show that it is useless. */
 export function leaveBehind(cluster: Cluster, { kind, left }: Outlook, { settings }: Scenario, prng: Prng): boolean {
-  // Whoever is always behind a narrow window accepts nothing, whatever its disk does, and follows: it is slow, and keeps its vote.
+  // With a narrow window a hung voter looks merely slow, and keeps its vote.
   const fates = FATES.filter((fate) => fate !== "hung" || settings.windowSlots >= WIDE_WINDOW);
   let isHeard = false;
   for (const machine of cluster.machines) {
@@ -84,7 +80,7 @@ function applyFate({ machines, network }: Cluster, machine: Machine, fate: Fate)
   switch (fate) {
     case "dead":
       machine.kill();
-      machine.unusable = LEFT_DEAD; // nor does a start that is due bring it back
+      machine.unusable = LEFT_DEAD; // also cancels a scheduled restart
       return;
     case "cut off": {
       const others = machines.map(({ index }) => index).filter((index) => index !== machine.index);
@@ -93,7 +89,7 @@ function applyFate({ machines, network }: Cluster, machine: Machine, fate: Fate)
       return;
     }
     case "hung":
-      machine.start(); // one that was down never comes to listen
+      machine.start(); // if it was down, this start never completes
       machine.isHung = true;
       machine.disk.begin({ kind: "stall", at: 0, forMs: FOREVER_MS, server: machine.index });
       return;

@@ -1,6 +1,6 @@
 /**
- * Tells a demonstration to somebody who does not know the protocol: processes, faults, elections with the votes that were counted,
- * what is decided, and the first slot in which two servers differ. Only watches.
+ * Narrates a demonstration for readers who do not know the protocol: faults, elections, decisions and the first disagreement. It must
+ * change nothing.
  */
 import type { Input, Operation } from "../../src/linearizability/operation.js";
 import { formatBallot } from "../../src/paxos/terms/ballot.js";
@@ -34,7 +34,7 @@ export class DemoNarrator implements Observer {
   private readonly decided = new Map<number, Map<string, Decision>>();
   /** `server slot` to the digest of what that server decided there last, its former lives included. */
   private readonly own = new Map<string, string>();
-  /** Who promised a ballot to a server, or accepted a slot for it, as far as it knows. */
+  /** The promises for each ballot and the acceptances for each slot that a server has received. */
   private readonly counted = new Map<string, Set<number>>();
 
   /** The first slot in which two servers differ. */
@@ -44,7 +44,7 @@ export class DemoNarrator implements Observer {
     this.options = options;
   }
 
-  /** One line, or more where it is long, at a time; `mark` goes before it. */
+  /** Prints `text` with its time and `mark`, wrapped if it is long. */
   tell(at: number, text: string, mark = ""): void {
     const lines = wrap(text, TEXT_WIDTH);
     for (const [i, line] of lines.entries()) {

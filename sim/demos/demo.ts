@@ -1,13 +1,13 @@
 /**
- * What a demonstration is: a schedule written by hand, with what clients ask, and what a reader is told on the way. The same one is
- * shown under two rules of what a quorum is; it must never say of one what only holds under the other.
+ * A demonstration is a hand-written schedule with requests and commentary, shown under two quorum rules. Shared commentary must be true
+ * under both.
  */
 import type { Input } from "../../src/linearizability/operation.js";
 import type { Fault } from "../scenario/faults.js";
 import type { Scenario } from "../scenario/scenario.js";
 import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.js";
 
-/** live: a majority of the servers that answer a Ping, as the ancestor counted (PROTOCOL §4.6). majority: of the voters that the log names. */
+/** live: a majority of the servers that answer Pings (PROTOCOL §4.6). majority: a majority of the voters in the log. */
 export type QuorumRule = "live" | "majority";
 
 /** Milliseconds of true time. */
@@ -18,7 +18,7 @@ export type Step = At &
     | { readonly kind: "say"; readonly text: string /** Under this rule alone. */; readonly under?: QuorumRule }
     /** One request, asked once. */
     | { readonly kind: "ask"; readonly client: number; readonly server: number; readonly key: string; readonly input: Input }
-    /** What these servers say of themselves. */
+    /** Shows the status of these servers. */
     | { readonly kind: "status"; readonly servers: readonly number[] }
     /** The value of `key` in the state of every server that runs. */
     | { readonly kind: "look"; readonly key: string }
@@ -26,12 +26,12 @@ export type Step = At &
 
 export type Demo = {
   readonly name: string;
-  /** What it is about, before it begins. */
+  /** The introduction. */
   readonly about: string;
   readonly scenario: Scenario;
   /** In order of `at`. */
   readonly steps: readonly Step[];
-  /** What a reader should take away. */
+  /** The conclusion under each rule. */
   readonly moral: Readonly<Record<QuorumRule, string>>;
 };
 

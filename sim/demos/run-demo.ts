@@ -1,7 +1,6 @@
 /**
- * Runs a demonstration on the production code and tells it line by line. Which rule counts quorums is not chosen here: the unsafe one
- * exists only in a copy of the program into which it was planted as a bug, and this file is then run from that copy. Unlike other
- * runs, this one goes on after a promise is broken: what becomes of it is the point.
+ * Runs and narrates a demonstration. For the unsafe quorum rule, this file runs from a copy of the program with that bug planted. Unlike
+ * other runs, it continues after a violation to show the consequences.
  */
 import { unreachable } from "../../src/base/assert.js";
 import { seedPrng, splitPrng } from "../../src/base/prng.js";
@@ -30,15 +29,15 @@ export type DemoOptions = {
   readonly say: (line: string) => void;
 };
 
-/** What came of it. */
+/** The outcome of a demonstration. */
 export type DemoEnd = { readonly isLinearizable: boolean; readonly disagreement: number | null };
 
 const START_MS = 500;
-/** A client waits so long beyond what it gave the server. */
+/** A client waits this much longer than the timeout that it gave the server. */
 const GRACE_MS = 500;
 const TEXT_WIDTH = 110;
 
-/** What a reader must know of the words. */
+/** A short glossary for the reader. */
 const WORDS =
   "(The log has slots; a slot is decided once for ever. An elected coordinator has a ballot, round.server. Servers register sessions, so that a write that is tried twice happens once.)";
 
@@ -156,7 +155,7 @@ class DemoRun {
 
     const coordinator = status.coordinator === null ? "knows no coordinator" : `coordinator ${withNames(status.coordinator)}`;
     if (this.rule === "live") {
-      // The sentence about what is needed knows the real rule alone.
+      // The server's explanation of a missing quorum assumes the real rule.
       this.tell(`The status of ${nameServer(index)}: ${coordinator}; ${status.live.map(withNames).join(" ")} answer.`);
       return;
     }

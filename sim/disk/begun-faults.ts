@@ -1,7 +1,7 @@
-/** The faults of one disk that have begun and not ended: windows that are open, and what happens at the next chance. It does nothing by itself. */
+/** The active faults of one disk. It only keeps count; SimDisk acts on them. */
 import { nextInt, type Prng } from "../../src/base/prng.js";
 
-/** Faults that the next operation of their kind takes. */
+/** Faults that hit only the next operation of their kind. */
 export type NextFault = "failSync" | "misdirect";
 
 export class BegunFaults {
@@ -20,7 +20,7 @@ export class BegunFaults {
     return this.fulls > 0;
   }
 
-  /** `onEnd`: the last window of the kind is over. */
+  /** `onEnd` is called when the last overlapping stall ends. */
   beginStall(onEnd: () => void): () => void {
     this.stalls++;
     return once(() => {
@@ -42,7 +42,7 @@ export class BegunFaults {
     return once(() => this.slow.splice(this.slow.indexOf(micros), 1));
   }
 
-  /** The next one of its kind inside the window, if one comes. */
+  /** Arms a fault for the next matching operation. */
   beginNext(kind: NextFault): () => void {
     this.next[kind]++;
     return once(() => {
@@ -50,7 +50,7 @@ export class BegunFaults {
     });
   }
 
-  /** Microseconds that an operation takes more. */
+  /** The extra microseconds that an operation takes. */
   delay(prng: Prng): number {
     let micros = 0;
     for (const more of this.slow) {
@@ -63,7 +63,7 @@ export class BegunFaults {
     return this.next[kind] > 0;
   }
 
-  /** It has happened. */
+  /** The armed fault has hit. */
   spend(kind: NextFault): void {
     this.next[kind]--;
   }

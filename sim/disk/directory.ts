@@ -1,6 +1,6 @@
 /**
- * The names of one directory: as seen, as on disk, and the changes between the two in their order. A file system keeps that
- * order in its journal, so a power loss takes the changes from some point on and never one from the middle.
+ * The names in one directory: cached, on disk, and the changes in between. A journal keeps changes in order, so a power loss drops only the
+ * newest ones.
  */
 import { nextInt, type Prng } from "../../src/base/prng.js";
 import type { Inode } from "./inode.js";
@@ -46,7 +46,7 @@ export class Directory {
     }
   }
 
-  /** The power went. How many changes are lost. */
+  /** Cuts the power, and returns the number of lost changes. */
   losePower(prng: Prng): number {
     const kept = nextInt(prng, 0, this.pending.length + 1);
     const lost = this.pending.length - kept;
@@ -59,7 +59,7 @@ export class Directory {
     return lost;
   }
 
-  /** These names and no others, on disk. */
+  /** Replaces all names, durably. */
   replace(names: ReadonlyMap<string, Inode>): void {
     this.pending = [];
     this.names.clear();

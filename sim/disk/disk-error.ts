@@ -1,4 +1,4 @@
-/** The error of the File port, as the simulated disk gives it: a POSIX name in `code`. Nothing else is ever told to a process. */
+/** The only error that the simulated disk reports to a process; `code` is a POSIX name. */
 
 export class DiskError extends Error {
   override readonly name = "DiskError";
@@ -10,7 +10,7 @@ export class DiskError extends Error {
   }
 }
 
-/** Runs what may fail as a disk fails; the failure, or null. */
+/** Runs `effect`, and returns its DiskError or null. */
 export function attempt(effect: () => void): DiskError | null {
   try {
     effect();

@@ -1,6 +1,6 @@
 /**
- * Each fault of a disk, against the real storage: it waits, refuses or blames the disk, and never gives back a state that is not
- * the one after some number of commits, no fewer than were acknowledged, unless the disk itself is another one.
+ * Tests each disk fault against the real storage. The storage may wait or refuse, but never returns less than it acknowledged, unless the
+ * disk was replaced.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -101,7 +101,7 @@ test("a failed sync ends the life; what was acknowledged before is there, whatev
   }
 });
 
-/** Lives with a fault in the middle of one: what the opening after it says. */
+/** Injects a fault in the middle of a life, and reports how the next start goes. */
 async function afterDamage(seed: number, fault: DiskFault): Promise<"whole" | "refused" | "none"> {
   const world = new StorageRun(seed);
   const prng = seedPrng(seed);

@@ -1,6 +1,6 @@
 /**
- * The simulated disk as a File port: the conformance tests that the real file system passes too, run in virtual time; what a
- * process may not see once it is dead; and that the same seed gives the same disk.
+ * Tests the simulated disk as a File port: the conformance suite that the real file system also passes, and the effects of a process's
+ * death.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,21 +1,20 @@
 /**
- * The content of one file: what the system sees, and next to it what the disk itself holds wherever that is older. Bookkeeping
- * is per sector and only for what is not synced, so that a durable write into blocks that exist costs a copy and no more.
- * It must never be kinder than a disk may be unkind: what was not synced is lost in any subset of sectors.
+ * The content of one file in the page cache, plus the disk's older content for each unsynced sector. It must be as harsh as a real disk: a
+ * power loss drops any subset of the unsynced sectors.
  */
 import { assert } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 
-/** What a disk writes whole or not at all. */
+/** The unit that a disk writes atomically. */
 export const SECTOR_BYTES = 512;
-/** What the system copies from a process at a time. */
+/** The unit that the kernel copies from a process. */
 export const PAGE_BYTES = 4096;
 
 const ZERO_SECTOR: Uint8Array = new Uint8Array(SECTOR_BYTES);
-/** How likely each unsynced sector is to have reached the disk; one is drawn for each file and power loss. */
+/** The chance that each unsynced sector is to have reached the disk; one is drawn for each file and power loss. */
 const SURVIVALS = [0, 0.1, 0.5, 0.9, 1] as const;
 
-/** What a power loss did to one file. */
+/** The unsynced sectors that a power loss dropped and kept. */
 export type Loss = { readonly lost: number; readonly kept: number };
 
 const sectorOf = (position: number): number => Math.floor(position / SECTOR_BYTES);
@@ -26,9 +25,12 @@ export class Inode {
   private bytes = new Uint8Array(0);
   private seenSize = 0;
   private durableSize = 0;
-  /** Sectors that a sync would write, with what the disk holds there. Sectors behind the durable size are not listed: they are unsynced, and zeros on the disk. */
+  /**
+   * Sectors that a sync would write, with what the disk holds there. Sectors behind the durable size are not listed: they are unsynced, and
+   * zeros on the disk.
+   */
   private readonly dirty = new Map<number, Uint8Array>();
-  /** Sectors that a failed sync left out of date although the system holds them for written: no later sync writes them. */
+  /** Sectors that a failed sync did not write, but marked clean. No later sync writes them. */
   private readonly stale = new Map<number, Uint8Array>();
 
   /** A file with this content, all of it on disk. */
@@ -42,17 +44,17 @@ export class Inode {
     return this.seenSize;
   }
 
-  /** A view of what the system sees; never to be written to, and of no worth after the next change. */
+  /** A read-only view of the cached content, valid until the next change. */
   view(): Uint8Array {
     return this.bytes.subarray(0, this.seenSize);
   }
 
-  /** A copy of a part of what the system sees, shorter where the file ends. */
+  /** A copy of a part of what the system sees, shorter if the file ends. */
   read(position: number, length: number): Uint8Array {
     return this.bytes.slice(Math.min(position, this.seenSize), Math.min(position + length, this.seenSize));
   }
 
-  /** `durable`: the range is on disk when this returns, and the size. */
+  /** With `durable`, the range and the file's size are on disk when this returns. */
   write(position: number, bytes: Uint8Array, durable: boolean): void {
     const end = position + bytes.length;
     if (!durable) {
@@ -81,7 +83,9 @@ export class Inode {
     this.dropBehind(this.stale, this.seenSize);
   }
 
-  /** A sync failed: of what was not synced some is on disk, some will be tried again, and some is lost without the system knowing; it may show the new content or the old. */
+  /**
+   * Fails a sync. Each unsynced sector is written, stays dirty, or is silently lost; the cache may then show its old or its new content.
+   */
   failSync(prng: Prng): void {
     if (this.seenSize > this.durableSize && nextChance(prng, 0.5)) {
       this.listGap(sectorsIn(this.seenSize));
@@ -103,7 +107,7 @@ export class Inode {
     }
   }
 
-  /** The system forgets what it holds for written: where that is not true, the disk's own content comes to light. */
+  /** Drops the clean pages from the cache, which reveals the sectors that a failed sync lost. */
   evict(): void {
     for (const [sector, content] of this.stale) {
       this.bytes.set(content, sector * SECTOR_BYTES);
@@ -197,7 +201,7 @@ export class Inode {
     }
   }
 
-  /** Sectors behind the durable size and before `end` are about to come before it: they are listed now. */
+  /** Lists the sectors between the durable size and `end` as dirty, before the durable size grows past them. */
   private listGap(end: number): void {
     for (let sector = sectorsIn(this.durableSize); sector < end; sector++) {
       this.dirty.set(sector, ZERO_SECTOR);

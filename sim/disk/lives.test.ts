@@ -1,7 +1,6 @@
 /**
- * Random lives of one disk with every fault that damages nothing, and then with those that do: the storage never blames a disk
- * that did nothing to it, never gives back less than was acknowledged, and refuses what it cannot trust. A run that never saw
- * one of the faults at work fails; and the same seed tells the same story.
+ * Runs the storage through random lives under disk faults. It must never blame a healthy disk or lose an acknowledged commit, and must
+ * refuse damage.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -37,7 +36,7 @@ function plan(world: StorageRun, prng: Prng, faults: readonly DiskFault[]): void
   }
 }
 
-/** One life; false where the disk cannot be used any more. */
+/** One life; false if the disk cannot be used any more. */
 async function live(world: StorageRun, prng: Prng, life: Life, what: string): Promise<boolean> {
   const opened = await world.during(life, world.open(life));
   if (opened instanceof StorageFailure) {

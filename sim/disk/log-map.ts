@@ -1,7 +1,5 @@
 /**
- * Where the items of the log lie on a disk: headers of segments, batches and seals, read with the storage layer's own
- * decoders. Faults that damage the disk need it to stay within what a log with checksums can notice: a batch that lies before
- * an intact later one. It only reads.
+ * Locates the log's segment headers, batches and seals on a disk, so that faults damage only what checksums can detect. It must only read.
  */
 import { BATCH_HEADER_BYTES, type BatchHeader, decodeBatchHeader } from "../../src/storage/wal/batch-header.js";
 import { alignUp } from "../../src/storage/wal/block.js";
@@ -14,7 +12,7 @@ export type LogItem = { readonly inode: Inode; readonly position: number; readon
 export type LogMap = {
   /** The files that a recovery would read records from. */
   readonly live: ReadonlySet<Inode>;
-  /** In the order in which they were written, all before the last one that is on disk: damage to any of them can be noticed. */
+  /** The items before the last synced one, in order. Damage to any of them can be detected. */
   readonly provable: readonly LogItem[];
 };
 

@@ -1,18 +1,16 @@
 /**
- * Writes that a disk puts in a wrong place, and bits that change while nobody looks. Both stay within what checksums can notice:
+ * Misdirected writes and bit rot. Both stay within what checksums can detect:
+ * - A stray copy of a write may hit any file, but in the log only items before the last synced one.
+ * - A log write that misses its place lands later in the same segment, where its header reveals the loss.
+ * - Any other write may vanish, because snapshots are read back before they count.
  *
- * - a write that lands elsewhere as well may destroy any item of the log before the last one on disk, any snapshot, any other file;
- * - a write of the log that is missing from its own place lands further back in the same segment, where its header shows that
- *   something was lost. A write of any other file may be missing altogether: snapshots are read back before they count.
- *
- * No single disk can notice these, and they are never done (STORAGE §8): damage to the last item of the log, which
- * looks torn; the last batch missing without a trace, which looks as if it had never been written.
+ * The last item of the log is never damaged or dropped: no single disk can tell that from a crash (STORAGE §8).
  */
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import { type Inode, PAGE_BYTES } from "./inode.js";
 import { isSegmentName, type LogItem, type LogMap, mapLog } from "./log-map.js";
 
-/** A write about to happen. `name`: of the file in its directory; "" where it has none any more. */
+/** A write about to happen. `name` is the file's name, or "" if it was removed. */
 export type WriteRequest = {
   readonly inode: Inode;
   readonly name: string;
@@ -21,7 +19,7 @@ export type WriteRequest = {
   readonly durable: boolean;
 };
 
-/** What a fault hit: nothing at all, only files that are not the log, or the log. */
+/** The kind of file that a fault hit. */
 export type Hit = "nothing" | "other" | "log";
 
 type Place = { readonly inode: Inode; readonly from: number; readonly end: number };
@@ -30,8 +28,8 @@ const alignDown = (position: number): number => position - (position % PAGE_BYTE
 const alignUp = (position: number): number => Math.ceil(position / PAGE_BYTES) * PAGE_BYTES;
 
 /**
- * Carries out `request` wrongly. `mayHitLog`: false once the log was damaged, where its map can no longer be trusted.
- * "nothing": there was no place, and the request was carried out as it should be.
+ * Misdirects `request`, or writes it correctly and returns "nothing" if there is no target. `mayHitLog` is false once the log is damaged,
+ * because its map is then unreliable.
  */
 export function misdirect(prng: Prng, names: ReadonlyMap<string, Inode>, request: WriteRequest, mayHitLog: boolean): Hit {
   const isLog = isSegmentName(request.name);
@@ -55,7 +53,7 @@ export function misdirect(prng: Prng, names: ReadonlyMap<string, Inode>, request
   return places === items ? "log" : "other";
 }
 
-/** Flips `flips` bits of what is synced: in items of the log before the last one on disk, or in a snapshot. Whether there was anything to flip. */
+/** Flips synced bits in a snapshot, or in the log before its last item. Returns whether there was anything to flip. */
 export function rot(prng: Prng, names: ReadonlyMap<string, Inode>, what: "log" | "snapshot", flips: number): boolean {
   const places: LogItem[] = what === "log" ? [...mapLog(names).provable] : [];
   if (what === "snapshot") {
@@ -76,7 +74,7 @@ export function rot(prng: Prng, names: ReadonlyMap<string, Inode>, what: "log" |
   return true;
 }
 
-/** The write lands further back in its own segment instead. False where there is no room for its first page. */
+/** The write lands further back in its own segment instead. False if there is no room for its first page. */
 function misplaceInSegment(prng: Prng, { inode, position, bytes, durable }: WriteRequest): boolean {
   const from = alignUp(position + bytes.length);
   const pages = Math.floor((inode.size - from) / PAGE_BYTES);

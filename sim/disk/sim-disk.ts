@@ -1,7 +1,6 @@
 /**
- * The disk of one server: it outlives its processes and forgets as a real one may (PROTOCOL §7.2). Operations take time, end in
- * order for each file, and are lost, torn or done when their process dies; what was not synced is lost when the power goes.
- * It must never do what no disk does to a process that syncs as it should, other than by a fault that it was told to begin.
+ * The disk of one server (PROTOCOL §7.2). Operations take time, finish in order for each file, and may be lost or torn when their process
+ * dies. It must never lose synced data, except by an injected fault.
  */
 import { assert } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
@@ -25,9 +24,9 @@ export type SimDiskOptions = {
   readonly speeds: Pick<Speeds, "diskMin" | "diskMax">;
   readonly tally: Tally;
 
-  /** Asked before anything on it is lost or damaged: whether the others can do without it. They always can where it is left out. */
+  /** Asked before any damage: whether the cluster can survive losing this disk. Default: yes. */
   readonly bearsLoss?: () => boolean;
-  /** It is empty from now on. */
+  /** Called when the disk has been wiped. */
   readonly onWiped?: () => void;
 };
 
@@ -38,9 +37,9 @@ export type Operation = {
   readonly path: string;
   /** Operations of one file end in their order. */
   readonly inode: Inode | null;
-  /** What it does; all at once, when its time is over. Throws a DiskError that the process is told. */
+  /** Applies the operation when its time is over. A DiskError goes to the process. */
   readonly effect: () => void;
-  /** The process died while it was under way: it happened, in part, or not. */
+  /** Called if the process dies first: applies all, part or none of the operation. */
   readonly interrupted: ((fate: Prng) => void) | null;
   /** Tells the process. */
   readonly settle: (error: DiskError | null) => void;
@@ -48,7 +47,7 @@ export type Operation = {
 
 const NOTHING = (): void => {};
 const FREE_BYTES_MAX = 2 ** 40;
-/** How likely the system has forgotten what it falsely holds for written when the next process looks. */
+/** The chance that a file's clean pages leave the cache between two processes. */
 const EVICTED = 0.25;
 
 export class SimDisk extends Volume {
@@ -62,12 +61,12 @@ export class SimDisk extends Volume {
 
   /** Under way: at most one for each file. */
   private readonly flying = new Set<Operation>();
-  /** What waits for its turn, for each file with an operation under way. */
+  /** The queued operations of each busy file. */
   private readonly queues = new Map<Inode, Operation[]>();
   private held: Operation[] = [];
   private host: Host | null = null;
   private readonly faults = new BegunFaults();
-  /** What happens at the next death. */
+  /** Faults that wait for the process to die. */
   private atDeath: { readonly wipe: boolean; readonly restore: DiskCopy | null } = { wipe: false, restore: null };
   private readonly backups = new Map<number, DiskCopy>();
   private isDamaged = false;
@@ -84,12 +83,12 @@ export class SimDisk extends Volume {
     this.fate = splitPrng(options.prng);
   }
 
-  /** Whether something on it was damaged, or a copy put in its place, so that it may be refused. It stays so until it is wiped. */
+  /** Whether the disk was damaged or restored since its last wipe, so that a server may refuse it. */
   get damaged(): boolean {
     return this.isDamaged;
   }
 
-  /** Whether recovery may rightly return less than was synced. Rot in the log is no reason: it is found, or it did not hit what is needed. */
+  /** Whether recovery may return less than was synced. Rot in the log does not allow that: it is either detected or harmless. */
   get forgetful(): boolean {
     return this.mayLose;
   }
@@ -99,12 +98,12 @@ export class SimDisk extends Volume {
     return { wiped: this.wasWiped, restored: this.isRestored };
   }
 
-  /** Whether the present process, or the last until the next begins, may rightly blame the disk: it was refused space or a sync, or the disk is damaged. */
+  /** Whether the latest process has a reason to blame the disk: no space, a failed sync, or damage. */
   get faulty(): boolean {
     return this.isDamaged || this.refusedLife;
   }
 
-  /** From now on it serves this process. The process before has left. */
+  /** Attaches a process. The previous one must be dead. */
   serve(host: Host): void {
     if (host === this.host) {
       return;
@@ -117,7 +116,7 @@ export class SimDisk extends Volume {
     this.refusedLife = false;
   }
 
-  /** The process ended, however it ended: its locks are free, what it had under way happened or not, and what waited for its death is done. Once more changes nothing. */
+  /** Cleans up after the process: frees its locks, interrupts its operations, and applies a pending wipe or restore. */
   left(): void {
     const flying = [...this.flying];
     this.flying.clear();
@@ -152,7 +151,7 @@ export class SimDisk extends Volume {
     return may;
   }
 
-  /** The power went, and with it the process: what was not synced is lost in any subset of sectors, names from some change on. */
+  /** Cuts the power. Any subset of the unsynced sectors is lost, and the newest unsynced names. */
   losePower(): void {
     const { tally } = this.options;
     this.left();
@@ -199,7 +198,7 @@ export class SimDisk extends Volume {
     this.options.tally.add("disk restored");
   }
 
-  /** A copy will be wanted by a `restoreOld` of this moment: it is taken when the moment comes. Others need no announcement. */
+  /** Schedules the copy that a `restoreOld` fault will need. */
   announce(fault: DiskFault): void {
     if (fault.kind === "restoreOld") {
       this.options.engine.schedule(fault.of * MICROS_A_MILLI, () => {
@@ -235,9 +234,9 @@ export class SimDisk extends Volume {
     }
   }
 
-  // What follows is for SimFileSystem alone.
+  // Only SimFileSystem calls the methods below.
 
-  /** Begins an operation, or queues it behind others of its file. Nothing ever comes of one of a dead process. */
+  /** Begins an operation, or queues it behind others of its file. A dead process is ignored. */
   start(operation: Operation): void {
     const { host, inode } = operation;
     if (!host.alive || host !== this.host) {
@@ -264,7 +263,7 @@ export class SimDisk extends Volume {
     return this.faults.full ? 0 : Math.max(0, Math.min(FREE_BYTES_MAX, this.capacity - this.used()));
   }
 
-  /** Whether a file may grow by so many bytes; a refusal is counted. */
+  /** Whether a file may grow by this many bytes; a refusal is counted. */
   hasRoom(bytes: number): boolean {
     if (bytes <= 0 || bytes <= this.freeBytes()) {
       return true;
@@ -285,7 +284,7 @@ export class SimDisk extends Volume {
     return true;
   }
 
-  /** Writes, or fails, or misdirects what there is room for. */
+  /** Carries out a write, unless a fault fails or misdirects it. */
   write(request: WriteRequest, directory: string): void {
     const { inode, name, position, bytes, durable } = request;
     if (durable && this.takeFailure()) {
@@ -328,7 +327,7 @@ export class SimDisk extends Volume {
       this.options.tally.add("disk stall");
       return;
     }
-    // Where this kills the process the operation is still under way: what became of it is drawn when the process has left.
+    // If this kills the process, the operation stays under way, and `left` draws its fate.
     if (!this.flying.has(operation) || (boundary !== null && !host.crosses(boundary))) {
       return;
     }
@@ -357,7 +356,7 @@ export class SimDisk extends Volume {
     }
   }
 
-  /** What a stall held up ends now, each in its own time. */
+  /** Resumes the operations that a stall held up. */
   private goOn(): void {
     const { held } = this;
     this.held = [];

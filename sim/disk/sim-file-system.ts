@@ -17,7 +17,7 @@ type Request<T> = {
   readonly effect: () => T;
 };
 
-/** One process's way to one disk. */
+/** One process's access to one disk. */
 class Access {
   readonly disk: SimDisk;
   readonly host: Host;
@@ -27,7 +27,7 @@ class Access {
     this.host = host;
   }
 
-  /** An operation whose end a promise tells. One that changes the disk happens or not when its process dies meanwhile. */
+  /** Runs an operation and returns a promise of its result. If the process dies first, a change may or may not happen. */
   ask<T>({ boundary, path = "", inode, effect }: Request<T>): Promise<T> {
     this.disk.stir();
     return new Promise((resolve, reject) => {
@@ -111,7 +111,7 @@ export class SimFileSystem implements FileSystem {
 
   syncDirectory(directory: string): Promise<void> {
     const { disk } = this.access;
-    // What changes after this moment is not promised.
+    // The sync does not cover later changes.
     const known = attempt(() => disk.directoryOf(directory)) === null ? disk.directoryOf(directory).changes : 0;
     return this.access.ask({
       boundary: "syncDirectory",

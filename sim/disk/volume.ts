@@ -59,7 +59,7 @@ export class Volume {
     }
   }
 
-  /** Takes the lock of a directory; false where it is held. */
+  /** Takes the lock of a directory; false if it is held. */
   lock(path: string): boolean {
     if (this.locks.has(path)) {
       return false;

@@ -1,7 +1,6 @@
 /**
- * Virtual time: one heap of events in order of (time, sequence), run one at a time. All that happens in a simulation happens
- * here, so the same seed gives the same run. It must never read a real clock; the one thing that it asks of the runtime is to let
- * promises settle, which is handed in.
+ * Virtual time: runs all events of a simulation one at a time, in a fixed order, so that the same seed gives the same run. It must never
+ * read a real clock.
  */
 import { assert } from "../../src/base/assert.js";
 import { EventHeap } from "./event-heap.js";
@@ -36,7 +35,7 @@ export class Engine {
     return this.micros;
   }
 
-  /** Runs `work` at true time `at`, or now where that is past; after what was scheduled for the same time before. */
+  /** Runs `work` at true time `at`, or now if that is past. Events of the same time run in the order of scheduling. */
   schedule(at: number, work: () => void): Scheduled {
     return this.heap.push(Math.max(this.micros, Math.ceil(at)), work);
   }
@@ -45,12 +44,12 @@ export class Engine {
     return this.schedule(this.micros + micros, work);
   }
 
-  /** Runs `work` when the present event is over and its promises have settled, at the same instant. */
+  /** Runs `work` when the current event is over and its promises have settled, at the same instant. */
   endOfTurn(work: () => void): void {
     this.turnEnds.push(work);
   }
 
-  /** A promise was made or settled: the event is not over before what waits for it has run. Whoever returns a promise to the code under test calls it. */
+  /** Makes the current event wait for promises to settle. A port calls it whenever it creates or settles one. */
   stir(): void {
     this.stirred = true;
   }
@@ -107,7 +106,7 @@ export class Engine {
     const { turnEnds } = this;
     if (turnEnds.length > 0) {
       this.turnEnds = [];
-      this.stirred = true; // what it sets off belongs to the turn too
+      this.stirred = true; // their promises belong to this turn too
       for (const work of turnEnds) {
         work();
       }

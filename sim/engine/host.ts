@@ -1,14 +1,13 @@
 /**
- * One life of one server's process. Everything that reaches the server from outside goes through here: a dead process gets
- * nothing any more, a paused one gets it when it goes on. Ports report the boundaries that effects cross, so that a process can
- * be made to die at any of them. It knows nothing of disks and networks, which outlive it.
+ * One life of one server's process. Every event reaches the server through it: never once it is dead, and later if it is paused. Ports
+ * report each effect's boundary here, so that the process can crash at any of them.
  */
 import type { Engine, Scheduled } from "./engine.js";
 
-/** Where an effect of the server meets the world. */
+/** A point at which a server's effect reaches the network or the disk. */
 export type Boundary = "send" | "write" | "sync" | "truncate" | "create" | "rename" | "remove" | "syncDirectory";
 
-/** A death to come: at the `count`th boundary from now of a kind (null: any). Before it the effect never happens, after it the effect has, but nobody hears. */
+/** A crash just before or after the `count`th boundary of a kind from now; null means any kind. */
 export type CrashPlan = { readonly boundary: Boundary | null; readonly count: number; readonly after: boolean };
 
 export class Host {
@@ -57,23 +56,23 @@ export class Host {
     work();
   }
 
-  /** Runs `work` at the end of the present turn of this process. */
+  /** Runs `work` at the end of the current turn of this process. */
   endOfTurn(work: () => void): void {
     this.engine.endOfTurn(() => this.enter(work));
   }
 
-  /** The server is about to cross a boundary. False: it is dead, before or from now on, and the effect must not happen. */
+  /** Called before an effect. Returns false if the process is dead or crashes here, so that the effect must not happen. */
   crosses(boundary: Boundary): boolean {
     this.countDown(boundary, false);
     return !this.dead;
   }
 
-  /** The effect has happened; where this kills the process, nobody hears of it. */
+  /** Called after an effect. The process may crash here, before it learns the result. */
   crossed(boundary: Boundary): void {
     this.countDown(boundary, true);
   }
 
-  /** The process shall die so; null: not any more. */
+  /** Plans a crash; null cancels it. */
   planCrash(plan: CrashPlan | null): void {
     this.plan = plan;
     this.left = plan?.count ?? 0;

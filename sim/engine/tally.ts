@@ -1,4 +1,4 @@
-/** Counts of what a run has seen, by name: so that a batch of seeds that never saw a case fails instead of proving nothing. */
+/** Counts by name the cases that a run has covered. */
 
 export class Tally {
   readonly counts = new Map<string, number>();

@@ -1,6 +1,6 @@
 /**
- * The unsafe quorum rule of the planted bug `live-quorum`, which `npm run sim -- --demo` shows: a majority of the servers that answer Pings.
- * The program must never import it.
+ * The unsafe quorum rule of the planted bug `live-quorum`, which `npm run sim -- --demo` shows: a majority of the servers that answer
+ * Pings. The program must never import it.
  */
 
 import { currentConfiguration } from "../../src/paxos/safety/log.js";
@@ -9,7 +9,7 @@ import { isLive } from "../../src/paxos/safety/suspicion.js";
 import type { ReplicaId } from "../../src/paxos/terms/ids.js";
 import type { ReplicaState } from "../../src/paxos/terms/state.js";
 
-/** Whether those for which `isIn` holds are a majority of the voters that this server takes for live, itself included. */
+/** Whether the replicas that `isIn` selects are a majority of the voters that this server considers live. */
 export function isLiveQuorum(state: ReplicaState, isIn: (replica: ReplicaId) => boolean): boolean {
   const live = currentConfiguration(state).voters.filter((voter) => {
     const peer = peerOf(state, voter);

@@ -1,4 +1,6 @@
-/** The planted bugs still fit the sources, each invariant that is built has one, and docs/MUTANTS.md lists them. Plants and runs nothing. */
+/**
+ * The planted bugs still fit the sources, each invariant that is built has one, and docs/MUTANTS.md lists them. Plants and runs nothing.
+ */
 import { deepEqual, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

@@ -1,14 +1,14 @@
 /**
- * Where the lines of a transcript go: the last of them are kept, all of them go to a sink where one is given. A line that comes
- * again and again is told ever more seldom, and counted. Memory is bounded whatever the length of the run.
+ * Collects the lines of a trace: keeps the last ones, and passes all to an optional sink. Repeated lines are folded and counted. Memory
+ * must stay bounded.
  */
 import { describeTime } from "./words.js";
 
 /** Lines that are kept unless told otherwise. */
 export const LINES_KEPT = 300;
-/** A line that was told less than this long ago is folded; each time that it comes back soon, twice as long. Microseconds. */
+/** A line that repeats within this time is folded. The time doubles whenever the line comes back soon. */
 const FOLD_MICROS = { from: 1_000_000, max: 64_000_000 } as const;
-/** Soon: within so many times as long. */
+/** "Soon" means within this multiple of the folding time. */
 const SOON = 4;
 /** Different lines that are remembered for folding. */
 const FOLD_LINES_MAX = 2_000;
@@ -38,7 +38,7 @@ export class Lines {
     this.sink = options.sink;
   }
 
-  /** A line that is told in any case. */
+  /** Adds a line that is never folded. */
   add(at: number, text: string): void {
     const line = `${describeTime(at).padStart(TIME_WIDTH)}  ${text}`;
     this.total++;
@@ -47,7 +47,7 @@ export class Lines {
     this.sink?.(line);
   }
 
-  /** A line that is folded where it was told a moment ago. */
+  /** Adds a line, or only counts it if it was added a moment ago. */
   fold(at: number, text: string): void {
     const told = this.told.get(text);
     if (told !== undefined && at - told.at < told.window) {

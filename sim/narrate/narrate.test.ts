@@ -1,7 +1,4 @@
-/**
- * The narrator's words: every kind of fault and of request has its sentence, payloads are spelled out, resends fold, memory is bounded;
- * and a whole run is told the same way twice, without its pulse.
- */
+/** Tests the descriptions of faults, requests and payloads, the folding of repeats, and the trace of a whole run. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextInt, seedPrng } from "../../src/base/prng.js";

@@ -1,7 +1,6 @@
 /**
- * Tells a run as a dialogue, in the protocol's words, one line for each thing that happens: processes, faults, messages, what is on
- * disk, what is decided, what clients ask and hear. The pulse (Pings, Pongs, Hellos, ticks) is left out unless asked for. It only
- * watches: it must change nothing, and never decide whether a run is right.
+ * Writes the trace of a run, one line for each event. The pulse (Pings, Pongs, Hellos, ticks) is left out by default. It must change
+ * nothing, and never judge a run.
  */
 import type { Input, Operation } from "../../src/linearizability/operation.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
@@ -22,7 +21,7 @@ export type NarratorOptions = LinesOptions & {
 /** Messages of every few milliseconds that say nothing new. */
 const PULSE: ReadonlySet<Message["kind"]> = new Set(["ping", "pong", "hello"]);
 
-/** What a step begins with that a reader wants to see; for the others the effects say enough. */
+/** The events that get a line. For the others, their effects say enough. */
 const TOLD_EVENTS: ReadonlySet<Event["kind"]> = new Set([
   "start",
   "peerGone",
@@ -125,7 +124,7 @@ export class Narrator implements Observer {
 
   asked(at: number, client: number, server: number, key: string, input: Input): void {
     const text = `c${client} asks ${nameServer(server)}: ${describeInput(key, input)}`;
-    // An answered question is told whenever it is asked: that a read began after a write had ended is what a stale one is judged by.
+    // Only retries are folded: the reader needs the start of a read to see that it is stale.
     if (this.unanswered.has(client)) {
       this.lines.fold(at, text);
     } else {

@@ -1,7 +1,4 @@
-/**
- * What the payload of a batch or a Forward asks of the store, in a few words: the protocol carries these bytes unread, a person
- * wants to see `put k = "a"`. Never throws on bytes that it cannot read.
- */
+/** Describes the commands in a batch or a Forward, such as `put k = "a"`. It must never throw on malformed bytes. */
 import { unreachable } from "../../src/base/assert.js";
 import { MalformedBytes, toHex } from "../../src/base/bytes.js";
 import { utf8Decode } from "../../src/base/utf8.js";
@@ -15,7 +12,7 @@ const COMMANDS_MAX = 4;
 const TEXT_MAX = 24;
 const UNPRINTABLE = /[\p{C}"]/u;
 
-/** `put k = "a" (session 7, request 2)`, several with semicolons; null where the bytes are no commands. */
+/** `put k = "a" (session 7, request 2)`, several with semicolons; null if the bytes are not commands. */
 export function describePayload(payload: Uint8Array): string | null {
   try {
     return readPayload(payload);

@@ -1,7 +1,6 @@
 /**
- * A failing seed of a planted bug gives the committed transcript, byte for byte, whoever runs it; and such a seed shrinks. Each file of
- * testdata/ is named <mutant>-<seed>.txt and says above a rule what is run; below it stand the violation and the last lines before it. To
- * record anew: `node dist/sim/narrate/transcript.test.js --rewrite`, then read the difference.
+ * A failing seed of a planted bug gives the recorded trace byte for byte, and shrinks. Each file in testdata/ has the run above a rule and
+ * its last lines below. To record again: `node dist/sim/narrate/transcript.test.js --rewrite`.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -18,7 +17,7 @@ const RULE = "----\n";
 const LINES = 60;
 const isRewriting = process.argv.includes("--rewrite");
 
-/** What the lines above the rule say. */
+/** Parses the lines above the rule. */
 function readHead(head: string): { readonly mutant: string; readonly seed: number; readonly draw: simulator.DrawOptions } {
   const word = (name: string): string => new RegExp(`^${name} (.+)$`, "m").exec(head)?.[1] ?? assert.fail(`${name} is missing`);
   return {

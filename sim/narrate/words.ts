@@ -9,7 +9,7 @@ import { FIRST_PORT } from "../scenario/addresses.js";
 import type { Fault } from "../scenario/faults.js";
 import { describePayload, shorten } from "./payload.js";
 
-/** A window of so many milliseconds has no end. */
+/** A window of this many milliseconds has no end. */
 const FOREVER_MS = 1e8;
 
 /** `12.043`: seconds and milliseconds. */

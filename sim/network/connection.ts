@@ -3,7 +3,7 @@ import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Header, Message } from "../../src/paxos/terms/message.js";
 import type { Host } from "../engine/host.js";
 
-/** The stream that dialled a connection. The link tells it what became of that. */
+/** The stream that dialled a connection, which the link informs of the result. */
 export interface Dialler {
   readonly host: Host;
   /** The peer took the connection. */
@@ -14,7 +14,7 @@ export interface Dialler {
   onClosed(connection: Connection): void;
 }
 
-/** A server's own stream to the peer whose words come on a connection. */
+/** The receiver's own stream back to the sender of a connection. */
 export interface ReturnStream {
   /** A message of the peer came. */
   heard(): void;
@@ -38,7 +38,7 @@ export class Connection {
   readonly stream: Dialler;
   /** The life that took it; null before. */
   receiver: Receiver | null = null;
-  /** Whether a Hello was written: the first message of a stream is never lost alone, since a stream without it is worth nothing. */
+  /** Whether the Hello was written. Random loss spares it, because a stream without one is useless. */
   hasSpoken = false;
   /** The address that its Hello named, once that arrived. */
   name: Address | null = null;
@@ -48,9 +48,9 @@ export class Connection {
   bytes = 0;
   /** The end of the connection: later bytes are lost. */
   isBroken = false;
-  /** The one that dialled will learn, or has learnt, that it is broken. */
+  /** The dialler knows, or will learn, that it is broken. */
   isReported = false;
-  /** The one that dialled does not want it any more. */
+  /** The dialler has closed it. */
   isGivenUp = false;
 
   constructor(stream: Dialler) {

@@ -1,7 +1,6 @@
 /**
- * Somebody who knows the cluster's secret and is not one of its servers: a server of another cluster with mixed-up addresses, an older
- * program, a copy. It overhears one server, says Hello with what it heard, and repeats the rest late, some of it damaged. It makes up nothing
- * that only a member could say: members are trusted (docs/SECURITY.md).
+ * An outsider that knows the cluster's secret: a server of another cluster, an older program, or a copy. It overhears one server and
+ * repeats its messages late, some damaged. It must invent nothing that only a member could say (docs/SECURITY.md).
  */
 import { MalformedBytes } from "../../src/base/bytes.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
@@ -16,7 +15,7 @@ import type { Receiver } from "./connection.js";
 /** How late it repeats what it heard, at most. */
 const LATE_MICROS_MAX = 500_000;
 const DAMAGE_CHANCE = 0.3;
-/** Messages that cross clusters: by these the secret alone makes its holder a member, or takes a disk out of service. */
+/** Messages that work across clusters: with these, the secret alone is enough to join or to take a disk out of service. */
 const CROSSES: ReadonlySet<Message["kind"]> = new Set(["genesis", "genesisAck", "join", "joinReply", "reminder"]);
 
 export type IntruderOptions = {
@@ -24,7 +23,7 @@ export type IntruderOptions = {
   readonly prng: Prng;
   readonly tally: Tally;
   readonly disguise: Disguise;
-  /** That it repeats a message. */
+  /** The chance that it repeats a message. */
   readonly chance: number;
   /** The process that it speaks to, if there is one now. */
   readonly victim: () => Receiver | null;
@@ -69,7 +68,7 @@ export class Intruder {
     });
   }
 
-  /** As the victim's network reads it: what is malformed ends the connection. */
+  /** Delivers bytes as the victim's network would: malformed ones end the connection. */
   private say(victim: Receiver, name: Address, bytes: Uint8Array): void {
     const { tally, disguise } = this.options;
     try {
@@ -102,7 +101,7 @@ export class Intruder {
     }
   }
 
-  /** Now and then one bit differs, not in the kind: that could make it one that crosses clusters. */
+  /** Sometimes flips a bit, but never in the kind, which could turn it into one that works across clusters. */
   private damaged(bytes: Uint8Array): Uint8Array {
     const { prng } = this.options;
     if (nextChance(prng, DAMAGE_CHANCE)) {

@@ -1,7 +1,6 @@
 /**
- * One direction between two servers: what is under way on the streams that `from` opened to `to`, and what becomes of it. It outlives the processes at
- * both ends. Calm, it is in order and loses nothing; all that it does otherwise comes from its `trouble`. It draws from a stream of its
- * own, so that what happens here moves nothing elsewhere. The hot path of a run: no closure per message that nothing is wrong with.
+ * One direction between two servers, which outlives their processes. Without `trouble` it delivers everything in order. This is the hot
+ * path of a run: it must not allocate a closure for an ordinary message.
  */
 import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
@@ -15,12 +14,12 @@ import type { Connection, Receiver } from "./connection.js";
 import { Pipe, type PipeEnd } from "./pipe.js";
 import { Trouble } from "./trouble.js";
 
-/** The machine asks so often for an answer to a dial that was lost. */
+/** The time after which a lost dial is repeated. */
 const KNOCK_AGAIN_MICROS = 1_000_000;
-/** The second copy of a duplicated message is at most so late. */
+/** The longest delay of a duplicate. */
 const COPY_MICROS_MAX = 5000;
 
-/** What all links of a network have in common. */
+/** The parts that all links of a network share. */
 export interface Fabric {
   readonly engine: Engine;
   readonly speeds: Speeds;
@@ -58,7 +57,7 @@ export class Link implements PipeEnd {
     return this.trouble.isClogged;
   }
 
-  /** Looks for somebody who takes `connection`; its stream is told unless the way there, or the answer, is lost. */
+  /** Dials the peer. The stream learns the result unless the dial or its answer is lost. */
   dial(connection: Connection): void {
     this.fabric.engine.after(this.travel(), () => this.knock(connection));
   }
@@ -84,7 +83,7 @@ export class Link implements PipeEnd {
     }
   }
 
-  /** The one that dialled closes it; what is under way arrives. */
+  /** The dialler closes the connection; messages under way still arrive. */
   close(connection: Connection): void {
     connection.isBroken = true;
     connection.isGivenUp = true;
@@ -93,13 +92,13 @@ export class Link implements PipeEnd {
     }
   }
 
-  /** The one that dialled gives it up; what is under way is lost. */
+  /** The dialler aborts the connection; messages under way are lost. */
   abort(connection: Connection): void {
     this.close(connection);
     this.discard(connection, 0);
   }
 
-  /** The process of `from` ended: its machine still delivers what it was given, or the beginning of that. */
+  /** The sender's process ended. Its machine still delivers all or the first of the messages under way. */
   senderLeft(): void {
     if (this.current !== null) {
       const { current } = this;
@@ -214,7 +213,7 @@ export class Link implements PipeEnd {
     return true;
   }
 
-  /** A copy that keeps to no order. */
+  /** Delivers a copy out of order. */
   private stray(connection: Connection, bytes: Uint8Array, at: number): void {
     connection.bytes += bytes.length;
     this.fabric.engine.schedule(at, () => {
@@ -227,7 +226,7 @@ export class Link implements PipeEnd {
     });
   }
 
-  /** A copy of long ago comes as if it had been sent on the stream of now; where there is none, nothing comes. */
+  /** Delivers an old message on the current stream, if there is one. */
   private replay(bytes: Uint8Array): void {
     const { current } = this;
     if (current !== null && current.name !== null && !current.isBroken) {
@@ -262,7 +261,7 @@ export class Link implements PipeEnd {
     }
   }
 
-  /** The receiver reads `bytes`. They are read anew for each receiver, so that no two share an object. */
+  /** The receiver reads `bytes`. They are read again for each receiver, so that no two share an object. */
   private hand(connection: Connection, receiver: Receiver, bytes: Uint8Array): void {
     connection.bytes -= bytes.length;
     const { header, message } = decodeEnvelope(bytes);
@@ -270,7 +269,7 @@ export class Link implements PipeEnd {
       this.name(connection, receiver, message.address);
     }
     if (connection.name === null) {
-      // Its Hello was lost to a cut: a stream without one is refused, and opened anew.
+      // Its Hello was lost to a cut: a stream without one is refused, and opened again.
       this.lose(bytes, "net unnamed");
       connection.isBroken = true;
       this.reportBroken(connection);
@@ -288,7 +287,7 @@ export class Link implements PipeEnd {
     connection.back?.greeted(isNewStream);
   }
 
-  /** The dial is at the other machine. What was lost is sent again while the one that dialled waits. */
+  /** The dial reaches the other machine. A lost one is repeated while the dialler waits. */
   private knock(connection: Connection): void {
     if (connection.isGivenUp || !connection.stream.host.alive) {
       return;
@@ -315,7 +314,7 @@ export class Link implements PipeEnd {
     }
   }
 
-  /** The answer to a dial is back; the world may be another by now. The way back may be cut: links that work one way only are then possible for long, which is harsher than TCP. */
+  /** The answer to a dial arrives. It ignores a cut on the way back, so one-way links can last, which is harsher than TCP. */
   private opened(connection: Connection): void {
     if (connection.isGivenUp) {
       return;
@@ -332,7 +331,7 @@ export class Link implements PipeEnd {
     this.fabric.engine.after(this.latency(), () => connection.stream.host.enter(work));
   }
 
-  /** Lets `from` learn that a connection leads nowhere, once, and unless the ways are blocked or nobody is there to say so. */
+  /** Tells the sender once that its connection is broken, unless a fault hides that. */
   private reportBroken(connection: Connection): void {
     const { trouble, fabric } = this;
     if (connection.isReported || connection.isGivenUp || trouble.isBlocked || this.back.trouble.isBlocked) {
@@ -351,13 +350,13 @@ export class Link implements PipeEnd {
     });
   }
 
-  /** What is under way arrives whole half of the time, else a beginning of it. */
+  /** Half of the time all messages under way arrive, otherwise only the first ones. */
   private breakOff(connection: Connection): void {
     const underWay = this.pipe.countOf(connection);
     this.discard(connection, nextChance(this.prng, 0.5) ? underWay : nextInt(this.prng, 0, underWay + 1));
   }
 
-  /** Loses what is under way on `connection`, the first `kept` apart. */
+  /** Loses the messages under way on `connection`, except the first `kept`. */
   private discard(connection: Connection, kept: number): void {
     for (const bytes of this.pipe.discard(connection, kept)) {
       connection.bytes -= bytes.length;
@@ -390,7 +389,7 @@ export class Link implements PipeEnd {
     return nextInt(this.prng, linkMin, linkMax + 1);
   }
 
-  /** The way of a dial, which delays meet as they meet messages. */
+  /** The travel time of a dial, including delay faults. */
   private travel(): number {
     let micros = this.latency();
     for (const byMicros of this.trouble.delays) {

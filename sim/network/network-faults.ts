@@ -1,7 +1,4 @@
-/**
- * Network faults as they are written in a scenario, brought upon the links that they name. It says which links and for how long; what
- * then happens to a message is the link's part.
- */
+/** Applies a scenario's network faults to the links that they name. The link decides what happens to each message. */
 import { assert, unreachable } from "../../src/base/assert.js";
 import { type Prng, splitPrng } from "../../src/base/prng.js";
 import type { Engine, Scheduled } from "../engine/engine.js";
@@ -12,11 +9,11 @@ import type { Receiver } from "./connection.js";
 import { Intruder } from "./intruder.js";
 import type { Link } from "./link.js";
 
-/** What faults may touch. */
+/** The parts of the network that faults use. */
 export interface FaultyNetwork {
   readonly engine: Engine;
   readonly tally: Tally;
-  /** Of those who are not servers of this network. */
+  /** The intruders' random stream. */
   readonly intruderPrng: Prng;
   link(from: number, to: number): Link;
   listener(index: number): Receiver | null;

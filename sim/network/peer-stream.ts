@@ -1,6 +1,6 @@
 /**
- * A server's own stream to one peer: dialled, kept, dialled again, with the waits and rules of production's `adapters/peer-link.ts`, which lies below
- * the I/O line: whoever changes one changes the other. It must repeat no message and judge none.
+ * A server's stream to one peer. It mirrors the waits and rules of src/adapters/peer-link.ts, which needs Node: change both together. It
+ * must never repeat or inspect a message.
  */
 import type { Scheduled } from "../engine/engine.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
@@ -14,13 +14,13 @@ export const REDIAL_MS_FIRST = 20;
 export const REDIAL_MS_LAST = 500;
 /** From dialling to an answer. */
 export const CONNECT_TIMEOUT_MS = 2000;
-/** A peer not heard for so long, at least, has its stream replaced. */
+/** The shortest silence after which a peer's stream is replaced. */
 export const SILENCE_MS_MIN = 2000;
-/** The same in times of `suspectMs`. */
+/** The same limit, as a multiple of `suspectMs`. */
 export const SUSPECTS_SILENT = 3;
-/** How often silence is looked at within its limit. */
+/** The number of checks within that limit. */
 export const SILENCE_CHECKS = 4;
-/** Looks without a word after which a new stream of the peer means that ours leads nowhere. */
+/** After this many silent checks, a new stream from the peer means that ours is dead. */
 export const DEAF_CHECKS = 2;
 
 export type PeerStreamOptions = {
@@ -48,7 +48,7 @@ export class PeerStream implements Dialler, ReturnStream {
   /** The wait before dialling again, or for an answer. */
   private timer: Scheduled | null = null;
   private watch: Scheduled | null = null;
-  /** Looks at this stream since the peer was last heard: counted, so that a pause of our own is no silence of the peer's. */
+  /** Checks since the peer was last heard. Counting them keeps our own pause from looking like the peer's silence. */
   private silentChecks = 0;
 
   constructor(options: PeerStreamOptions) {
@@ -95,7 +95,7 @@ export class PeerStream implements Dialler, ReturnStream {
     }
   }
 
-  /** Ends it behind what is under way. */
+  /** Closes the stream after the messages under way. */
   stop(): void {
     this.stopped = true;
     const { connection } = this;
@@ -143,7 +143,7 @@ export class PeerStream implements Dialler, ReturnStream {
     this.onLost(false);
   }
 
-  /** Whoever was on the other side is not there any more: another is dialled at once. */
+  /** Drops a connection whose peer is silent, and dials again at once. */
   private giveUp(connection: Connection): void {
     this.options.tally.add("net given up");
     this.options.link.abort(connection);

@@ -1,18 +1,17 @@
 /**
- * What is under way in one direction, in order: each copy of a message with the time when it arrives, and one event of the engine at a time for
- * all of them. It knows no faults but the clog, which stops it.
+ * The ordered queue of messages under way in one direction. It needs only one engine event at a time, and knows no fault except the clog.
  */
 import { assert } from "../../src/base/assert.js";
 import type { Engine } from "../engine/engine.js";
 import type { Connection } from "./connection.js";
 
-/** Compacted once so much of the queue was taken. */
+/** The queue is compacted after this many deliveries. */
 const TAKEN_MAX = 64;
 const NEVER = Number.POSITIVE_INFINITY;
 
 type Copy = { readonly bytes: Uint8Array; readonly connection: Connection; readonly due: number };
 
-/** What the pipe asks of its link. */
+/** The link, as the pipe uses it. */
 export interface PipeEnd {
   /** Nothing moves now; `Pipe.resume` is called once that is over. */
   readonly isClogged: boolean;
@@ -39,7 +38,7 @@ export class Pipe {
     return this.queue.length - this.head;
   }
 
-  /** Behind all that is under way, and not before `due`. */
+  /** Queues a message, to arrive at `due` or later. */
   push(connection: Connection, bytes: Uint8Array, due: number): void {
     this.lastDue = Math.max(this.lastDue, due);
     this.queue.push({ bytes, connection, due: this.lastDue });
@@ -62,7 +61,7 @@ export class Pipe {
     return count;
   }
 
-  /** Takes out what is under way on `connection`, the first `kept` apart; in order. */
+  /** Removes and returns the messages of `connection`, except the first `kept`. */
   discard(connection: Connection, kept: number): readonly Uint8Array[] {
     const rest: Copy[] = [];
     const out: Uint8Array[] = [];
@@ -101,10 +100,10 @@ export class Pipe {
   private readonly pump = (): void => {
     const { engine, end } = this;
     if (engine.now !== this.pumpAt) {
-      return; // of a time before the queue was emptied
+      return; // scheduled before the queue was emptied
     }
     for (;;) {
-      // Read anew each time: what arrives may end a process, and with it a part of the queue.
+      // Read again each time: what arrives may end a process, and with it a part of the queue.
       const copy = this.queue[this.head];
       if (copy === undefined || copy.due > engine.now || end.isClogged) {
         break;

@@ -1,6 +1,6 @@
 /**
- * The network as one life of one server has it: `PeerNetwork` over the simulated links. Everything it tells the server runs in the server's
- * process, so that a dead one hears nothing and a paused one later.
+ * The PeerNetwork port of one life of a server. Its callbacks run in the server's process: never once it is dead, and later if it is
+ * paused.
  */
 import { assert } from "../../src/base/assert.js";
 import { encodeEnvelope } from "../../src/paxos/codec/message-codec.js";

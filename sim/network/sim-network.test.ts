@@ -1,4 +1,4 @@
-/** A calm network and the lives of processes on it: order, streams that open, close and come back, who is found gone. Servers that only note what they hear. */
+/** Tests the network without faults: the order of messages, streams that close and reopen, and the detection of dead peers. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

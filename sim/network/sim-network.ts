@@ -1,7 +1,6 @@
 /**
- * The network of all servers of a run. Each server opens one stream to every peer that it is started with and speaks on its own only; a
- * calm network behaves as production's does over TCP: in order, nothing lost while a stream lasts, a dead process noticed by refusal. It
- * lives as long as the run, the ports as long as the processes. It knows nothing of the protocol beyond its codec.
+ * The network of a run. Each server sends on its own stream to each peer. Without faults it behaves like TCP: ordered, lossless, and a dead
+ * process refuses connections. It must know nothing of the protocol but its codec.
  */
 import { assert, present } from "../../src/base/assert.js";
 import { type Prng, splitPrng } from "../../src/base/prng.js";
@@ -91,7 +90,7 @@ export class SimNetwork implements Fabric {
     }
   }
 
-  /** Begins a fault, at the present instant; the result ends it. */
+  /** Begins a fault, at the current instant; the result ends it. */
   begin(fault: NetworkFault): () => void {
     return beginNetworkFault(this, fault);
   }

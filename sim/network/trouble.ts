@@ -1,13 +1,10 @@
-/**
- * What is wrong at present with one direction between two servers: the sum of all network faults that touch it. Faults of one kind may
- * overlap, so each is entered and taken out by itself. It decides nothing: the link does.
- */
+/** The active faults of one link. Faults of one kind may overlap, so each is added and removed separately. The link acts on them. */
 
-/** A fault that meets a message with `chance` and lets it come up to `byMicros` later. */
+/** A fault that delays a message by up to `byMicros`, with probability `chance`. */
 export type Late = { readonly chance: number; readonly byMicros: number };
 
 export class Trouble {
-  /** What cuts the link, as the tally calls it. */
+  /** The tally names of the faults that cut the link. */
   readonly cuts: string[] = [];
   /** Chances. */
   readonly drops: number[] = [];
@@ -16,7 +13,7 @@ export class Trouble {
   readonly reorders: Late[] = [];
   /** Microseconds, each the most that one fault adds. */
   readonly delays: number[] = [];
-  /** Messages above so many bytes are lost. */
+  /** Messages above this many bytes are lost. */
   readonly large: number[] = [];
   /** The receivers of each message. */
   readonly eavesdroppers: ((bytes: Uint8Array) => void)[] = [];
@@ -43,7 +40,7 @@ export class Trouble {
     return this.refusals > 0;
   }
 
-  /** That nobody listens at the other end cannot be noticed. */
+  /** The sender cannot notice that the receiver is dead. */
   get isSilent(): boolean {
     return this.silences > 0;
   }

@@ -1,7 +1,6 @@
 /**
- * A forced recovery at the end of a run (PROTOCOL §4.7): always where a quorum was lost for good, now and then where nothing forces it.
- * All servers are stopped, the tool makes one new directory of what is left, perhaps twice and apart, and its claims are held against
- * what the run knows.
+ * Performs a forced recovery at the end of a run (PROTOCOL §4.7): always if the quorum is lost, and sometimes without need. It stops all
+ * servers, runs the tool on the remaining disks, and checks the tool's claims.
  */
 import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
@@ -17,20 +16,20 @@ import { shuffled } from "../scenario/random.js";
 import { type FinishedRun, type OutsiderDisk, RecoveredRun } from "./recovered-run.js";
 import { type Bench, type Files, type Made, recoverOnBench } from "./workbench.js";
 
-/** Why a machine of the first age is not started again. */
+/** Marks the machines of the old cluster, which never start again. */
 const SET_ASIDE = "set aside";
-/** How likely a recovery is where a quorum is left. */
+/** The chance of a recovery although a quorum is left. */
 const NEEDLESS_CHANCE = 0.05;
-/** Of recoveries where more than one directory is left: given all of them, and made twice, apart. */
+/** The chances that the tool gets all remaining directories, and that a second, independent recovery is made. */
 const ALL_CHANCE = 0.6;
 const RIVAL_CHANCE = 0.4;
-/** How likely what came of a recovery is recovered once more. */
+/** The chance that a recovered cluster is recovered again. */
 const AGAIN_CHANCE = 0.25;
-/** How likely a server of before is started on its old disk, and how likely all power is lost when the servers are stopped. */
+/** The chances that a server restarts on its old disk, and that the servers stop by a power loss. */
 const OUTSIDER_CHANCE = 0.6;
 const POWER_CHANCE = 0.3;
 
-/** Recovers where it is due, runs what comes after, and now and then recovers that once more. The first promise that was broken; null where none was. */
+/** Recovers if that is due, and runs the new cluster; sometimes repeatedly. Returns the first violation, or null. */
 export async function maybeRecover(first: FinishedRun, prng: Prng): Promise<Failure | null> {
   const { cluster, scenario } = first;
   const isBlocked = !cluster.census.isSomeQuorum(({ unusable }) => unusable === null);
@@ -50,7 +49,7 @@ export async function maybeRecover(first: FinishedRun, prng: Prng): Promise<Fail
   }
 }
 
-/** What came after it; else the promise that was broken, or null where there is nothing to recover. */
+/** Returns the recovered run, a violation, or null if nothing can be recovered. */
 async function recover(age: FinishedRun, prng: Prng): Promise<RecoveredRun | Failure | null> {
   const { monitor } = age.cluster;
   try {
@@ -66,7 +65,7 @@ async function recover(age: FinishedRun, prng: Prng): Promise<RecoveredRun | Fai
 class Operator {
   private readonly first: FinishedRun;
   private readonly prng: Prng;
-  /** What is left of the data directories, by machine. */
+  /** The remaining data directories, by machine. */
   private readonly files: ReadonlyMap<number, Files>;
   /** The configurations that could count before everything was stopped. */
   private readonly configurations: readonly Configuration[];
@@ -84,7 +83,7 @@ class Operator {
     return this.files.size === 0;
   }
 
-  /** Null where the tool refuses, rightly. */
+  /** Returns null if the tool rightly refuses. */
   async recover(): Promise<RecoveredRun | null> {
     const { cluster } = this.first;
     const { prng } = this;
@@ -124,7 +123,7 @@ class Operator {
     return shuffled(this.prng, of).slice(0, nextInt(this.prng, 1, of.length + 1));
   }
 
-  /** Survivors that are started on their old disks all the same: no quorum of the old lineage, which would go on. */
+  /** Chooses survivors to restart on their old disks. They are never a quorum, because the old lineage would then go on. */
   private someOlder(survivors: readonly number[]): readonly number[] {
     const older = survivors.filter(() => nextChance(this.prng, OUTSIDER_CHANCE));
     const isQuorum = (): boolean =>
@@ -153,7 +152,7 @@ class Operator {
     return new Map(left.map(({ index, disk }) => [index, present(disk.copy().get(DIRECTORY), "a disk that a server ran on")]));
   }
 
-  /** Uses the tool, and holds what it says and makes against what the run knows; null where it refuses, rightly. */
+  /** Runs the tool and checks its report and its result. Returns null if it rightly refuses. */
   private async use(given: readonly number[], target: number): Promise<Made | null> {
     const { cluster, scenario } = this.first;
     const { engine, tally, monitor } = cluster;

@@ -1,6 +1,6 @@
 /**
- * What comes after a forced recovery (PROTOCOL §4.7): the cluster goes on from the one new directory while servers on disks of before, or of
- * another recovery made apart, are still about; then these are emptied, and all join. Nothing of the old lineages may reach the new one.
+ * Runs the cluster after a forced recovery (PROTOCOL §4.7). Outsiders at first still run on old disks or on those of a rival recovery; then
+ * they are wiped and join. Nothing from their lineages may reach the new one.
  */
 import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
@@ -25,30 +25,30 @@ import type { Scenario } from "../scenario/scenario.js";
 import { Clients, type World } from "../workload/clients.js";
 import type { Files, Made } from "./workbench.js";
 
-/** A run that is over, or what came of a recovery, to go on from. `observers`: those that know of no log. */
+/** A run to recover from. Its `observers` are those that do not depend on a log. */
 export type FinishedRun = {
   readonly scenario: Scenario;
   readonly cluster: Cluster;
   readonly witness: WitnessChecker;
   readonly clients: Clients;
   readonly observers: readonly Observer[];
-  /** What clients did in the ages before it. */
+  /** The clients' operations before earlier recoveries. */
   readonly earlier?: Earlier;
 };
 
-/** How likely the new server is killed once. */
+/** The chance that the new server is killed once. */
 const KILL_CHANCE = 0.4;
-/** How long others are about, on top of so many grants, and until the new server is killed. Milliseconds. */
+/** Outsiders run for this time plus a number of grants. A kill of the new server falls within it. */
 const OUTSIDERS_MS = 6000;
 const OUTSIDERS_GRANTS = 10;
 const KILL_FOR_MS = 500;
-/** How long a server on an old disk may try to write, well below ABOUT_GRANTS grants; and how often it is looked whether it runs. */
+/** The timeout of a write at an old disk, well below OUTSIDERS_GRANTS grants. */
 const PROBE_MS = 1000;
 const POLL_MICROS = 100_000;
-/** How long it may take until both sides say who is turned away: the slowest disks take a while to start from. */
+/** The time limit for both sides to warn of each other. The slowest disks take long to start. */
 const WARNING_MS = 60_000;
 
-/** What runs on a disk that is not of the new lineage. */
+/** A server whose disk is not of the new lineage. */
 type Outsider = "older" | "rival";
 export type OutsiderDisk = { readonly files: Files; readonly kind: Outsider };
 
@@ -70,9 +70,9 @@ export class RecoveredRun {
   private readonly kinship: KinshipChecker;
   private readonly nemesis: Nemesis;
   private readonly outsiders = new Map<number, Outsider>();
-  /** What explains the values that the new lineage begins with. */
+  /** Writes that explain the initial values of the new lineage. */
   private readonly inherited: readonly Operation[];
-  /** Where voters were in the configuration that the recovery began from, and members that were to vote as soon as they could. */
+  /** The addresses of the voters and electable members before the recovery. */
   private readonly votersBefore: ReadonlySet<Address>;
 
   constructor(first: FinishedRun, start: Start, prng: Prng) {
@@ -107,7 +107,7 @@ export class RecoveredRun {
     this.clients = new Clients({ cluster: this.world(), workload: this.scenario.workload, prng: splitPrng(prng), after: first.clients });
   }
 
-  /** The cluster as clients see it: nobody goes to the servers of a rival, which would serve them well, from another log. */
+  /** The cluster as clients see it. A rival's servers are hidden, because they would answer from another log. */
   private world(): World {
     const { cluster, outsiders } = this;
     return {
@@ -149,7 +149,7 @@ export class RecoveredRun {
     return monitor.failure;
   }
 
-  /** Once it has run: as an age to go on from. */
+  /** This run, once finished, as the start of another recovery. */
   over(): FinishedRun {
     const { scenario, cluster, witness, clients, earlier } = this;
     return { scenario, cluster, witness, clients, observers: this.first.observers, earlier };
@@ -164,7 +164,7 @@ export class RecoveredRun {
     };
   }
 
-  /** The new server, those on old disks, and, unless a rival might take them, those with empty ones. */
+  /** Starts the new server and the outsiders. Servers with empty disks wait if they could join a rival. */
   private startServers(): void {
     const { cluster, start, outsiders } = this;
     const bring = (index: number, files: Files): void => {
@@ -203,7 +203,7 @@ export class RecoveredRun {
     }
   }
 
-  /** Both sides say what is wrong, as soon as both run. */
+  /** The new server and each outsider must warn of each other. */
   private async demandTurnedAway(): Promise<void> {
     const { cluster, outsiders } = this;
     const until = cluster.engine.now + WARNING_MS * MICROS_A_MILLI;
@@ -219,7 +219,7 @@ export class RecoveredRun {
     }
   }
 
-  /** Who does not say yet that another is of another lineage; null where all do. */
+  /** Describes a warning about another lineage that is still missing; null if none is. */
   private missingWarning(): string | null {
     const { target } = this.start;
     for (const [index, kind] of this.outsiders) {
@@ -242,12 +242,12 @@ export class RecoveredRun {
     return [...warnings, blocked ?? ""].some((text) => text.includes(what) && names.some((name) => text.includes(name)));
   }
 
-  /** Who voted before the recovery, or was to vote as soon as it could, votes again: by the old roster, not by what the recovery made of it. */
+  /** Every voter or electable member of the old roster must vote again. */
   private demandVotes(core: readonly number[]): void {
     const { cluster, scenario } = this;
     const { removeAfterMs, failRate } = scenario.settings;
     if (removeAfterMs === 0 || failRate > 0 || cluster.monitor.failure !== null) {
-      return; // nobody is given its vote, or may keep it
+      return; // votes are not given, or do not last
     }
     const silent = core.find((index) => this.votersBefore.has(cluster.census.addressOf(index)) && !cluster.census.isVoter(index));
     if (silent !== undefined) {
@@ -255,7 +255,7 @@ export class RecoveredRun {
     }
   }
 
-  /** Their operators do as they are told: set the data aside and start with an empty disk. */
+  /** Wipes and restarts the outsiders, as the warnings advise. */
   private emptyOutsiders(): void {
     for (const index of [...this.outsiders.keys()]) {
       const machine = this.cluster.machine(index);
@@ -282,7 +282,7 @@ function secondScenario({ scenario, cluster }: FinishedRun, { target }: Start, p
   };
 }
 
-/** A write of each value that the new lineage begins with, by nobody, before everything else. */
+/** One made-up initial write for each value that the new lineage begins with. */
 function inheritedOf({ replay }: WitnessChecker, keys: readonly string[]): readonly Operation[] {
   return keys.flatMap((key): Operation[] => {
     const value = replay.versionAt(key, replay.revision)?.value ?? null;

@@ -37,13 +37,16 @@ function accept(index: number, round: number, by: typeof A, batch: Batch): WalRe
   return { kind: "accept", ballot: ballot(round, by), slot: slot(index), batch };
 }
 
-/** What each of them has on disk in the end. */
+/** The records that each replica has on disk in the end. */
 function recordsOf(replica: typeof A): readonly WalRecord[] {
   const first = [{ ...IDENTITY, replica }, accept(1, 1, A, ONE)];
   return replica === C ? [...first, accept(3, 1, C, OTHER)] : [...first, accept(2, 1, A, TWO), accept(3, 2, A, THREE)];
 }
 
-/** Slots 1 to 3 are decided: the first by all, the second by A and B, the third by A and B at ballot 2.1, after C had accepted another value at 1.3. */
+/**
+ * Slots 1 to 3 are decided: the first by all, the second by A and B, the third by A and B at ballot 2.1, after C had accepted another value
+ * at 1.3.
+ */
 function threeSlots(): History {
   const history = createHistory();
   for (const replica of [A, B, C]) {
@@ -78,7 +81,7 @@ test("a recovery that keeps what the survivors know, and says what may be lost, 
   const history = threeSlots();
   checkRecoveryClaims(history, merged([ONE, TWO, THREE], 1, false), [told(B, 1), told(C, 1)]);
   checkRecoveryClaims(history, merged([ONE], 1, true), [told(C, 1)]);
-  // Nobody who is left had heard of ballot 2.1.
+  // No survivor had heard of ballot 2.1.
   checkRecoveryClaims(history, merged([ONE, TWO, OTHER], 1, true), [told(C, 1)]);
 });
 
@@ -113,7 +116,7 @@ test("the tool may refuse what has no state, or a gap below what is known to be 
 });
 
 const HERE = address("127.0.0.1:9001");
-/** What a recovery of three slots makes for B's place. */
+/** The result of recovering three slots at B's address. */
 const NEW: Configuration = {
   epoch: 2,
   prevEpoch: 1,

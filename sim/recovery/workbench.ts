@@ -1,6 +1,6 @@
 /**
- * The operator's machine in a forced recovery: the production tool runs on copies of the directories that are left, on a disk of its
- * own, and may lose its power on the way, and is run again then. That it changes what it reads, or hangs, is a violation.
+ * Runs the production recovery tool on copies of the remaining directories. The power may fail, and the tool then runs again. It is a
+ * violation if the tool hangs or changes its input.
  */
 import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, nextU32, type Prng, splitPrng } from "../../src/base/prng.js";
@@ -32,7 +32,7 @@ export type Task = {
   readonly segmentBytes: number;
 };
 
-/** `report`: what the tool told before it was carried out. `durable`: what a start would find in the new directory, whose files are `files`. */
+/** A finished recovery: the tool's `report`, the new directory's `files`, and the `durable` state that a start finds there. */
 export type Made = {
   readonly kind: "made";
   readonly merged: Merged;
@@ -46,7 +46,7 @@ export type Bench = { readonly engine: Engine; readonly tally: Tally; readonly p
 /** How long the tool may take. */
 const TOOL_MS = 60_000;
 const SPEEDS = { diskMin: 20, diskMax: 200 };
-/** How likely the power goes while the new directory is made, and after how many effects at most. */
+/** The chance that the power goes while the new directory is made, and after how many effects at most. */
 const POWER_CHANCE = 0.4;
 const EFFECTS_MAX = 60;
 
@@ -91,7 +91,7 @@ class Tool {
     return { host, files: new SimFileSystem(this.disk, host) };
   }
 
-  /** The tool looks into everything; what it says where it refuses. */
+  /** Lets the tool read the directories. Returns its plan or its refusal. */
   async prepare(to: string): Promise<Recovery | RecoveryRefused> {
     const { task, random } = this;
     const { host, files } = this.run;
@@ -114,7 +114,7 @@ class Tool {
     return present(done, "nothing ends the tool before it writes");
   }
 
-  /** False where the power went meanwhile. */
+  /** False if the power went meanwhile. */
   async carryOut(recovery: Recovery): Promise<boolean> {
     const { prng, tally } = this.bench;
     const { host } = this.run;
@@ -144,7 +144,7 @@ class Tool {
     return to;
   }
 
-  /** What a start would find, even where the power goes as soon as the tool says that it is done. */
+  /** Cuts the power as soon as the tool is done, and reads what a start would find. */
   async result(directory: string): Promise<Pick<Made, "durable" | "files">> {
     this.run.host.kill();
     this.disk.losePower();
@@ -158,7 +158,7 @@ class Tool {
     return { durable: read.durable, files: present(copy.get(directory), "the directory was made") };
   }
 
-  /** Waits for work of the tool; null where the power went. */
+  /** Waits for work of the tool; null if the power went. */
   private async finish<T>(work: Promise<T>): Promise<T | null> {
     const { engine } = this.bench;
     const { host } = this.run;

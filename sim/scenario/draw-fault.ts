@@ -1,4 +1,4 @@
-/** One fault of a given kind, drawn: when, how long, whom it meets and how hard. Says nothing about which kinds a seed has. */
+/** Draws one fault of a given kind: its time, length, target and strength. draw.ts chooses the kinds. */
 import { unreachable } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import type { Boundary } from "../engine/host.js";
@@ -23,11 +23,11 @@ const BOUNDARIES: readonly (Boundary | null)[] = [
 /** Most seeds stay without one. */
 const INTRUDER_CHANCE = 0.3;
 const CRASHES_MAX = 15;
-/** How long an operator goes on with a replacement, and how far requests that meet are apart. */
+/** The time that an operator spends on a replacement, and the interval at which requests are made to coincide. */
 const REPLACEMENT_MS = 15_000;
 const TOGETHER_MS = 4000;
 
-/** A fault of `kind`; null where this cluster has nobody for it. */
+/** Draws a fault of `kind`; null if this cluster has no target for it. */
 export function drawFault(prng: Prng, kind: FaultKind, frame: Frame): Fault | null {
   const at = nextInt(prng, 0, frame.durationMs);
   const forMs = Math.round(frame.pingMs * pick(prng, [0.3, 2, 10, 30, 80]) * (0.5 + nextInt(prng, 0, 1000) / 1000));
@@ -77,7 +77,7 @@ export function drawFault(prng: Prng, kind: FaultKind, frame: Frame): Fault | nu
     case "rot":
       return drawDamage(prng, kind, frame, when);
     case "restoreOld":
-      return null; // amnesia: outside of what is promised, so only a named schedule has it
+      return null; // outside the fault model, so only a named schedule has it
     case "kill":
     case "pause":
     case "stop":
@@ -94,7 +94,7 @@ export function drawFault(prng: Prng, kind: FaultKind, frame: Frame): Fault | nu
       return { kind, at, forMs: 5000, server, plan, power: nextChance(prng, 0.5), downMs: pick(prng, [0, 20, 200, 3000]) };
     }
     case "crashLoop": {
-      // A start is dear: so many are enough.
+      // Starts cost CPU, so their number is limited.
       const everyMs = pick(prng, [5, 40, 300]);
       return { kind, at, forMs: Math.min(forMs, CRASHES_MAX * everyMs), server, everyMs };
     }
@@ -137,7 +137,7 @@ function drawSpare(prng: Prng, { servers, spares }: Frame): number {
   return servers + nextInt(prng, 0, spares);
 }
 
-/** Requests often meet: half of them wait for the next stroke of a slow bell. */
+/** Rounds half of the times down to a common interval, so that requests often coincide. */
 function together(at: number): number {
   return at % 2 === 0 ? at - (at % TOGETHER_MS) : at;
 }

@@ -1,7 +1,4 @@
-/**
- * What seeds draw, over many of them: the same seed draws the same scenario; who must be well after the healing can be, and who must not
- * decide cannot; disks are damaged only where others hold a quorum; and what is meant to be drawn now and then is.
- */
+/** Tests drawn scenarios over many seeds: they are repeatable, the core is a quorum of intact disks, and the rare shapes do occur. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { COVERAGE_SEEDS_MIN } from "../checkers/coverage.js";

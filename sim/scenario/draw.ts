@@ -1,6 +1,6 @@
 /**
- * A scenario out of a seed. Each seed draws which kinds of faults exist and how rough they are, how large the cluster and its
- * limits are, and what the clients do (swarm testing, Groce et al., ISSTA 2012), so that rare combinations get their turn.
+ * Draws a scenario from a seed: the cluster, its limits, the clients, and which kinds of faults exist. Leaving kinds out gives rare
+ * combinations their turn (swarm testing, Groce et al., ISSTA 2012).
  */
 import { nextChance, nextInt, type Prng, seedPrng, splitPrng } from "../../src/base/prng.js";
 import { SESSIONS_MAX } from "../../src/kv/limits.js";
@@ -12,7 +12,7 @@ import type { Scenario, Settings, Speeds, Workload } from "./scenario.js";
 import { scheduleInTurn } from "./schedules.js";
 import { drawStorm } from "./storm.js";
 
-/** What the caller fixes; what is left out is drawn. */
+/** The parts that the caller fixes; the rest is drawn. */
 export type DrawOptions = {
   readonly servers?: number;
   /** How long faults go on; drawn from a quarter of it to the whole. Virtual minutes, default 1. */
@@ -23,25 +23,25 @@ export type DrawOptions = {
   readonly storm?: boolean;
 };
 
-/** One seed in so many runs long. */
+/** One seed in this many runs long. */
 const LONG_EVERY = 10;
 export const LONG_MINUTES = 20;
-/** One seed in so many is a named schedule. */
+/** One seed in this many is a named schedule. */
 const SCHEDULE_EVERY = 5;
-/** How likely a majority is lost for good at the end, so that nothing may be decided any more. */
+/** The chance that a majority is lost for good at the end, so that nothing may be decided any more. */
 const BLOCKED_CHANCE = 0.05;
-/** How likely the core of an even number of servers is the half with the tie-break, or what is left the half without it. */
+/** The chance that exactly half of the servers remain, so that the tie-break decides. */
 const TIE_CHANCE = 0.3;
 /** The server that has the tie-break from the founding on (PROTOCOL §1.2). */
 const TIE_BREAK = 0;
-/** How likely a crowd of clients asks as much as a few do, but all at once when they had to wait, on so many keys that their index has several leaves. */
+/** The chance of many slow clients. Their requests pile up during an outage, and their keys fill several leaves of the index. */
 const CROWD_CHANCE = 0.08;
-/** Of seeds whose clients have sessions of their own. */
+/** The chance that clients have sessions of their own. */
 const SESSIONS_CHANCE = 0.3;
-/** Commands that may be under way at once, at least: with fewer a crowd asks for more than the slowest links let through, for ever. */
+/** A crowd needs room for this many commands under way, or the slowest links never catch up. */
 const CROWD_WINDOW_MIN = 16;
 const CROWD = { clients: 40, pauseMs: 800, keys: 170 } as const;
-/** How likely there are clients with leases and locks, and how many; and how wrong clocks may be where they are (PROTOCOL §5.3, rule L5). */
+/** The chance of clients with leases, their greatest number, and the clock error that leases tolerate (PROTOCOL §5.3, rule L5). */
 const HOLDERS_CHANCE = 0.35;
 const HOLDERS_MAX = 5;
 const LEASE_CLOCK_PPM = 10_000;
@@ -49,10 +49,10 @@ const MINUTE_MS = 60_000;
 
 type Autopilot = Pick<Settings, "removeAfterMs" | "stableMs" | "minVoters">;
 const NO_AUTOPILOT: Autopilot = { removeAfterMs: 0, stableMs: 3000, minVoters: 1 };
-/** How likely servers may be added, and on how many machines. */
+/** The chance that servers may be added, and on how many machines. */
 const SPARES_CHANCE = 0.35;
 const SPARES_MAX = 2;
-/** How likely the autopilot is on. */
+/** The chance that the autopilot is on. */
 const AUTOPILOT_CHANCE = 0.8;
 
 /** The scenario of `seed`; the same for the same options. */
@@ -97,7 +97,7 @@ function addHolders(prng: Prng, scenario: Scenario, { isLong }: Frame): Scenario
   return { ...scenario, faults, workload: { ...scenario.workload, holders: nextInt(prng, 2, HOLDERS_MAX + 1) } };
 }
 
-/** Sessions in use at a time: one of each server, and of each client where they have their own, those of the healing included. With fewer they oust each other for ever. */
+/** The sessions that servers and clients use at the same time. With a lower limit they would evict each other for ever. */
 function sessionsNeeded({ servers, spares }: Frame, { clients, sessions }: Workload): number {
   return servers + 1 + (sessions ? servers + spares + clients : 0);
 }
@@ -157,7 +157,7 @@ function drawSettings(prng: Prng, { pingMs, servers }: Frame): Omit<Settings, ke
     historyMaxBytes: pick(prng, [0, 2000, 256 * 1024 * 1024]),
     quotaBytes: pick(prng, [64 * 1024, 1024 * 1024 * 1024, 1024 * 1024 * 1024, 1024 * 1024 * 1024]),
     segmentBytes: pick(prng, [32 * 1024, 64 * 1024, 64 * 1024, 128 * 1024]),
-    // Each life of a server takes one: few enough, and those of former lives and of idle servers expire.
+    // Each life of a server takes a session. With a low limit, those of earlier lives and idle servers expire.
     sessionsMax: pick(prng, [SESSIONS_MAX, SESSIONS_MAX, SESSIONS_MAX, servers + 1]),
   };
 }
@@ -215,7 +215,7 @@ function drawFaults(prng: Prng, frame: Frame, kinds: readonly FaultKind[]): read
   return faults.sort((a, b) => a.at - b.at);
 }
 
-/** A quorum of servers whose disks are whole, often all of them; the others are lost to it in the healing. */
+/** Draws a quorum of servers with intact disks, often all of them. The healing leaves the others behind. */
 function drawCore(prng: Prng, { servers, sacrificed }: Frame): Pick<Scenario, "core" | "left"> {
   const whole = range(servers).filter((index) => !sacrificed.includes(index));
   const least = Math.floor(servers / 2) + 1;

@@ -1,6 +1,6 @@
 /**
- * Every fault the simulator can bring about, as plain values with a time: what PROTOCOL §7.2 lists. A run's faults are written
- * down before it begins, so that a failing run can be shrunk by leaving some out. Servers are numbered from 0.
+ * Every fault that the simulator can inject (PROTOCOL §7.2), as plain values. A run's faults are listed before it begins, so that shrinking
+ * can leave some out. Servers are numbered from 0.
  */
 import type { CrashPlan } from "../engine/host.js";
 
@@ -18,11 +18,16 @@ export type Disguise = (typeof DISGUISES)[number];
 type Window = { readonly at: number; readonly forMs: number };
 
 /**
- * chance: per message. drop: lost. duplicate: a copy comes a moment later. replay: a copy comes up to `byMs` later, also into later lives and streams.
- * reorder, delay: up to `byMs` more, in no order or in order. clog: nothing arrives until the end, then everything in order. large: messages
- * above `bytes` are lost. cut: everything is lost in these directions, silently. flap: cut and whole by turns of `byMs`. reset: the streams
- * close in mid-message and open again. refuse: streams are closed and cannot be opened, and the peer is reported gone although it lives.
- * unnoticed: a peer that dies is not reported gone. intruder: see network/intruder.ts; `chance`: that it repeats a message.
+ * Faults of links. `chance` applies to each message.
+ * - drop: messages are lost. large: only those above `bytes`. cut: all, silently.
+ * - duplicate: a copy arrives a moment later. replay: up to `byMs` later, even after a restart.
+ * - delay: messages take up to `byMs` longer. reorder: the same, out of order.
+ * - clog: nothing arrives until the fault ends, then everything in order.
+ * - flap: the link is cut and restored every `byMs`.
+ * - reset: the streams close and open again.
+ * - refuse: connections are refused, so a live peer is reported gone.
+ * - unnoticed: a dead peer is not reported gone.
+ * - intruder: an outsider repeats messages (network/intruder.ts).
  */
 export type NetworkFault = Window &
   (
@@ -32,17 +37,19 @@ export type NetworkFault = Window &
     | { readonly kind: "large"; readonly links: Links; readonly bytes: number }
     | { readonly kind: "intruder"; readonly links: Links; readonly disguise: Disguise; readonly chance: number }
     | { readonly kind: "clog" | "cut" | "reset" | "refuse" | "unnoticed"; readonly links: Links }
-    /** Cuts in a form: `split`: `groups` cannot reach each other. star: only through the first of `order`. chain, ring: only neighbours in `order`. */
+    /** split: `groups` cannot reach each other. star: all reach only the first of `order`. chain, ring: only their neighbours. */
     | { readonly kind: "split"; readonly groups: readonly (readonly number[])[] }
     | { readonly kind: "star" | "chain" | "ring"; readonly order: readonly number[] }
   );
 
 /**
- * stall: no operation ends before the window does. slow: each takes up to `byMs` more. full: files cannot grow and no space is free.
- * failSync: the next sync, or durable write, of the window fails. rot: `flips` bits of what is synced and older than the last batch of the log (or of a
- * snapshot) change. misdirect: the next write of the window lands at another place as well. wipe: the directory is empty after the next
- * death. restoreOld: after the next death the directory is as it was at `of` (a copy is taken there). These three begin a new disk life or damage one: a
- * scenario gives them to few enough servers.
+ * Faults of one disk.
+ * - stall: no operation finishes. slow: each takes up to `byMs` longer.
+ * - full: files cannot grow.
+ * - failSync: the next sync or durable write fails.
+ * - rot: `flips` synced bits change, in a snapshot or before the last batch of the log.
+ * - misdirect: the next write lands in a wrong place.
+ * - wipe: the disk is empty after the next death. restoreOld: it is then as it was at time `of`.
  */
 export type DiskFault = Window & { readonly server: number } & (
     | { readonly kind: "stall" | "full" | "failSync" | "misdirect" | "wipe" }
@@ -52,9 +59,13 @@ export type DiskFault = Window & { readonly server: number } & (
   );
 
 /**
- * kill: kill -9, the system's cache survives; power: everything not synced may be lost, in any subset of sectors, several servers at once. Both come back when the window ends.
- * crashAt: dies at a boundary (before an operation of the disk: while it is under way); back after `downMs`. crashLoop: dies again and again, each time `everyMs` after its start. pause: SIGSTOP. stop: SIGTERM, back at the end of the window.
- * handover: an operator's wish, to `successor` or to the best. rolling: all servers stop and start one after another, each `everyMs` after the last.
+ * Faults of processes. A server comes back when the window ends.
+ * - kill: kill -9; the page cache survives. pause: SIGSTOP. stop: SIGTERM.
+ * - power: `servers` lose power at once.
+ * - crashAt: the server dies at a send or a disk operation, and is back after `downMs`.
+ * - crashLoop: the server dies `everyMs` after each start.
+ * - rolling: all servers restart in turn, `everyMs` apart.
+ * - handover, nominate: an operator asks for another coordinator.
  */
 export type ProcessFault = Window &
   (
@@ -67,7 +78,12 @@ export type ProcessFault = Window &
     | { readonly kind: "nominate"; readonly server: number }
   );
 
-/** rate: the monotonic clock runs at 1 + ppm / 10^6 during the window. jump: the wall clock jumps. suspend: the process stands still, the wall clock goes on, the monotonic one does not. */
+/**
+ * Faults of one machine's clocks.
+ * - rate: the monotonic clock runs at 1 + ppm / 10^6.
+ * - jump: the wall clock jumps.
+ * - suspend: the process and the monotonic clock stand still, while the wall clock goes on.
+ */
 export type ClockFault = Window & { readonly server: number } & (
     | { readonly kind: "rate"; readonly ppm: number }
     | { readonly kind: "jump"; readonly byMs: number }
@@ -75,9 +91,11 @@ export type ClockFault = Window & { readonly server: number } & (
   );
 
 /**
- * What operators do to the members. add: a server on a spare machine joins. promote, remove, tieBreak: asked of the server `via`. replace: `by`, a
- * spare, joins and is promoted, then `server` is removed; given up at the end of the window. rejoin: a machine whose server was removed, or whose
- * disk is damaged, gets an empty disk, and its server joins. oneByOne: see OneByOneFault.
+ * Membership changes by operators.
+ * - add: a server on a spare machine joins.
+ * - promote, remove, tieBreak: the request goes to the server `via`.
+ * - replace: the spare `by` joins and is promoted, then `server` is removed.
+ * - rejoin: a removed or damaged server gets an empty disk and joins.
  */
 export type MemberFault =
   | (Window &
@@ -88,7 +106,10 @@ export type MemberFault =
       ))
   | OneByOneFault;
 
-/** Voters are taken away one by one, each when the change before is settled, until `downTo` are left; then one more, which blocks. They come back at the end of the window. */
+/**
+ * Voters are taken away one by one, each when the change before is settled, until `downTo` are left; then one more, which blocks. They come
+ * back at the end of the window.
+ */
 export type OneByOneFault = Window & {
   readonly kind: "oneByOne";
   readonly how: "kill" | "stop";
@@ -151,7 +172,7 @@ export const MEMBER_FAULTS = [
   "oneByOne",
 ] as const satisfies readonly MemberFault["kind"][];
 
-/** Network faults too. Apart and last, so that the seeds without one draw what they drew before. */
+/** These are network faults too. They come last in FAULT_KINDS, whose order decides what each seed draws. */
 export const ATTACKS = ["intruder"] as const satisfies readonly NetworkFault["kind"][];
 
 export const FAULT_KINDS: readonly FaultKind[] = [

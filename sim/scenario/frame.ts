@@ -1,8 +1,8 @@
-/** What is fixed of a run before its faults are drawn: they must fit into it. */
+/** The size and length of a run, which its faults must fit. */
 
 export type Frame = {
   readonly servers: number;
-  /** Machines on top that servers may be added on. */
+  /** Extra machines for servers that are added. */
   readonly spares: number;
   readonly durationMs: number;
   readonly isLong: boolean;

@@ -1,4 +1,4 @@
-/** A named schedule about leases and locks, for what the rules of PROTOCOL §5.3 guard against: coordinators that are replaced and do not know it. */
+/** A named schedule for the lease rules of PROTOCOL §5.3: coordinators are replaced without knowing it. */
 import type { Prng } from "../../src/base/prng.js";
 import type { Fault } from "./faults.js";
 import { range, shuffled } from "./random.js";
@@ -8,17 +8,16 @@ type Plan = Pick<Scenario, "servers" | "durationMs" | "faults" | "core" | "left"
 
 const FIRST_FAULT_MS = 3000;
 const LOSS_EVERY_MS = 4500;
-/** Messages about votes, and Pings, are no longer while nothing is adopted; a Propose with a command in it is. */
+/** Pings and election messages without values fit this size; a Propose with a command does not. */
 const VOTE_BYTES_MAX = 49;
 
-/** How a coordinator loses its leases: for good; to a successor that dies; or to one that dies before it could write a word into the log. */
+/** A coordinator is replaced for good, by a successor that dies, or by one that dies before it writes to the log. */
 const LOSSES = ["for good", "for good", "for a while", "for a while", "to nobody", "to nobody"] as const;
 const END_MS = FIRST_FAULT_MS + LOSSES.length * LOSS_EVERY_MS;
 
 /**
- * Each server in turn coordinates, and loses the others. Holders stay with it until it notices that it is alone; by then it has proposed Ends that
- * nobody else heard of, and it may come back with them when its successor is dead. Then disks are slow, and holders meet Ends that are under way.
- * The last renewals are answered late.
+ * Each server in turn coordinates and is cut off, while holders stay with it. It proposes Ends that no other server hears, and may return
+ * with them once its successor is dead. Then disks become slow, so that renewals meet Ends under way.
  */
 export function leasesHandedOn(base: Scenario, prng: Prng): Plan {
   return {
@@ -47,7 +46,7 @@ export function leasesHandedOn(base: Scenario, prng: Prng): Plan {
 function loseCoordinator(loss: (typeof LOSSES)[number], server: number, at: number): readonly Fault[] {
   const others = range(3).filter((other) => other !== server);
   const window = { at: at + 300, forMs: loss === "for good" ? 2800 : 2000 };
-  // Held for gone, it is replaced at once. Where it is not, it has the log to itself for a while, and its Ends stand above what the successor writes.
+  // A coordinator that is reported gone is replaced at once. Otherwise it goes on proposing, and its Ends lie above the successor's slots.
   const kind = loss === "for a while" ? "cut" : "refuse";
   return [
     { kind: "handover", at, forMs: 0, successor: server },

@@ -1,7 +1,4 @@
-/**
- * Named schedules about who votes (PROTOCOL §4, §7.3): servers that are taken away one by one, clusters that grow and shrink under load, members
- * that are replaced while others are away, disks that are lost while a cluster is founded, and old entries that come to light again.
- */
+/** Named schedules for membership changes (PROTOCOL §4, §7.3). */
 import { nextInt, type Prng } from "../../src/base/prng.js";
 import type { Fault } from "./faults.js";
 import { pick, range, shuffled } from "./random.js";
@@ -13,7 +10,7 @@ type Plan = Partial<
 
 const FOREVER_MS = 1e9;
 const FIRST_FAULT_MS = 3000;
-/** An operator goes on with a replacement for so long. */
+/** The time that an operator spends on a replacement. */
 const REPLACEMENT_MS = 15_000;
 const CALM_SPEEDS = { linkMin: 100, linkMax: 300, diskMin: 50, diskMax: 500 } as const;
 
@@ -25,7 +22,7 @@ function impatient({ settings }: Scenario): Settings {
   return { ...settings, ...rhythm, failRate: 0, minVoters: 1, quotaBytes: 1024 * 1024 * 1024 };
 }
 
-/** Clients that write whoever is there: they look for another server when theirs is gone. */
+/** Clients that keep writing, and move to another server when theirs is gone. */
 function busy({ workload }: Scenario): Scenario["workload"] {
   const clients = Math.min(4, workload.clients);
   const valueBytes = Math.min(300, workload.valueBytes);
@@ -43,7 +40,10 @@ function oneByOne(base: Scenario, servers: number, fault: Omit<Extract<Fault, { 
   };
 }
 
-/** In turn each server coordinates and is cut off with an entry that nobody else has; the others change who breaks ties, and lose their coordinator as it comes back. */
+/**
+ * Each server in turn coordinates, and is cut off with an entry that only it holds. The others move the tie-break, and lose their
+ * coordinator as it returns.
+ */
 function staleEntries(): Fault[] {
   return range(3).flatMap((cut): Fault[] => {
     const at = FIRST_FAULT_MS + cut * 9000;
@@ -67,7 +67,7 @@ export const MEMBER_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Pr
   /** The coordinator dies each time: on down to two, and the next death blocks. */
   "coordinators killed one by one": (base, prng) =>
     oneByOne(base, pick(prng, [3, 4, 5, 5]), { how: "kill", whom: "coordinator", downTo: 2, thenBlock: true }),
-  /** SIGTERM, which hands over and gives up the tie-break: down to a single voter, whoever it is. */
+  /** Servers stop by SIGTERM, which hands over and gives up the tie-break, down to a single voter. */
   "stopped one by one": (base, prng) =>
     oneByOne(base, pick(prng, [2, 3, 4, 5]), { how: "stop", whom: pick(prng, ["coordinator", "follower"]), downTo: 1, thenBlock: false }),
   /** Two voters do not reach each other, for ever: all the others hear both, so neither loses its vote. */
@@ -103,7 +103,7 @@ export const MEMBER_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Pr
       { kind: "remove", at: 26_000, forMs: 0, server: pick(prng, ["coordinator", "tie-break", 3]), via: pick(prng, ["coordinator", 4]) },
     ],
   }),
-  /** Whoever was away meanwhile knows none of those that are there when it comes back. */
+  /** A server returns after all the members that it knew have been replaced. */
   "all peers replaced": (base, prng) => {
     const [away, ...peers] = shuffled(prng, range(3));
     const [first, second] = peers;
@@ -195,7 +195,10 @@ export const MEMBER_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Pr
       }),
     };
   },
-  /** A configuration entry that only a deposed coordinator holds is found behind a newer one: it was made from another epoch, and changes nothing. */
+  /**
+   * A configuration entry that only a deposed coordinator holds is found behind a newer one: it was made from another epoch, and changes
+   * nothing.
+   */
   "an old entry comes to light": (base) => ({
     ...all(3),
     durationMs: 32_000,
@@ -222,7 +225,7 @@ export const MEMBER_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Pr
     },
     faults: staleEntries(),
   }),
-  /** A coordinator is alone with an observer, which hears it and supports it, and has no vote: it must answer nothing while the others go on. */
+  /** A coordinator is cut off with an observer. The observer's support is not a vote, so the coordinator must answer nothing. */
   "an observer is no vote": (base, prng) => ({
     ...all(3),
     spares: 1,
@@ -240,7 +243,7 @@ export const MEMBER_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Pr
       }),
     ],
   }),
-  /** Many changes are asked of the coordinator at once, and words get lost: each waits until the one before is settled. */
+  /** Many changes are requested at once while messages are lost. Each must wait until the previous one is settled. */
   "changes in haste": (base, prng) => {
     const servers = pick(prng, [3, 4, 5]);
     return {

@@ -1,10 +1,11 @@
 /**
- * Everything that a run is made of. The same scenario gives the same run: a seed draws one, a named schedule writes one by hand,
- * the shrinker leaves parts of one out. Plain values only, so that it can be printed and read back as JSON.
+ * The complete description of a run: the same scenario gives the same run. It must hold only plain values, so that it can be saved as JSON.
  */
 import type { Fault } from "./faults.js";
 
-/** What the servers are told; see `ServerConfig` for the meaning. Storage limits are far below production's, so that segments, snapshots and trimming happen all the time. */
+/**
+ * The servers' settings, as in `ServerConfig`. Storage limits are tiny, so that new segments, snapshots and trimming happen all the time.
+ */
 export type Settings = {
   readonly pingMs: number;
   readonly grantMs: number;
@@ -20,7 +21,7 @@ export type Settings = {
   readonly quotaBytes: number;
   /** Bytes of a segment of the log, at least 32 Ki. */
   readonly segmentBytes: number;
-  /** The most sessions of the state machine; a limit of the log's meaning, so the same on all servers. */
+  /** The store's limit on sessions. It affects what the log means, so all servers share it. */
   readonly sessionsMax: number;
   /** The autopilot: when a voter loses its vote (0: never), when it gets it back, and how many voters stay at least. Milliseconds. */
   readonly removeAfterMs: number;
@@ -28,7 +29,7 @@ export type Settings = {
   readonly minVoters: number;
 };
 
-/** The speeds of a calm world. Microseconds, uniform in [min, max]. */
+/** Latencies without faults, in microseconds, uniform in [min, max]. */
 export type Speeds = {
   readonly linkMin: number;
   readonly linkMax: number;
@@ -43,7 +44,9 @@ export type Workload = {
   readonly pauseMs: number;
   readonly keys: number;
   readonly valueBytes: number;
-  /** How long one try may take, and how often an operation of unknown outcome that may be repeated is tried again, through another server. */
+  /**
+   * How long one try may take, and how often an operation of unknown outcome that may be repeated is tried again, through another server.
+   */
   readonly timeoutMs: number;
   readonly retries: number;
   readonly weights: { readonly get: number; readonly put: number; readonly delete: number; readonly cas: number };
@@ -51,7 +54,7 @@ export type Workload = {
   readonly loyalty: number;
   /** The chance that a request is abandoned: its client does not wait for the answer, whose outcome stays unknown. */
   readonly abandon: number;
-  /** Clients besides, that hold leases and take locks with them. */
+  /** Additional clients that hold leases and locks. */
   readonly holders: number;
   /** Clients have sessions of their own, and repeat writes of unknown outcome under their numbers. */
   readonly sessions: boolean;
@@ -60,10 +63,10 @@ export type Workload = {
 export type Scenario = {
   /** "swarm", or the name of a schedule. */
   readonly name: string;
-  /** Of all streams of randomness inside the run. */
+  /** Seeds all random streams of the run. */
   readonly seed: number;
   readonly servers: number;
-  /** Machines on top, without a server until one is added; their numbers follow. */
+  /** Extra machines, numbered after the servers, for servers that are added. */
   readonly spares: number;
   /** How long faults go on. Milliseconds of virtual time; the healing after it comes on top. */
   readonly durationMs: number;
@@ -75,10 +78,10 @@ export type Scenario = {
   /** Faults that begin at their time and last to the end of the run, the healing included. */
   readonly held: readonly Fault[];
   /**
-   * Where faults are held: the servers that must be well after the healing, with a coordinator in reach, writing and reading, of one state.
-   * Elsewhere these are all that are whole and members by then. Empty, with somebody left: no quorum is to be left, and nothing may be decided.
+   * With held faults, the servers that must become healthy; otherwise the healing takes all intact members. If this is empty and `left` is
+   * not, the run must end without a quorum.
    */
   readonly core: readonly number[];
-  /** Who is to be dead or cut off for good from the healing on. Who votes by then is not known before: if need be some are spared, or others left too. */
+  /** The servers that the healing leaves behind. cluster/survivors.ts adjusts the list to the voters of that time. */
   readonly left: readonly number[];
 };

@@ -1,7 +1,4 @@
-/**
- * Named schedules: what a random swarm meets too seldom, written by hand (PROTOCOL §7.3). Each takes a drawn scenario, whose
- * settings, speeds and clients it keeps, and gives it faults of its own.
- */
+/** Named schedules: hand-written cases that random faults meet too rarely (PROTOCOL §7.3). Each replaces the faults of a drawn scenario. */
 import { present } from "../../src/base/assert.js";
 import { nextInt, type Prng } from "../../src/base/prng.js";
 import type { Boundary } from "../engine/host.js";
@@ -36,7 +33,7 @@ function inTurn(count: number, everyMs: number, make: (at: number, i: number) =>
   return range(count).map((i) => make(SETTLED_MS + i * everyMs, i));
 }
 
-/** The same with so much state that a snapshot has many chunks, some of which are lost on their way. */
+/** A long absence, with a snapshot of many chunks, some of which are lost. */
 function awayFromMuch(base: Scenario, prng: Prng): Plan {
   const servers = range(3);
   return {
@@ -88,8 +85,8 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
     };
   },
   /**
-   * The only server that reaches a quorum was away and lags: it must be elected all the same, although the others, whose disks were slow when
-   * their links were lost, have accepted what nobody decided. It comes back while the coordinator that they had still offers it that, or when it no longer does.
+   * The only server that reaches a quorum was away and lags. It must be elected, although the others have accepted undecided values. It
+   * returns either before or after their coordinator steps down.
    */
   "constrained election": (base, prng) => {
     const order = shuffled(prng, range(5));
@@ -117,7 +114,7 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
       left: [],
     };
   },
-  /** Three in a chain: the ends do not reach each other, and no ballot may be fought over. */
+  /** Three servers in a chain. The ends cannot reach each other, and must not keep deposing each other. */
   chained: (_base, prng) => {
     const order = shuffled(prng, range(3));
     return {
@@ -167,7 +164,7 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
       ...whole(base.servers),
     };
   },
-  /** One is away until the others have trimmed what it lacks, and comes back while they write. */
+  /** A server is away until the others have trimmed what it lacks, and returns while they write. */
   "long away": (base, prng) =>
     nextInt(prng, 0, 3) === 0
       ? awayFromMuch(base, prng)
@@ -178,7 +175,7 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
           faults: inTurn(3, 8000, (at, i) => ({ kind: "kill", at, forMs: 6000, server: i % base.servers })),
           ...whole(base.servers),
         },
-  /** The coordinator stands still, is replaced, and goes on with what it remembers, readers waiting at it. */
+  /** The coordinator is paused and replaced. It then resumes with its old state while reads wait at it. */
   "paused coordinator": (base, prng) => ({
     durationMs: 25_000,
     workload: { ...base.workload, weights: { ...base.workload.weights, get: 6, put: 3 }, loyalty: 1, timeoutMs: 5000 },
@@ -190,10 +187,7 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
     })),
     ...whole(base.servers),
   }),
-  /**
-   * One server comes back with an older copy of its disk, taken in its last life or in the one before: the others remember what it said
-   * since, and it goes into quarantine (PROTOCOL §6).
-   */
+  /** A server returns with an older copy of its disk. The others remember its later statements, so it enters quarantine (PROTOCOL §6). */
   "old copy of a disk": (_base, prng) => {
     const servers = pick(prng, [3, 5]);
     const server = nextInt(prng, 0, servers);
@@ -211,8 +205,8 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
     };
   },
   /**
-   * Values so large that two of them make a Promise of several parts, and coordinators that die while some are on their way: the disks are
-   * slow before each death, or with fast ones nothing would be open by then.
+   * Two values are enough to split a Promise into parts. Disks slow down before each coordinator dies, so that some values are still
+   * undecided.
    */
   "large values": (base, prng) => ({
     servers: 3,
@@ -253,7 +247,7 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
     ],
     ...whole(3),
   }),
-  /** So many wait for the servers to find each other again that one batch takes several turns to be applied, while snapshots and reads come. */
+  /** So many writes pile up during an outage that one batch takes several turns to apply, while snapshots and reads arrive. */
   flood: (base, prng) => ({
     servers: 3,
     durationMs: 14_000,
@@ -287,7 +281,7 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
     faults: inTurn(30, 500, (at, i) => ({ kind: "handover", at: at + nextInt(prng, 0, 200), forMs: 0, successor: i % base.servers })),
     ...whole(base.servers),
   }),
-  /** One server starts again and again, and what was said to its former lives reaches the present one, while it answers many. */
+  /** A busy server restarts again and again, and receives replies that were meant for its earlier lives. */
   "answers to a former life": (base, prng) => {
     const server = nextInt(prng, 0, 3);
     const links = { from: range(3), to: range(3) };
@@ -297,7 +291,7 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
       servers: 3,
       durationMs: 15_000,
       settings: { ...base.settings, pingMs: 100, grantMs: 600, suspectMs: 600, failRate: 0 },
-      // Slow links: a question is open for long, and an old answer finds it.
+      // Slow links keep a request open long enough for an old reply to match it.
       speeds: { linkMin: linkMax / 2, linkMax, diskMin: 200, diskMax: 1000 },
       workload: {
         ...base.workload,
@@ -329,7 +323,7 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
 
 export const SCHEDULE_NAMES: readonly string[] = Object.keys(SCHEDULES);
 
-/** They come one after another, not by chance: a batch of successive seeds misses none, and what only one of them brings about is seen. */
+/** Schedules come in turn, not by chance, so that a batch of successive seeds misses none. */
 export function scheduleInTurn(turn: number, base: Scenario, prng: Prng): Scenario {
   return applySchedule(present(SCHEDULE_NAMES[turn % SCHEDULE_NAMES.length], "there are schedules"), base, prng);
 }

@@ -1,7 +1,4 @@
-/**
- * Named schedules that planted bugs asked for, each of which random faults met too seldom: a coordinator that is thought gone and is not, ways
- * longer than two Pings, voters that ping and acknowledge nothing, requests that fail more often than not, logs that rot, power that fails in a start.
- */
+/** Named schedules that catch planted bugs which random faults met too rarely. */
 import { nextInt, type Prng } from "../../src/base/prng.js";
 import type { Fault } from "./faults.js";
 import { pick, range } from "./random.js";
@@ -14,7 +11,7 @@ const FIRST_FAULT_MS = 3000;
 const whole = (servers: number): Pick<Scenario, "core" | "left"> => ({ core: range(servers), left: [] });
 
 export const SHARP_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Prng) => Plan>> = {
-  /** Each server in turn is refused by all others, which hold it for gone, although it lives: a coordinator does not know that it was replaced, and is read. */
+  /** Each server in turn is reported gone although it lives. A coordinator thus gets reads without knowing that it was replaced. */
   "believed gone": (base, prng) => {
     const servers = pick(prng, [3, 3, 5]);
     const faults = range(12).flatMap((i): Fault[] => {
@@ -39,7 +36,7 @@ export const SHARP_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Prn
       ...whole(servers),
     };
   },
-  /** A Pong takes longer than two Pings are apart: elections take their time, and come to an end. */
+  /** A Pong takes longer than the Ping interval. Elections are slow, but must finish. */
   "far apart": (base, prng) => ({
     servers: 3,
     durationMs: 15_000,
@@ -49,7 +46,7 @@ export const SHARP_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Prn
     faults: range(4).map((i): Fault => ({ kind: "kill", at: FIRST_FAULT_MS + i * 3000, forMs: 1000, server: "coordinator" })),
     ...whole(3),
   }),
-  /** Of two, the one without the tie-break pings and never hears what it should accept: the other waits for it once, and goes on alone. */
+  /** Of two servers, the one without the tie-break answers Pings but gets no proposals. The other waits once, then goes on alone. */
   "a mute voter": (base) => {
     const mute = (from: number, to: number): Fault => ({
       kind: "large",
@@ -77,7 +74,7 @@ export const SHARP_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Prn
     faults: [],
     ...whole(5),
   }),
-  /** What is on a disk for long rots, in a segment that holds more behind it, and its server starts: it refuses, or has lost nothing. */
+  /** Old data rots in the middle of a segment, and the server restarts. It must refuse the disk or have lost nothing. */
   "a rotten log": (base, prng) => {
     const server = nextInt(prng, 0, 3);
     return {
@@ -92,7 +89,7 @@ export const SHARP_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Prn
       left: [server],
     };
   },
-  /** A process is killed while a write is under way, which the system's cache has; the next one reads it, and the power fails while it starts. */
+  /** A process is killed with a write in the page cache. The next one reads that write, and loses power while it starts. */
   "killed, then cut": (base, prng) => {
     const faults = range(30).flatMap((i): Fault[] => {
       const at = FIRST_FAULT_MS + i * 700 + nextInt(prng, 0, 100);

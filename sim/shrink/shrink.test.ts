@@ -1,7 +1,4 @@
-/**
- * Shrinking with made-up failures: whatever the failure needs stays, everything else goes, nothing is returned that was not seen to
- * fail, and the budget holds. `fails` looks at the scenario only; no run takes place.
- */
+/** Tests shrinking with made-up failures: the causes stay, everything else goes, and the budget holds. No cluster runs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Fault } from "../scenario/faults.js";

@@ -1,7 +1,6 @@
 /**
- * From a scenario that fails to a small one that fails in the same way: kinds of faults are left out, then single faults, then
- * everything else is made plainer and the time cut short, each candidate being run again. Generic over what failing means; it never
- * returns a scenario that was not seen to fail, and stops when its budget is spent.
+ * Shrinks a failing scenario: it cuts the time, drops faults and simplifies the rest, running each candidate. It must never return a
+ * scenario that was not seen to fail.
  */
 import { asyncProperty, check, subarray } from "fast-check";
 import type { Scenario } from "../scenario/scenario.js";
@@ -11,7 +10,7 @@ import { simplerScenarios } from "./simpler.js";
 export type Failing = { readonly at: number };
 
 export type ShrinkOptions = {
-  /** Whether a scenario breaks the same invariant as the first; null where it does not. */
+  /** Whether a scenario breaks the same invariant as the first; null if it does not. */
   readonly fails: (scenario: Scenario) => Promise<Failing | null>;
   /** Asked before each run; false ends the shrinking with what was found. */
   readonly keepGoing?: () => boolean;
@@ -66,7 +65,7 @@ class Shrinking {
     return true;
   }
 
-  /** Ends the faults where it failed; where it failed in the healing, as early as that still happens. */
+  /** Ends the faults at the time of the failure. For a failure in the healing, it finds the earliest end that still fails. */
   async cutTime(): Promise<void> {
     const failedAt = Math.ceil(this.at / 1000) + SLACK_MS;
     if (failedAt < this.best.durationMs && (await this.tries(endingAt(this.best, failedAt)))) {

@@ -1,12 +1,9 @@
-/**
- * Scenarios that are a little plainer than a given one, each in one respect: fewer clients, keys or servers, settings and speeds of
- * every day, shorter windows. Whether one of them still fails is for others to find out.
- */
+/** Proposes simpler variants of a scenario: fewer clients, keys or servers, ordinary settings, shorter faults. It must run none of them. */
 import { SESSIONS_MAX } from "../../src/kv/limits.js";
 import type { Fault, Links } from "../scenario/faults.js";
 import type { Scenario, Settings, Speeds, Workload } from "../scenario/scenario.js";
 
-/** The everyday values of the settings in the simulator: calm, and so large that nothing is trimmed in a short run. */
+/** Ordinary settings, with limits so large that a short run trims nothing. */
 export const PLAIN_SETTINGS: Settings = {
   pingMs: 100,
   grantMs: 600,
@@ -34,7 +31,7 @@ const PAUSE_MS_PLAIN = 500;
 /** No window is made shorter than this. */
 const WINDOW_MS_MIN = 50;
 
-/** Everything to try on `scenario`, the greatest relief first. Only what differs from it. */
+/** The variants that differ from `scenario`, the greatest simplification first. */
 export function simplerScenarios(scenario: Scenario): readonly Scenario[] {
   const candidates = [
     ...fewerServers(scenario),
@@ -82,10 +79,10 @@ function fewerServers(scenario: Scenario): readonly Scenario[] {
   return [...new Set(counts)].map((count) => withServers(scenario, count)).filter(isFair);
 }
 
-/** Disk faults after which a server is not what it was. */
+/** Disk faults that lose data. */
 const DAMAGE: ReadonlySet<Fault["kind"]> = new Set(["wipe", "rot", "misdirect", "restoreOld"]);
 
-/** Whether a quorum is whole after the faults: else a cluster may fail by right. */
+/** Whether a quorum of intact disks remains. Without one the cluster is allowed to fail. */
 function isFair({ servers, faults, core, left }: Scenario): boolean {
   const hurt = new Set(left);
   for (const fault of faults) {
@@ -107,7 +104,7 @@ function withServers(scenario: Scenario, count: number): Scenario {
   };
 }
 
-/** The fault among the first `count` servers; null where nothing is left of it. */
+/** The fault among the first `count` servers; null if nothing is left of it. */
 function withoutServers(fault: Fault, count: number): Fault | null {
   const stays = (server: number): boolean => server < count;
   if ("links" in fault) {

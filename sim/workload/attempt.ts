@@ -1,7 +1,6 @@
 /**
- * One try of one request at one server, as a client process would make it: the request enters the server's process, the answer comes or
- * does not, and the client waits no longer than it wants to. It tells its outcome exactly once, and never calls a write failed unless
- * the server said that it has not happened and never will.
+ * One attempt of one request at one server, with the client's timeout. It reports its outcome exactly once, and must never call a write
+ * failed unless the server has ruled it out.
  */
 import type { KvErrorKind } from "../../src/kv/error.js";
 import type { KvStore } from "../../src/kv/kv-store.js";
@@ -15,7 +14,7 @@ import type { Server } from "../../src/server/server.js";
 import type { Engine } from "../engine/engine.js";
 import { labelOf } from "./texts.js";
 
-/** What a client uses of a server. */
+/** The part of a server that clients use. */
 export type Target = Pick<Server, "submit" | "read" | "nowMicros"> & {
   readonly store: Pick<KvStore, "find" | "revision">;
 };
@@ -29,9 +28,11 @@ export interface Servers {
 }
 
 /**
- * How a try ended. `refused`: it has not happened and will not, at this try. `unknown`: nobody can say; `odd` is what a server said that no
- * client should ever hear of its own writes. `expired`: the session of the client is gone, and unless that is `doubtful` this try did
- * nothing. `down`: there was nobody to ask.
+ * The outcome of an attempt.
+ * - refused: this attempt had no effect and never will.
+ * - unknown: it may have an effect. `odd` holds an error that clients should never get.
+ * - expired: the client's session is gone. The attempt had no effect, unless it is `doubtful`.
+ * - down: the server was not running.
  */
 export type Answer =
   | { readonly kind: "ok"; readonly output: Output }
@@ -71,7 +72,7 @@ const DEFINITE: readonly KvErrorKind[] = [
 
 const found = newFound();
 
-/** Whom to ask, and how long. `number`: where the client has a session. */
+/** The server to ask, the timeouts, and the write's number if the client has a session. */
 export type Ask = { readonly server: number; readonly timeouts: Timeouts; readonly number: WriteNumber | null };
 
 /** Asks `server` of `servers`; `settle` is called once, at an event of its own or within the server's turn. */
@@ -79,7 +80,7 @@ export function attempt(servers: Servers, request: Request, ask: Ask, settle: (a
   enter(servers, ask, settle, (target, terms, end) => send(target, request, { ...terms, number: ask.number }, end));
 }
 
-/** Asks for a session; null where none is told, though there may be one. */
+/** Registers a session. The result is null if no answer names one. */
 export function register(servers: Servers, ask: Ask, settle: (session: SessionId | null) => void): void {
   const settled = (answer: Answer | SessionId): void => settle(typeof answer === "number" ? answer : null);
   enter<Answer | SessionId>(servers, ask, settled, (target, terms, end) =>
@@ -94,7 +95,7 @@ export function register(servers: Servers, ask: Ask, settle: (session: SessionId
   );
 }
 
-/** Goes into the server's process with a request that `run` makes there, and waits no longer than the client has patience. */
+/** Calls `run` in the server's process, and waits until the client's timeout at most. */
 export function enter<T>(
   servers: Servers,
   ask: Ask,

@@ -1,8 +1,6 @@
 /**
- * One client: asks one thing after the other, waits, gives up, tries elsewhere, as far as a correct client may. What has surely not
- * happened is tried again as the same operation. A write of unknown outcome is repeated only under the number that it has in a session
- * of the client, as often and of as many servers as it likes; without a session the next try is another operation with a value of its
- * own. So each value is written at most once in a run.
+ * One client, with one operation at a time, timeouts and retries. A write of unknown outcome is repeated only under its number in a
+ * session. Without a session the retry is a new operation with a new value, so that no value is written twice.
  */
 import { assert } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
@@ -20,7 +18,7 @@ const GRACE_SHARE = 0.25;
 const GRACE_MICROS = 60_000;
 /** The pause before a try at another server: nobody hammers a server that is down. */
 const RETRY_MICROS = 10_000;
-/** One value in so many is large, up to so many bytes. */
+/** One value in this many is large, up to this many bytes. */
 const LARGE_EVERY = 50;
 const LARGE_BYTES_MAX = 12_000;
 const WEIGHED = ["get", "put", "delete", "cas"] as const;
@@ -28,14 +26,14 @@ const WEIGHED = ["get", "put", "delete", "cas"] as const;
 /** A key of the workload. */
 export type Key = { readonly name: string; readonly bytes: Uint8Array };
 
-/** What all clients share. */
+/** The state that all clients share. */
 export type ClientContext = {
   readonly servers: Servers;
   readonly workload: Workload;
   readonly keys: readonly Key[];
   readonly asked: (client: number, server: number, key: string, input: Input) => void;
   readonly answered: (operation: Operation) => void;
-  /** A server told a client, of this operation, what only servers should hear. */
+  /** Called when a client gets an error that only servers should see. */
   readonly odd: (operation: Operation, what: KvErrorKind) => void;
 };
 
@@ -50,11 +48,11 @@ type Open = {
   number: WriteNumber | null;
   /** A try under this number ended unknown. */
   doubt: boolean;
-  /** Who wants to know how it ended; null in the client's own round. */
+  /** Receives the outcome; null in the client's own loop. */
   readonly onEnd: ((answer: Answer, operation: Operation) => void) | null;
 };
 
-/** A request outside a client's round. */
+/** A request outside the client's loop. */
 export type OneRequest = { readonly server: number; readonly key: Key; readonly kind: "get" | "put"; readonly timeoutMs: number };
 
 export class Client {
@@ -81,13 +79,13 @@ export class Client {
     return this.current === null;
   }
 
-  /** Begins its round: an operation, a pause, the next operation. */
+  /** Starts the loop: an operation, a pause, the next operation. */
   start(): void {
     this.stopped = false;
     this.pause();
   }
 
-  /** Nothing new is begun or tried again; what is under way comes to its end. */
+  /** Starts no more operations or retries. An attempt under way still finishes. */
   stop(): void {
     this.stopped = true;
   }
@@ -156,7 +154,7 @@ export class Client {
     attempt(servers, request, { server, timeouts, number: open.number }, (answer) => this.onAnswer(open, answer));
   }
 
-  /** The write waits for its session: without one it has not been asked. */
+  /** Continues a write that waited for a session. Without one it was never sent. */
   private onSession(open: Open, id: SessionId | null): void {
     if (id === null) {
       this.onAnswer(open, { kind: "refused", final: false });
@@ -186,7 +184,7 @@ export class Client {
     }
   }
 
-  /** The same under a number: unknown is no end, and one unknown try leaves the whole in doubt, whatever the last one says. */
+  /** Handles the answer to a numbered write. An unknown outcome is retried, and a later refusal cannot remove the doubt. */
   private onNumbered(open: Open, answer: Answer, isOver: boolean): void {
     open.doubt ||= answer.kind === "unknown" || (answer.kind === "expired" && answer.doubtful);
     if (answer.kind === "expired") {
@@ -204,7 +202,7 @@ export class Client {
     }
   }
 
-  /** `again`: tries that an operation of unknown outcome has left, each an operation of its own. */
+  /** `again` counts the retries left after an unknown outcome; each is a new operation. */
   private finish(open: Open, answer: Answer, again = 0): void {
     const { key, request, start, server } = open;
     this.current = null;
@@ -296,7 +294,7 @@ function patienceOf(timeoutMs: number): Timeouts {
   return { server, client: Math.ceil(server * (1 + GRACE_SHARE)) + GRACE_MICROS };
 }
 
-/** The length of a value follows from its label, so that whoever reads it can write it down again: now and then a large one. */
+/** A value's length follows from its label, so that a reader can rebuild the bytes. A few values are large. */
 function lengthOf(label: string, workload: Workload): number {
   let hash = 7;
   for (let at = 0; at < label.length; at++) {

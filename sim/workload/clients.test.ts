@@ -1,6 +1,6 @@
 /**
- * Clients against servers that are made up: what they ask, how they take each kind of failure, and that they never do what a correct
- * client may not. The servers hold one real state machine; a plan says how each request ends.
+ * Tests that simulated clients handle each kind of failure correctly. The fake servers share one real store, and a plan says how each
+ * request ends.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";

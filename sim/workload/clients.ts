@@ -15,7 +15,7 @@ import { Client, type ClientContext, type Key } from "./client.js";
 import { History } from "./history.js";
 import { textBytes } from "./texts.js";
 
-/** What clients need of a simulated cluster. */
+/** The part of a cluster that clients use. */
 export interface World extends Servers {
   readonly tally: Tally;
   readonly monitor: { tell(tell: (observer: Observer) => void): void; fail(error: unknown): void };
@@ -26,16 +26,16 @@ export type ClientsOptions = {
   readonly cluster: World;
   readonly workload: Workload;
   readonly prng: Prng;
-  /** Clients of the same run that ask no more: these write the same keys, under names and with values of their own. */
+  /** The clients from before a forced recovery. The new ones use the same keys, with their own names and values. */
   readonly after?: Clients;
 };
 
-/** One key in so many is long, up to so many bytes. */
+/** One key in this many is long, up to this many bytes. */
 const LONG_KEY_CHANCE = 0.06;
 const LONG_KEY_BYTES_MAX = 3000;
 /**
- * How long one write of `insist` may take, and one last read; the pause before the next try. The write waits for its turn behind all that was
- * asked before it: one that gave up early and asked anew would only make the queue of a slow cluster longer.
+ * The timeouts of `writeUntilDone` and of a final read, and the pause before a retry. The write waits long, because early retries would
+ * only lengthen a slow cluster's queue.
  */
 const INSIST_MS = 30_000;
 const READ_MS = 2000;
@@ -49,11 +49,11 @@ export class Clients {
   private readonly log: History;
   private nextId: number;
   private readonly clients: readonly Client[];
-  /** One for each server, for what is asked of that server alone. */
+  /** One client per server, for requests that must go to that server. */
   private readonly visitors: readonly Client[];
-  /** One that writes through any of them, beside the visitors. */
+  /** One more client, for `write`. */
   private readonly writer: Client;
-  /** What the last reads were told: every key through every server that was named. */
+  /** The answers to the final reads. */
   readonly finalReads: Operation[] = [];
 
   constructor({ cluster, workload, prng, after }: ClientsOptions) {
@@ -77,7 +77,7 @@ export class Clients {
     this.writer = new Client(this.nextId++, this.context, splitPrng(prng));
   }
 
-  /** All operations that are over, in the order in which they were. */
+  /** The finished operations, in the order in which they ended. */
   get history(): readonly Operation[] {
     return this.log.operations;
   }
@@ -103,7 +103,7 @@ export class Clients {
     }
   }
 
-  /** Nothing new is asked; what is under way comes to its end. */
+  /** Starts no more operations. Those under way still finish. */
   stop(): void {
     for (const client of this.clients) {
       client.stop();
@@ -115,12 +115,12 @@ export class Clients {
     this.insistAs(this.visitors[server] as Client, server, written);
   }
 
-  /** The same beside whatever else is asked of that server; one at a time. */
+  /** Like `writeUntilDone`, and may run beside it; one at a time. */
   write(server: number, written: () => void): void {
     this.insistAs(this.writer, server, written);
   }
 
-  /** The key that is written through a server that is asked by itself. */
+  /** The key for writes that must go through this server. */
   private keyFor(server: number): Key {
     const { keys } = this.context;
     return keys[server % keys.length] as Key;
@@ -155,7 +155,7 @@ export class Clients {
     });
   }
 
-  /** Reads every key through each of `servers` and waits for it; that it takes longer than READ_ALL_MS is a violation. */
+  /** Reads every key through each of `servers`. Taking longer than READ_ALL_MS is a violation. */
   async readAll(servers: readonly number[]): Promise<void> {
     const { cluster, clients } = this;
     let left = servers.length;

@@ -1,4 +1,4 @@
-/** Everything that clients asked and were told in one run, in the order in which it was over. It judges nothing. */
+/** The finished operations of a run, in the order in which they ended. It must judge nothing. */
 import type { Operation } from "../../src/linearizability/operation.js";
 import type { Tally } from "../engine/tally.js";
 

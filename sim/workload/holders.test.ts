@@ -1,4 +1,7 @@
-/** Beliefs of simulated holders: they count from the first sending of what was answered, however late the answers come (PROTOCOL §5.3, rule L5). */
+/**
+ * Beliefs of simulated holders: they count from the first sending of what was answered, however late the answers come (PROTOCOL §5.3, rule
+ * L5).
+ */
 import { ok } from "node:assert/strict";
 import { test } from "node:test";
 import { seedPrng } from "../../src/base/prng.js";

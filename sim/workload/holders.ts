@@ -1,7 +1,6 @@
 /**
- * Clients that hold leases, and take locks with them, as a careful program does: each counts its lease from the first sending of the request
- * that was answered, on a clock that is up to 1 % off, and stops believing 2 % early (PROTOCOL §5.3, rule L5). What they believe is told
- * to the checker. Their locks are keys that no other client writes.
+ * Clients that hold leases and take locks, and report to the lease checker. Each counts its lease from the first sending of the answered
+ * request, on a clock up to 1 % off, and stops relying on it 2 % early (PROTOCOL §5.3, rule L5).
  */
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
 import { utf8Encode } from "../../src/base/utf8.js";
@@ -24,20 +23,20 @@ const MILLION = 1_000_000;
 const CLOCK_PPM = 10_000;
 const BELIEVED_SHARE = 0.98;
 const LOCKS = 2;
-/** A holder asks so often in one time to live, and waits for each answer for as long. */
+/** Renewals per time to live. Each waits for its answer until the next is due. */
 const RENEWALS_A_TTL = 3;
-/** How likely a holder sleeps until its lease is about to be ended, or just was, instead of renewing it; and by how much it misses that moment. */
+/** The chance that a holder sleeps until its lease is being ended, and the most by which it misses that moment. */
 const OVERSLEEPS_CHANCE = 0.1;
 const OVERSLEPT_MICROS_MAX = 400_000;
 const PAUSE_MICROS = 100_000;
 const GRANT_TRIES = 4;
-/** After the last holder has stopped, every lease ends within so long: its time, the take-over of the last election, and the batches of Ends. */
+/** The time limit for all leases to end once the holders have stopped. */
 const ALL_ENDED_SECONDS = 20;
 
 type World = Pick<Cluster, "engine" | "machines" | "tally" | "monitor" | "server" | "run">;
 export type HoldersOptions = {
   readonly cluster: World;
-  /** Says when leases end. */
+  /** Reports when leases begin and end. */
   readonly replay: Pick<Replay, "onLeaseGranted" | "onLeaseEnded">;
   readonly count: number;
   /** The chance that a holder stays with the server it has; else it takes a random one for each question. */
@@ -72,7 +71,7 @@ export class Holders {
     }
   }
 
-  /** Waits until every lease has ended on `servers`, which are well; that it takes too long is a violation. */
+  /** Waits until every lease has ended on the healthy `servers`. A timeout is a violation. */
   async demandEnds(servers: readonly number[]): Promise<void> {
     const { cluster } = this;
     const left = (): number => Math.max(0, ...servers.map((index) => cluster.server(index)?.store.leases.size ?? 0));
@@ -83,7 +82,7 @@ export class Holders {
   }
 }
 
-/** The server's answer; undefined where it said nothing of use. */
+/** The server's answer; undefined if it said nothing of use. */
 type Response<T> = { readonly told: T | undefined };
 
 /** A lease from its first request to the moment its holder leaves it. */
@@ -94,11 +93,11 @@ class Holder {
   private readonly cluster: World;
   private readonly checker: LeaseChecker;
   private readonly prng: Prng;
-  /** How much true time passes while this holder's clock counts one. */
+  /** True time per unit of this holder's clock. */
   private readonly stretch: number;
   private readonly loyalty: number;
   private nextLease: bigint;
-  /** The server that answered its last question; null where none did. */
+  /** The server that answered its last question; null if none did. */
   private at: number | null = null;
 
   constructor({ cluster, checker, loyalty }: Required<Omit<HoldersOptions, "replay" | "count">>, prng: Prng, index: number) {
@@ -123,7 +122,7 @@ class Holder {
     });
   }
 
-  /** A grant without an answer is asked for again under the same id: the lease may be there since the first time. */
+  /** Repeats an unanswered grant with the same id, because the first attempt may have succeeded. */
   private grant(heldLease: HeldLease, tries: number): void {
     const { id, ttlMicros, firstSentAt } = heldLease;
     this.submit({ kind: "grantLease", lease: id, ttlSeconds: ttlMicros / MICROS_A_SECOND }, heldLease, (reply) => {
@@ -140,7 +139,7 @@ class Holder {
     });
   }
 
-  /** Tries once to create the key of a lock. A lock that it may have without knowing is none. */
+  /** Tries once to create the key of a lock. Without a clear answer the holder does not rely on it. */
   private lock({ id, ...heldLease }: HeldLease): void {
     const name = `${LOCK}${nextInt(this.prng, 0, LOCKS)}`;
     const key = utf8Encode(name);
@@ -154,7 +153,7 @@ class Holder {
     });
   }
 
-  /** Renews the lease until it wants it no more, or may not believe in it. */
+  /** Renews the lease until the holder leaves or the time runs out. */
   private hold(heldLease: HeldLease): void {
     if (nextChance(this.prng, OVERSLEEPS_CHANCE)) {
       this.oversleep(heldLease);
@@ -173,8 +172,8 @@ class Holder {
   }
 
   /**
-   * It comes back when its lease is over by its own count. Half of the time it renews the lease all the same, and believes again if that
-   * was granted. Else it begins anew under the same id: it ends what there may be of the lease, grants it again at once, and relies on neither.
+   * Sleeps until the lease has run out. The holder then either renews it anyway, or revokes it and grants the same id again without relying
+   * on it.
    */
   private oversleep(heldLease: HeldLease): void {
     const { id: lease, ttlMicros } = heldLease;
@@ -232,7 +231,7 @@ class Holder {
     );
   }
 
-  /** Asks any server; undefined where no answer came in a part of the lease's time. */
+  /** Asks any server; undefined if no answer came in a part of the lease's time. */
   private ask<T>(
     { ttlMicros }: Pick<HeldLease, "ttlMicros">,
     settle: (answer: T | undefined) => void,

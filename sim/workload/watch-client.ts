@@ -1,6 +1,6 @@
 /**
- * A client that watches: it goes on from what it heard last, wherever that is, as etcd's clients do. It reads slowly for a while, leaves for
- * another server, asks how far the server is, and starts in the past or the future. Everything it is told is held against the log.
+ * A client that watches keys and resumes after its last revision, as etcd's clients do. It stalls, changes servers, requests progress, and
+ * starts in the past or the future. Every answer is checked against the log.
  */
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import type { KvStore } from "../../src/kv/kv-store.js";
@@ -15,15 +15,15 @@ import { Violation } from "../observer.js";
 import type { Key } from "./client.js";
 import type { World } from "./clients.js";
 
-/** How often it looks around, on average, and the longest time for which it takes nothing. Microseconds. */
+/** The mean time between two of its decisions, and its longest stall. */
 const LOOK_MICROS = 200_000;
 const STALL_MICROS = 3_000_000;
-/** With each answer; with each look. */
+/** Chances per answer and per decision. */
 const STALL_CHANCE = 0.02;
 const LEAVE_CHANCE = 0.04;
 const ASK_CHANCE = 0.2;
 
-/** The world that onlookers share. `server`: as the cluster's. */
+/** The state that all watch clients share. */
 export type WatchContext = {
   readonly cluster: Omit<World, "server" | "machines"> & {
     readonly machines: readonly { readonly host: Host | null }[];
@@ -43,7 +43,7 @@ export class SimWatchClient {
   private next: number;
   private visit: WatchConnection | null = null;
   private stopped = true;
-  /** Where it shall end, and what it shall have heard of by then. */
+  /** The final server, and the revision that it must reach there. */
   private last: { readonly server: number; readonly revision: number } | null = null;
 
   constructor(id: number, context: WatchContext, prng: Prng) {
@@ -58,7 +58,7 @@ export class SimWatchClient {
     this.next = nextChance(prng, 0.5) ? 0 : nextInt(prng, 1, 30);
   }
 
-  /** Whether it heard of everything that it was to hear of. */
+  /** Whether it has reached the final revision. */
   get isDone(): boolean {
     return this.last !== null && this.next > this.last.revision;
   }
@@ -112,7 +112,7 @@ export class SimWatchClient {
     this.visit = null;
   }
 
-  // --- what a visit tells -------------------------------------------------------------------------------------------
+  // The connection calls the methods below.
 
   onBegun(since: number): void {
     if (since > this.context.replay.revision) {
@@ -146,7 +146,7 @@ export class SimWatchClient {
     this.note("watch compacted");
   }
 
-  /** For how long it takes nothing now; mostly 0. */
+  /** Draws the time for which it stops reading; usually 0. */
   stall(): number {
     return this.last === null && nextChance(this.prng, STALL_CHANCE) ? nextInt(this.prng, 1, STALL_MICROS) : 0;
   }

@@ -1,4 +1,4 @@
-/** The clients of a run that watch, and the demand that in the end each has heard of everything. */
+/** The watch clients of a run, and the check that each has received everything in the end. */
 import { type Prng, splitPrng } from "../../src/base/prng.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
@@ -23,7 +23,7 @@ export class WatchClients {
     }
   }
 
-  /** Each goes to one of `servers`, which are well, and must hear of all that was written; then they are gone. */
+  /** Moves each client to one of the healthy `servers`, where it must receive every event. Then stops them. */
   async conclude(servers: readonly number[]): Promise<void> {
     const { cluster, replay } = this.context;
     for (const [i, watchClient] of this.all.entries()) {

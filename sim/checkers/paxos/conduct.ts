@@ -1,7 +1,4 @@
-/**
- * What may be asked of one replica's step or message by itself: whom it waits for, whom it grants its support, under which identity it
- * speaks. Called by the checker of the whole protocol; remembers nothing.
- */
+/** Checks of a single step or message of one replica: its grants, its pre-votes and its identity. They keep no state. */
 import type { ReplicaState } from "../../../src/paxos/replica.js";
 import { compareBallots, formatBallot } from "../../../src/paxos/terms/ballot.js";
 import { isQuorum } from "../../../src/paxos/terms/configuration.js";
@@ -13,8 +10,8 @@ import type { Candidate } from "../../../src/paxos/terms/state.js";
 import { Violation } from "../../observer.js";
 
 /**
- * A soft grant ends when its giver learns that the coordinator's process is gone (PROTOCOL §2.2): else a take-over takes longer. Where a server
- * of another cluster, or one with another disk, spoke from that address last, that says nothing of the coordinator.
+ * A soft grant must end once the coordinator's process is known to be gone (PROTOCOL §2.2). This does not apply if another cluster's
+ * server, or another disk, last spoke from that address.
  */
 export function checkGone({ grant, now, configurations, durable, peers }: Readonly<ReplicaState>, gone: Address): void {
   const owner = configurations.at(-1)?.configuration.roster.find(({ replica }) => replica === grant?.owner);
@@ -32,7 +29,7 @@ export function checkPong({ okFor, promised, ballot }: Pong): void {
   }
 }
 
-/** A grant to another is created and renewed by its Propose or Ping alone, and a grant's ballot never falls (38). */
+/** Only a Propose or Ping creates or renews a grant to another replica, and a grant's ballot never falls (38). */
 export function checkGrant(before: ReplicaState["grant"], { grant, durable }: Readonly<ReplicaState>, event: Event): void {
   if (grant === null) {
     return;
@@ -56,7 +53,7 @@ export function checkNomination(state: Readonly<ReplicaState>, { ballot, handove
   }
 }
 
-/** Nobody speaks under an identity, or of a life, that is not on its disk (14; PROTOCOL §1.8). */
+/** A message names only an identity and a life that are on the sender's disk (14; PROTOCOL §1.8). */
 export function checkIdentity(synced: Durable, header: Header, message: Message): void {
   if (header.from !== UNASSIGNED && header.from !== synced.replica) {
     throw new Violation("14", `${message.kind} leaves under replica ${header.from}, but ${synced.replica} is on disk`);

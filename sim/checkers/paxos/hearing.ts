@@ -1,7 +1,6 @@
 /**
- * Whom the voters behind a coordinator hear, as it is told by their Pongs: a voter that one of them hears keeps its vote, for it can still
- * save the cluster (PROTOCOL §4.1). Kept for one life of one server, and asked when it proposes to take a vote. Knows nothing of the
- * autopilot's own watch. All times are by the clock of that server: by no other one can it know how old a Pong is.
+ * Checks that the autopilot never takes the vote of a voter that the coordinator's supporters still hear (PROTOCOL §4.1). It reads the
+ * Pongs of one life of one server, on that server's clock, and must not use the autopilot's own records.
  */
 import type { ReplicaState } from "../../../src/paxos/replica.js";
 import { currentConfiguration } from "../../../src/paxos/safety/log.js";
@@ -14,14 +13,14 @@ import { MICROS_A_MILLI } from "../../engine/engine.js";
 import { Violation } from "../../observer.js";
 
 export class Hearing {
-  /** When a voter that supported the coordinator last said that it hears this one. */
+  /** The last time that a supporter of the coordinator reported hearing each replica. */
   private readonly told = new Map<ReplicaId, Micros>();
-  /** The newest Ping that this one answered. */
+  /** The newest Ping that each replica answered. */
   private readonly newest = new Map<ReplicaId, number>();
-  /** When this one answered the coordinator itself. */
+  /** The last time that each replica answered the coordinator. */
   private readonly answered = new Map<ReplicaId, Micros>();
 
-  /** After a step: what a Pong in time said. One that comes later than grants last is no support any more. */
+  /** Records a Pong. It counts as support only if it arrives within the length of a grant. */
   note(event: Event, state: Readonly<ReplicaState>): void {
     const { now: at, coordinator, options, peers } = state;
     if (event.kind !== "receive" || event.message.kind !== "pong" || coordinator === null) {
@@ -31,7 +30,7 @@ export class Hearing {
     const { from } = event.header;
     this.answered.set(from, at);
     if (seq < (this.newest.get(from) ?? 0)) {
-      return; // it tells how it was
+      return; // it is out of date
     }
     this.newest.set(from, seq);
     const isInTime = at - (peers.get(event.address)?.okSentAt ?? 0) <= options.grantMs * MICROS_A_MILLI;
@@ -42,10 +41,7 @@ export class Hearing {
     }
   }
 
-  /**
-   * It accepts a batch: as coordinator its own proposal, unless phase 1 found it with others. Who is a member under the configuration proposed,
-   * and lost its vote, lost it to the autopilot.
-   */
+  /** Checks a configuration that this coordinator proposes itself. If a voter loses its vote but stays a member, the autopilot took it. */
   check({ slot, batch }: Extract<WalRecord, { kind: "accept" }>, state: Readonly<ReplicaState>): void {
     const { coordinator } = state;
     if (batch.kind === "configuration" && coordinator !== null && slot > coordinator.recovered) {

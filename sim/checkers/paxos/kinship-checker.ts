@@ -1,6 +1,6 @@
 /**
- * No message crosses lineages (PROTOCOL §7.1, invariant 28): what comes from a server of another lineage or cluster has no effect, but for
- * the few kinds that introduce servers to each other. Compares with fields of its own reading, not with the code that it checks.
+ * Checks that messages from another lineage or cluster have no effect, except introductions (PROTOCOL §7.1, invariant 28). It compares the
+ * headers itself, and must not use the code that it checks.
  */
 import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
 import type { Message } from "../../../src/paxos/terms/message.js";

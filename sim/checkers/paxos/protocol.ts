@@ -1,6 +1,6 @@
 /**
- * The invariants of the protocol over a whole run (PROTOCOL §7.1, sort S): feeds paxos/invariants.ts with what every replica
- * wrote, sent and decided, across lives. It looks at replicas and changes none.
+ * Checks the protocol's invariants over a whole run (PROTOCOL §7.1, sort S). It feeds src/paxos/invariants/cluster.ts with everything that
+ * replicas write, send and decide, across restarts. It must never change a replica.
  */
 import { present } from "../../../src/base/assert.js";
 import type { Operation } from "../../../src/linearizability/operation.js";
@@ -41,25 +41,25 @@ import { Hearing } from "./hearing.js";
 import { checkRecovered, type DiskPast } from "./recovered.js";
 import { WrongDisks } from "./wrong-disks.js";
 
-/** What is remembered of one server's present life. */
+/** The checker's record of a server's current life. */
 type Life = {
   state: Readonly<ReplicaState> | null;
-  /** Its disk was put back to an older state: what it says is wrong, and nobody counts it (PROTOCOL §6). */
+  /** The disk is an older copy, so the server's statements are wrong and must not count (PROTOCOL §6). */
   readonly isOlder: boolean;
   promised: Ballot;
   decided: Slot;
   /** Last slot handed to the state machine. */
   applied: Slot;
-  /** Read id → what it must see. */
+  /** The slot that each read must see, by its id. */
   readonly reads: Map<number, number>;
-  /** The attempt under way after the last step, and what the own acceptor held then. */
+  /** The candidacy after the last step, and the entries that the server's own acceptor held then. */
   candidate: ReplicaState["candidate"];
   own: readonly PromiseEntry[];
   /** The grant after the last step: a renewal makes a new one. */
   grant: ReplicaState["grant"];
   /** The entry whose settling was looked at last. */
   settled: ReplicaState["membership"]["settling"];
-  /** After the last step it had a place in the cluster, and nothing to build on. */
+  /** After the last step the server was a member that still needed a snapshot. */
   isJoining: boolean;
   readonly hearing: Hearing;
 };
@@ -69,15 +69,15 @@ export class ProtocolChecker implements Observer {
   private readonly addresses: readonly Address[];
   private readonly tally: Tally;
   private readonly lives = new Map<number, Life>();
-  /** What each disk was told to hold. */
+  /** The synced state of each disk. */
   private readonly disks = new Map<number, Durable>();
   private readonly wrongDisks: WrongDisks;
   /** The disk that each ReplicaId was given to. */
   private readonly owners = new Map<ReplicaId, DiskId>();
-  /** Configurations proposed, by slot; those of decided slots say nothing any more. */
+  /** Proposed configurations, by slot. Those of decided slots are ignored. */
   private readonly entries = new Map<Slot, readonly Configuration[]>();
 
-  /** `history`: what was decided before, where the servers do not begin with nothing. */
+  /** `history` holds the slots that were decided before these servers started. */
   constructor(addresses: readonly Address[], tally: Tally, history: History = createHistory()) {
     this.history = history;
     this.addresses = addresses;
@@ -85,7 +85,7 @@ export class ProtocolChecker implements Observer {
     this.wrongDisks = new WrongDisks(tally);
   }
 
-  /** The replica of a server that has begun a life; its first step follows. `durable` is what recovery returned. */
+  /** Called before the first step of a server's life. `durable` is the state that its recovery returned. */
   begin(server: number, state: Readonly<ReplicaState>, { durable, past }: { readonly durable: Durable; readonly past: DiskPast }): void {
     const { promised } = durable;
     this.wrongDisks.begin(server, past);
@@ -111,17 +111,17 @@ export class ProtocolChecker implements Observer {
     });
   }
 
-  /** The disk of a server is empty from now on: what comes next is another disk. */
+  /** The server's disk was wiped, and counts as a different disk from now on. */
   emptied(server: number): void {
     this.disks.delete(server);
   }
 
-  /** What the disk of a server was told to hold; undefined for an empty one on which nothing began yet. */
+  /** The synced state of a server's disk; undefined if no server has started on it. */
   diskOf(server: number): Readonly<Durable> | undefined {
     return this.disks.get(server);
   }
 
-  /** The id that is on the disk of a server, as far as it was told; UNASSIGNED on an empty one. */
+  /** The synced id of a server; UNASSIGNED for an empty disk. */
   identityOf(server: number): ReplicaId {
     return this.disks.get(server)?.replica ?? UNASSIGNED;
   }
@@ -140,8 +140,8 @@ export class ProtocolChecker implements Observer {
   }
 
   /**
-   * The configuration before the newest while that is not settled: what the voters of before decided may be unknown to every one of a quorum of
-   * the voters of now, up to the very entry that made them voters.
+   * The previous configuration, while the newest is not settled. Until then a quorum of the new voters may not know what the old ones
+   * decided.
    */
   get supersededConfiguration(): Configuration | undefined {
     const [before, newest] = this.history.configurations.slice(-2);
@@ -160,7 +160,7 @@ export class ProtocolChecker implements Observer {
     }
   }
 
-  /** A change begins only once the one before is settled, whoever coordinates by now (29; PROTOCOL §4.2). */
+  /** A change begins only once the previous one is settled, even under a new coordinator (29; PROTOCOL §4.2). */
   private checkBegun({ prevEpoch }: Configuration): void {
     const current = this.history.configurations.at(-1);
     if (current !== undefined && current.configuration.epoch === prevEpoch && prevEpoch !== FOUNDING_EPOCH) {
@@ -168,7 +168,7 @@ export class ProtocolChecker implements Observer {
     }
   }
 
-  /** What recovery found may have been synced although the life before did not live to hear of it. */
+  /** Counts the recovered records as synced: the previous life may have died before it heard of the sync. */
   private count(server: number, durable: Durable): void {
     const at = { address: present(this.addresses[server], "a server of the run"), replica: durable.replica };
     const { clusterId, lineage, replica, trimmed, trimmedConfiguration } = durable;
@@ -314,7 +314,7 @@ export class ProtocolChecker implements Observer {
     life.own = state.candidate === null ? [] : entriesOf(state.durable);
   }
 
-  /** What `status` calls settled is (29). */
+  /** A change that `status` calls settled must be on a quorum's disks (29). */
   private checkSettling(life: Life, { membership, coordinator, configurations }: Readonly<ReplicaState>): void {
     const { settling } = membership;
     const configuration = configurations.at(-1)?.configuration;
@@ -325,7 +325,7 @@ export class ProtocolChecker implements Observer {
     }
   }
 
-  /** A refused batch may be decided after all: the server asks for its writes again, under their numbers and perhaps as an equal batch. */
+  /** Refused batches are not checked: the server retries their writes, so an equal batch may be decided after all. */
   private checkEffects(life: Life, state: Readonly<ReplicaState>, effects: readonly Effect[]): void {
     for (const effect of effects) {
       switch (effect.kind) {

@@ -1,23 +1,22 @@
 /**
- * Recovery returns everything that was synced (PROTOCOL §7.1, invariants 16 and 35): what a life was told to be on disk is there in
- * the next, whatever crash lay between and however many segments were recycled. A damaged disk may be refused, and may have lost its newest
- * snapshot and what it knew to be decided; what is left must still be true to what was promised and accepted.
+ * Checks that a restart finds everything that was synced (PROTOCOL §7.1, invariants 16 and 35). A damaged disk may have lost its newest
+ * snapshot and its decided slot, but never a promise or an accepted value.
  */
 import { compareBallots, formatBallot } from "../../../src/paxos/terms/ballot.js";
 import { type Durable, durableDecided } from "../../../src/paxos/terms/record.js";
 import { Violation } from "../../observer.js";
 
-/** What happened to a disk since it was made. */
+/** The faults that a disk has suffered. */
 export type DiskPast = {
   readonly wiped: boolean;
   readonly restored: boolean /** Something on it was damaged. */;
   readonly forgetful: boolean;
 };
 
-/** Compares what a disk was told to hold with what recovery found on it. */
+/** Compares the synced state of a disk with the state that recovery found. */
 export function checkRecovered(server: number, { told, found }: { readonly told: Durable; readonly found: Durable }, past: DiskPast): void {
   if (past.restored || (past.wiped && told.diskId !== found.diskId)) {
-    return; // another disk, or the same one as it was before
+    return; // a different disk, or an older copy
   }
   const demand = (holds: boolean, what: () => string): void => {
     if (!holds) {

@@ -1,6 +1,6 @@
 /**
- * A message that is refused changes nothing (PROTOCOL §7.1, invariant 51): no record, no answer, not even what was due anyway. People may be
- * told. It looks at the count of refusals that each replica keeps, and at the effects of the step.
+ * Checks that a refused message has no effect other than a notice (PROTOCOL §7.1, invariant 51). It detects a refusal by the replica's own
+ * counters.
  */
 import type { ReplicaState } from "../../../src/paxos/replica.js";
 import type { Effect, Event } from "../../../src/paxos/terms/effect.js";

@@ -1,6 +1,6 @@
 /**
- * Checks what becomes of disks that went back in time or hold another log (PROTOCOL §7.1, invariants 41 to 43): such a server is neither counted
- * nor asked, and nobody raises that alarm about a whole disk. It looks at replicas and changes none.
+ * Checks that a server with a restored disk or a diverged log is neither counted nor read, and that intact disks raise no alarm (PROTOCOL
+ * §7.1, invariants 41 to 43). It must never change a replica.
  */
 import type { Operation } from "../../../src/linearizability/operation.js";
 import type { ReplicaState } from "../../../src/paxos/replica.js";
@@ -15,7 +15,7 @@ const ALARMS: readonly string[] = ["old-disk", "chain-differs", "log-differs"];
 
 type Life = {
   readonly past: DiskPast;
-  /** The slots that it said it accepted: what still arrives of the life before was true. */
+  /** The slots accepted in this life. Late acceptances from the previous life are valid. */
   readonly accepted: Set<Slot>;
   quarantinedAt: number | null;
 };
@@ -39,7 +39,7 @@ export class WrongDisks {
     this.lives.delete(server);
   }
 
-  /** A replica in quarantine has no effect any more; one whose disk is whole never gets there (41). */
+  /** A replica in quarantine has no effects, and a replica with an intact disk never enters quarantine (41). */
   checkStep(at: number, server: number, { durable }: Readonly<ReplicaState>, effects: readonly Effect[]): void {
     const life = this.lives.get(server);
     if (life === undefined) {
@@ -57,7 +57,7 @@ export class WrongDisks {
     }
   }
 
-  /** Nobody reads the state of a server in quarantine (41). What is written may have been asked of another server as well. */
+  /** A server in quarantine answers no read (41). Writes are not checked, because another server may have been asked too. */
   checkAnswer({ server, input, outcome, start }: Operation): void {
     const since = this.lives.get(server)?.quarantinedAt ?? null;
     if (input.op === "get" && outcome === "ok" && since !== null && start > since) {
@@ -75,7 +75,7 @@ export class WrongDisks {
     }
   }
 
-  /** An acceptance by a disk that went back in time counts for nobody who knows what that disk said before (42). */
+  /** A coordinator must not count an acceptance from an older copy of a disk (42). */
   checkCounted({ coordinator, options }: Readonly<ReplicaState>, sender: number, replica: ReplicaId): void {
     const newest = coordinator?.newest;
     if (newest?.acks.has(replica) === true && this.lives.get(sender)?.accepted.has(newest.slot) === true) {
@@ -83,7 +83,7 @@ export class WrongDisks {
     }
   }
 
-  /** Two histories come from a disk that forgot: without one, nobody says that logs differ (43). */
+  /** These alarms are false while all disks are intact (43). */
   checkAlarm(code: string, text: string): void {
     // A replayed or imitated Hello of an earlier life looks like an older disk.
     const mayBeLate = code === "old-disk" && this.tally.of("net replay") + this.tally.of("fault intruder") > 0;

@@ -1,6 +1,5 @@
 /**
- * Nothing is lost (invariant 22): after the healing every server of the core answers for every key what the log says, and holds exactly
- * the state that the log makes: totals, keys, values, versions.
+ * Checks that nothing is lost (invariant 22). After the healing, the answers and the state of every server of the core must match the log.
  */
 import { equalBytes } from "../../../src/base/bytes.js";
 import type { KvStore } from "../../../src/kv/kv-store.js";
@@ -12,7 +11,7 @@ import { Violation } from "../../observer.js";
 import { labelOf } from "../../workload/texts.js";
 import type { Replay } from "./replay.js";
 
-/** What was read at the end: `reads` are all that was answered, of every key in `keys` through every server in `servers`. */
+/** The final `reads`, which must cover each of `keys` through each of `servers`. */
 export type Final = { readonly reads: readonly Operation[]; readonly keys: readonly string[]; readonly servers: readonly number[] };
 
 /** Every key was read through every server, and each read is what the log says. */
@@ -31,7 +30,7 @@ export function checkFinalReads(replay: Replay, { reads, keys, servers }: Final)
   }
 }
 
-/** The whole of it: the last reads, and the state of each server that is as far as the log. */
+/** Checks the final reads, and the state of each server that has applied the whole log. */
 export function checkEnd(replay: Replay, final: Final, storeOf: (server: number) => KvStore | null): void {
   checkFinalReads(replay, final);
   for (const server of final.servers) {

@@ -1,4 +1,4 @@
-/** The checker of leases: runs that break a promise, and runs that it lets pass. */
+/** The lease checker rejects early ends and overlapping locks, and accepts correct runs. */
 import { doesNotThrow, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseChecker } from "./leases.js";

@@ -1,6 +1,6 @@
 /**
- * The beliefs that holders of leases may have (PROTOCOL §5.3, rule L5), held against the log: no lease ends before its holder may believe so, and two
- * holders of one lock never overlap (invariant 27). It knows the holders' word and the replayed log, never a server.
+ * Checks that no lease ends while its holder relies on it, and that two holders of a lock never overlap (invariant 27; PROTOCOL §5.3, rule
+ * L5). It sees the holders and the replayed log, never a server.
  */
 import { seconds } from "../../narrate/words.js";
 import { Violation } from "../../observer.js";
@@ -18,7 +18,7 @@ type Belief = {
 export class LeaseChecker {
   private readonly beliefs = new Map<bigint, Belief>();
 
-  /** The holder of `lease` has an answer by which it may believe in it until `until`. */
+  /** The holder got an answer that lets it rely on `lease` until `until`. */
   believes(lease: bigint, until: number, now: number): void {
     const belief = this.beliefs.get(lease) ?? { until: 0, endedAt: null, lock: null };
     this.beliefs.set(lease, belief);
@@ -43,7 +43,7 @@ export class LeaseChecker {
     }
   }
 
-  /** By the log the lease has ended. */
+  /** The log has ended the lease. */
   ended(lease: bigint, now: number): void {
     const belief = this.beliefs.get(lease);
     if (belief !== undefined) {

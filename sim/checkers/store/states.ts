@@ -1,6 +1,6 @@
 /**
- * Equal state at equal slot (invariant 21): now and then every server's state is held against what others had after the same slot, and
- * against the model of the log where it is as far. Snapshots tell the hash after their slot, and are compared as well. It changes nothing.
+ * Checks that equal slots mean equal states (invariant 21). It regularly compares the servers with each other and with the model, and also
+ * compares the hashes of snapshots. It must change nothing.
  */
 import type { Hash64 } from "../../../src/base/hash64.js";
 import type { KvStore } from "../../../src/kv/kv-store.js";
@@ -11,14 +11,14 @@ import { type Observer, Violation } from "../../observer.js";
 import { compareState } from "./durability.js";
 import type { Replay } from "./replay.js";
 
-/** What is looked at. */
+/** The parts of a cluster that this checker uses. */
 export interface Observed {
   readonly engine: Engine;
   readonly machines: readonly { readonly server: { readonly store: KvStore } | null }[];
   readonly monitor: { fail(error: unknown): void };
 }
 
-/** How often. */
+/** The time between two checks. */
 const EVERY_MICROS = 2_000_000;
 
 type StateSample = { readonly hash: Hash64; readonly server: number; readonly at: number };
@@ -29,12 +29,12 @@ export class StateChecker implements Observer {
   /** Times that two servers were found at the same slot. */
   comparisons = 0;
 
-  /** `model` follows the decided log. */
+  /** `replay` follows the decided log. */
   constructor(replay: Replay) {
     this.replay = replay;
   }
 
-  /** Looks every two seconds from now on. */
+  /** Checks every two seconds from now on. */
   start(observed: Observed): void {
     observed.engine.after(EVERY_MICROS, () => {
       try {

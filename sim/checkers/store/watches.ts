@@ -1,13 +1,13 @@
-/** Holds what a watcher is told against the log: every change of its keys from its start on, once, in order, whole revisions (PROTOCOL §5.4). */
+/** Checks a watcher's events against the log: every change of its keys, once, in order, and in whole revisions (PROTOCOL §5.4). */
 import type { HistoryEvent } from "../../../src/kv/model.js";
 import { Violation } from "../../observer.js";
 import { labelOf } from "../../workload/texts.js";
 import type { Change, Replay } from "./replay.js";
 
-/** The changes that one watcher has yet to hear of, by the labels of keys. */
+/** A watcher's name, its keys, and the first revision that it has not yet received. */
 export type WatchPosition = { readonly who: string; readonly wants: (key: string) => boolean; readonly next: number };
 
-/** Demands that `events` are all that `sight` lacks up to `revision`, and that the pair before each is right where there is one. */
+/** Checks that `events` are exactly the changes from `position` up to `revision`, with the right previous pairs. */
 export function demandExact(replay: Replay, position: WatchPosition, events: readonly HistoryEvent[], revision: number): void {
   if (revision > replay.revision) {
     throw new Violation("48", `${position.who} is told of revision ${revision}, and the log ends at ${replay.revision}`);
@@ -25,7 +25,7 @@ export function demandExact(replay: Replay, position: WatchPosition, events: rea
   }
 }
 
-/** Demands that nothing is missing below the progress that is told. */
+/** Checks that the watcher has every event up to the reported progress. */
 export function demandProgress(replay: Replay, position: WatchPosition, revision: number): void {
   const [missing] = changesBetween(replay, position.next, revision).filter(({ key }) => position.wants(key));
   if (missing !== undefined || revision + 1 < position.next || revision > replay.revision) {

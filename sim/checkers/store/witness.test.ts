@@ -1,6 +1,5 @@
 /**
- * The witness on histories made by hand: each kind of lie is found, and the same history told rightly passes. Times are in
- * microseconds; a log entry is applied when the story says.
+ * Tests the witness on hand-made histories: it finds each kind of wrong answer, and accepts the correct history. Times are microseconds.
  */
 import { equal, throws } from "node:assert/strict";
 import { test } from "node:test";

@@ -1,8 +1,9 @@
 /**
- * The witness (PROTOCOL §7.5; etcd's robustness tests replay the log in the same way): the decided log is replayed in a model of its
- * own, and each answer is held against it while the run goes on. An answer must be what the log says, at the revision it names; no
- * revision may be older than one that was told before the request; no write may happen before it was asked for, after it was answered,
- * twice, or although it was said not to. O(n log n) in all. It never looks at a server.
+ * The witness checks each answer against a replay of the decided log, as etcd's robustness tests do (PROTOCOL §7.5). It never looks at a
+ * server.
+ * - An answer matches the log at the revision that it names.
+ * - That revision is at least as new as any that was reported before the request.
+ * - A write runs at most once, between request and answer, and never if it was reported as failed.
  */
 import { SESSIONS_MAX } from "../../../src/kv/limits.js";
 import type { Input, Operation, Output } from "../../../src/linearizability/operation.js";
@@ -12,7 +13,7 @@ import { describeInput, describeOperation, seconds } from "../../narrate/words.j
 import { type Observer, Violation } from "../../observer.js";
 import { type Execution, Replay } from "./replay.js";
 
-/** Deletes carry no value of their own: which of them ran is found by time and revision. */
+/** Deletes have no unique value, so they are matched by time and revision. */
 type Deletion = { readonly execution: Execution; claimed: boolean };
 
 export class WitnessChecker implements Observer {
@@ -27,15 +28,12 @@ export class WitnessChecker implements Observer {
   private readonly told: number[] = [];
   private readonly toldBy: Operation[] = [];
 
-  /** `sessionsMax`: the most sessions of the state machine. */
+  /** `sessionsMax` is the store's limit on sessions. */
   constructor(sessionsMax: number = SESSIONS_MAX) {
     this.replay = new Replay((execution) => this.onExecution(execution), sessionsMax);
   }
 
-  /**
-   * The witness of the lineage that a forced recovery begins, whose log is `log`: writes that the clients of before asked for may be in it,
-   * and whatever was told before, no revision of it is older.
-   */
+  /** The witness for the `log` that a forced recovery leaves. That log may hold earlier clients' writes, and revisions must not go back. */
   afterRecovery(log: readonly Batch[], sessionsMax: number, at: number): WitnessChecker {
     const next = new WitnessChecker(sessionsMax);
     for (const [value, askedAt] of this.asks) {
@@ -56,7 +54,7 @@ export class WitnessChecker implements Observer {
     }
   }
 
-  /** The first server that applies a slot shows what was decided; whether others agree is not for the witness to say. */
+  /** The first server to apply a slot shows what was decided. ProtocolChecker checks that the others agree. */
   stepped(at: number, server: number, _event: Event, effects: readonly Effect[]): void {
     for (const effect of effects) {
       if (effect.kind === "apply" && effect.slot > this.replay.slot) {
@@ -79,7 +77,7 @@ export class WitnessChecker implements Observer {
     }
   }
 
-  /** Holds an answer against the log. Operations come in the order in which they were over. */
+  /** Checks an answer against the log. Operations arrive in the order in which they ended. */
   answered(_at: number, operation: Operation): void {
     const { outcome, output, end } = operation;
     if (outcome !== "ok" || output === null || end === null) {
@@ -100,7 +98,7 @@ export class WitnessChecker implements Observer {
     this.tell(operation, end, output.revision);
   }
 
-  /** At the end of a run, with all its operations: what was said not to have happened has not, and what is not known happened once at most. */
+  /** Checks at the end of a run that failed writes never ran, and that writes of unknown outcome ran at most once. */
   finish(history: readonly Operation[]): void {
     const undecided = new Map<string, Operation[]>();
     for (const operation of history) {
@@ -142,7 +140,7 @@ export class WitnessChecker implements Observer {
     this.writes.set(value, execution);
   }
 
-  /** Real time: whoever asks after an answer came sees a state at least as new. */
+  /** A request that begins after an answer must see a state at least as new. */
   private checkOrder(operation: Operation, revision: number): void {
     const last = this.lastBefore(operation.start);
     const told = this.told[last] ?? 0;
@@ -182,7 +180,9 @@ export class WitnessChecker implements Observer {
     }
   }
 
-  /** Gives the operation the earliest deletion that can be its own: answers come in order of their end, so this finds one for each if that can be done. */
+  /**
+   * Matches the operation with the earliest deletion that fits. Answers arrive in order, so this finds a complete matching if one exists.
+   */
   private claimDeletion(operation: Operation, output: Output, revision: number): void {
     const deletions = this.deletions.get(operation.key) ?? [];
     const wanted = output.deleted === true ? "done" : "nothing";
@@ -247,7 +247,7 @@ export class WitnessChecker implements Observer {
     }
   }
 
-  /** Whatever is in the log belongs to an operation of the history. */
+  /** Every write in the log must belong to an operation of the history. */
   private checkOwners(history: readonly Operation[]): void {
     const owners = new Set(history.map(({ input }) => (input.op === "put" || input.op === "cas" ? input.value : "")));
     for (const [value, execution] of this.writes) {
@@ -258,7 +258,7 @@ export class WitnessChecker implements Observer {
   }
 }
 
-/** What ran unacknowledged must be the work of operations of unknown outcome, each running once at most and not before it was asked for. */
+/** Each unacknowledged deletion needs its own operation of unknown outcome that began before it. */
 function checkUnclaimed(key: string, deletions: readonly Deletion[], undecided: readonly Operation[]): void {
   const starts = undecided.filter(({ outcome }) => outcome === "unknown").map(({ start }) => start);
   starts.sort((a, b) => a - b);

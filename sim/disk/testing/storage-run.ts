@@ -40,7 +40,7 @@ import { SimFileSystem } from "../sim-file-system.js";
 
 const FOREVER_MICROS = 3_600_000_000;
 
-/** One process: its end, and what its storage said of the disk. */
+/** One process, its ports, and the failures that its storage reported. */
 export type Life = { readonly host: Host; readonly fileSystem: FileSystem; readonly clock: Clock; readonly failures: StorageFailure[] };
 
 export type WorldOptions = Partial<Pick<SimDiskOptions, "speeds">> & { readonly capacity?: number; readonly segmentBytes?: number };
@@ -108,7 +108,7 @@ export class StorageRun {
     });
   }
 
-  /** Runs until `work` is over or the process died; null in that case, as where the storage refused the disk. */
+  /** Runs until `work` settles. Returns null if the process dies or its storage fails first. */
   during<T>(life: Life, work: Promise<T>): Promise<T | StorageFailure | null> {
     const isOver = (): boolean => !life.host.alive || life.failures.length > 0;
     return this.engine
@@ -126,7 +126,7 @@ export class StorageRun {
     return { life, storage };
   }
 
-  /** The recovered state is the state after some number of commits, no fewer than were acknowledged; `older`: standing on an older snapshot, or none. */
+  /** Checks that the recovered state includes every acknowledged commit. With `older` it may use an older snapshot. */
   check(storage: Storage, what: string, older = false): void {
     const text = (whole: string): string => (older ? whole.replace(/"snapshot":.*?,"trimmed":/, "") : whole);
     const found = this.model.texts.map(text).lastIndexOf(text(textOf(storage.durable)));
@@ -174,7 +174,7 @@ export class StorageRun {
     return true;
   }
 
-  /** A short life of `count` commits of random kinds after what the model holds. */
+  /** Makes `count` random operations: commits of all kinds, snapshots and pauses. */
   async commitAtRandom(life: Life, storage: Storage, count: number): Promise<true> {
     const prng = splitPrng(this.prng);
     const { durable } = this.model;
@@ -223,7 +223,7 @@ export function pause(life: Life, millis: number): Promise<void> {
   return new Promise((resolve) => life.clock.after(millis, resolve));
 }
 
-/** Everything on a disk as one number. */
+/** The names, sizes and hashes of all files. */
 export function fingerprint(disk: SimDisk): string {
   const parts: string[] = [];
   for (const [path, names] of disk.copy()) {

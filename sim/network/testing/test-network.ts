@@ -170,7 +170,7 @@ export class TestNetwork {
     turn();
   }
 
-  /** What `index` noted that begins with `words`, without times. */
+  /** The log lines of server `index` that begin with `words`, without times. */
   of(index: number, words = ""): string[] {
     return this.log
       .map((line) => line.split(" "))

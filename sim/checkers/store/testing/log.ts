@@ -11,7 +11,7 @@ import { textBytes } from "../../../workload/texts.js";
 /** One request of a batch: session 0 is none. */
 export type Entry = { readonly session: number; readonly seq: number; readonly unacked?: number; readonly command: Command };
 
-/** No more than the filler needs to be there. */
+/** Just long enough to have filler. */
 const VALUE_BYTES = 20;
 
 const key = (name: string): Uint8Array => textBytes(name, 0);
@@ -44,7 +44,7 @@ export function payloadOf(entries: readonly Entry[]): Uint8Array {
   return builder.finish();
 }
 
-/** What a step looks like that hands a slot to the state machine. */
+/** A step that hands a slot to the state machine. */
 export function applyEffect(slot: number, payload: Uint8Array): readonly [Event, readonly Effect[]] {
   return [{ kind: "tick", now: 0 }, [{ kind: "apply", slot: slot as Slot, batch: commandsBatch(payload) }]];
 }
