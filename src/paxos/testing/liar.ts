@@ -17,14 +17,14 @@ import { randomBatch, randomMessage } from "./random-message.js";
 
 /** Hello and Reminder apart, whose lies only shut out their speaker or their hearer. */
 const KINDS = (Object.keys(MESSAGE_KIND) as Message["kind"][]).filter((kind) => kind !== "hello" && kind !== "reminder");
-/** What answers a ballot of the victim's; all other ballots are the speaker's. */
+/** These messages answer a ballot of the victim's; all other ballots are the speaker's. */
 const ANSWERS: ReadonlySet<Message["kind"]> = new Set(["promise", "accepted", "nack", "pong", "readIndexReply"]);
 
 export function pick<T>(prng: Prng, from: readonly T[]): T {
   return from[nextInt(prng, 0, from.length)] as T;
 }
 
-/** What the fields of a message may be said to be, by their names. */
+/** The values that the liar may give to each field. */
 type Lies = Readonly<Record<string, readonly unknown[]>>;
 
 /** A message of `peer`, whose every field is likely to mean something to `state`. */

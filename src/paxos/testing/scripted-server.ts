@@ -1,7 +1,7 @@
 /**
  * One server of a transcript: the real core, a disk that syncs when it is told to, and a state machine that is a
  * hash. Runs the effects one by one and checks every step against the history of the whole cluster. It has no time, no
- * network and no randomness of its own: who drives it decides when things happen and what is lost.
+ * network and no randomness of its own: the transcript decides when things happen and what is lost.
  */
 import { assert, present, unreachable } from "../../base/assert.js";
 import { ByteReader, ByteWriter, concatBytes } from "../../base/bytes.js";
@@ -39,7 +39,7 @@ import { applyRecord, copyDurable, type Durable, durableDecided, emptyDurable } 
 export type PersistEffect = Extract<Effect, { kind: "persist" }>;
 export type SnapshotFile = { readonly meta: SnapshotMeta; readonly chunks: Map<number, Uint8Array> };
 
-/** What outlives a crash: `durable` is what was synced, `queue` what was written since and may be lost from the end. */
+/** A disk: `durable` is synced, and `queue` was written since and may be lost from the end. */
 export type ScriptedDisk = {
   durable: Durable;
   queue: PersistEffect[];
@@ -47,7 +47,7 @@ export type ScriptedDisk = {
   incoming: SnapshotFile | null;
 };
 
-/** What the driver does for a server. */
+/** The callbacks of the transcript that drives a server. */
 export type ScriptedHooks = {
   readonly send: (from: ScriptedServer, to: readonly Address[], header: Header, message: Message) => void;
   /** The server itself will want this event in its present life, some time later. */
@@ -111,13 +111,13 @@ export class ScriptedServer {
     });
   }
 
-  /** What is synced, as a backup has it. */
+  /** A copy of the synced state. */
   copyDisk(): ScriptedDisk {
     const { durable, snapshots } = this.disk;
     return { durable: copyDurable(durable), queue: [], snapshots: new Map(snapshots), incoming: null };
   }
 
-  /** An older copy takes the place of the disk, while the server is down. That it breaks its promises is no bug of the protocol. */
+  /** An older copy takes the place of the disk, while the server is down. Its earlier promises are no longer checked. */
   putBack(copy: ScriptedDisk): void {
     assert(this.state === null, "a disk is exchanged while its server is down");
     this.disk = copy;
@@ -166,7 +166,7 @@ export class ScriptedServer {
     return effects;
   }
 
-  /** What it says of the members: a change that it calls settled is on the disks of a quorum. */
+  /** A change that the server calls settled must be on the disks of a quorum. */
   private checkMembers(state: ReplicaState): void {
     const current = state.configurations.at(-1)?.configuration;
     const entry = this.history.configurations.find(({ configuration }) => configuration.epoch === current?.epoch);

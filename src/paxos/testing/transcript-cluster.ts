@@ -2,6 +2,7 @@
  * The cluster of a transcript: nothing happens by itself. Messages arrive at once and in order, disks sync at once, clocks
  * stand still, until a command holds, cuts or moves them. Writes down what a reader must see, and leaves the noise out.
  */
+import { EventHeap } from "../../../sim/engine/event-heap.js";
 import { assert, present } from "../../base/assert.js";
 import { chainHash } from "../../base/hash64.js";
 import { checkRead, createHistory, readFloor } from "../invariants/cluster.js";
@@ -12,7 +13,6 @@ import type { Header, Message } from "../terms/message.js";
 import { describeEffect, describeEvent, describeMessage, describePledge, type Naming } from "../views/describe.js";
 import { type ScriptedHooks, ScriptedServer } from "./scripted-server.js";
 import { addressOf, type Limits, nameOf, optionsOf } from "./transcript-servers.js";
-import { createTimers } from "./transcript-timers.js";
 
 /** A message on its way. */
 export type Flight = { readonly from: string; readonly to: string; readonly header: Header; readonly message: Message };
@@ -28,7 +28,7 @@ export type Filter = {
 };
 
 const ABOUT_MESSAGE = / (sends|receives) | is (lost|held)/;
-/** What is due within it happens without being asked for. */
+/** Timers that are due within this time run without a `tick`. */
 const MOMENT_MICROS = 1000;
 /** Ticks come in this rhythm while time passes. */
 const TICK_MICROS = 10_000;
@@ -77,7 +77,7 @@ export class TranscriptCluster {
   now = 0;
   private readonly cuts = new Set<string>();
   private readonly queue: Flight[] = [];
-  private readonly timers = createTimers();
+  private readonly timers = new EventHeap();
   private readonly syncing = new Set<ScriptedServer>();
   private readonly local: Array<{ readonly server: ScriptedServer; readonly life: number; readonly make: (now: number) => Event }> = [];
   private readonly floors = new Map<string, number>();
@@ -172,7 +172,7 @@ export class TranscriptCluster {
     if (delay === 0) {
       this.queue.push(flight);
     } else {
-      this.timers.add(this.now + delay, () => this.queue.push(flight));
+      this.timers.push(this.now + delay, () => this.queue.push(flight));
     }
   }
 
@@ -251,7 +251,7 @@ export class TranscriptCluster {
       this.sync(name, count, false);
     } else if (count > 0 && !this.syncing.has(server)) {
       this.syncing.add(server);
-      this.timers.add(this.now + duration, () => {
+      this.timers.push(this.now + duration, () => {
         this.syncing.delete(server);
         if (server.life === life && server.state !== null && !this.heldDisks.has(name)) {
           this.sync(name, count, true);
@@ -322,11 +322,11 @@ export class TranscriptCluster {
         continue;
       }
       const flight = this.queue.shift();
-      const due = flight === undefined ? this.timers.take(this.now) : undefined;
+
       if (flight !== undefined) {
         this.arrive(flight);
-      } else if (due !== undefined) {
-        due();
+      } else if ((this.timers.peek()?.at ?? Number.POSITIVE_INFINITY) <= this.now) {
+        this.timers.pop()?.run();
       } else if (!this.endTurn() && !this.wakeSoon()) {
         return;
       }
@@ -359,7 +359,7 @@ export class TranscriptCluster {
     return false;
   }
 
-  /** What a server's own disk reports: at once, but a snapshot may take long to load. */
+  /** Delivers an event of the server's disk at once, but a snapshot may take long to load. */
   private later(server: ScriptedServer, make: (now: number) => Event): void {
     const { life } = server;
     const isLoading = server.state?.catchUp.receiving?.loading === true;
@@ -367,7 +367,7 @@ export class TranscriptCluster {
     if (duration === 0) {
       this.local.push({ server, life, make });
     } else {
-      this.timers.add(this.now + duration, () => this.local.push({ server, life, make }));
+      this.timers.push(this.now + duration, () => this.local.push({ server, life, make }));
     }
   }
 
@@ -403,7 +403,7 @@ export class TranscriptCluster {
   // ---- time -------------------------------------------------------------------------------------------------------
 
   /**
-   * Lets time pass: ticks for all, wakes where asked for; writes the time before what happened then. What is sent again and
+   * Lets time pass: ticks for all, wakes where asked for; writes the time before what happened then. A line repeated again and
    * again meanwhile is written once.
    */
   pass(micros: number, asleep: ReadonlySet<string> = new Set()): void {
@@ -412,7 +412,7 @@ export class TranscriptCluster {
     this.asleep = asleep;
     while (this.now < end) {
       const wakes = [...this.wakes].filter(([name]) => !asleep.has(name)).map(([, at]) => at);
-      const due = Math.max(Math.min(...wakes, this.timers.next()), this.now + 1);
+      const due = Math.max(Math.min(...wakes, this.timers.peek()?.at ?? end), this.now + 1);
       this.now = Math.min(due, this.now - (this.now % TICK_MICROS) + TICK_MICROS, end);
       const before = this.lines.length;
       for (const name of this.servers.keys()) {

@@ -150,7 +150,7 @@ class Runner {
     }
   }
 
-  /** What founding writes on each of these disks. */
+  /** The record that founding writes on each of these disks. */
   private identitiesOf(names: readonly string[], cluster: bigint): WalRecord[] {
     const configuration = genesisConfiguration(
       names.map((name) => ({ address: addressOf(name), diskId: this.cluster.server(name).disk.durable.diskId })),
@@ -266,7 +266,7 @@ class Runner {
     }
   }
 
-  /** Who votes as each server knows it; the coordinator also knows whether that is settled. */
+  /** Lists the voters as each server knows them; the coordinator also knows whether that is settled. */
   private members(): void {
     for (const [name, { state }] of this.cluster.servers) {
       const status = state === null ? null : statusOf(state);

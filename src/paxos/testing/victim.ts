@@ -22,13 +22,13 @@ export class Victim {
   /** It was told to end for good: removed, or in quarantine by the word of a majority. */
   hasHalted = false;
   now = 0;
-  /** What it did, by name: a test that leads nowhere shows nothing. */
+  /** The cases that it reached, so that a test can require them. */
   readonly seen = new Set<string>();
   private readonly prng: Prng;
   private readonly options: ReplicaOptions;
   private readonly disk: Durable;
   private unsynced: Extract<Effect, { kind: "persist" }>[] = [];
-  /** What its storage will report, some time. */
+  /** Events that its storage has yet to report. */
   private due: WithoutNow<Event>[] = [];
   private nextId = 1;
 

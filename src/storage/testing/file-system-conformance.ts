@@ -1,5 +1,5 @@
 /**
- * What every implementation of the File port must do, as tests: the disk in memory, the faulty one and the real one run the
+ * The contract of the File port, as tests. The simulated disk and the adapters run the
  * same. `make` gives an empty place: a file system and a directory in it that does not exist yet.
  */
 import assert from "node:assert/strict";
