@@ -5,6 +5,7 @@ import { type RunResult, runScenario } from "./run.js";
 import { type DrawOptions, drawScenario } from "./scenario/draw.js";
 import type { Scenario } from "./scenario/scenario.js";
 
+/** The seeds to run, and the callbacks between them. */
 export type BatchOptions = {
   /** The first seed, and the number of seeds. */
   readonly from: number;
@@ -21,6 +22,7 @@ export type BatchOptions = {
   readonly onResult?: (seed: number, result: RunResult, totals: BatchTotals) => void | Promise<void>;
 };
 
+/** The sums over the finished seeds. */
 export type BatchTotals = {
   readonly tally: Tally;
   seeds: number;
@@ -32,6 +34,7 @@ export type BatchTotals = {
   decided: number;
 };
 
+/** The sums of an empty batch. */
 export function newTotals(): BatchTotals {
   return { tally: new Tally(), seeds: 0, violations: 0, virtualMicros: 0, events: 0, operations: 0, decided: 0 };
 }

@@ -24,12 +24,14 @@ import { Clients } from "./workload/clients.js";
 import { Holders } from "./workload/holders.js";
 import { WatchClients } from "./workload/watch-clients.js";
 
+/** The runtime's part in a run, and extra observers. */
 export type RunOptions = {
   /** Resolves when every promise that could settle has, and what waited for it has run: on Node, at the next tick. */
   readonly drain: () => Promise<void>;
   readonly observers?: readonly Observer[];
 };
 
+/** The verdict and the figures of one run. */
 export type RunResult = {
   readonly scenario: Scenario;
   /** The first violation; null for a clean run. */

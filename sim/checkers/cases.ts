@@ -1,8 +1,11 @@
 /** Names the protocol cases that a message, a step or a configuration entry shows, for coverage.ts. Pure. */
+import { governing, type History } from "../../src/paxos/invariants/cluster.js";
 import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
 import type { ReplicaState } from "../../src/paxos/replica.js";
+import type { Batch } from "../../src/paxos/terms/batch.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
+import type { Slot } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
 
 /** The membership changes between two configurations. */
@@ -17,8 +20,17 @@ export function changesBetween(before: Configuration, after: Configuration): rea
   ];
 }
 
+/** Whether only the tie-break made the acceptances of `batch` a quorum. */
+export function isDecidedByTie(history: History, slot: Slot, batch: Batch): boolean {
+  const configuration = governing(history, slot);
+  const votes = [...(history.votes.get(slot)?.values() ?? [])].filter(({ digest }) => digest === batch.digest);
+  return (
+    configuration !== undefined && configuration.voters.length % 2 === 0 && votes.every(({ acceptors }) => isTie(configuration, acceptors))
+  );
+}
+
 /** Whether `acceptors` is exactly half of the voters, which the tie-break makes a quorum. */
-export function isTie(configuration: Configuration, acceptors: ReadonlySet<number>): boolean {
+function isTie(configuration: Configuration, acceptors: ReadonlySet<number>): boolean {
   const { voters } = configuration;
   return (
     2 * voters.filter((voter) => acceptors.has(voter)).length === voters.length &&

@@ -2,7 +2,6 @@
  * Hides the servers of other lineages from a checker. After a forced recovery they may still run, and they follow a different log. Clients'
  * requests and answers pass unfiltered.
  */
-
 import type { Operation } from "../../src/linearizability/operation.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
@@ -10,6 +9,7 @@ import type { Header, Message } from "../../src/paxos/terms/message.js";
 import type { WalRecord } from "../../src/paxos/terms/record.js";
 import type { Observer } from "../observer.js";
 
+/** Passes on only the events of the servers that `belongs` selects. */
 export class OfOneLineage implements Observer {
   private readonly inner: Observer;
   private readonly belongs: (server: number) => boolean;

@@ -1,5 +1,4 @@
 /** One number for a whole run: equal runs have equal hashes (invariant 31), whatever machine and runtime they ran on. */
-
 import type { Operation } from "../../src/linearizability/operation.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Observer } from "../observer.js";
@@ -7,6 +6,7 @@ import type { Observer } from "../observer.js";
 const PRIME_A = 0x01000193;
 const PRIME_B = 0x85ebca6b;
 
+/** Hashes every step and answer as it happens. */
 export class TraceHash implements Observer {
   private a = 0x811c9dc5 | 0;
   private b = 0x9e3779b9 | 0;

@@ -11,6 +11,7 @@ import type { WitnessChecker } from "./store/witness.js";
 /** Operations from before a forced recovery: `witnessed` for the witness, `seen` for the linearizability check. */
 export type Earlier = { readonly witnessed: readonly Operation[]; readonly seen: readonly Operation[] };
 
+/** A finished run, ready for its final checks. */
 export type WholeRun = {
   readonly cluster: Cluster;
   readonly witness: WitnessChecker;

@@ -15,6 +15,7 @@ import { drain, type Simulator } from "./simulator.js";
 /** The default time limit for shrinking. */
 const SHRINK_SECONDS = 60;
 
+/** A failed run, and how far to shrink it. */
 export type Investigation = {
   readonly simulator: Simulator;
   /** The bug that was planted; null if none was. */

@@ -14,14 +14,19 @@ import {
   PROCESS_FAULTS,
 } from "../scenario/faults.js";
 
+/** The values of --demo. */
 export const DEMOS = ["partition", "restart"] as const;
+/** One of DEMOS. */
 export type DemoName = (typeof DEMOS)[number];
+/** The values of --quorum. */
 export const QUORUMS = ["live", "majority"] as const;
+/** One of QUORUMS. */
 export type QuorumRule = (typeof QUORUMS)[number];
 
 /** auto: shrink the first failure for SHRINK_SECONDS. full: shrink every failure completely. off: do not shrink. */
 export type ShrinkMode = "auto" | "full" | "off";
 
+/** The checked flags. */
 export type SimOptions = {
   readonly seed: number;
   readonly seeds: number;
@@ -188,7 +193,7 @@ function unknownFault(word: string): Error {
   const families = Object.entries(FAMILIES).map(([family, kinds]) => `${family} (${kinds.join(" ")})`);
   const guess = nearest(word, [...FAULT_KINDS, ...Object.keys(FAMILIES)]);
   return badArgument(
-    `--faults has '${word}', which is no kind of fault. Families and their kinds: ${families.join(", ")}; or none`,
+    `--faults has '${word}', which is not a kind of fault. Families and their kinds: ${families.join(", ")}; or none`,
     `npm run sim -- --faults ${guess ?? "network,disk"}`,
   );
 }

@@ -1,5 +1,4 @@
 /** Shows the progress of a batch: a bar on a terminal, otherwise a line every few seconds. It must never slow a run down. */
-
 import { formatDuration } from "../../src/base/quantities.js";
 import type { BatchTotals } from "../batch.js";
 import { FAMILIES } from "./options.js";
@@ -13,6 +12,7 @@ const BAR_EVERY_MS = 100;
 const LINE_EVERY_MS = 5000;
 const CLEAR = "\r\u001b[K";
 
+/** A progress display. */
 export type Progress = {
   /** A seed is done. */
   readonly update: (totals: BatchTotals) => void;

@@ -8,6 +8,7 @@ import type { SimOptions } from "./options.js";
 /** Faults of a schedule that are listed. */
 const FAULTS_LISTED = 40;
 
+/** The facts about one violation. */
 export type Report = {
   readonly scenario: Scenario;
   readonly violation: Failure;
@@ -22,6 +23,7 @@ export type Report = {
   readonly lines: number;
 };
 
+/** The text that is printed for a violation. */
 export function renderReport(report: Report): string {
   const { scenario, violation, shrunk } = report;
   const shown = shrunk?.scenario ?? scenario;
@@ -96,6 +98,6 @@ function schedule(scenario: Scenario): readonly string[] {
   return [
     ...(lines.length === 0 ? ["  no faults"] : lines),
     ...(faults.length > FAULTS_LISTED ? [`  and ${faults.length - FAULTS_LISTED} more`] : []),
-    ...(left.length === 0 ? [] : [`  in the healing ${nameServers(left)} stay away; ${nameServers(core)} must be well`]),
+    ...(left.length === 0 ? [] : [`  in the healing ${nameServers(left)} stay away; ${nameServers(core)} must be healthy`]),
   ];
 }

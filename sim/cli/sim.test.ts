@@ -27,7 +27,7 @@ test("wrong flags are named, with what would be right", () => {
     [{ servers: "8" }, /^--servers is '8', and must be a whole number from 1 to 7$/],
     [{ minutes: "0" }, /^--minutes is '0', and must be a number above 0/],
     [{ minutes: "1h" }, /^--minutes is '1h'/],
-    [{ faults: "dorp" }, /^--faults has 'dorp', which is no kind of fault\. Families .*network \(drop .*clock \(/],
+    [{ faults: "dorp" }, /^--faults has 'dorp', which is not a kind of fault\. Families .*network \(drop .*clock \(/],
     [{ faults: "" }, /^--faults is ''/],
     [{ faults: "none,drop" }, /^--faults is 'none,drop'/],
     [{ demo: "partitoin" }, /^--demo is 'partitoin', and must be partition or restart$/],

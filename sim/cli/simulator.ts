@@ -8,6 +8,7 @@ import { nearest } from "../../src/base/suggest.js";
 import { PACKAGE_ROOT } from "../../src/main/package.js";
 import * as real from "../simulator.js";
 
+/** The module sim/simulator.ts, with or without a planted bug. */
 export type Simulator = typeof real;
 
 const PLANTER = new URL("scripts/plant.js", pathToFileURL(PACKAGE_ROOT));

@@ -1,5 +1,4 @@
 /** Formats what a batch of seeds covered, and says whether that was enough. Pure. */
-
 import { width } from "../../packages/client/src/ctl/output/table.js";
 import type { BatchTotals } from "../batch.js";
 import { COVERAGE_SEEDS_MIN, missingCoverage } from "../checkers/coverage.js";
@@ -12,6 +11,7 @@ const GAP = 4;
 /** Seeds that are named for one invariant. */
 const SEEDS_LISTED = 20;
 
+/** The end of a batch's output. */
 export type Summary = {
   readonly text: string;
   /** Cases that the batch ought to have seen and has not. */

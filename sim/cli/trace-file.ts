@@ -5,6 +5,7 @@ import { CliError, EXIT } from "../../packages/client/src/ctl/frame/errors.js";
 /** Bytes that are gathered before they are written. */
 const BLOCK_CHARS = 1 << 16;
 
+/** Must be closed, to write its last block. */
 export class TraceFile {
   private readonly path: string;
   private readonly descriptor: number;

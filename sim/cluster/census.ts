@@ -8,6 +8,7 @@ import { type Address, type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/
 import type { ProtocolChecker } from "../checkers/paxos/protocol.js";
 import type { Machine } from "./machine.js";
 
+/** Answers from the protocol checker's history, never from a server's view. */
 export class Census {
   private readonly machines: readonly Machine[];
   private readonly addresses: readonly Address[];

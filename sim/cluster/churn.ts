@@ -21,6 +21,7 @@ const NOTHING: End = () => {};
 const TIMEOUT_MS = 5000;
 const STEP_MS = 250;
 
+/** Injects the faults of the family `members`. */
 export class Churn {
   private readonly cluster: Cluster;
 

@@ -29,6 +29,7 @@ export const SEGMENTS_KEPT = 8;
 /** The part of a scenario that describes the machines. */
 export type Layout = Pick<Scenario, "servers" | "spares" | "settings" | "speeds">;
 
+/** The observers and the surroundings of a cluster. */
 export type ClusterOptions = {
   /** Checkers that follow one log must themselves ignore the servers that `isOutsider` selects. */
   readonly observers: readonly Observer[];
@@ -42,6 +43,7 @@ export type ClusterOptions = {
   readonly config?: Partial<ServerConfig>;
 };
 
+/** Its machines are down until they are started. */
 export class Cluster {
   readonly engine: Engine;
   readonly tally: Tally;

@@ -33,6 +33,7 @@ export function coreOf({ cluster, scenario, left }: HealingContext): readonly nu
     .map(({ index }) => index);
 }
 
+/** Starts every server that is down and not left behind. */
 export function startAll({ cluster, left }: HealingContext): void {
   for (const machine of cluster.machines) {
     if (!left.includes(machine.index)) {

@@ -50,6 +50,7 @@ const BLOCKED_MS = 10_000;
 /** Starts, back-offs and the repetition of Genesis. */
 const FOUNDING_MS = 60_000;
 
+/** A run whose time under faults is over. */
 export type FaultyRun = { readonly cluster: Cluster; readonly nemesis: Nemesis; readonly scenario: Scenario; readonly clients: Clients };
 
 /**
@@ -105,7 +106,7 @@ async function demandHealthy(context: HealingContext, check: HealthCheck): Promi
     monitor.fail(
       new Violation(
         "liveness",
-        `the core ${nameServers(coreOf(context))} is not well ${boundMs} ms after the faults ended: ${check.trouble()}`,
+        `the core ${nameServers(coreOf(context))} is not healthy ${boundMs} ms after the faults ended: ${check.trouble()}`,
       ),
     );
   }
@@ -132,7 +133,7 @@ async function demandRest(context: HealingContext, check: HealthCheck, writes: b
   await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => writer.isIdle && check.isHealthy);
   if (pending !== null || !check.isHealthy) {
     monitor.fail(
-      new Violation("liveness", `${pending ?? "the core is not well"} ${boundMs} ms after the cluster was well: ${check.trouble()}`),
+      new Violation("liveness", `${pending ?? "the core is not healthy"} ${boundMs} ms after the cluster was healthy: ${check.trouble()}`),
     );
     return false;
   }

@@ -9,6 +9,7 @@ import type { Host } from "../engine/host.js";
 
 const MILLION = 1_000_000;
 
+/** Derives both clocks from the engine's true time. */
 export class MachineClock {
   private readonly engine: Engine;
   /** The monotonic clock showed `mono` at true time `since`. */

@@ -35,6 +35,7 @@ const CARRIES_VALUES: ReadonlySet<Message["kind"]> = new Set(["propose", "catchU
 /** The cause of death after a planned crash. */
 export const CRASHED = "crashes at a boundary";
 
+/** The server's settings, and the parts of the cluster that it uses. */
 export type MachineOptions = {
   readonly index: number;
   readonly address: Address;
@@ -53,6 +54,7 @@ export type MachineOptions = {
   readonly onServer: (server: Server, life: { readonly durable: Durable; readonly past: DiskPast }) => void;
 };
 
+/** Starts, stops and kills one server. */
 export class Machine {
   readonly index: number;
   readonly disk: SimDisk;

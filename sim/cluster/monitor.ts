@@ -11,8 +11,10 @@ import type { WalRecord } from "../../src/paxos/terms/record.js";
 import type { Engine } from "../engine/engine.js";
 import { type Observer, Violation } from "../observer.js";
 
+/** A violation as a plain value. */
 export type Failure = { readonly invariant: string; readonly message: string /** Microseconds of true time. */; readonly at: number };
 
+/** One per cluster. */
 export class Monitor {
   private readonly engine: Engine;
   private readonly observers: readonly Observer[];

@@ -24,6 +24,7 @@ const INJECTED_DEATHS: readonly string[] = ["is killed", "loses power", "stops",
 type End = () => void;
 const NOTHING: End = () => {};
 
+/** Schedules all faults when it is created. */
 export class Nemesis {
   private readonly cluster: Cluster;
   private readonly churn: Churn;

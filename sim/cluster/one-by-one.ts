@@ -12,6 +12,7 @@ const CHECK_MS = 100;
 /** The time for a cluster without a quorum to stop deciding. It is then watched for as long again. */
 const BLOCKED_MS = 4000;
 
+/** Carries out one `oneByOne` fault. */
 export class OneByOne {
   private readonly cluster: Cluster;
   private readonly fault: OneByOneFault;

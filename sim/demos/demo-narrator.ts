@@ -16,6 +16,7 @@ import type { QuorumRule } from "./demo.js";
 const TIME_WIDTH = 8;
 const TEXT_WIDTH = 100;
 
+/** The quorum rule, the output, and a view of the cluster. */
 export type DemoNarratorOptions = {
   readonly rule: QuorumRule;
   readonly say: (line: string) => void;
@@ -28,6 +29,7 @@ export type DemoNarratorOptions = {
 /** A value of a slot, and the server that decided it first. */
 type Decision = { readonly words: string; readonly server: number };
 
+/** Prints a sentence for each event that matters to agreement. */
 export class DemoNarrator implements Observer {
   private readonly options: DemoNarratorOptions;
   /** The values of each slot by their digests, in the order in which they were first decided somewhere. */

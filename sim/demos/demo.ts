@@ -13,6 +13,7 @@ export type QuorumRule = "live" | "majority";
 /** Milliseconds of true time. */
 type At = { readonly at: number };
 
+/** One line of a demonstration's script. */
 export type Step = At &
   (
     | { readonly kind: "say"; readonly text: string /** Under this rule alone. */; readonly under?: QuorumRule }
@@ -24,6 +25,7 @@ export type Step = At &
     | { readonly kind: "look"; readonly key: string }
   );
 
+/** A scenario with its script and commentary. */
 export type Demo = {
   readonly name: string;
   /** The introduction. */

@@ -4,6 +4,7 @@ import { type Demo, demoScenario } from "./demo.js";
 const LEFT = [0, 1];
 const RIGHT = [2, 3, 4];
 
+/** Shown by `--demo partition`. */
 export const PARTITION: Demo = {
   name: "partition",
   about:

@@ -20,8 +20,10 @@ import { DemoNarrator, wrap } from "./demo-narrator.js";
 import { PARTITION } from "./partition.js";
 import { RESTART } from "./restart.js";
 
+/** All demonstrations. */
 export const DEMO_LIST: readonly Demo[] = [PARTITION, RESTART];
 
+/** `rule` only chooses the wording; the running program decides how quorums count. */
 export type DemoOptions = {
   readonly rule: QuorumRule;
   readonly drain: () => Promise<void>;

@@ -4,6 +4,7 @@ import { nextInt, type Prng } from "../../src/base/prng.js";
 /** Faults that hit only the next operation of their kind. */
 export type NextFault = "failSync" | "misdirect";
 
+/** Each `begin` method returns the function that ends the fault. */
 export class BegunFaults {
   private stalls = 0;
   private fulls = 0;

@@ -21,6 +21,7 @@ function apply(names: Names, { name, inode, from }: Change): void {
   }
 }
 
+/** Maps names to files. */
 export class Directory {
   /** As the system sees it. */
   readonly names: Names = new Map();

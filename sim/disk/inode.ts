@@ -20,6 +20,7 @@ export type Loss = { readonly lost: number; readonly kept: number };
 const sectorOf = (position: number): number => Math.floor(position / SECTOR_BYTES);
 const sectorsIn = (bytes: number): number => Math.ceil(bytes / SECTOR_BYTES);
 
+/** A file without its name. */
 export class Inode {
   /** Longer than the file; zeros behind its end. A multiple of SECTOR_BYTES. */
   private bytes = new Uint8Array(0);

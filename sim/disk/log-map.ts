@@ -9,6 +9,7 @@ import type { Inode } from "./inode.js";
 /** One header, batch or seal: `bytes` of it from `position`, padding left out where it is known. */
 export type LogItem = { readonly inode: Inode; readonly position: number; readonly bytes: number };
 
+/** The parts of a disk that the log uses. */
 export type LogMap = {
   /** The files that a recovery would read records from. */
   readonly live: ReadonlySet<Inode>;
@@ -18,6 +19,7 @@ export type LogMap = {
 
 type Segment = { readonly inode: Inode; readonly header: SegmentHeader };
 
+/** Whether a file of this name is a segment of the log. */
 export function isSegmentName(name: string): boolean {
   return name.startsWith("wal-");
 }

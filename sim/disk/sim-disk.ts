@@ -16,6 +16,7 @@ import { Inode } from "./inode.js";
 import { misdirect, rot, type WriteRequest } from "./misdirect.js";
 import { type DiskCopy, Volume } from "./volume.js";
 
+/** The disk's time, randomness and speed. */
 export type SimDiskOptions = {
   readonly engine: Engine;
   /** Its own; streams are split off it. */
@@ -50,6 +51,7 @@ const FREE_BYTES_MAX = 2 ** 40;
 /** The chance that a file's clean pages leave the cache between two processes. */
 const EVICTED = 0.25;
 
+/** A volume with time, a process and faults. */
 export class SimDisk extends Volume {
   /** Counts the operations that were to change the disk. */
   changes = 0;

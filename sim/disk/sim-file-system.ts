@@ -49,6 +49,7 @@ class Access {
   }
 }
 
+/** Attaches the process to the disk when it is created. */
 export class SimFileSystem implements FileSystem {
   private readonly access: Access;
 

@@ -16,6 +16,7 @@ export const MICROS_A_MILLI = 1000;
 /** Turns that one event may ask for before it counts as a loop without end. */
 const TURNS_MAX = 100_000;
 
+/** The event loop of a simulation. */
 export class Engine {
   private readonly heap = new EventHeap();
   private readonly drain: () => Promise<void>;

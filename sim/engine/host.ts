@@ -10,6 +10,7 @@ export type Boundary = "send" | "write" | "sync" | "truncate" | "create" | "rena
 /** A crash just before or after the `count`th boundary of a kind from now; null means any kind. */
 export type CrashPlan = { readonly boundary: Boundary | null; readonly count: number; readonly after: boolean };
 
+/** A process that can be paused, killed or made to crash. */
 export class Host {
   /** Which server, from 0. */
   readonly index: number;

@@ -17,6 +17,7 @@ const TIME_WIDTH = 9;
 
 type Told = { readonly at: number; readonly window: number; again: number };
 
+/** The destinations of the lines. */
 export type LinesOptions = {
   /** How many of the last lines are kept; default LINES_KEPT. */
   readonly keep?: number;
@@ -24,6 +25,7 @@ export type LinesOptions = {
   readonly sink?: (line: string) => void;
 };
 
+/** A ring of the last lines. */
 export class Lines {
   private readonly keep: number;
   private readonly sink: ((line: string) => void) | undefined;

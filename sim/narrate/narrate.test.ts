@@ -56,7 +56,7 @@ test("requests and answers", () => {
   assert.equal(describeTime(61_002_999), "61.002");
 });
 
-test("payloads are spelled out, and bytes that are none are not", () => {
+test("payloads are spelled out, and malformed bytes are not", () => {
   const bytes = utf8Encode;
   const payload = (...commands: readonly Command[]): Uint8Array => {
     const builder = new BatchBuilder();

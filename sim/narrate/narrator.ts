@@ -13,6 +13,7 @@ import type { Fault } from "../scenario/faults.js";
 import { Lines, type LinesOptions } from "./lines.js";
 import { describeAnswer, describeFault, describeInput, NAMING, nameServer, nameServers, withNames } from "./words.js";
 
+/** The destination and the detail of a trace. */
 export type NarratorOptions = LinesOptions & {
   /** Tells everything: the pulse, ticks, and what is written before it is synced. */
   readonly everything?: boolean;
@@ -47,6 +48,7 @@ const TOLD_EFFECTS: ReadonlySet<Effect["kind"]> = new Set([
   "halt",
 ]);
 
+/** The observer behind `--trace` and the report of a violation. */
 export class Narrator implements Observer {
   private readonly lines: Lines;
 

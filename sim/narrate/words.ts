@@ -28,6 +28,7 @@ export function nameServer(server: number): string {
   return `n${server + 1}`;
 }
 
+/** `n1 n3` for servers 0 and 2. */
 export function nameServers(servers: readonly number[]): string {
   return servers.map(nameServer).join(" ");
 }
@@ -93,7 +94,7 @@ export function describeInput(key: string, input: Input): string {
   }
 }
 
-/** What a client knows now: `is told that put k = "a" is done (revision 4)`. */
+/** The answer that a client got: `is told that put k = "a" is done (revision 4)`. */
 export function describeAnswer(operation: Operation): string {
   const asked = describeInput(operation.key, operation.input);
   if (operation.input.op === "get" && operation.outcome !== "ok") {

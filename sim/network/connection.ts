@@ -33,6 +33,7 @@ export interface Receiver {
   refuse(peer: Address, reason: string): void;
 }
 
+/** Shared by the dialler, the link and the receiver. */
 export class Connection {
   /** The stream that dialled it. */
   readonly stream: Dialler;

@@ -18,6 +18,7 @@ const DAMAGE_CHANCE = 0.3;
 /** Messages that work across clusters: with these, the secret alone is enough to join or to take a disk out of service. */
 const CROSSES: ReadonlySet<Message["kind"]> = new Set(["genesis", "genesisAck", "join", "joinReply", "reminder"]);
 
+/** The intruder's disguise and its victim. */
 export type IntruderOptions = {
   readonly engine: Engine;
   readonly prng: Prng;
@@ -29,6 +30,7 @@ export type IntruderOptions = {
   readonly victim: () => Receiver | null;
 };
 
+/** Attacks the receiver of one link. */
 export class Intruder {
   private readonly options: IntruderOptions;
   /** The Hello that it copies. */

@@ -32,6 +32,7 @@ export interface Fabric {
   link(from: number, to: number): Link;
 }
 
+/** Carries the messages and dials from one server to another. */
 export class Link implements PipeEnd {
   readonly trouble = new Trouble();
   /** Messages handed to the link, and messages that the receiver took. */

@@ -11,6 +11,7 @@ import type { Link } from "./link.js";
 
 /** The wait before dialling again: from the first to the last, doubling. */
 export const REDIAL_MS_FIRST = 20;
+/** The longest wait before dialling again. */
 export const REDIAL_MS_LAST = 500;
 /** From dialling to an answer. */
 export const CONNECT_TIMEOUT_MS = 2000;
@@ -23,6 +24,7 @@ export const SILENCE_CHECKS = 4;
 /** After this many silent checks, a new stream from the peer means that ours is dead. */
 export const DEAF_CHECKS = 2;
 
+/** The stream's process, its link and its callbacks. */
 export type PeerStreamOptions = {
   readonly host: Host;
   readonly link: Link;
@@ -33,6 +35,7 @@ export type PeerStreamOptions = {
   readonly onGone: () => void;
 };
 
+/** Keeps one connection open, and redials when it breaks or falls silent. */
 export class PeerStream implements Dialler, ReturnStream {
   readonly host: Host;
   private readonly options: PeerStreamOptions;

@@ -18,6 +18,7 @@ export interface PipeEnd {
   arrive(connection: Connection, bytes: Uint8Array): void;
 }
 
+/** Hands each message to its link when it is due. */
 export class Pipe {
   private readonly engine: Engine;
   private readonly end: PipeEnd;

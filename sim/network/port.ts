@@ -17,6 +17,7 @@ import { PeerStream } from "./peer-stream.js";
 /** How long `stop` lets queued messages leave, as in production. */
 export const FAREWELL_MICROS = 50_000;
 
+/** The port's process and its access to the network. */
 export type SimPortOptions = {
   readonly engine: Engine;
   readonly host: Host;
@@ -28,6 +29,7 @@ export type SimPortOptions = {
   readonly listen: (port: SimPort) => void;
 };
 
+/** Owns the server's outgoing streams and receives from its peers. */
 export class SimPort implements PeerNetwork, Receiver {
   readonly host: Host;
   private readonly options: SimPortOptions;

@@ -19,6 +19,7 @@ import { SimPort } from "./port.js";
 /** Bytes under way on one stream above which messages are dropped, as in production. */
 export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
 
+/** The servers, latencies and limits of a network. */
 export type SimNetworkOptions = {
   readonly engine: Engine;
   readonly prng: Prng;
@@ -36,6 +37,7 @@ export type SimNetworkOptions = {
 
 const SUSPECT_MS_DEFAULT = 600;
 
+/** Holds a link for each ordered pair of servers. */
 export class SimNetwork implements Fabric {
   readonly engine: Engine;
   readonly speeds: Speeds;

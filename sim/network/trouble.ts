@@ -3,6 +3,7 @@
 /** A fault that delays a message by up to `byMicros`, with probability `chance`. */
 export type Late = { readonly chance: number; readonly byMicros: number };
 
+/** One list or counter for each kind of fault. */
 export class Trouble {
   /** The tally names of the faults that cut the link. */
   readonly cuts: string[] = [];

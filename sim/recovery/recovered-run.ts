@@ -50,8 +50,10 @@ const WARNING_MS = 60_000;
 
 /** A server whose disk is not of the new lineage. */
 type Outsider = "older" | "rival";
+/** The data directory that an outsider starts on. */
 export type OutsiderDisk = { readonly files: Files; readonly kind: Outsider };
 
+/** The recovered directory, the machine that gets it, and the outsiders. */
 export type Start = {
   readonly made: Made;
   readonly target: number;
@@ -59,6 +61,7 @@ export type Start = {
   readonly disks: ReadonlyMap<number, OutsiderDisk>;
 };
 
+/** A new cluster that continues the old one's virtual time. */
 export class RecoveredRun {
   private readonly first: FinishedRun;
   private readonly start: Start;

@@ -24,6 +24,7 @@ import { Violation } from "../observer.js";
 /** The files of a data directory, by name. */
 export type Files = ReadonlyMap<string, Uint8Array>;
 
+/** The input of one recovery. */
 export type Task = {
   /** Directories that are left, by their paths. */
   readonly from: ReadonlyMap<string, Files>;
@@ -41,6 +42,7 @@ export type Made = {
   readonly files: Files;
 };
 
+/** The time and randomness of the operator's machine. */
 export type Bench = { readonly engine: Engine; readonly tally: Tally; readonly prng: Prng };
 
 /** How long the tool may take. */

@@ -25,6 +25,7 @@ export type DrawOptions = {
 
 /** One seed in this many runs long. */
 const LONG_EVERY = 10;
+/** The virtual time under faults in a long seed. */
 export const LONG_MINUTES = 20;
 /** One seed in this many is a named schedule. */
 const SCHEDULE_EVERY = 5;

@@ -12,6 +12,7 @@ export type Victim = number | "coordinator" | "tie-break";
 
 /** The disguises of an intruder. */
 export const DISGUISES = ["other cluster", "copy", "older program"] as const;
+/** One of DISGUISES. */
 export type Disguise = (typeof DISGUISES)[number];
 
 /** When: milliseconds of true time from the beginning. Faults with `forMs` last that long, 0 for an instant. */
@@ -118,9 +119,12 @@ export type OneByOneFault = Window & {
   readonly thenBlock: boolean;
 };
 
+/** Any fault. */
 export type Fault = NetworkFault | DiskFault | ProcessFault | ClockFault | MemberFault;
+/** The name of a fault in flags, traces and replay files. */
 export type FaultKind = Fault["kind"];
 
+/** The family `network`. */
 export const NETWORK_FAULTS = [
   "drop",
   "duplicate",
@@ -139,6 +143,7 @@ export const NETWORK_FAULTS = [
   "chain",
   "ring",
 ] as const satisfies readonly NetworkFault["kind"][];
+/** The family `disk`. */
 export const DISK_FAULTS = [
   "stall",
   "full",
@@ -149,6 +154,7 @@ export const DISK_FAULTS = [
   "rot",
   "restoreOld",
 ] as const satisfies readonly DiskFault["kind"][];
+/** The family `process`. */
 export const PROCESS_FAULTS = [
   "kill",
   "pause",
@@ -160,8 +166,10 @@ export const PROCESS_FAULTS = [
   "handover",
   "nominate",
 ] as const satisfies readonly ProcessFault["kind"][];
+/** The family `clock`. */
 export const CLOCK_FAULTS = ["rate", "jump", "suspend"] as const satisfies readonly ClockFault["kind"][];
 
+/** The family `members`. */
 export const MEMBER_FAULTS = [
   "add",
   "promote",
@@ -175,6 +183,7 @@ export const MEMBER_FAULTS = [
 /** These are network faults too. They come last in FAULT_KINDS, whose order decides what each seed draws. */
 export const ATTACKS = ["intruder"] as const satisfies readonly NetworkFault["kind"][];
 
+/** All kinds. Changing their order changes every seed. */
 export const FAULT_KINDS: readonly FaultKind[] = [
   ...NETWORK_FAULTS,
   ...DISK_FAULTS,
@@ -184,18 +193,22 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   ...ATTACKS,
 ];
 
+/** Whether the network injects this fault. */
 export function isNetworkFault(fault: Fault): fault is NetworkFault {
   return ([...NETWORK_FAULTS, ...ATTACKS] as readonly string[]).includes(fault.kind);
 }
 
+/** Whether a disk injects this fault. */
 export function isDiskFault(fault: Fault): fault is DiskFault {
   return (DISK_FAULTS as readonly string[]).includes(fault.kind);
 }
 
+/** Whether this fault hits a machine's clocks. */
 export function isClockFault(fault: Fault): fault is ClockFault {
   return (CLOCK_FAULTS as readonly string[]).includes(fault.kind);
 }
 
+/** Whether this fault is a membership change. */
 export function isMemberFault(fault: Fault): fault is MemberFault {
   return (MEMBER_FAULTS as readonly string[]).includes(fault.kind);
 }

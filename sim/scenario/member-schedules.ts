@@ -60,6 +60,7 @@ function staleEntries(): Fault[] {
   });
 }
 
+/** By name; schedules.ts gives each its turn. */
 export const MEMBER_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Prng) => Plan>> = {
   /** Followers die one after another, down to a single voter. */
   "killed one by one": (base, prng) =>
@@ -226,7 +227,7 @@ export const MEMBER_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Pr
     faults: staleEntries(),
   }),
   /** A coordinator is cut off with an observer. The observer's support is not a vote, so the coordinator must answer nothing. */
-  "an observer is no vote": (base, prng) => ({
+  "an observer has no vote": (base, prng) => ({
     ...all(3),
     spares: 1,
     durationMs: 26_000,

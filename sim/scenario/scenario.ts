@@ -60,6 +60,7 @@ export type Workload = {
   readonly sessions: boolean;
 };
 
+/** Drawn from a seed, written by hand, or read from a replay file. */
 export type Scenario = {
   /** "swarm", or the name of a schedule. */
   readonly name: string;

@@ -321,6 +321,7 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
   "leases handed on": leasesHandedOn,
 };
 
+/** The names of all schedules. */
 export const SCHEDULE_NAMES: readonly string[] = Object.keys(SCHEDULES);
 
 /** Schedules come in turn, not by chance, so that a batch of successive seeds misses none. */

@@ -10,6 +10,7 @@ const FOREVER_MS = 1e9;
 const FIRST_FAULT_MS = 3000;
 const whole = (servers: number): Pick<Scenario, "core" | "left"> => ({ core: range(servers), left: [] });
 
+/** By name; schedules.ts gives each its turn. */
 export const SHARP_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Prng) => Plan>> = {
   /** Each server in turn is reported gone although it lives. A coordinator thus gets reads without knowing that it was replaced. */
   "believed gone": (base, prng) => {

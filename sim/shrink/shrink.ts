@@ -9,6 +9,7 @@ import { simplerScenarios } from "./simpler.js";
 /** When a scenario failed: microseconds of true time. */
 export type Failing = { readonly at: number };
 
+/** The test for a failure, and the budget. */
 export type ShrinkOptions = {
   /** Whether a scenario breaks the same invariant as the first; null if it does not. */
   readonly fails: (scenario: Scenario) => Promise<Failing | null>;
@@ -20,6 +21,7 @@ export type ShrinkOptions = {
   readonly onSmaller?: (scenario: Scenario, runs: number) => void;
 };
 
+/** The smallest failing scenario, its time of failure, and the runs spent. */
 export type Shrunk = { readonly scenario: Scenario; readonly at: number; readonly runs: number };
 
 /** Runs that one shrinking may cost. */

@@ -24,6 +24,7 @@ export const PLAIN_SETTINGS: Settings = {
   minVoters: 1,
 };
 
+/** A local network and fast disks. */
 export const PLAIN_SPEEDS: Speeds = { linkMin: 100, linkMax: 300, diskMin: 100, diskMax: 500 };
 
 /** So few requests that each can be followed. */

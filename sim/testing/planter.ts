@@ -1,6 +1,7 @@
 /** Planted bugs for tests: scripts/plant.js is JavaScript, and stands outside the sources. */
 import type * as simulator from "../simulator.js";
 
+/** The exports of scripts/plant.js. */
 export type Planter = {
   readonly readBugs: () => readonly Bug[];
   /** Sources that the bug changes, by path; throws if a function that it names is gone or differs. */
@@ -11,8 +12,10 @@ export type Planter = {
 /** `breaks`: an invariant, or in words what else. `test`: what hunts it in place of the simulator. */
 export type Bug = { readonly name: string; readonly breaks: string; readonly test: string | null };
 
+/** The root of the checkout. */
 export const REPOSITORY = new URL("../../../", import.meta.url);
 
+/** Imports scripts/plant.js. */
 export async function loadPlanter(): Promise<Planter> {
   return (await import(new URL("scripts/plant.js", REPOSITORY).href)) as Planter;
 }

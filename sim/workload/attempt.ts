@@ -41,6 +41,7 @@ export type Answer =
   | { readonly kind: "expired"; readonly doubtful: boolean }
   | { readonly kind: "down" };
 
+/** An operation with the bytes to send. */
 export type Request = {
   readonly key: Uint8Array;
   readonly input: Input;

@@ -55,6 +55,7 @@ type Open = {
 /** A request outside the client's loop. */
 export type OneRequest = { readonly server: number; readonly key: Key; readonly kind: "get" | "put"; readonly timeoutMs: number };
 
+/** Runs its own loop, or single requests. */
 export class Client {
   readonly id: number;
   private readonly context: ClientContext;

@@ -22,6 +22,7 @@ export interface World extends Servers {
   run(endMicros: number, isDone?: () => boolean): Promise<void>;
 }
 
+/** The cluster and the workload to run on it. */
 export type ClientsOptions = {
   readonly cluster: World;
   readonly workload: Workload;
@@ -43,6 +44,7 @@ const AGAIN_MICROS = 20_000;
 /** The last reads are over by then. */
 const READ_ALL_MS = 60_000;
 
+/** All clients that keep a history. */
 export class Clients {
   private readonly cluster: World;
   private readonly context: ClientContext;

@@ -2,6 +2,7 @@
 import type { Operation } from "../../src/linearizability/operation.js";
 import type { Tally } from "../engine/tally.js";
 
+/** Also counts each outcome for the coverage. */
 export class History {
   readonly operations: Operation[] = [];
   private readonly tally: Tally;

@@ -34,6 +34,7 @@ const GRANT_TRIES = 4;
 const ALL_ENDED_SECONDS = 20;
 
 type World = Pick<Cluster, "engine" | "machines" | "tally" | "monitor" | "server" | "run">;
+/** The cluster, its log and the number of holders. */
 export type HoldersOptions = {
   readonly cluster: World;
   /** Reports when leases begin and end. */
@@ -44,6 +45,7 @@ export type HoldersOptions = {
   readonly checker?: LeaseChecker;
 };
 
+/** Starts and stops the holders together. */
 export class Holders {
   private readonly cluster: World;
   private readonly holders: readonly Holder[];

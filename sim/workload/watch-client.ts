@@ -33,6 +33,7 @@ export type WatchContext = {
   readonly keys: readonly Key[];
 };
 
+/** One watcher, across its connections. */
 export class SimWatchClient {
   readonly name: string;
   private readonly context: WatchContext;

@@ -8,6 +8,7 @@ const WATCH_CLIENTS = 3;
 /** How long the last of them may take at the end. Virtual milliseconds. */
 const CONCLUDE_MS = 30_000;
 
+/** Starts and stops the watchers together. */
 export class WatchClients {
   private readonly context: WatchContext;
   private readonly all: readonly SimWatchClient[];

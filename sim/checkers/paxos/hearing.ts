@@ -12,6 +12,7 @@ import type { WalRecord } from "../../../src/paxos/terms/record.js";
 import { MICROS_A_MILLI } from "../../engine/engine.js";
 import { Violation } from "../../observer.js";
 
+/** One per life of a server. */
 export class Hearing {
   /** The last time that a supporter of the coordinator reported hearing each replica. */
   private readonly told = new Map<ReplicaId, Micros>();

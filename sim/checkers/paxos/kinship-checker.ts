@@ -10,6 +10,7 @@ import { type Observer, Violation } from "../../observer.js";
 /** Found, join and introduce; PROTOCOL §1.3. */
 const INTRODUCING: ReadonlySet<Message["kind"]> = new Set(["hello", "genesis", "genesisAck", "join", "joinReply"]);
 
+/** Checks invariant 28 after each received message. */
 export class KinshipChecker implements Observer {
   /** Messages that were turned away. */
   turnedAway = 0;

@@ -35,7 +35,7 @@ import type { Header, Message, PromiseEntry, PromiseReply } from "../../../src/p
 import { applyRecord, copyDurable, type Durable, durableDecided, type WalRecord } from "../../../src/paxos/terms/record.js";
 import type { Tally } from "../../engine/tally.js";
 import { type Observer, Violation } from "../../observer.js";
-import { casesOfMessage, casesOfStep, changesBetween, isTie } from "../cases.js";
+import { casesOfMessage, casesOfStep, changesBetween, isDecidedByTie } from "../cases.js";
 import { checkGone, checkGrant, checkIdentity, checkNomination, checkPong } from "./conduct.js";
 import { Hearing } from "./hearing.js";
 import { checkRecovered, type DiskPast } from "./recovered.js";
@@ -43,7 +43,7 @@ import { WrongDisks } from "./wrong-disks.js";
 
 /** The checker's record of a server's current life. */
 type Life = {
-  state: Readonly<ReplicaState> | null;
+  readonly state: Readonly<ReplicaState>;
   /** The disk is an older copy, so the server's statements are wrong and must not count (PROTOCOL §6). */
   readonly isOlder: boolean;
   promised: Ballot;
@@ -64,6 +64,7 @@ type Life = {
   readonly hearing: Hearing;
 };
 
+/** One per cluster; its history is also the truth that other checks rely on. */
 export class ProtocolChecker implements Observer {
   readonly history: History;
   private readonly addresses: readonly Address[];
@@ -239,7 +240,7 @@ export class ProtocolChecker implements Observer {
     if (life?.isOlder === true) {
       return;
     }
-    if (message.kind === "handover" && life?.state?.configurations.at(-1)?.configuration.voters.includes(header.from) === false) {
+    if (message.kind === "handover" && life?.state.configurations.at(-1)?.configuration.voters.includes(header.from) === false) {
       this.tally.add("handover by a removed coordinator");
     }
     if (synced !== undefined) {
@@ -257,10 +258,10 @@ export class ProtocolChecker implements Observer {
 
   stepped(at: number, server: number, event: Event, effects: readonly Effect[]): void {
     const life = this.lives.get(server);
-    const state = life?.state;
-    if (life === undefined || state === null || state === undefined) {
+    if (life === undefined) {
       return;
     }
+    const { state } = life;
     this.wrongDisks.checkStep(at, server, state, effects);
     if (event.kind === "receive" && event.message.kind === "accepted") {
       const sender = this.addresses.indexOf(event.address);
@@ -363,7 +364,7 @@ export class ProtocolChecker implements Observer {
     }
   }
 
-  private checkDecision(life: Life, slot: Slot, batch: Parameters<typeof checkApply>[2]): void {
+  private checkDecision(life: Life, slot: Slot, batch: Batch): void {
     if (slot !== life.applied + 1) {
       throw new Violation("12", `slot ${slot} is handed to the state machine next to ${life.applied}`);
     }
@@ -374,24 +375,14 @@ export class ProtocolChecker implements Observer {
     }
     const before = this.configuration;
     checkApply(this.history, slot, batch);
-    this.noteTie(slot, batch);
+    if (isDecidedByTie(this.history, slot, batch)) {
+      this.tally.add("decided by the tie-break");
+    }
     this.tally.add("stale entry", this.history.staleEntries - this.tally.of("stale entry"));
     if (before !== undefined && this.configuration !== undefined && before !== this.configuration) {
       for (const what of changesBetween(before, this.configuration)) {
         this.tally.add(what);
       }
-    }
-  }
-
-  private noteTie(slot: Slot, batch: Batch): void {
-    const configuration = governing(this.history, slot);
-    const votes = [...(this.history.votes.get(slot)?.values() ?? [])].filter(({ digest }) => digest === batch.digest);
-    if (
-      configuration !== undefined &&
-      configuration.voters.length % 2 === 0 &&
-      votes.every(({ acceptors }) => isTie(configuration, acceptors))
-    ) {
-      this.tally.add("decided by the tie-break");
     }
   }
 

@@ -6,6 +6,7 @@ import type { ReplicaState } from "../../../src/paxos/replica.js";
 import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
 import { type Observer, Violation } from "../../observer.js";
 
+/** Checks invariant 51 after each received message. */
 export class RefusalChecker implements Observer {
   private readonly stateOf: (server: number) => Readonly<ReplicaState> | undefined;
   /** Refusals of each server in its present life. */

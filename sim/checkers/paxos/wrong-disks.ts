@@ -20,6 +20,7 @@ type Life = {
   quarantinedAt: number | null;
 };
 
+/** Called by ProtocolChecker, which knows each disk's past. */
 export class WrongDisks {
   private readonly lives = new Map<number, Life>();
   private readonly tally: Tally;

@@ -15,6 +15,7 @@ type Belief = {
   lock: string | null;
 };
 
+/** Accepts the reports of holders and of the log in either order. */
 export class LeaseChecker {
   private readonly beliefs = new Map<bigint, Belief>();
 

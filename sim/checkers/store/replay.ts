@@ -22,7 +22,7 @@ export type Execution = {
   readonly key: string;
   /** The value written, of a put or cas. */
   readonly value: string | null;
-  /** What a cas compares with; null for an absent key. */
+  /** The value that a cas compares with; null for an absent key. */
   readonly expected: string | null;
   /** done: it changed the state, or found nothing to change. not-swapped: the compare failed. refused: for want of space. */
   readonly result: "done" | "nothing" | "not-swapped" | "refused";

@@ -23,6 +23,7 @@ const EVERY_MICROS = 2_000_000;
 
 type StateSample = { readonly hash: Hash64; readonly server: number; readonly at: number };
 
+/** Remembers the first state hash seen after each slot. */
 export class StateChecker implements Observer {
   private readonly replay: Replay;
   private readonly samples = new Map<number, StateSample>();

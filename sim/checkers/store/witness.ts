@@ -16,6 +16,7 @@ import { type Execution, Replay } from "./replay.js";
 /** Deletes have no unique value, so they are matched by time and revision. */
 type Deletion = { readonly execution: Execution; claimed: boolean };
 
+/** One per lineage; it owns the replay that the other store checks use. */
 export class WitnessChecker implements Observer {
   readonly replay: Replay;
   /** By the value written. */

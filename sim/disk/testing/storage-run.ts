@@ -43,8 +43,10 @@ const FOREVER_MICROS = 3_600_000_000;
 /** One process, its ports, and the failures that its storage reported. */
 export type Life = { readonly host: Host; readonly fileSystem: FileSystem; readonly clock: Clock; readonly failures: StorageFailure[] };
 
+/** The speed and size of the disk, and the size of segments. */
 export type WorldOptions = Partial<Pick<SimDiskOptions, "speeds">> & { readonly capacity?: number; readonly segmentBytes?: number };
 
+/** One disk, across the lives of its storage. */
 export class StorageRun {
   readonly engine = new Engine(drain);
   readonly tally = new Tally();
@@ -219,6 +221,7 @@ export class StorageRun {
   }
 }
 
+/** Waits on the virtual clock of `life`. */
 export function pause(life: Life, millis: number): Promise<void> {
   return new Promise((resolve) => life.clock.after(millis, resolve));
 }

@@ -13,6 +13,7 @@ import { Tally } from "../../engine/tally.js";
 import type { NetworkFault } from "../../scenario/faults.js";
 import { SimNetwork, type SimNetworkOptions } from "../sim-network.js";
 
+/** The header of every test message. */
 export const HEADER: Header = { clusterId: clusterId(7n), lineage: { number: 1, random: 9n }, from: replicaId(1), epoch: 1 };
 const FIRST_PORT = 9001;
 
@@ -35,6 +36,7 @@ export function bulk(id: number, bytes: number): Message {
   return { kind: "forward", id, payload: new Uint8Array(bytes) };
 }
 
+/** The first message on a stream from `own`. */
 export function hello(own: Address): Hello {
   const disk = diskId("0".repeat(32));
   return {
@@ -51,6 +53,7 @@ export function hello(own: Address): Hello {
   };
 }
 
+/** A SimNetwork with a log of everything that its servers hear. */
 export class TestNetwork {
   readonly engine = new Engine(() => new Promise((resolve) => setImmediate(resolve)));
   readonly tally = new Tally();
@@ -226,6 +229,7 @@ export async function pair(options: Partial<SimNetworkOptions> & { readonly seed
   return connected(2, options);
 }
 
+/** A network whose servers have all said Hello, with an empty log. */
 export async function connected(
   servers: number,
   options: Partial<SimNetworkOptions> & { readonly seed?: number } = {},

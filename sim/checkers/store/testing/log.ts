@@ -8,7 +8,7 @@ import type { Effect, Event } from "../../../../src/paxos/terms/effect.js";
 import type { Slot } from "../../../../src/paxos/terms/ids.js";
 import { textBytes } from "../../../workload/texts.js";
 
-/** One request of a batch: session 0 is none. */
+/** One request of a batch: session 0 means no session. */
 export type Entry = { readonly session: number; readonly seq: number; readonly unacked?: number; readonly command: Command };
 
 /** Just long enough to have filler. */
@@ -17,16 +17,20 @@ const VALUE_BYTES = 20;
 const key = (name: string): Uint8Array => textBytes(name, 0);
 const value = (label: string): Uint8Array => textBytes(label, VALUE_BYTES);
 
+/** Registers the next session. */
 export const register: Command = { kind: "registerSession", nonce: 1n, secret: EMPTY_BYTES };
 
+/** Writes a value with this label. */
 export function put(name: string, label: string): Command {
   return { kind: "put", key: key(name), value: value(label) };
 }
 
+/** Deletes one key. */
 export function remove(name: string): Command {
   return { kind: "deleteRange", key: key(name) };
 }
 
+/** Writes `label` if the key has the value `expected`; null expects no key. */
 export function cas(name: string, expected: string | null, label: string): Command {
   const compare =
     expected === null
