@@ -12,6 +12,8 @@ import { clientOptions } from "./client-options.js";
 import { explain } from "./failures.js";
 import { DEFAULT_DATA_DIR } from "./local-cluster.js";
 
+const tools = () => import("./commands/tools.js");
+
 const EXAMPLES = `
 Start here:
   synod up                       start five servers on this machine and open a prompt
@@ -76,14 +78,14 @@ const up: Command = {
     "--port <port>": "first port for clients; the next servers use the ports after it (default 8000)",
     "--paxos-port <port>": "first port for traffic between servers (default 9000)",
   },
-  run: async ({ args: [count], flags }) => (await import("./commands/up.js")).runUp(count, flags),
+  run: async ({ args: [count], flags }) => (await tools()).runUp(count, flags),
 };
 
 const down: Command = {
   name: "down",
   summary: "stop the cluster that synod up started",
   flags: { "--data-dir <dir>": `the data directory of synod up (default ${DEFAULT_DATA_DIR})`, "--wipe": "also remove its data and logs" },
-  run: async ({ flags }) => (await import("./commands/down.js")).runDown(flags),
+  run: async ({ flags }) => (await tools()).runDown(flags),
 };
 
 const client: Command = {
@@ -94,7 +96,7 @@ const client: Command = {
     "[tour]": "true: first store sample data and show what the commands do",
   },
   connects: true,
-  run: async ({ args: [address, tour], flags }) => (await import("./commands/client.js")).runClient(address, tour, flags),
+  run: async ({ args: [address, tour], flags }) => (await tools()).runClient(address, tour, flags),
 };
 
 const status: Command = {
@@ -102,14 +104,14 @@ const status: Command = {
   summary: "show every server and whether the cluster is healthy",
   formats: TABLE_FORMATS,
   connects: true,
-  run: async ({ flags }) => (await import("./commands/status.js")).runStatus(flags),
+  run: async ({ flags }) => (await tools()).runStatus(flags),
 };
 
 const webConsole: Command = {
   name: "console",
   summary: "print a link to the web console, valid for 12 hours",
   connects: true,
-  run: async ({ flags }) => (await import("./commands/console.js")).runConsole(flags),
+  run: async ({ flags }) => (await tools()).runConsole(flags),
 };
 
 const server: Command = {
@@ -139,12 +141,11 @@ const config: Group = {
       args: { "[config]": "as for synod server" },
       flags: SETTING_FLAGS,
       formats: ["table", "json", "text"],
-      run: async ({ args: [text], flags }) => (await import("./commands/config-show.js")).runConfigShow(text, flags),
+      run: async ({ args: [text], flags }) => (await tools()).runConfigShow(text, flags),
     },
   ],
 };
 
-const loadMember = () => import("./commands/member.js");
 const waitFlag = (usual: string): Terms => ({ "--wait <duration>": `how long to wait until the change is complete (default ${usual})` });
 const CHANGE = { formats: ["simple", "json"], connects: true };
 const ONE_MEMBER = { ...CHANGE, args: { "<member>": "its id or address" }, flags: waitFlag("30s") };
@@ -159,7 +160,7 @@ const member: Group = {
       summary: "show the members: voters, observers, and missing servers",
       formats: TABLE_FORMATS,
       connects: true,
-      run: async ({ flags }) => (await loadMember()).runMemberList(flags),
+      run: async ({ flags }) => (await tools()).runMemberList(flags),
     },
     {
       ...CHANGE,
@@ -167,19 +168,19 @@ const member: Group = {
       summary: "add a server: print its start command, then wait until it votes",
       args: { "[address]": "address of the new server (my_paxos); without it, only print the start command" },
       flags: { "--observer": "add it as an observer, without a vote", ...waitFlag("10m") },
-      run: async ({ args: [address], flags }) => (await loadMember()).runMemberAdd(address, flags),
+      run: async ({ args: [address], flags }) => (await tools()).runMemberAdd(address, flags),
     },
     {
       ...ONE_MEMBER,
       name: "remove",
       summary: "remove a server for good; its process ends",
-      run: async ({ args: [name = ""], flags }) => (await loadMember()).runMemberRemove(name, flags),
+      run: async ({ args: [name = ""], flags }) => (await tools()).runMemberRemove(name, flags),
     },
     {
       ...ONE_MEMBER,
       name: "promote",
       summary: "give an observer a vote",
-      run: async ({ args: [name = ""], flags }) => (await loadMember()).runMemberPromote(name, flags),
+      run: async ({ args: [name = ""], flags }) => (await tools()).runMemberPromote(name, flags),
     },
     {
       ...CHANGE,
@@ -187,7 +188,7 @@ const member: Group = {
       summary: "add a new server, wait until it votes, then remove the old one",
       args: { "<old>": "the member to remove", "<new>": "address of the new server (my_paxos)" },
       flags: waitFlag("10m"),
-      run: async ({ args: [old = "", fresh = ""], flags }) => (await loadMember()).runMemberReplace(old, fresh, flags),
+      run: async ({ args: [old = "", fresh = ""], flags }) => (await tools()).runMemberReplace(old, fresh, flags),
     },
   ],
 };
@@ -197,7 +198,7 @@ const handover: Command = {
   name: "handover",
   summary: "make another server the coordinator",
   args: { "[member]": "its id or address (default: the most up-to-date voter)" },
-  run: async ({ args: [name], flags }) => (await loadMember()).runHandover(name, flags),
+  run: async ({ args: [name], flags }) => (await tools()).runHandover(name, flags),
 };
 
 const backup: Command = {
@@ -207,7 +208,7 @@ const backup: Command = {
   flags: { "--verify": "verify the file and show what it holds" },
   connects: true,
   notes: "Here --command-timeout is an idle timeout: how long to wait for more data.",
-  run: async ({ args: [file = ""], flags }) => (await import("./commands/backup.js")).runBackup(file, flags),
+  run: async ({ args: [file = ""], flags }) => (await tools()).runBackup(file, flags),
 };
 
 const NEW_SERVER_FLAGS: Terms = {
@@ -220,7 +221,7 @@ const restore: Command = {
   summary: "start a new cluster from a backup",
   args: { "<file>": "the backup" },
   flags: NEW_SERVER_FLAGS,
-  run: async ({ args: [file = ""], flags }) => (await import("./commands/backup.js")).runRestore(file, flags),
+  run: async ({ args: [file = ""], flags }) => (await tools()).runRestore(file, flags),
 };
 
 const recover: Command = {
@@ -232,8 +233,7 @@ const recover: Command = {
     ...NEW_SERVER_FLAGS,
     "--yes": "do not ask for confirmation",
   },
-  run: async ({ args, flags: { from, ...flags } }) =>
-    (await import("./commands/recover.js")).runRecover({ ...flags, from: from && [from, args].flat() }),
+  run: async ({ args, flags: { from, ...flags } }) => (await tools()).runRecover({ ...flags, from: from && [from, args].flat() }),
 };
 
 const checkHistory: Command = {
@@ -245,7 +245,7 @@ const checkHistory: Command = {
     "--steps <n>": "search steps per key before giving up (default 20000000)",
   },
   notes: CHECK_HISTORY_HELP,
-  run: async ({ args: [file = ""], flags }) => (await import("./commands/check-history.js")).runCheckHistory(file, flags),
+  run: async ({ args: [file = ""], flags }) => (await tools()).runCheckHistory(file, flags),
 };
 
 /** The whole command line. */
