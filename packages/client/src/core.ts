@@ -44,7 +44,8 @@ export class Core {
 
   private async shutDown(): Promise<void> {
     const endsAt = performance.now() + CLOSE_MS;
-    this.controller.abort(new StoreError("the client is closed", { code: "cancelled" }));
+    // The signals of locks pass this reason on to writes that are under way.
+    this.controller.abort(new StoreError("the client is closed", { code: "cancelled", outcome: "unknown" }));
     await waitFor({ endsAt }, (wake) => void Promise.all([...this.leases].map((lease) => lease.release())).then(wake));
     await this.caller.close(endsAt);
   }

@@ -100,8 +100,9 @@ export class HeldLease {
     return this.revoked;
   }
 
+  /** A write that was given the signal rejects with this reason, and may have been applied. */
   private abort(what: string): void {
-    this.controller.abort(new StoreError(`the lease ${leaseText(this.id)} ${what}`, { code: "lost" }));
+    this.controller.abort(new StoreError(`the lease ${leaseText(this.id)} ${what}`, { code: "lost", outcome: "unknown" }));
   }
 
   private async revoke(options: CallOptions): Promise<void> {
