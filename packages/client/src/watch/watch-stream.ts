@@ -166,7 +166,14 @@ export class WatchStream {
       registration.id = watchId;
       registration.createdAt = header.revision;
       this.byId.set(watchId, registration);
-      this.events.onCreated(registration.watcher);
+      const { watcher } = registration;
+      const maySkip = !this.isSound && !watcher.isResumed && header.revision >= watcher.next;
+      this.events.onCreated(watcher);
+      if (maySkip) {
+        // The store has reached `next` already, and may be compacted at it. The watcher counts as resumed now.
+        this.remove(watcher);
+        this.add(watcher);
+      }
     }
   }
 
