@@ -63,10 +63,13 @@ export class Mirror<V> {
     if (revision !== undefined && revision > header.revision) {
       throw invalid("revision", revision, `at most ${header.revision}, the store's newest`);
     }
-    const isCaughtUp = (): boolean =>
-      this.revision >= header.revision || (this.revision >= (kvs[0]?.modRevision ?? 0) && this.entries.size === count);
-    await this.until(isCaughtUp, bounds);
-    this.revision = Math.max(this.revision, header.revision);
+    await this.until(() => {
+      // No await may come between the test and the jump: the next event could add a key whose deletion the jump skips.
+      if (this.revision >= (kvs[0]?.modRevision ?? 0) && this.entries.size === count) {
+        this.revision = Math.max(this.revision, header.revision);
+      }
+      return this.revision >= header.revision;
+    }, bounds);
   }
 
   /** Waits until `holds` is true after a step of the mirror. */
