@@ -1,6 +1,6 @@
 /**
  * A copy of a range that follows the store. If the store has compacted changes that the copy missed, it reads the range again and reports
- * the difference. It must never show half of a revision, nor go back to an earlier one.
+ * the difference. It must never show half of a revision, nor go back to an earlier one unless the store did.
  */
 import type { Change, Entry, RequestOptions } from "../api.js";
 import { boundsOf, type CallOptions } from "../calls/caller.js";
@@ -108,7 +108,7 @@ export class Mirror<V> {
     for (let failures = 0; !options.signal.aborted; failures++) {
       try {
         if (this.needsReload) {
-          this.replace(await readSnapshot(this.scope, this.span, options));
+          await this.reload(options);
         }
         for await (const { events } of core.watches.from({ ...this.span, startRevision: this.revision + 1 }, options)) {
           this.apply(events);
@@ -132,12 +132,13 @@ export class Mirror<V> {
     this.advance(fresh.at(-1)?.kv.modRevision ?? this.revision, changes);
   }
 
-  private replace({ pairs, revision }: Snapshot): void {
+  private async reload(options: CallOptions): Promise<void> {
+    const before = this.revision;
+    const { pairs, revision } = await readSnapshot(this.scope, this.span, options);
+    const shown = revision < before ? 0 : this.revision; // in a store that went back, any key may differ
     this.needsReload = false;
-    if (revision > this.revision) {
-      const written = [...pairs.values()]
-        .filter(({ modRevision }) => modRevision > this.revision)
-        .sort((a, b) => a.modRevision - b.modRevision);
+    if (revision > shown) {
+      const written = [...pairs.values()].filter(({ modRevision }) => modRevision > shown).sort((a, b) => a.modRevision - b.modRevision);
       const gone = [...this.entries.keys()].filter((id) => !pairs.has(id));
       this.advance(revision, [...written.flatMap((pair) => this.put(pair)), ...gone.flatMap((id) => this.delete(id, revision))]);
     }

@@ -13,6 +13,8 @@ export class Watcher {
   readonly request: WatchCreateRequest;
   /** All changes below this revision were queued. */
   next: number;
+  /** The store is known to have reached this revision. `next` proves nothing, because a watch may begin in the future. */
+  heardOf: number;
   /** Whether `next` may be so old that the store was compacted at it. */
   isResumed: boolean;
   /** Its last creation was refused, perhaps for an expired token. */
@@ -23,10 +25,11 @@ export class Watcher {
   private queuedBytes = 0;
   private wake = (): void => {};
 
-  constructor(request: WatchCreateRequest & { readonly startRevision: number }, isResumed: boolean) {
+  constructor(request: WatchCreateRequest & { readonly startRevision: number }, isResumed: boolean, heardOf = request.startRevision - 1) {
     this.request = request;
     this.next = request.startRevision;
     this.isResumed = isResumed;
+    this.heardOf = heardOf;
   }
 
   get isFull(): boolean {
@@ -38,7 +41,7 @@ export class Watcher {
     const events = response.events.filter(({ kv }) => kv.modRevision >= this.next);
     const last = events.at(-1);
     if (last !== undefined) {
-      this.next = last.kv.modRevision + 1;
+      this.progress(last.kv.modRevision);
       this.queue.push(events.length === response.events.length ? response : { ...response, events });
       this.queuedBytes += bytes + RESPONSE_BYTES;
       this.wake();
@@ -48,6 +51,7 @@ export class Watcher {
   /** The server has sent every change up to `revision`. A quiet watch then survives a compaction. */
   progress(revision: number): void {
     this.next = Math.max(this.next, revision + 1);
+    this.heardOf = Math.max(this.heardOf, revision);
   }
 
   fail(error: unknown): void {

@@ -19,6 +19,8 @@ export type FollowOptions = {
   readonly isBackground?: boolean;
   /** See `Watcher.isResumed`. */
   readonly isResumed?: boolean;
+  /** See `Watcher.heardOf`. Default: the revision before the start. */
+  readonly heardOf?: number;
 };
 /** Responses with events, in order, each event once. */
 type Responses = AsyncGenerator<WatchResponse, never>;
@@ -54,13 +56,16 @@ export class Watches {
     const from = this.from.bind(this);
     return async function* (options) {
       const { header } = await within(now, { endsAt: NEVER, signal: options.signal }, "the start of a watch");
-      return yield* from({ ...request, startRevision: request.startRevision || header.revision + 1 }, options);
+      return yield* from(
+        { ...request, startRevision: request.startRevision || header.revision + 1 },
+        { ...options, heardOf: header.revision },
+      );
     };
   }
 
   /** Watches from a known revision, and waits for servers as long as it takes. */
   async *from(request: WatchCreateRequest & { readonly startRevision: number }, options: FollowOptions): Responses {
-    const watcher = new Watcher(request, options.isResumed === true);
+    const watcher = new Watcher(request, options.isResumed === true, options.heardOf);
     const stop = linkedTo(options.signal, this.closing);
     onAbort(stop.signal, () => this.fail(watcher, stop.signal.reason));
     try {
@@ -179,8 +184,14 @@ export class Watches {
   private async check(stream: WatchStream): Promise<void> {
     const askedAt = performance.now();
     const options = { timeoutMs: this.caller.settings.silenceMs / 2, signal: stream.ended, isBackground: true };
+    const before = Array.from(this.watchers, (watcher) => ({ watcher, heardOf: watcher.heardOf }));
     try {
-      await this.caller.at(stream.endpoint, KV.range, { key: FIRST_KEY, countOnly: true }, options);
+      const { revision } = (await this.caller.at(stream.endpoint, KV.range, { key: FIRST_KEY, countOnly: true }, options)).header;
+      // The server would take these for watches of the future, and send them nothing.
+      for (const { watcher, heardOf } of before.filter(({ heardOf }) => heardOf > revision)) {
+        const message = `the store went back from revision ${heardOf} to ${revision}: it was wiped or restored from a backup`;
+        this.fail(watcher, new StoreError(message, { code: "compacted", endpoint: stream.endpoint }));
+      }
     } catch (error) {
       if (isPassing(error) && stream.heardAt < askedAt) {
         throw error;
