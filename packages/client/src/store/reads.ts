@@ -82,12 +82,13 @@ async function readBefore(caller: Caller, { key, version, modRevision }: KeyValu
   }
 }
 
-/** The items of the pages that `read` fetches. Each iteration reads again. */
-export function pagesOf<T>(read: () => AsyncIterable<Pick<Page, "pairs">>, itemOf: (pair: KeyValue) => T): Pages<T> {
+/** The items of the pages that `read` fetches. Each iteration reads again. `signal` also ends it within a page. */
+export function pagesOf<T>(read: () => AsyncIterable<Pick<Page, "pairs">>, itemOf: (pair: KeyValue) => T, signal?: AbortSignal): Pages<T> {
   return {
     async *[Symbol.asyncIterator]() {
       for await (const { pairs } of read()) {
         for (const pair of pairs) {
+          signal?.throwIfAborted();
           yield itemOf(pair);
         }
       }

@@ -75,17 +75,17 @@ export class View<V> implements Api.Store<V> {
 
   history(key: Api.Key, options: Api.ListOptions = {}): Api.Pages<Api.Entry<V>> {
     const read = () => readHistory(this.#caller, this.#scope.key(key), options);
-    return pagesOf(read, (pair) => this.#scope.entryOf(pair));
+    return pagesOf(read, (pair) => this.#scope.entryOf(pair), options.signal);
   }
 
   list(range = ALL, options: Api.ListOptions = {}): Api.Pages<Api.Entry<V>> {
     const read = () => readPages(this.#caller, this.#scope.span(range), options);
-    return pagesOf(read, (pair) => this.#scope.entryOf(pair));
+    return pagesOf(read, (pair) => this.#scope.entryOf(pair), options.signal);
   }
 
   keys(range = ALL, options: Api.ListOptions = {}): Api.Pages<string> {
     const read = () => readPages(this.#caller, { ...this.#scope.span(range), keysOnly: true }, options);
-    return pagesOf(read, ({ key }) => this.#scope.nameOf(key));
+    return pagesOf(read, ({ key }) => this.#scope.nameOf(key), options.signal);
   }
 
   async getAll(range = ALL, options: Api.ListOptions = {}): Promise<Map<string, V>> {
