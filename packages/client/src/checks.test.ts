@@ -33,6 +33,12 @@ const ARGUMENTS: ReadonlyArray<readonly [() => unknown, RegExp]> = [
   [() => db.txn((step) => wrong({ if: [step.get("a")], do: [] })), /^plan.if is/],
   [() => db.transact((tx) => tx.in(connect("a:1"))), /a view of the same client$/],
   [() => db.watch("a", { after: wrong("5") }), /^after is '5'/],
+  [() => db.deleteRange({ prefix: "log/", to: "log/2020" }), /^the range is/],
+  [() => db.put("a", "1", wrong(60)), /^options is 60/],
+  [() => db.lock("a", wrong(new AbortController().signal)), /^options is of type object/],
+  [() => db.lock("a", wrong({}), wrong(assert.fail)), /lock\(name, work, options\)$/],
+  [() => db.lock("a", wrong(Promise.resolve())), /^the work is/],
+  [() => connect("a:1", { observe: wrong(console) }), /^observe is/],
   [() => db.lock(""), /^the name is ''/],
 ];
 

@@ -52,7 +52,7 @@ export class Scope<V> {
 
   /** The stored form of a range. */
   span(range: Range): Required<Span> {
-    if (typeof range !== "object" || range === null || "prefix" in range === "from" in range) {
+    if (typeof range !== "object" || range === null || "prefix" in range === ("from" in range || "to" in range)) {
       throw invalid("the range", range, "{ prefix } or { from, to }");
     }
     if ("prefix" in range) {

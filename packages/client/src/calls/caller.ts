@@ -34,7 +34,11 @@ const IN_FLIGHT_MAX = 1024;
 const DISCOVER_EVERY_MS = 30_000;
 
 /** Checks the options and starts their clock. Without `timeoutMs` there is no common deadline: each call gets the client's timeout. */
-export function boundsOf({ endsAt, timeoutMs, signal }: CallOptions): Bounds {
+export function boundsOf(options: CallOptions): Bounds {
+  if (typeof options !== "object" || options === null || "aborted" in options) {
+    throw invalid("options", options, "an object such as { signal } or { ttlSeconds }");
+  }
+  const { endsAt, timeoutMs, signal } = options;
   if (signal !== undefined && typeof signal?.throwIfAborted !== "function") {
     throw invalid("signal", signal, "an AbortSignal");
   }

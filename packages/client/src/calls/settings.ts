@@ -40,6 +40,9 @@ export function settingsOf(endpoints: string | readonly string[], options: Calle
   if (login !== undefined && typeof login?.user !== "string") {
     throw invalid("login.user", login?.user, "a string");
   }
+  if (observe !== undefined && typeof observe !== "function") {
+    throw invalid("observe", observe, "a function");
+  }
   return {
     endpoints: [...new Set(given.map(dialled))],
     timeoutMs: checkMs("timeoutMs", options.timeoutMs ?? DEFAULT_TIMEOUT_MS),

@@ -138,12 +138,16 @@ export class View<V> implements Api.Store<V> {
 
   lock(name: string, options?: Api.HoldOptions): Promise<Api.Lock>;
   lock<T>(name: string, work: (lock: Api.Lock) => Promise<T>, options?: Api.HoldOptions): Promise<T>;
-  lock<T>(
+  async lock<T>(
     name: string,
     second: Api.HoldOptions | ((lock: Api.Lock) => Promise<T>) = {},
     options: Api.HoldOptions = {},
   ): Promise<Api.Lock | T> {
-    return typeof second === "function" ? withLock(this.#scope, name, second, options) : lock(this.#scope, name, second);
+    // Either mistake would take the lock and never give it back.
+    if (typeof options === "function" || second instanceof Promise) {
+      throw invalid("the work", second, "a function, as in lock(name, work, options)");
+    }
+    return await (typeof second === "function" ? withLock(this.#scope, name, second, options) : lock(this.#scope, name, second));
   }
 
   tryLock(name: string, options: Api.HoldOptions = {}): Promise<Api.Lock | undefined> {
