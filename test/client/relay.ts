@@ -6,6 +6,9 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 export class Relay {
   /** The number of connections that clients have opened until now. */
   accepted = 0;
+  /** Bytes from the server wait this long. Set it before clients connect, so that none overtake others. */
+  delayMs = 0;
+  private readonly stranded = new WeakSet<Socket>();
   private readonly server = createServer({ noDelay: true });
   private readonly clients = new Set<Socket>();
   private loses: "nothing" | "answers" | "everything" = "nothing";
@@ -33,6 +36,24 @@ export class Relay {
     this.loses = what;
   }
 
+  /** The open connections lose everything for good, as when a firewall forgets them. New ones work. */
+  strand(): void {
+    for (const client of this.clients) {
+      this.stranded.add(client);
+    }
+  }
+
+  /** Keeps the answers on the open connections back until `meanwhile` is over, and then delivers them in one piece. */
+  async holdAnswers(meanwhile: () => Promise<unknown>): Promise<void> {
+    for (const client of this.clients) {
+      client.cork();
+    }
+    await meanwhile();
+    for (const client of this.clients) {
+      client.uncork();
+    }
+  }
+
   /** Breaks the open connections. New ones lose nothing. */
   reset(): void {
     this.loses = "nothing";
@@ -49,13 +70,18 @@ export class Relay {
   private join(client: Socket, server: Socket): void {
     this.accepted++;
     this.clients.add(client);
-    client.on("data", (bytes) => this.loses === "everything" || server.write(bytes));
-    server.on("data", (bytes) => this.loses !== "nothing" || client.write(bytes));
+    client.on("data", (bytes) => this.loses === "everything" || this.stranded.has(client) || server.write(bytes));
+    const answer = (pass: () => void): void => {
+      if (this.loses === "nothing" && !this.stranded.has(client)) {
+        void (this.delayMs === 0 ? pass() : setTimeout(pass, this.delayMs));
+      }
+    };
+    server.on("data", (bytes) => answer(() => client.write(bytes)));
     client.on("close", () => {
       this.clients.delete(client);
       server.end();
     });
-    server.on("close", () => this.loses !== "nothing" || client.end());
+    server.on("close", () => answer(() => client.end()));
     for (const socket of [client, server]) {
       socket.on("error", () => undefined); // "close" follows
     }
