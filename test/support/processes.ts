@@ -122,8 +122,8 @@ export function startSynod(args: readonly string[], logPath: string, elsewhere: 
 }
 
 /** Starts another program with its output in pipes, and stdin empty. */
-export function startProgram(command: string, args: readonly string[]) {
-  return tracked(spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] }));
+export function startProgram(command: string, args: readonly string[], env?: RunOptions["env"]) {
+  return tracked(spawn(command, args, { stdio: ["ignore", "pipe", "pipe"], env: env && environment(env) }));
 }
 
 /** Listens on a port of the loopback interface; null where another does. */
