@@ -11,8 +11,14 @@ import { eventually, patient } from "./cast.js";
 
 const COUNT = 10_000;
 const AT_ONCE = 200;
-/** Caches that fill on first use keep up to about 1,000 objects. A leak of one object for each use of one store is well above this. */
-const KEPT_OBJECTS_MAX = COUNT / 4;
+/** Caches that fill on first use keep a few hundred objects. */
+const KEPT_OBJECTS_MAX = COUNT / 10;
+
+/** Node keeps an empty list for each duration of a cleared timer, until that time has passed. These lists are not counted. */
+const TimersList = Reflect.get(
+  setTimeout(() => {}),
+  "_idleNext",
+).constructor;
 
 const stores = await Promise.all(
   process.argv.slice(2).map(async (endpoint) => {
@@ -45,7 +51,7 @@ async function objectsAtRest(): Promise<number> {
     });
   }
   await pause(LINGER_MS + 100); // closed sockets stay for so long
-  return queryObjects(Object, { format: "count" });
+  return queryObjects(Object, { format: "count" }) - queryObjects(TimersList, { format: "count" });
 }
 
 let before = await objectsAtRest();
