@@ -115,6 +115,11 @@ export class CutNetwork {
     this.cuts.add(`${from} ${to}`);
   }
 
+  /** Packets from the test itself to `host` are lost for good. With a pulled cable, the kernel would soon report the host unreachable. */
+  cutOwnWay(host: number): void {
+    run("ip", "neigh", "replace", this.addressOf(host), "lladdr", NOBODY, "dev", SWITCH, "nud", "permanent");
+  }
+
   mendWay(from: number, to: number): void {
     if (this.cuts.delete(`${from} ${to}`)) {
       run("ip", "-n", `host${from}`, "neigh", "del", this.addressOf(to), "dev", "eth0");

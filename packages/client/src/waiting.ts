@@ -15,6 +15,7 @@ export const NEVER = Number.POSITIVE_INFINITY;
 const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 500;
 
+const redials = new Set<Promise<void>>();
 let holders = 0;
 let anchor: NodeJS.Timeout | undefined;
 
@@ -30,6 +31,20 @@ export async function keepAlive<T>(work: Promise<T>): Promise<T> {
       anchor?.unref();
     }
   }
+}
+
+/**
+ * Runs `dial` for a server that could not be reached before. Node cannot end while a socket connects, so in the background such dials go
+ * in rounds with a gap between them. If they overlapped, servers that drop all packets would keep the process alive for ever.
+ */
+export async function redial(dial: () => Promise<void>, bounds: Bounds): Promise<void> {
+  if (holders === 0) {
+    await waitFor(bounds, (wake) => void Promise.allSettled(redials).then(wake));
+    await backOff(0, bounds);
+  }
+  const dialled = dial();
+  redials.add(dialled);
+  await dialled.finally(() => redials.delete(dialled));
 }
 
 /** Calls `action` at the time `at`, or after 24 days if that is earlier. */

@@ -1,12 +1,14 @@
 /** The clients, readers and programs that the tests of this folder are made of. */
+import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { type Client, type ConnectOptions, connect } from "../../../packages/client/src/index.js";
+import { runProgram } from "../../support/processes.js";
 import { Hopeless, PATIENCE_MS, until } from "../../support/wait.js";
 import type { Relay } from "../relay.js";
 import type { Servers } from "../stores.js";
 
 /** The built library, for programs in other processes. */
-export const LIBRARY_URL = new URL("../../../packages/client/src/index.js", import.meta.url).href;
+const LIBRARY_URL = new URL("../../../packages/client/src/index.js", import.meta.url).href;
 
 /** A client whose requests do not time out on a busy machine. */
 export function patient(endpoints: string | readonly string[], options: ConnectOptions = {}): Client {
@@ -30,6 +32,19 @@ export function scenesOf(servers: Servers, t: TestContext): Scene {
       });
       await body(cast);
     });
+}
+
+/** Runs Node, which has to end by itself with nothing on stderr. Returns its output. */
+export async function node(args: readonly string[], withinMs = PATIENCE_MS): Promise<string> {
+  const { status, stdout, stderr } = await runProgram(process.execPath, args, { withinMs });
+  assert.deepEqual({ status, stderr }, { status: 0, stderr: "" });
+  return stdout.trim();
+}
+
+/** Runs `body` as a module that has a client named `db`; see `node`. */
+export function program(endpoint: string, body: string): Promise<string> {
+  const head = `import { connect } from "${LIBRARY_URL}"; const db = connect("${endpoint}", { timeoutMs: 60000, dialTimeoutMs: 20000, silenceMs: 1000 });`;
+  return node(["--input-type=module", "--eval", head + body]);
 }
 
 /** Waits until `holds` is true. */

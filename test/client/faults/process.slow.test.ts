@@ -5,10 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { runProgram } from "../../support/processes.js";
-import { PATIENCE_MS, pause } from "../../support/wait.js";
+import { pause } from "../../support/wait.js";
 import { KINDS, lacks, Servers, testOnBoth } from "../stores.js";
-import { eventually, LIBRARY_URL, scenesOf } from "./cast.js";
+import { eventually, node, program, scenesOf } from "./cast.js";
 
 const CHURN_MS = 600_000;
 const BACKGROUND = `
@@ -16,17 +15,6 @@ const BACKGROUND = `
   db.watch();
   await db.announce("here", "", { ttlSeconds: 2 });
   const lock = await db.lock("held" + process.pid, { ttlSeconds: 2 });`;
-
-async function node(args: readonly string[], withinMs = PATIENCE_MS): Promise<string> {
-  const { status, stdout, stderr } = await runProgram(process.execPath, args, { withinMs });
-  assert.deepEqual({ status, stderr }, { status: 0, stderr: "" });
-  return stdout.trim();
-}
-
-function program(endpoint: string, body: string): Promise<string> {
-  const head = `import { connect } from "${LIBRARY_URL}"; const db = connect("${endpoint}", { timeoutMs: 60000, dialTimeoutMs: 60000, silenceMs: 1000 });`;
-  return node(["--input-type=module", "--eval", head + body]);
-}
 
 testOnBoth("a process with a client", {}, async (servers, t) => {
   await t.test("ends by itself", { concurrency: true }, async (together) => {

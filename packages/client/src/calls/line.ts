@@ -7,7 +7,7 @@ import type { Channel } from "../../../../src/grpc/channel.js";
 import { connect } from "../../../../src/grpc/client.js";
 import type { Security } from "../../../../src/grpc/tls-client.js";
 import { StoreError, type StoreErrorCode } from "../error.js";
-import { type Bounds, waitFor, within } from "../waiting.js";
+import { type Bounds, redial, waitFor, within } from "../waiting.js";
 import type { Settings } from "./settings.js";
 
 /** The settings that concern one connection. */
@@ -31,6 +31,8 @@ export class Line {
   /** The newest connection, which takes new calls. */
   private channel: Channel | undefined;
   private isConnected = false;
+  /** The last wait for a connection failed. */
+  private isUnreachable = false;
   /** All open connections. After a GOAWAY an older one stays open until its calls are answered. */
   private readonly channels = new Set<Channel>();
   /** The calls that wait, oldest first. Each is woken to look again, or with the reason why dialling failed. */
@@ -50,27 +52,17 @@ export class Line {
   }
 
   /** Resolves when it is worth looking at `ready` again. Rejects if there is no connection within `bounds`. */
-  async wait(bounds: Bounds): Promise<void> {
-    if (this.channel?.usable !== true) {
-      const { security } = this.settings;
-      this.dial(typeof security === "function" ? await this.load(security, bounds) : security);
+  wait(bounds: Bounds): Promise<void> {
+    if (!this.isUnreachable) {
+      return this.dialAndWait(bounds);
     }
-    const waitMs = Math.max(1, Math.round(bounds.endsAt - performance.now()));
-    let result: StoreError | "woken" | undefined;
-    let waiter: (failure?: StoreError) => void = () => {};
-    await waitFor(bounds, (wake) => {
-      waiter = (failure) => {
-        this.waiting.delete(waiter);
-        result = failure ?? "woken";
-        wake();
-      };
-      this.waiting.add(waiter);
-    });
-    if (result !== "woken") {
-      this.waiting.delete(waiter);
-      this.hangUpIfUnwanted();
-      throw result ?? (bounds.signal?.aborted === true ? this.cancelled() : this.tooLate(waitMs));
-    }
+    const { closings } = this;
+    return redial(async () => {
+      if (closings !== this.closings) {
+        throw this.cancelled();
+      }
+      await (this.ready ?? this.dialAndWait(bounds));
+    }, bounds);
   }
 
   /** Must follow each call: there is room for another. */
@@ -88,6 +80,30 @@ export class Line {
     }
     this.channels.clear();
     this.forget(this.waiting.size > 0 ? this.cancelled() : undefined);
+  }
+
+  private async dialAndWait(bounds: Bounds): Promise<void> {
+    if (this.channel?.usable !== true) {
+      const { security } = this.settings;
+      this.dial(typeof security === "function" ? await this.load(security, bounds) : security);
+    }
+    const waitMs = Math.max(1, Math.round(bounds.endsAt - performance.now()));
+    let result: StoreError | "woken" | undefined;
+    let waiter: (failure?: StoreError) => void = () => {};
+    await waitFor(bounds, (wake) => {
+      waiter = (failure) => {
+        this.waiting.delete(waiter);
+        result = failure ?? "woken";
+        wake();
+      };
+      this.waiting.add(waiter);
+    });
+    if (result !== "woken") {
+      this.waiting.delete(waiter);
+      this.isUnreachable = !this.isConnected;
+      this.hangUpIfUnwanted();
+      throw result ?? (bounds.signal?.aborted === true ? this.cancelled() : this.tooLate(waitMs));
+    }
   }
 
   private async load(security: () => Promise<Security>, bounds: Bounds): Promise<Security> {
@@ -132,6 +148,7 @@ export class Line {
     if (!channel.usable) {
       this.onEnded(channel, "it takes no requests");
     } else if (this.channel === channel) {
+      this.isUnreachable = false;
       this.setConnected(true);
       this.wakeAll();
     }
