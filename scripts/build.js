@@ -15,6 +15,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 export const COMMON = { absWorkingDir: root, format: "esm", platform: "node", target: "node20", logLevel: "warning" };
 /** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
 const MODULES = { index: "src/embedded/index.ts", client: "packages/client/src/index.ts" };
+const CLIENT_DIST = "packages/client/dist";
 
 /**
  * esbuild makes one file for each set of commands that share code, and each file costs `synod get` over a millisecond. This plugin lets
@@ -41,12 +42,9 @@ export async function buildCommand() {
   await bundle({ main: "src/cli/main.ts", ...MODULES }, "dist/synod");
 }
 
-/** Makes packages/client/dist: the library with its types, and the program behind `synodctl`. */
-async function buildClientPackage() {
-  const outdir = "packages/client/dist";
-  await bundle({ index: MODULES.client, ctl: "packages/client/src/ctl/main.ts" }, outdir);
-  await Promise.all([shrink(outdir), declare(MODULES.client, `${outdir}/index`)]);
-  cpSync(join(root, "LICENSE"), join(root, outdir, "LICENSE"));
+/** Makes packages/client/dist: the library, and the program behind `synodctl`. */
+export async function buildClient() {
+  await bundle({ index: MODULES.client, ctl: "packages/client/src/ctl/main.ts" }, CLIENT_DIST);
 }
 
 async function bundle(entryPoints, outdir) {
@@ -81,17 +79,6 @@ async function declare(entry, stem) {
   const text = [...parts, own].join("").replace(/^(import|export) .* from "\..*";\n/gm, "");
   writeFileSync(join(root, `${stem}.d.cts`), text);
   writeFileSync(join(root, `${stem}.d.ts`), `export * from "./${basename(stem)}.cjs";\n`);
-}
-
-/** Makes the program behind `packages/client/bin/synodctl`. */
-export async function buildCtl() {
-  await build({
-    ...COMMON,
-    entryPoints: { ctl: "packages/client/src/ctl/main.ts" },
-    outdir: "packages/client/dist",
-    bundle: true,
-    minify: true,
-  });
 }
 
 /** Makes dist/console, the web page: a few static files, which a server sends as they are. */
@@ -171,7 +158,9 @@ function licencesOf({ inputs }) {
 
 const isProgram = argv[1] !== undefined && pathToFileURL(argv[1]).href === import.meta.url;
 if (isProgram && argv[2] === "client") {
-  await buildClientPackage();
+  await buildClient();
+  await Promise.all([shrink(CLIENT_DIST), declare(MODULES.client, `${CLIENT_DIST}/index`)]);
+  cpSync(join(root, "LICENSE"), join(root, CLIENT_DIST, "LICENSE"));
 } else if (isProgram) {
   await Promise.all([buildCommand(), buildConsole()]);
   shrinkConsole();

@@ -39,5 +39,5 @@ console.error("Building ...");
 const build = await import("./build.js"); // imported late, because it needs the dependencies
 await Promise.all([build.buildCommand(), build.buildConsole()]);
 if (process.argv.includes("--all")) {
-  await Promise.all([build.transpile(), build.buildCtl(), build.buildSimulator()]);
+  await Promise.all([build.transpile(), build.buildClient(), build.buildSimulator()]);
 }

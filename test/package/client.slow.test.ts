@@ -3,7 +3,7 @@
  * and as CommonJS by the oldest and the newest compiler, and run against a server on two versions of Node.
  */
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
@@ -41,6 +41,15 @@ async function main(): Promise<void> {
 void main();
 `;
 
+/** Packs a copy of the sources, because packing rebuilds the files from which other tests run synodctl. */
+function pack(copy: string, destination: string): Packed {
+  for (const path of ["packages", "src/base", "src/grpc", "src/http2", "scripts", "LICENSE", "package.json", "tsconfig.base.json"]) {
+    cpSync(join(ROOT, path), join(copy, path), { recursive: true });
+  }
+  symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"));
+  return JSON.parse(run(destination, "npm", "pack", "--json", "--silent", join(copy, "packages/client")))[0];
+}
+
 test("synod-client is small, and works in a project of its own", (t) =>
   withCluster({ size: 1 }, async (cluster) => {
     const folder = join(cluster.folder, "project");
@@ -51,7 +60,7 @@ test("synod-client is small, and works in a project of its own", (t) =>
     for (const [name, text] of Object.entries(files)) {
       writeFileSync(join(folder, name), text);
     }
-    const [packed] = JSON.parse(run(folder, "npm", "pack", "--json", "--silent", join(ROOT, "packages/client"))) as [Packed];
+    const packed = pack(join(cluster.folder, "sources"), folder);
     run(folder, "npm", "install", "--offline", "--no-audit", `./${packed.filename}`);
 
     await t.test("it is one package, of the server's version", () => {
