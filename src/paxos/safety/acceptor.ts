@@ -3,6 +3,16 @@
  * It never looks into a batch and never counts votes.
  *
  * This file handles the ballots of other replicas. A replica promises its own ballot in candidate.ts and accepts it in proposer.ts.
+ *
+ * Start reading `safety/` here. PROTOCOL is docs/PROTOCOL.md, which also lists the numbered invariants. The folder uses these words:
+ * - ballot: Lamport's proposal number. It is a counter (the "round") paired with the id of the replica that owns the ballot.
+ * - coordinator: the distinguished proposer. During phase 1 it is called a candidate.
+ * - slot, batch: one instance of Paxos, and its value.
+ * - decided: known to be chosen. "Our decided slot" (D in PROTOCOL) is the last slot of the gapless decided prefix.
+ * - chain: a running hash over the decided batches, so equal chains mean equal logs.
+ * - configuration: the members of the cluster, and which of them are voters. A "configuration entry" is a batch that changes it.
+ * - step: the handling of one event, such as a message or a finished disk sync.
+ * - Propose, Nack, Hello: Lamport's accept request, a refusal, and the first message on a connection (see terms/message.ts).
  */
 import { assert } from "../../base/assert.js";
 import { compareBallots, equalBallots } from "../terms/ballot.js";
@@ -15,7 +25,7 @@ import { differsAt, knownEntries, valueAt } from "./log.js";
 import { stepDownIfBelow } from "./proposer.js";
 import { refuse } from "./refusals.js";
 
-/** Size limits for one part of a Promise. */
+/** A large Promise is sent in parts. These are the size limits of one part. */
 export const PROMISE_PART_BYTES = 1024 * 1024;
 export const PROMISE_PART_ENTRIES = 256;
 
@@ -100,8 +110,8 @@ export function onPropose(state: ReplicaState, out: Outbox, peer: Peer, propose:
 /**
  * Whether the Propose conflicts with our decided log. No Nack fits such a Propose, so it is ignored. There are two cases:
  * - The sender's log has diverged from ours (PROTOCOL §6).
- * - The sender is deposed and does not know it yet. A higher ballot decided another batch for the slot, and we learned that batch without
- *   promising the ballot.
+ * - A higher ballot decided another batch for the slot, and the sender does not know yet.
+ *   We learned that batch from a peer and never promised the higher ballot, so our promise does not rule out the Propose.
  */
 function isOverruled(state: ReplicaState, { slot, batch, inform }: Propose): boolean {
   if (differsAt(state, inform.decided, inform.chain)) {

@@ -1,6 +1,6 @@
 /**
  * Phase 1, for all slots at once (PROTOCOL §1.4). The candidate prepares a new ballot, collects promises, and picks the value that is safe
- * to propose in each undecided slot. It never counts an incomplete Promise, and never mixes the parts of two.
+ * to propose in each undecided slot. A Promise may arrive in parts. It counts only when complete, and parts of different replies never mix.
  */
 import { assert } from "../../base/assert.js";
 import type { Hash64 } from "../../base/hash64.js";
@@ -26,7 +26,7 @@ export function hasRoundLeft(state: ReplicaState): boolean {
  * Phase 1a: picks a ballot above every round seen and asks for promises.
  * The Prepare is sent only after our own promise is synced, because a ballot reused after a restart could propose two values.
  *
- * `handoverOf` is the ballot whose coordinator handed over to us, if any.
+ * If a coordinator asked us to take over, `handoverOf` is its ballot.
  */
 export function startCandidacy(state: ReplicaState, out: Outbox, handoverOf: Ballot | null): void {
   const { durable, now } = state;
@@ -138,7 +138,7 @@ function countedReplies(state: ReplicaState, candidate: Candidate): Array<readon
  * 2. otherwise the value accepted at the highest ballot (Lamport's P2c);
  * 3. otherwise a no-op.
  *
- * The list stops after the first configuration entry, because that entry ends the ballot.
+ * The list stops after the first configuration entry, because later slots may have other voters and need a new phase 1.
  */
 export function valuesToPropose(state: ReplicaState, entries: readonly PromiseEntry[]): { adopted: Batch[]; recovered: Slot } {
   const best = new Map<Slot, PromiseEntry>();

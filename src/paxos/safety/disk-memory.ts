@@ -1,9 +1,10 @@
 /**
  * Detects a peer that was restarted on an older copy of its disk (PROTOCOL §6). Such an acceptor has forgotten promises, and could help to
- * decide a second value. We therefore remember how much each peer's disk has held. Only pledges, the messages sent after a sync, may be
- * used for this: other messages can be ahead of the disk.
+ * decide a second value. We therefore remember how much each peer's disk has held. Only messages sent after a sync (type Pledge) may be
+ * used for this, because other messages can report state that is not on disk yet.
  *
- * A "life" is one run of a server process. It has a boot count and a random start number.
+ * A "life" is one run of a server process. Its Hello names it by two numbers: `boot` counts the starts on this disk, and the
+ * "start number" is random. Two copies of a disk can reach the same boot count, but their start numbers differ.
  */
 import { BALLOT_ZERO, type Ballot, compareBallots } from "../terms/ballot.js";
 import { SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
@@ -13,22 +14,25 @@ import type { Peer, ReplicaState } from "../terms/state.js";
 import { hasIdentity, sameCluster } from "./peers.js";
 import { enterQuarantine } from "./quarantine.js";
 
-/** How many disks are remembered per address. Earlier disks matter because one may be put back in place of its successor. */
+/** How many disks are remembered per address. An operator may replace a disk and later put the old one back. */
 const DISKS_MAX = 8;
 /** How many start numbers are remembered per address. */
 const STARTS_MAX = 16;
 
 /**
- * Whether the Hello comes from a known life other than the newest. Either it was delayed, or that process still runs while a second one was
- * started by mistake on a copy of its disk. A restored old copy is different: it has a new start number.
+ * Whether the Hello comes from an earlier life that we already know. This happens in two cases:
+ * - The Hello was delayed.
+ * - The earlier process still runs, and the newest life is a duplicate, started by mistake on a copy of its disk.
+ *
+ * A server restarted on an old copy does not match, because its start number is new to us.
  */
 export function isFormerLife({ hello, starts }: Peer, { diskId, boot, beginning }: Hello): boolean {
   return hello?.diskId === diskId && boot <= hello.boot && beginning.start !== hello.beginning.start && starts.has(beginning.start);
 }
 
 /**
- * Whether the Hello comes from the original server, restarted after a second process ran on a copy of its disk.
- * This is harmless as long as the copy promised and accepted nothing that the original lacks.
+ * Whether the original server has restarted after a duplicate ran (see `isFormerLife`). Its boot count then equals the duplicate's.
+ * That looks like an old disk, but is harmless as long as the duplicate promised and accepted nothing that the original lacks.
  */
 export function isContinued({ goesOn }: Peer, { boot, beginning }: Hello, before: DiskMemory): boolean {
   return goesOn !== 0 && beginning.startBefore === goesOn && boot === before.boot && !lacks(beginning, before);
@@ -63,7 +67,8 @@ function noteLives({ starts }: Peer, { start, startBefore }: Beginning): void {
 
 /**
  * Records that the peer's disk holds `slot` and has promised `ballot`, as reported in life `boot`.
- * A report that overtook the Hello of its life is ignored, because that Hello would then seem to have forgotten it.
+ * The report is ignored until that life's Hello has arrived. The Hello describes the disk at startup, so next to a later report it would
+ * look like data loss.
  */
 export function remember({ said }: Peer, boot: number, slot: Slot, ballot: Ballot): void {
   if (said === null || boot > said.boot) {
@@ -75,7 +80,8 @@ export function remember({ said }: Peer, boot: number, slot: Slot, ballot: Ballo
 
 /**
  * Whether the disk, at the beginning of this life, lacked something that it had reported in an earlier life.
- * A restart that we missed, or an unknown start number, does not count as evidence.
+ * The disk also counts as an old copy if its boot count went back, or if it does not know the last life that we saw.
+ * That last check is skipped if we missed a restart, or if the Hello names no previous life.
  */
 export function hasForgotten(boot: number, beginning: Beginning, before: DiskMemory): boolean {
   const { start, startBefore } = beginning;
@@ -90,7 +96,7 @@ function lacks({ held, promised }: Beginning, before: DiskMemory): boolean {
   return held < before.held || compareBallots(promised, before.promised) < 0;
 }
 
-/** Sends a Reminder to each peer whose disk was rolled back. It is repeated until the peer has noticed. */
+/** Sends a Reminder, our record of what its disk once held, to each peer on an old copy. It is repeated until the peer has noticed. */
 export function remindPeers(state: ReplicaState, out: Outbox): void {
   for (const peer of state.peers.values()) {
     remind(state, out, peer);
@@ -104,10 +110,10 @@ export function remind(state: ReplicaState, out: Outbox, { address, wentBack }: 
 }
 
 /**
- * Compares a Reminder with our own disk, and enters quarantine if the disk has forgotten something.
+ * Compares a Reminder with our own disk, and leaves the protocol (quarantine.ts) if the disk has forgotten something.
  * A delayed Reminder, or one meant for an earlier life, finds nothing missing.
  *
- * The sender does not have to be counted: if its log contradicts ours, one of the two disks has probably forgotten something.
+ * We listen even to a sender that `isCounted` rejects. If its log contradicts ours, the cause may be that our own disk is an old copy.
  */
 export function onReminder(state: ReplicaState, out: Outbox, peer: Peer, reminder: Reminder): void {
   const { durable, beginning } = state;

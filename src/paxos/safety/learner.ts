@@ -1,6 +1,6 @@
 /**
  * The learner. Only the coordinator counts acceptances; it then announces its ballot and its decided slot in an Inform.
- * That identifies the values, because a ballot proposes only one batch per slot (invariant 6).
+ * The Inform need not carry the values, because a ballot proposes only one batch per slot (invariant 6).
  *
  * An Inform must be applied only to batches that we accepted at that same ballot, and only if the hash chains agree (PROTOCOL §1.5).
  * All other decided values are fetched from peers, as log entries or as a snapshot (PROTOCOL §1.7).
@@ -99,7 +99,7 @@ export function learnEntries(state: ReplicaState, out: Outbox, { from, entries, 
 }
 
 /**
- * Restarts the log after a peer's snapshot, which the state machine has already loaded.
+ * Makes the log begin where a peer's snapshot ends. The state machine has already loaded that snapshot.
  * Our promise, and the slots accepted above the snapshot, are kept.
  */
 export function installSnapshot(state: ReplicaState, out: Outbox, meta: SnapshotMeta, source: Address): void {

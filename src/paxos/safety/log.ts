@@ -2,8 +2,7 @@
  * This replica's view of the log: the values, the decided prefix, the configuration of each slot, and trimming.
  * It never decides a slot itself: callers pass in slots that are already decided.
  *
- * Two terms are used throughout `safety/`. The "decided slot" (D in PROTOCOL) is the last slot of the gapless decided prefix.
- * The "chain" is a running hash over the decided batches, so equal chains mean equal logs.
+ * Trimming drops old entries that a snapshot covers. The header of acceptor.ts defines "decided slot", "chain" and the other terms.
  */
 import { assert, present } from "../../base/assert.js";
 import { chainHash, type Hash64 } from "../../base/hash64.js";
@@ -57,7 +56,7 @@ export function advance(state: ReplicaState, out: Outbox, batch: Batch): void {
   out.push({ kind: "apply", slot, batch });
 }
 
-/** Marks the next slot as decided without applying it. A restart uses this alone for the slots that the snapshot covers. */
+/** Marks the next slot as decided without applying it. After a restart, slots that the snapshot covers need only this. */
 function extend(state: ReplicaState, batch: Batch): Slot {
   const slot = slotAfter(state.decided);
   assert(valueAt(state, slot)?.digest === batch.digest, "invariant 12: the decided value of a slot is held before D covers it");
@@ -81,8 +80,8 @@ function adoptConfiguration(state: ReplicaState, slot: Slot, configuration: Conf
 }
 
 /**
- * Rebuilds the in-memory log after a restart (PROTOCOL §1.8). The decided prefix reaches the decided slot recorded on disk or the snapshot,
- * whichever is higher, and continues through any learned slots that follow.
+ * Rebuilds the in-memory log after a restart (PROTOCOL §1.8). The disk holds a record of the decided slot, and may hold a snapshot.
+ * All slots up to the higher of the two are decided, and so are the learned slots that directly follow.
  */
 export function recoverLog(state: ReplicaState, out: Outbox): void {
   const { durable } = state;
@@ -114,7 +113,7 @@ export function resetLog(state: ReplicaState): void {
 }
 
 /**
- * Drops entries that a durable snapshot covers, but keeps keepSlots or keepBytes, whichever is less, for lagging replicas.
+ * Drops entries that a durable snapshot covers. The newest ones stay for lagging replicas, within the limits keepSlots and keepBytes.
  * It never waits for a dead voter: a replica that falls further behind gets the snapshot.
  */
 export function trimLog(state: ReplicaState, out: Outbox): void {
@@ -144,7 +143,7 @@ export function isLoading(state: ReplicaState): boolean {
   return state.catchUp.receiving?.loading === true;
 }
 
-/** Whether this replica joined after the founding and has no log yet. Its log will start from a peer's snapshot. */
+/** Whether this replica joined an existing cluster and has no log yet. Its log will start from a peer's snapshot. */
 export function needsSnapshot({ durable }: ReplicaState): boolean {
   return durable.trimmed === 0 && durable.trimmedConfiguration !== null && durable.trimmedConfiguration.epoch > FOUNDING_EPOCH;
 }

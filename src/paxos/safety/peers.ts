@@ -1,6 +1,6 @@
 /**
  * Checks senders against the roster (the list of members), and selects the recipients of messages.
- * A sender never counts towards a quorum unless the roster lists its id with its disk (PROTOCOL §1.3, invariant 19).
+ * A sender counts towards a quorum only if its replica id and its disk id both match the roster (PROTOCOL §1.3, invariant 19).
  */
 import { assert } from "../../base/assert.js";
 import { isQuorum, isVoter, rosterEntry } from "../terms/configuration.js";
@@ -9,7 +9,7 @@ import { kinshipOf, type Origin } from "../terms/kinship.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 import { currentConfiguration } from "./log.js";
 
-/** True once this disk has an identity in a cluster. */
+/** Whether a cluster has assigned a replica id to this disk. A server on a new disk gets a new id. */
 export function hasIdentity(state: ReplicaState): boolean {
   return state.durable.replica !== UNASSIGNED;
 }
@@ -48,7 +48,7 @@ export function isListed(state: ReplicaState, peer: Peer): boolean {
   return entry !== undefined && entry.address === peer.address && entry.diskId === peer.hello.diskId;
 }
 
-/** Whether a message or a peer belongs to our cluster and lineage. A forced recovery starts a new lineage. */
+/** Whether a message or a peer has our cluster id and lineage. The lineage changes when `synod recover` rebuilds the cluster. */
 export function sameCluster(state: ReplicaState, origin: Origin): boolean {
   return kinshipOf(state.durable, origin) === "same";
 }
@@ -96,8 +96,9 @@ export function quorumWithMe(state: ReplicaState, isIn: (peer: Peer) => boolean)
 }
 
 /**
- * Whether elections may begin: every founder has Genesis on disk, or a ballot already exists.
- * Any earlier, a founder could decide alone, lose its disk and found the cluster again (PROTOCOL §4.8, invariant 39).
+ * Whether elections may begin: all initial members have the first configuration (Genesis) on disk, or a ballot already exists.
+ * Without this wait, one member could decide a value alone and then lose its disk. With no trace of the cluster left, it would create the
+ * cluster a second time (PROTOCOL §4.8, invariant 39).
  */
 export function isFounded(state: ReplicaState): boolean {
   if (state.highestRound > 0) {

@@ -16,7 +16,7 @@ import { isDiskOk, isShortOfRoom } from "./suspicion.js";
 
 /**
  * Whether a new batch can be proposed now.
- * The values from phase 1 must all be proposed, the ballot must not be ending, and the window and the disks must have room.
+ * The values from phase 1 go first. No handover or configuration change may be under way, and the window and the disks must have room.
  */
 export function canPropose(state: ReplicaState): boolean {
   const { coordinator, options } = state;
@@ -103,7 +103,7 @@ export function stepDown(state: ReplicaState, out: Outbox, reason: string): void
 
 /**
  * Abandons our ballot, as coordinator or candidate, if `ballot` is higher.
- * If a peer only reports the ballot, pass it as `voter`: the report is ignored unless that peer votes (PROTOCOL §1.6).
+ * If we know of the ballot only from a peer's report, pass that peer as `voter`. Reports from non-voters are ignored (PROTOCOL §1.6).
  */
 export function stepDownIfBelow(state: ReplicaState, out: Outbox, ballot: Ballot, reason: string, voter?: Peer): void {
   const own = state.coordinator?.ballot ?? state.candidate?.ballot;

@@ -5,12 +5,12 @@
 import { notice, type Outbox } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 
-/** The code of the notice that reports a message which no correct server sends. */
+/** The alarm's code in the server's log. */
 export const ALARM = "refused-message";
 
 /**
  * The log text for each reason, which completes "ADDRESS sent a message that".
- * A reason with null also occurs between correct servers, and is only counted.
+ * Null means that correct servers can cause this refusal too, so it is counted but not logged.
  */
 const REFUSALS = {
   /** The sender belongs to another cluster, has not sent a Hello, or is not a member. */

@@ -8,7 +8,7 @@ import type { DiskState } from "../terms/message.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { isCounted, peerOf } from "./peers.js";
 
-/** Whether the voter has been silent, or has accepted nothing, for longer than suspectMs, or its disk is not working (PROTOCOL §0). */
+/** Whether the voter is silent, has stopped accepting, or has a full or stalled disk. The timeout is suspectMs (PROTOCOL §0). */
 export function isUnresponsive(state: ReplicaState, voter: ReplicaId): boolean {
   if (voter === state.durable.replica) {
     return !isDiskOk(state);
@@ -27,7 +27,7 @@ export function isHeard(state: ReplicaState, peer: Peer): boolean {
   return !peer.gone && state.now - peer.lastHeard <= micros(state.options.suspectMs);
 }
 
-/** Whether the peer answered a Ping within suspectMs. The size of a quorum never depends on this "live set" (PROTOCOL §2.1). */
+/** Whether the peer answered a Ping within suspectMs. Such peers are the "live set". Quorum size never depends on it (PROTOCOL §2.1). */
 export function isLive(state: ReplicaState, peer: Peer): boolean {
   return !peer.gone && state.now - peer.lastPong <= micros(state.options.suspectMs);
 }

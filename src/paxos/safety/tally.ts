@@ -16,7 +16,7 @@ import { isUnresponsive } from "./suspicion.js";
 /**
  * Records a voter's acceptances in our ballot. `decideAccepted` checks for a quorum at the end of the step.
  *
- * Acceptances of decided slots are ignored, except for the newest proposal: that one shows that the voter still responds.
+ * An acceptance may arrive after its slot is decided. It is then recorded only for the newest proposal, as a sign that the voter responds.
  */
 export function onAccepted(state: ReplicaState, peer: Peer, accepted: Accepted): void {
   for (const slot of accepted.slots) {
@@ -64,8 +64,9 @@ export function decideAccepted(state: ReplicaState, out: Outbox): void {
 /**
  * Whether a quorum has accepted the proposal, which Lamport calls "chosen".
  *
- * Exactly half of the voters are a quorum if they include the tie-break voter. For durability we settle for such a half only while all
- * other voters are unresponsive. Two healthy voters therefore both hold every write (PROTOCOL §1.5).
+ * A quorum is a majority, or exactly half of the voters including the one that the configuration names to break ties.
+ * Half means fewer copies, so we wait for a majority unless all other voters are unresponsive.
+ * In a healthy cluster of two, both voters therefore hold every write (PROTOCOL §1.5).
  */
 function mayDecide(state: ReplicaState, { configuration }: Coordinator, { acks }: Proposal): boolean {
   if (!isQuorum(configuration, (replica) => acks.has(replica))) {
