@@ -90,6 +90,7 @@ test("export and import carry any bytes, beyond the size of one transaction", as
     deepEqual(await content(`${format}/`), await content("from/"));
   }
   equal(await user.output("export nothing/"), "{\n}\n");
+  match(await user.output("export"), /^ {2}"from\/a": /m);
 });
 
 test("import leaves other keys alone, and writes nothing if a line is wrong", async () => {

@@ -22,8 +22,8 @@ Examples:
 /** Prints page by page, so the keys need not fit into memory. */
 export const exportKeys = storeCommand({
   name: "export",
-  summary: "print keys and values of one revision as JSON or YAML",
-  args: { "<prefix>": "the beginning of the keys; '' for all" },
+  summary: "print a consistent copy of keys and values as JSON or YAML",
+  args: { "[prefix]": "the beginning of the keys (default: all keys)" },
   flags: { "-o, --output <json|yaml>": "the format (default json)", ...REV_FLAG },
   notes: NOTES,
   async run({ args: [prefix = ""], flags, caller }) {
@@ -44,7 +44,7 @@ export const exportKeys = storeCommand({
 export const importKeys = storeCommand({
   name: "import",
   summary: "store the keys and values of an export from stdin",
-  args: { "<prefix>": "is put before each key; '' for none" },
+  args: { "<prefix>": "text to put before each key; '' for none" },
   flags: DRY_RUN_FLAG,
   notes: `Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${NOTES}`,
   async run({ args: [prefix = ""], flags, caller }) {
