@@ -28,7 +28,7 @@ In another terminal:
 Help for one command: synod put --help`;
 
 const SERVER_HELP = `
-The argument is one text of name:'value' pairs. One server of three, for example:
+The argument is a string of name:'value' pairs. This example starts the first of three servers:
   synod server "my_addr:'127.0.0.1:8000' my_paxos:'127.0.0.1:9000'
       replica:'127.0.0.1:9000' replica:'127.0.0.1:9001' replica:'127.0.0.1:9002'"
 
@@ -38,6 +38,8 @@ Each setting can be given in four places. The first one that has it wins:
   3. an environment variable  SYNOD_MY_ADDR=127.0.0.1:8000
   4. a file                   --config FILE
 To see each value and where it comes from: synod config show
+
+Writes are grouped into batches. Each batch fills one slot (position) of the replicated log.
 
 Settings:
 ${SETTINGS.map((setting) => `  ${setting.name.padEnd(22)} ${setting.summary}${setting.isRequired ? " (required)" : ""}`).join("\n")}
@@ -49,8 +51,24 @@ op is get, put, delete or cas; outcome is ok, fail (never happened) or unknown (
 Exit status: 0 linearizable, 1 not linearizable, 3 a line is wrong, 6 the file cannot be read, 7 undecided within the limits.
 `;
 
+const STATUS_HELP = `
+Columns:
+  PAXOS    address for traffic between servers
+  BALLOT   the election, like a term in Raft: 2.4 is round 2, started by server 4
+  DECIDED  the log is agreed up to this slot (position), like Raft's commit index
+  APPLIED  the last slot applied to the keys
+  LAG      how many slots the server is behind
+  LIVE     the servers that answer its heartbeats
+  VOTERS   the servers that count towards a quorum; the others are observers
+
+A quorum is a majority of the voters, or exactly half of them including the one marked *.
+A configuration is one version of the member list. It is settled once the live voters have it on disk.
+The exit status is 5 if the cluster is not healthy.
+`;
+
 const MEMBER_HELP = `
-A member is named by its id, its address for servers (my_paxos) or its address for clients (my_addr); self is the server that is asked.
+A member is named by its id, its address for servers (my_paxos) or its address for clients (my_addr).
+The name 'self' means the server that this command connects to.
 The command returns when all live voters have the change on disk.
 
 Exit status:
@@ -93,7 +111,7 @@ const client: Command = {
   summary: "open a prompt for GET, PUT and DELETE, or run commands from a pipe",
   args: {
     "[address]": "host:port of one or more servers, separated by commas (default localhost:8000)",
-    "[tour]": "true: first store sample data and show what the commands do",
+    "[tour]": "pass 'true' to begin with a tour of the commands, which stores sample data",
   },
   connects: true,
   run: async ({ args: [address, tour], flags }) => (await tools()).runClient(address, tour, flags),
@@ -102,6 +120,7 @@ const client: Command = {
 const status: Command = {
   name: "status",
   summary: "show every server and whether the cluster is healthy",
+  notes: STATUS_HELP,
   formats: TABLE_FORMATS,
   connects: true,
   run: async ({ flags }) => (await tools()).runStatus(flags),
@@ -157,7 +176,7 @@ const member: Group = {
   commands: [
     {
       name: "list",
-      summary: "show the members: voters, observers, and missing servers",
+      summary: "show the members: voters, observers (etcd's learners), and missing servers",
       formats: TABLE_FORMATS,
       connects: true,
       run: async ({ flags }) => (await tools()).runMemberList(flags),
@@ -196,7 +215,7 @@ const member: Group = {
 const handover: Command = {
   ...CHANGE,
   name: "handover",
-  summary: "make another server the coordinator",
+  summary: "make another server the coordinator (the leader)",
   args: { "[member]": "its id or address (default: the most up-to-date voter)" },
   run: async ({ args: [name], flags }) => (await tools()).runHandover(name, flags),
 };
@@ -226,7 +245,7 @@ const restore: Command = {
 
 const recover: Command = {
   name: "recover",
-  summary: "rebuild a cluster that lost the disks of a majority for good",
+  summary: "rebuild a cluster after most of its disks are permanently lost",
   args: { "[dirs...]": "" }, // in `--from a b c`, the flag takes the first directory and these are the others
   flags: {
     "--from <dirs...>": "data directories that are left; they are not changed",
@@ -241,7 +260,7 @@ const checkHistory: Command = {
   summary: "verify that a recorded history of requests is linearizable",
   args: { "<file>": "the history, one operation per line in JSON, or - for stdin" },
   flags: {
-    "--svg <file>": "where to draw a contradiction (default: the history's name and .svg)",
+    "--svg <file>": "file for a picture of the violation, if any (default: named after the history)",
     "--steps <n>": "search steps per key before giving up (default 20000000)",
   },
   notes: CHECK_HISTORY_HELP,
@@ -263,7 +282,7 @@ export const SYNOD: Program = {
   },
   connectionFlags: {
     ...CONNECTION_FLAGS,
-    "--secret-file <file>": "the cluster's secret, instead of a certificate (operators: default ~/.synod_secret)",
+    "--secret-file <file>": "authenticate with the cluster's secret (admin commands default to ~/.synod_secret)",
   },
   version: readVersion,
   connection: clientOptions,

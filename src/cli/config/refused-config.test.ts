@@ -15,17 +15,17 @@ const WRONG: ReadonlyArray<readonly [what: string, input: Input, message: string
   [
     "no my_paxos",
     { text: "my_addr:'127.0.0.1:8000'" },
-    `my_paxos is missing: address for the other servers, as they write it in replica | ${START_HINT}`,
+    `my_paxos is missing: address at which the other servers reach this one | ${START_HINT}`,
   ],
   [
     "no replica",
     { text: ADDRESSES },
-    `replica is missing: my_paxos of each server of a new cluster, this one too; one entry for each (required, or join) | ${START_HINT}\nto add this server to a running cluster, give join in place of replica`,
+    `replica is missing: my_paxos of every server of a new cluster, including this one (required unless join is set) | ${START_HINT}\nto add this server to a running cluster, give join in place of replica`,
   ],
   [
     "an empty list",
     { text: `${ADDRESSES} replica:[]` },
-    `replica is missing: my_paxos of each server of a new cluster, this one too; one entry for each (required, or join) | ${START_HINT}\nto add this server to a running cluster, give join in place of replica`,
+    `replica is missing: my_paxos of every server of a new cluster, including this one (required unless join is set) | ${START_HINT}\nto add this server to a running cluster, give join in place of replica`,
   ],
   [
     "my_paxos not among the replicas",

@@ -102,7 +102,7 @@ export function refuseIfRunning(dataDir: string, shown: string): void {
   if (up !== undefined) {
     throw new CliError(`a cluster is already running in ${shown} (process ${up.pid})`, {
       exitCode: EXIT.error,
-      hint: `synod client\nto use it; to stop it: synod down${dataDirFlag(shown)}`,
+      hint: `synod client\nopens a prompt on that cluster; to stop the cluster: synod down${dataDirFlag(shown)}`,
     });
   }
   if (servers.length > 0) {

@@ -47,7 +47,7 @@ export const put = storeCommand({
 export const del = storeCommand({
   name: "del",
   alias: "delete",
-  summary: "delete keys and print their number",
+  summary: "delete keys and print how many were deleted",
   args: DEL.args,
   flags: { ...DEL.flags, ...DRY_RUN_FLAG, ...HEX_FLAG },
   formats: FORMATS,
@@ -67,7 +67,7 @@ export const txn = storeCommand({
   flags: { "-i, --interactive": "ask for each part", ...HEX_FLAG },
   formats: FORMATS,
   notes: `
-Stdin has three parts, each followed by an empty line: comparisons, requests if all hold, requests if not.
+Stdin has three parts, each followed by an empty line: comparisons (if), requests (then), requests (else).
 
 Example:
   value("city") = "Paris"

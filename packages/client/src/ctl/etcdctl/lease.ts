@@ -117,7 +117,7 @@ const renew = storeCommand({
 /** The commands for leases. */
 export const lease: Group = {
   name: "lease",
-  summary: "manage leases, whose keys expire unless they are renewed",
+  summary: "manage leases; keys are deleted when their lease expires",
   commands: [grant, revoke, timeToLive, list, renew],
 };
 

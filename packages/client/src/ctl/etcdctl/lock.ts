@@ -20,7 +20,7 @@ const ELECT_TTL_SECONDS = 60;
 export const lock = storeCommand({
   name: "lock",
   summary: "hold a lock while a command runs, or until Ctrl-C",
-  args: { "<name>": "the lock", "[command...]": "runs with ETCD_LOCK_KEY and ETCD_LOCK_REV set" },
+  args: { "<name>": "the lock", "[command...]": "runs with ETCD_LOCK_KEY and ETCD_LOCK_REV set; put -- before it if it has flags" },
   flags: { "--ttl <seconds>": `how long others wait if this process dies (default ${LOCK_TTL_SECONDS})` },
   formats: FORMATS,
   notes: `
@@ -47,10 +47,10 @@ Example:
 /** Leads for one term. */
 export const elect = storeCommand({
   name: "elect",
-  summary: "stand in an election and lead until Ctrl-C, or follow its leaders",
+  summary: "campaign in an election and lead until Ctrl-C, or watch who leads",
   args: { "<name>": "the election", "[proposal]": "the value that others see while this process leads" },
   flags: {
-    "-l, --listen": "print each leader instead of standing",
+    "-l, --listen": "print each leader instead of campaigning",
     "--ttl <seconds>": `how long others wait if this process dies (default ${ELECT_TTL_SECONDS})`,
   },
   formats: FORMATS,

@@ -36,7 +36,7 @@ export const watch = storeCommand({
   args: WATCH.args,
   flags: { ...WATCH.flags, "-i, --interactive": "start a watch for each line 'watch KEY' on stdin", ...HEX_FLAG },
   formats: ["auto", ...FORMATS, "readable"],
-  notes: "The format auto is readable (one line for each change) on a terminal, and simple (as etcdctl prints it) in a pipe.",
+  notes: "By default, a terminal gets one line for each change (-w readable), and a pipe gets etcdctl's format (-w simple).",
   run: (job) => (isSet(job.flags, "interactive") ? new Promise<void>((_, fail) => followLines(job, fail).catch(fail)) : follow(job, job)),
 });
 

@@ -17,7 +17,7 @@ export const REV_FLAG = { "--rev <revision>": "read the store as it was at this 
 /** Reads no values, and skips over large folders. */
 export const ls = storeCommand({
   name: "ls",
-  summary: "list one level of keys, with the size of each folder",
+  summary: "list keys and folders (prefixes that end in /), with each folder's key count",
   args: PREFIX,
   flags: REV_FLAG,
   formats: ["simple", "json"],

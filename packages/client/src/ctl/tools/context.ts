@@ -66,7 +66,7 @@ const remove: Command = {
 /** The commands for contexts. */
 export const context: Group = {
   name: "context",
-  summary: "save clusters under names, for -c NAME",
+  summary: "save connection flags under a name, to use with -c NAME",
   commands: [add, use, list, remove],
   notes: `
 Example:
