@@ -22,7 +22,11 @@ export function createLogger({ logLevel, logFormat, paxosAddress }: ServerConfig
   return {
     log(level, code, message, fields = {}) {
       if (LEVEL_NUMBERS[level] >= LEVEL_NUMBERS[logLevel]) {
-        write({ level, server: paxosAddress, code, message, fields });
+        try {
+          write({ level, server: paxosAddress, code, message, fields });
+        } catch {
+          // The reader is gone or slow, or `onLog` has failed. A lost line must neither stop the server nor keep it from stopping.
+        }
       }
     },
   };
@@ -31,13 +35,7 @@ export function createLogger({ logLevel, logFormat, paxosAddress }: ServerConfig
 /** Writes synchronously: the last line before a stop matters most, and the hot path logs nothing. */
 function toStderr(format: LogFormat): (entry: Entry) => void {
   const lineOf = format === "pretty" || (format === "auto" && process.stderr.isTTY) ? prettyLine : jsonLine;
-  return (entry) => {
-    try {
-      writeSync(STDERR, lineOf(entry, new Date()));
-    } catch {
-      // EPIPE or EAGAIN: the reader is gone or slow. A lost log line is not a reason to stop the server.
-    }
-  };
+  return (entry) => writeSync(STDERR, lineOf(entry, new Date()));
 }
 
 /** `{"level":30,"time":"2026-12-01T12:00:01.123Z","server":"127.0.0.1:9000","code":"founded","a":1,"msg":"text"}` */

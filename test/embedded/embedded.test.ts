@@ -92,7 +92,11 @@ test("a failure of the disk reaches the caller, and spares the other servers of 
   await using other = await startServer(MEMORY);
   const options = onDisk("broken");
   const codes: string[] = [];
-  const server = await startServer({ ...options, logLevel: "fatal", onLog: ({ code }) => codes.push(code) });
+  const onLog = ({ code }: LogEntry): never => {
+    codes.push(code);
+    throw new Error("the caller's log is on the same disk");
+  };
+  const server = await startServer({ ...options, logLevel: "fatal", onLog });
   renameSync(options.dataDir, `${options.dataDir}.away`);
   writeFileSync(options.dataDir, ""); // every path in the directory now fails with ENOTDIR
   await assert.rejects(within("the end", server.closed), { name: "StorageFailure", kind: "io" });
