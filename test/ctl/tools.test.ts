@@ -131,6 +131,12 @@ test("bench and check perf count their writes, and clean up only their own keys"
   equal(await db.count(), keys);
 });
 
+test("a value is not cut short by reading a password from the same pipe", async () => {
+  const input = `sesame\n${"x".repeat(1_000_000)}`;
+  await refused("put cut --user ann", 128, /stdin cannot carry both the password and the value/, { input });
+  equal(await db.count({ prefix: "cut" }), 0);
+});
+
 test("commands that are not there yet say so", async () => {
   await refused("snapshot restore file --data-dir d", 4, /^Error: etcdctl's command 'snapshot' is not supported yet\ntry: /);
   await refused("user list", 1, /try: an etcd server; Synod does not have users/);

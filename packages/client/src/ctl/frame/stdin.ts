@@ -5,6 +5,10 @@ let lines: AsyncIterator<string, undefined> | undefined;
 
 /** Every byte of stdin. `what` names it for the user, such as "the value". */
 export async function readStdin(what: string): Promise<Uint8Array> {
+  if (lines !== undefined) {
+    // The reader of lines has read ahead, so the beginning of the data is gone.
+    throw badArgument(`stdin cannot carry both the password and ${what}`, "the password in ETCDCTL_PASSWORD or --password");
+  }
   if (process.stdin.isTTY) {
     process.stderr.write(`Type ${what}, then press Ctrl-D.\n`);
   }
