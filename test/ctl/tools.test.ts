@@ -137,6 +137,13 @@ test("a value is not cut short by reading a password from the same pipe", async 
   equal(await db.count({ prefix: "cut" }), 0);
 });
 
+test("a context takes ETCDCTL_PASSWORD, unless that belongs to ETCDCTL_USER", async () => {
+  await user.output(`context add test --endpoints ${user.cluster.endpoints} --user ann`);
+  const env = { ETCDCTL_PASSWORD: "sesame" };
+  await user.output("-c test get a", { env });
+  await refused("-c test get a", 128, /no password was given/, { input: "", env: { ...env, ETCDCTL_USER: "root" } });
+});
+
 test("commands that are not there yet say so", async () => {
   await refused("snapshot restore file --data-dir d", 4, /^Error: etcdctl's command 'snapshot' is not supported yet\ntry: /);
   await refused("user list", 1, /try: an etcd server; Synod does not have users/);

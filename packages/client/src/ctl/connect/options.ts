@@ -66,7 +66,9 @@ export function settingLookup(flags: Flags, environment: Environment, nearby?: G
     return direct;
   }
   const context = contextNamed(readContexts(environment), chosen);
-  return (name) => (CONTEXT_SETTINGS.includes(name) ? (fromFlag(name) ?? givenAt(`the context '${chosen}'`, context[name])) : direct(name));
+  // Beside ETCDCTL_USER, ETCDCTL_PASSWORD is part of the login to another cluster.
+  const ofContext = fromVariable("user") === undefined ? CONTEXT_SETTINGS : [...CONTEXT_SETTINGS, "password"];
+  return (name) => (ofContext.includes(name) ? (fromFlag(name) ?? givenAt(`the context '${chosen}'`, context[name])) : direct(name));
 }
 
 /** Checks the settings, and asks for a missing password. Without endpoints it takes `defaultPort` on this machine. */
