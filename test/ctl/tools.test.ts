@@ -144,6 +144,13 @@ test("a context takes ETCDCTL_PASSWORD, unless that belongs to ETCDCTL_USER", as
   await refused("-c test get a", 128, /no password was given/, { input: "", env: { ...env, ETCDCTL_USER: "root" } });
 });
 
+test("del keeps to a range whose end is not UTF-8", { skip: process.platform !== "linux" && "needs /proc" }, async () => {
+  await user.fill({ "raw/a": "1", "raw/é": "2" });
+  equal(await user.shell(String.raw`synodctl del raw/ "$(printf 'raw/\200')"`), "1\n");
+  deepEqual(await user.stored("raw/"), { é: "2" });
+  equal(await user.shell(String.raw`synodctl export "$(printf 'raw/\303')" -o yaml`), '"\\udca9": "2"\n');
+});
+
 test("commands that are not there yet say so", async () => {
   await refused("snapshot restore file --data-dir d", 4, /^Error: etcdctl's command 'snapshot' is not supported yet\ntry: /);
   await refused("user list", 1, /try: an etcd server; Synod does not have users/);

@@ -87,6 +87,11 @@ export class User {
     return stdout;
   }
 
+  /** The stdout of a line of bash. */
+  async shell(line: string): Promise<string> {
+    return (await runProgram("bash", ["-c", line], { env: this.env })).stdout;
+  }
+
   /** Starts `synodctl` with pipes. */
   start(words: Words): Running {
     return new Running(spawnProgram(SYNODCTL, listOf(words), { env: this.env }));

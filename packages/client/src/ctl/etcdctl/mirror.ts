@@ -40,7 +40,10 @@ export const makeMirror = storeCommand({
     const prefix = textFlag(flags, "prefix") ?? "";
     const newPrefix = destinationPrefix(flags) ?? prefix;
     const span = prefixSpan(bytesOf(prefix));
-    const copyOf = ({ key, value }: KeyValue): Change => ({ key: newPrefix + textOf(key).slice(prefix.length), after: textOf(value) });
+    const copyOf = ({ key, value }: KeyValue): Change => ({
+      key: newPrefix + textOf(key.subarray(bytesOf(prefix).length)),
+      after: textOf(value),
+    });
     if (isSet(flags, "dryRun")) {
       return await showDryRun(Array.from((await readPairs(caller, span)).values(), copyOf));
     }

@@ -1,5 +1,6 @@
 /** Runs a command line, and turns any failure into lines on stderr and an exit status. It must never hide the stack of a bug. */
 import { messageOf } from "../../checks.js";
+import { textOf } from "../output/text.js";
 import { nameProgram } from "./as-typed.js";
 import { allFlags, type Program } from "./command.js";
 import { CliError, EXIT, renderError } from "./errors.js";
@@ -12,10 +13,20 @@ export async function runProgram(program: Program, argv: readonly string[]): Pro
   nameProgram(program.name);
   process.stdout.on("error", () => process.exit(EXIT.io)); // the reader went away, as `head` does
   process.stderr.on("error", () => undefined);
-  const words = argv[2] === "help" ? [...argv.slice(3), "--help"] : argv.slice(2);
+  const given = withExactBytes(argv.slice(2));
+  const words = given[0] === "help" ? [...given.slice(1), "--help"] : given;
   const exitCode = await run(program, words).catch((error: unknown) => report(program, error, words));
   // Waits for the output, then exits even if a socket or stdin is still open.
   process.stdout.write("", () => process.exit(exitCode));
+}
+
+/** Node replaces bytes that are not UTF-8 by U+FFFD, which names other keys. Linux still has the original arguments. */
+function withExactBytes(words: readonly string[]): readonly string[] {
+  if (process.platform !== "linux" || !words.some((word) => word.includes("\ufffd"))) {
+    return words;
+  }
+  const all = textOf(process.getBuiltinModule("node:fs").readFileSync("/proc/self/cmdline")).split("\0");
+  return all.slice(-words.length - 1, -1);
 }
 
 async function run(program: Program, words: readonly string[]): Promise<number> {

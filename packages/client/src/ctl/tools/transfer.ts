@@ -31,7 +31,7 @@ export const exportKeys = storeCommand({
     let opening = ["{"];
     let last: readonly string[] = []; // held back until it is known whether a comma follows
     for await (const { pairs } of readPages(caller, prefixSpan(bytesOf(prefix)), { at: numberFlag(flags, "rev", 1) })) {
-      const lines = [...last, ...pairs.map(({ key, value }) => documentLine(textOf(key).slice(prefix.length), textOf(value)))];
+      const lines = [...last, ...pairs.map(({ key, value }) => documentLine(textOf(key.subarray(bytesOf(prefix).length)), textOf(value)))];
       last = lines.splice(-1);
       await print(isJson ? [...opening, ...lines.map((line) => `  ${line},`)] : lines);
       opening = [];
