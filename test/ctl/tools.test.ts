@@ -151,6 +151,12 @@ test("del keeps to a range whose end is not UTF-8", { skip: process.platform !==
   equal(await user.shell(String.raw`synodctl export "$(printf 'raw/\303')" -o yaml`), '"\\udca9": "2"\n');
 });
 
+test("a completion for bash does not combine with the typed text into a command", async () => {
+  await user.fill({ "tab/;id": "", "tab/$(id)": "" });
+  equal(await user.output(["__complete", "synodctl get tab/\\", "tab/\\"]), "tab/\\$\\(id\\) \ntab/\\;id \n");
+  equal(await user.output(["__complete", 'synodctl get "tab/$', "tab/$"]), "");
+});
+
 test("commands that are not there yet say so", async () => {
   await refused("snapshot restore file --data-dir d", 4, /^Error: etcdctl's command 'snapshot' is not supported yet\ntry: /);
   await refused("user list", 1, /try: an etcd server; Synod does not have users/);

@@ -74,9 +74,9 @@ export const complete: Command = {
       return WANTS_FILES;
     }
     const matches = found.map((word) => flag + word).filter((word) => word.startsWith(last) && printable(word) === word);
-    await print(
-      replaced === undefined ? matches : matches.flatMap((word) => endingForBash(word, last, isInQuotes)).map((end) => replaced + end),
-    );
+    // A lone backslash at the cursor would cancel the first escape of the ending.
+    const kept = replaced?.replace(/(\\.)|\\$/gs, "$1");
+    await print(kept === undefined ? matches : matches.flatMap((word) => endingForBash(word, last, isInQuotes)).map((end) => kept + end));
     return EXIT.ok;
   },
 };
@@ -136,7 +136,7 @@ function splitLine(line: string): { words: readonly string[]; last: string; isIn
 function endingForBash(word: string, typed: string, isInQuotes: boolean): readonly string[] {
   const ending = word.slice(typed.length);
   if (isInQuotes) {
-    return /["'$`\\!]/.test(ending) ? [] : [ending];
+    return /["'$`\\!]/.test(word) ? [] : [ending];
   }
   return [ending.replace(/[^\w/.,:=@%+\x80-\uffff-]/g, "\\$&") + (word.endsWith("/") ? "" : " ")];
 }
