@@ -1,6 +1,6 @@
 /** The commands that etcdctl does not have, run as a user runs them against a real server. Each test has its own keys. */
 import { deepEqual, equal, match } from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { bytes } from "../../packages/client/src/index.js";
 import { User } from "./user.js";
@@ -77,6 +77,16 @@ test("edit does not overwrite another client's change, and keeps the user's text
   equal(readFileSync(/kept in (.*)/.exec(stderr)?.[1] ?? "", "utf8"), "mine\n");
   await refused("edit race", 1, /the editor ended with status 1/, { env: { VISUAL: 'echo mine > "$1"; false' } });
   equal(await db.get("race"), "theirs");
+});
+
+test("a cancelled edit deletes no key, and leaves no value on disk", async () => {
+  await db.put("vault/a", "secret");
+  for (const cancel of [": >", "false"]) {
+    const { status, stdout: path } = await user.run("edit vault/", { env: { VISUAL: `printf %s "$1"; ${cancel}` } });
+    deepEqual(await user.stored("vault/"), { a: "secret" });
+    match(path, /keys\.yaml$/);
+    deepEqual([status, existsSync(path)], [cancel === "false" ? 1 : 0, false]);
+  }
 });
 
 test("export and import carry any bytes, beyond the size of one transaction", async () => {

@@ -13,7 +13,7 @@ import { keyCount, note, print } from "../output/print.js";
 import { bytesOf, textOf } from "../output/text.js";
 import { documentLine, parseDocument } from "./document.js";
 
-const { mkdtempSync, readFileSync, rmSync, writeFileSync } = process.getBuiltinModule("node:fs");
+const { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } = process.getBuiltinModule("node:fs");
 
 /** The file for the editor, and the way from its edited text back to values. */
 type Draft = { readonly name: string; readonly text: string; readonly parse: (edited: string) => Values };
@@ -39,7 +39,11 @@ Nothing is written if another client has changed one of the edited keys meanwhil
       await runEditor(path);
       await replaceIfUnchanged(job, pairs, draft.parse(textOf(readFileSync(path))));
     } catch (error) {
-      note(`Your text is kept in ${path}`);
+      if (existsSync(path) && textOf(readFileSync(path)) !== draft.text) {
+        note(`Your text is kept in ${path}`);
+      } else {
+        rmSync(folder, { recursive: true }); // the values may be secrets
+      }
       throw error;
     }
     rmSync(folder, { recursive: true });
@@ -64,8 +68,8 @@ export async function replaceIfUnchanged({ caller, flags }: Job, pairs: Pairs, w
 
 function folderDraft(prefix: string, values: Values): Draft {
   const lines = Array.from(values, ([key, value]) => `${documentLine(key.slice(prefix.length), value)}\n`);
-  const text = `# One "key": "value" on each line. Removing a line deletes its key.\n${lines.join("")}`;
-  return { name: "keys.yaml", text, parse: (edited) => parseDocument(edited, prefix) };
+  const text = `# One "key": "value" on each line. Removing a line deletes its key. An empty file changes nothing.\n${lines.join("")}`;
+  return { name: "keys.yaml", text, parse: (edited) => (edited.trim() === "" ? values : parseDocument(edited, prefix)) };
 }
 
 /** Editors end a file with a newline. It becomes part of the value only if the old value ended with one. */
