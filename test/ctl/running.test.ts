@@ -35,6 +35,15 @@ test("lock passes a signal on, and holds until the command has ended", async () 
   equal(await db.count({ prefix: "slow/" }), 0);
 });
 
+test("Ctrl-Z and Ctrl-\\ reach the command, and do not take its lock away", async () => {
+  const script = "process.on('SIGTSTP', console.log).on('SIGQUIT', () => process.exit(9)).stdin.resume(); console.log('on')";
+  using lock = user.start(["lock", "keys", "--", process.execPath, "-e", script]);
+  await lock.prints(/on/);
+  lock.child.kill("SIGTSTP");
+  await lock.prints(/TSTP/);
+  equal(await lock.status("SIGQUIT"), 9);
+});
+
 test("a lost lock ends the command and its children, even if they ignore SIGTERM", async (t) => {
   using lock = user.start(["lock", "lost", "--ttl", "3", "--", "sh", "-c", "trap '' TERM; sleep 100 & echo on; wait"]);
   const closed = once(lock.child, "close"); // only when `sleep` has let go of the pipes too

@@ -4,6 +4,8 @@ import { CliError, EXIT, reasonOf } from "./errors.js";
 import type { Environment } from "./flags.js";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+/** A terminal sends these to our process group. They must not end or pause us alone, while a program in another group runs on. */
+const KEYBOARD_SIGNALS = ["SIGINT", "SIGQUIT", "SIGTSTP"];
 /** The time between SIGTERM and SIGKILL. Milliseconds. */
 const GRACE_MS = 1000;
 /** Shells report a death by signal as this plus the signal's number. */
@@ -41,8 +43,7 @@ export async function superviseChild(words: readonly string[], variables: Enviro
     send("SIGTERM");
     killed = new Promise((resolve) => setTimeout(resolve, GRACE_MS)).then(() => send("SIGKILL"));
   };
-  // A terminal sends Ctrl-C to the program by itself.
-  for (const name of SIGNALS.filter((name) => hasGroup || name !== "SIGINT")) {
+  for (const name of ["SIGTERM", "SIGHUP", ...(hasGroup ? KEYBOARD_SIGNALS : [])]) {
     process.on(name, send);
   }
   stop.addEventListener("abort", end);
