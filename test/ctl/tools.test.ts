@@ -167,6 +167,11 @@ test("a completion for bash does not combine with the typed text into a command"
   equal(await user.output(["__complete", 'synodctl get "tab/$', "tab/$"]), "");
 });
 
+test("an error reaches a slow reader to its end", async () => {
+  const output = await user.shell(`synodctl get a --rev ${"x".repeat(100_000)} 2>&1 | (read -n 1; sleep 0.5; tail -n 1)`);
+  equal(output.slice(0, 100), "try: --rev 1\n");
+});
+
 test("commands that are not there yet say so", async () => {
   await refused("snapshot restore file --data-dir d", 4, /^Error: etcdctl's command 'snapshot' is not supported yet\ntry: /);
   await refused("user list", 1, /try: an etcd server; Synod does not have users/);

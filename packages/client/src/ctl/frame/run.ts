@@ -17,7 +17,7 @@ export async function runProgram(program: Program, argv: readonly string[]): Pro
   const words = given[0] === "help" ? [...given.slice(1), "--help"] : given;
   const exitCode = await run(program, words).catch((error: unknown) => report(program, error, words));
   // Waits for the output, then exits even if a socket or stdin is still open.
-  process.stdout.write("", () => process.exit(exitCode));
+  process.stdout.write("", () => process.stderr.write("", () => process.exit(exitCode)));
 }
 
 /** Node replaces bytes that are not UTF-8 by U+FFFD, which names other keys. Linux still has the original arguments. */
