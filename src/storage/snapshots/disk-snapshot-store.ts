@@ -89,7 +89,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     const placed = this.placed.get(index);
     const path = pathIn(this.options.directory, snapshotName(index));
     if (placed === undefined) {
-      throw damaged(path, "there is not a snapshot at this slot");
+      throw damaged(path, "no snapshot exists at this slot");
     }
     placed.readers += 1;
     try {
