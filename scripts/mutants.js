@@ -44,8 +44,9 @@ function write(bugs, record) {
 These bugs test the tests. Each is [planted](../sim/mutants/README.md) in a copy of the program, and the ordinary checks
 must catch it. Every implemented invariant of [PROTOCOL §7.1](PROTOCOL.md) has at least one.
 
-\`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught. \`npm run mutants\` tries them all and writes this
-page. The column "caught by" names the first check that fails, which may belong to another invariant.
+\`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught; add \`--storm\` if the seed is a storm.
+\`npm run mutants\` tries them all and writes this page. The column "caught by" names the first check that fails, which
+may belong to another invariant.
 
 | name | what is wrong | breaks | caught by | seed |
 |---|---|---|---|---|
@@ -54,14 +55,20 @@ ${rows.join("\n")}
   );
 }
 
-/** Seeds in the order in which they are tried; one in ten runs for 20 virtual minutes, and is left out. */
-function* seedsFor({ seed, schedule }, drawScenario) {
+/**
+ * The scenarios to try: the recorded one, others of its named schedule, then ordinary seeds and storms in turn. Every tenth seed runs
+ * for 20 virtual minutes, and is left out.
+ */
+function* scenariosFor({ seed, schedule, isOnly }, drawScenario) {
   if (seed > 0) {
-    yield seed;
+    yield drawScenario(seed, { storm: schedule === "storm" });
   }
-  const all = Array.from({ length: SEEDS_MAX }, (_, i) => i + 1).filter((one) => one % 10 !== 7);
-  yield* schedule === "swarm" ? [] : all.filter((one) => drawScenario(one).name === schedule);
-  yield* all;
+  const seeds = Array.from({ length: isOnly ? 0 : SEEDS_MAX }, (_, i) => i + 1).filter((one) => one % 10 !== 7);
+  yield* schedule === "swarm" ? [] : seeds.map((one) => drawScenario(one)).filter(({ name }) => name === schedule);
+  for (const one of seeds) {
+    yield drawScenario(one);
+    yield drawScenario(one, { storm: true });
+  }
 }
 
 function nameOf({ invariant, message }) {
@@ -76,14 +83,13 @@ function nameOf({ invariant, message }) {
 async function runSeeds(path, before) {
   const { drawScenario, runScenario } = await import(pathToFileURL(path).href);
   const drain = () => new Promise((resolve) => process.nextTick(resolve));
-  for (const seed of before.only ?? seedsFor(before, drawScenario)) {
-    const scenario = drawScenario(seed);
+  for (const scenario of scenariosFor(before, drawScenario)) {
     const { violation } = await runScenario(scenario, { drain }).catch((error) => ({
       violation: { invariant: "error", message: String(error) },
     }));
     if (violation !== null) {
       const by = nameOf(violation);
-      process.send({ by, seed, schedule: scenario.name });
+      process.send({ by, seed: scenario.seed, schedule: scenario.name });
       break;
     }
   }
@@ -117,11 +123,21 @@ async function huntByTest(bug, test) {
   return { by: `test ${test}: ${failed}`, seed: 0, schedule: "swarm" };
 }
 
+const controls = new Map();
+
+/** Runs the test or seed that caught a bug without any bug. Many bugs share one, so each runs only once. */
+async function control(test, caught) {
+  const key = test ?? `${caught.schedule} ${caught.seed}`;
+  if (!controls.has(key)) {
+    controls.set(key, test === null ? huntBySeeds(await bundle(null), { ...caught, isOnly: true }) : huntByTest(null, test));
+  }
+  return controls.get(key);
+}
+
 /** Finds a check that fails with the bug and passes without it; null if there is none. */
 export async function hunt(bug, before = { seed: 0, schedule: "swarm" }) {
   const caught = await (bug.test === null ? huntBySeeds(await bundle(bug), before) : huntByTest(bug, bug.test));
-  const plain =
-    caught && (bug.test === null ? await huntBySeeds(await bundle(null), { only: [caught.seed] }) : await huntByTest(null, bug.test));
+  const plain = caught && (await control(bug.test, caught));
   if (plain !== null) {
     throw new Error(`without any planted bug there is a failure: ${plain.by}, seed ${plain.seed}`);
   }
