@@ -32,7 +32,7 @@ import { connect, json, type Store, StoreError } from "synod-client";
 async function main(): Promise<void> {
   await using db = connect("${endpoint}", { timeoutMs: 60_000 });
   const jobs: Store<{ tries: number }> = db.namespace("jobs/").as(json<{ tries: number }>());
-  await using lock = await db.lock("jobs");
+  await using lock = await db.lock("locks/jobs");
   const done = await jobs.txn((step) => ({ if: [step.held(lock)], do: [step.put("a", { tries: 3 }), step.get("a")] }));
   // @ts-expect-error The types know the values of each view.
   const error: unknown = await db.put("a", 3).catch((thrown) => thrown);

@@ -99,6 +99,14 @@ testCases("watches and held things", {
     equal(await db.count(), 0);
   },
 
+  async "data under the name of a lock is an error, not an endless wait"(db) {
+    const held = await db.lock("jobs");
+    await db.put("jobs/1", "");
+    await rejects(db.lock("jobs"), { code: "refused", message: /jobs\/1' would hold this lock for ever/ });
+    await held.release();
+    await rejects(db.tryLock("jobs"), { code: "refused" });
+  },
+
   async "a lock whose key is deleted is lost, and guards no write"(db, { client }) {
     const seen: unknown[] = [];
     const done = db.lock("l", async (lock) => {

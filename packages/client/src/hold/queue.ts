@@ -10,7 +10,7 @@ import { StoreError } from "../error.js";
 import type { Scope } from "../scope.js";
 import { backOff, insist, keepAlive, linkedTo, NEVER, timedOut, timerAt } from "../waiting.js";
 import { createdAt } from "../wire/compares.js";
-import { KV, SORT_ORDER, SORT_TARGET } from "../wire/etcd.js";
+import { type KeyValue, KV, type ResponseOp, SORT_ORDER, SORT_TARGET } from "../wire/etcd.js";
 import { asBuffer, prefixSpan, type Span } from "../wire/keys.js";
 import { grantLease, type HeldLease } from "./lease.js";
 
@@ -39,11 +39,11 @@ export function lockOf({ lease, key, fence }: Ticket, signal?: AbortSignal): Loc
 export async function join({ core, queue, value }: Claim, options: HoldOptions & CallOptions): Promise<Ticket> {
   const lease = await grantLease(core, queue.key, options);
   const key = Buffer.concat([queue.key, Buffer.from(lease.id.toString(16))]);
-  const reads = [{ requestRange: { key, keysOnly: true } }, { requestRange: { ...queue, ...OLDEST, keysOnly: true } }];
+  const reads = [{ requestRange: { key } }, { requestRange: { ...queue, ...OLDEST } }];
   const request = { compare: [createdAt(key, 0)], success: [{ requestPut: { key, value, lease: lease.id } }, ...reads], failure: reads };
   try {
     const { responses } = await core.caller.writeIdempotent(KV.txn, request, options);
-    const [fence, oldest] = responses.slice(-2).map(({ responseRange }) => responseRange?.kvs[0]?.createRevision);
+    const [fence, oldest] = responses.slice(-2).map((response) => waiterIn(response)?.createRevision);
     lease.signal.throwIfAborted();
     if (fence === undefined) {
       throw new StoreError("the server did not return the key of the lock", { code: "internal", outcome: "unknown" });
@@ -94,7 +94,7 @@ async function waitForTurn({ core, queue }: Claim, ticket: Ticket, given: AbortS
   const { lease, key, fence } = ticket;
   const stop = linkedTo(given, lease.signal);
   const { signal } = stop;
-  const before = { ...queue, ...OLDEST, sortOrder: SORT_ORDER.descend, maxCreateRevision: fence - 1, keysOnly: true };
+  const before = { ...queue, ...OLDEST, sortOrder: SORT_ORDER.descend, maxCreateRevision: fence - 1 };
   const request = { compare: [createdAt(key, fence)], success: [{ requestRange: before }] };
   try {
     for (;;) {
@@ -103,7 +103,7 @@ async function waitForTurn({ core, queue }: Claim, ticket: Ticket, given: AbortS
         lease.lose("its key was deleted");
       }
       lease.signal.throwIfAborted();
-      const predecessor = responses[0]?.responseRange?.kvs[0];
+      const predecessor = waiterIn(responses[0]);
       if (predecessor === undefined) {
         return ticket;
       }
@@ -115,4 +115,14 @@ async function waitForTurn({ core, queue }: Claim, ticket: Ticket, given: AbortS
   } finally {
     stop.abort(null);
   }
+}
+
+/** The key that a read of the queue found. One without a lease is somebody's data: it never expires, so the wait would never end. */
+function waiterIn(response: ResponseOp | undefined): KeyValue | undefined {
+  const pair = response?.responseRange?.kvs[0];
+  if (pair?.lease === 0n) {
+    const message = `the key '${asBuffer(pair.key)}' would hold this lock for ever; choose a name with no data under NAME/`;
+    throw new StoreError(message, { code: "refused" });
+  }
+  return pair;
 }
