@@ -144,6 +144,7 @@ test("bench and check perf count their writes, and clean up only their own keys"
 test("a value is not cut short by reading a password from the same pipe", async () => {
   const input = `sesame\n${"x".repeat(1_000_000)}`;
   await refused("put cut --user ann", 128, /stdin cannot carry both the password and the value/, { input });
+  await refused("txn --user ann", 128, /the password and the transaction/, { input: 'value("cut") = "1"\n\nput cut 2\n\n\n' });
   equal(await db.count({ prefix: "cut" }), 0);
 });
 

@@ -3,7 +3,7 @@ import { KV } from "../../wire/etcd.js";
 import { changesBetween, readPairs } from "../changes.js";
 import { badArgument } from "../frame/errors.js";
 import { isSet, textFlag, wholeNumber } from "../frame/flags.js";
-import { readLine, readStdin } from "../frame/stdin.js";
+import { claimStdin, readLine, readStdin } from "../frame/stdin.js";
 import { storeCommand } from "../job.js";
 import { DRY_RUN_FLAG, showDryRun } from "../output/change.js";
 import { note, print } from "../output/print.js";
@@ -79,6 +79,7 @@ Example:
 Comparisons: value, version, create, mod or lease of a key, with =, !=, < or >.
 Requests: get, put and del with their flags.`,
   async run({ flags, caller, show }) {
+    claimStdin("the transaction");
     const request = await readTxn(readLine, (heading) =>
       isSet(flags, "interactive") ? print([heading]) : process.stdin.isTTY && note(heading),
     );

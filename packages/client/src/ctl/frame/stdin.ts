@@ -3,12 +3,16 @@ import { badArgument, CliError, EXIT, reasonOf } from "./errors.js";
 
 let lines: AsyncIterator<string, undefined> | undefined;
 
-/** Every byte of stdin. `what` names it for the user, such as "the value". */
-export async function readStdin(what: string): Promise<Uint8Array> {
+/** Throws if a password was read from stdin, because that may have taken the beginning of `what`. */
+export function claimStdin(what: string): void {
   if (lines !== undefined) {
-    // The reader of lines has read ahead, so the beginning of the data is gone.
     throw badArgument(`stdin cannot carry both the password and ${what}`, "the password in ETCDCTL_PASSWORD or --password");
   }
+}
+
+/** Every byte of stdin. `what` names it for the user, such as "the value". */
+export async function readStdin(what: string): Promise<Uint8Array> {
+  claimStdin(what);
   if (process.stdin.isTTY) {
     process.stderr.write(`Type ${what}, then press Ctrl-D.\n`);
   }
