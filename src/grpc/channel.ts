@@ -1,16 +1,16 @@
 /**
- * What a client of our gRPC layer (one server talking to another) can do with one connection. Types only. A channel is one connection:
- * it never dials again, never retries and never balances; its owner decides that.
+ * The client's interface to one gRPC connection. Types only.
+ * A channel is one connection: it never dials again, never retries and never balances; its owner decides that.
  */
 import type { Metadata } from "./metadata.js";
 import type { GrpcStatus } from "./status.js";
 import type { Security } from "./tls-client.js";
 
 /**
- * What ended a call, and so what is known of its effect. `answered`: the server, with a status of its own. `untouched`: the server did not
- * look at the call and never will; it did not leave, or GOAWAY or REFUSED_STREAM said so. `lost`: the connection broke. `reset`: the server
- * ended the stream. `given-up`: this side did: cancelled, too late, or an answer that it cannot take. After the last three the server may
- * have done what it was asked.
+ * The cause of a call's end, which determines what is known of its effect. `answered`: the server, with a status of its own. `untouched`:
+ * the server did not look at the call and never will; it did not leave, or GOAWAY or REFUSED_STREAM said so. `lost`: the connection broke.
+ * `reset`: the server ended the stream. `given-up`: this side did: cancelled, too late, or an answer that it cannot take. After the last
+ * three the server may have done what it was asked.
  */
 export type CallEnding = "answered" | "untouched" | "lost" | "reset" | "given-up";
 
@@ -37,7 +37,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What a streaming call tells its opener. All are called from the event loop, never from inside a method of the stream. */
+/** The callbacks of a streaming call. All are called from the event loop, never from inside a method of the stream. */
 export interface ClientStreamEvents {
   /** The response's headers came: the server has taken the call. */
   readonly onHeaders?: (metadata: Metadata) => void;
@@ -69,8 +69,8 @@ export interface ClientStream {
 }
 
 /**
- * What becomes of a connection: `onConnected` at most once, `onChange` at any time after it, then exactly one of `onRefused` and `onClosed`, unless the owner closed it.
- * All are called from the event loop, never from inside `connect`.
+ * The events of a connection: `onConnected` at most once, `onChange` at any time after it, then exactly one of `onRefused` and `onClosed`,
+ * unless the owner closed it. All are called from the event loop, never from inside `connect`.
  */
 export interface ChannelEvents {
   /** The server's first SETTINGS came: a live process that speaks HTTP/2, not merely a kernel that accepts. */

@@ -13,7 +13,7 @@ import { MessageReader } from "./message-reader.js";
 import { EMPTY_METADATA, metadataFromFields } from "./metadata.js";
 import { decodeStatusMessage, GRPC_STATUS, type GrpcStatus } from "./status.js";
 
-/** What a call needs of its connection. */
+/** The part of its connection that a call uses. */
 export interface ClientCallHost {
   readonly session: Session;
   readonly messageBytesMax: number;

@@ -20,7 +20,7 @@ export const RESPONSE_HEADER_LIST_BYTES_MAX = 16 * 1024;
 /** A server that sends nothing at all for so long after a PING is gone, or the way to it is. Milliseconds. */
 export const SILENCE_MS = 2000;
 
-/** Who is told what becomes of a connection; from inside its methods too. */
+/** Receives the events of a connection, possibly from inside its methods. */
 export interface ClientOwner {
   /** The server's first SETTINGS came. */
   connected(): void;

@@ -9,7 +9,7 @@ export const CONNECT_TIMEOUT_MS_DEFAULT = 5000;
 export const REPLY_BYTES_MAX_DEFAULT = 2 * 1024 * 1024 + 64 * 1024;
 export const STREAM_QUEUE_BYTES_MAX_DEFAULT = 4 * 1024 * 1024;
 
-/** Dials. What becomes of it is told by `events`, always later. */
+/** Dials. The outcome is reported through `events`, always asynchronously. */
 export function connect(options: ConnectOptions, events: ChannelEvents): Channel {
   return new SocketChannel(options, events);
 }

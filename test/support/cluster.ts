@@ -39,7 +39,7 @@ export type ClusterOptions = {
   readonly replicasOf?: (index: number, replicas: readonly string[]) => readonly string[];
   /** Whether `withCluster` starts the servers and waits for a coordinator; true by default. */
   readonly starts?: boolean;
-  /** What the servers want of a client that asks for their status; nothing by default. */
+  /** The client options needed to ask the servers for their status; none by default. */
   readonly observer?: Partial<NativeOptions>;
   /** By default all servers share the loopback interface. */
   readonly machines?: Machines;

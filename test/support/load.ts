@@ -95,7 +95,7 @@ export class Load {
     return present;
   }
 
-  /** What `verifyContents` asserts, as a value. */
+  /** The checks of `verifyContents`, as a value. */
   async compareContents(client: NativeClient): Promise<Discrepancies> {
     const lost: string[] = [];
     const others: string[] = [];

@@ -4,7 +4,7 @@ import type { GrpcLimits } from "../limits.js";
 import type { CancelReason, GrpcServices, Responder, ServerStream } from "../service.js";
 import { GRPC_STATUS } from "../status.js";
 
-/** What the handlers saw, for the test to look at. */
+/** The handlers' observations, for the test to check. */
 export interface ServiceLog {
   /** Calls of `Hold` that were not answered yet. */
   readonly held: Array<{ readonly responder: Responder; readonly stream: number; readonly message: Buffer }>;

@@ -1,6 +1,6 @@
 /**
- * One real replica among servers that say anything: its disk, its clock, and nobody who judges what it decides. Whatever it writes must
- * be read back by its next life, and whatever it says must have a form on the wire. It fails by throwing.
+ * One real replica among servers that say anything: its disk, its clock, and nobody who judges what it decides.
+ * Everything that it writes must be read back by its next life, and every message that it sends must be encodable. It fails by throwing.
  */
 import { assert } from "../../base/assert.js";
 import { ByteReader, ByteWriter } from "../../base/bytes.js";

@@ -1,7 +1,7 @@
 /**
- * Thousands of writes through servers that misbehave in every way that HTTP/2 has, while callers abort and close. What the client says of
- * each write is compared with what the servers did: none applied twice, none acknowledged and lost, none disowned and applied.
- * SEED=n draws another order.
+ * Thousands of writes through servers that misbehave in every way that HTTP/2 has, while callers abort and close. The
+ * client's outcome for each write is compared with what the servers did: none applied twice, none acknowledged and lost,
+ * none disowned and applied. SEED=n draws another order.
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";

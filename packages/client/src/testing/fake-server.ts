@@ -48,7 +48,10 @@ export class FakeFailure extends Error {
   }
 }
 
-/** What a test may replace. Each is called for every request; what it throws is the answer, and `await new Promise(() => {})` is silence. */
+/**
+ * The hooks that a test may set.
+ * Each is called for every request; what it throws is the answer, and `await new Promise(() => {})` is silence.
+ */
 export type FakeBehaviour = {
   readonly beforeGet?: (key: string) => Promise<void> | void;
   readonly beforePut?: (key: string, value: string) => Promise<void> | void;
@@ -63,7 +66,7 @@ export type FakeBehaviour = {
   readonly handover?: (request: HandoverRequest) => MessageInitShape<typeof HandoverResponseSchema>;
 };
 
-/** What fakes of one store have in common: its values, its sessions, and each write of a session, applied once. */
+/** The state that the fakes of one store share: its values, its sessions, and each write of a session, applied once. */
 export class FakeSessions {
   readonly store = new Map<string, string>();
   readonly open = new Set<string>();

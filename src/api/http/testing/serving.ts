@@ -18,7 +18,7 @@ import { encode } from "../../etcd/messages.js";
 import { Gateway } from "../gateway.js";
 
 const testdata = fileURLToPath(new URL("../../../../../src/grpc/testdata", import.meta.url));
-/** What `serve` shows as the web page; a test may put files there. */
+/** The folder that `serve` shows as the web page. A test may put files there. */
 export const WEB_FOLDER = mkdtempSync(join(tmpdir(), "synod-web-"));
 process.once("exit", () => rmSync(WEB_FOLDER, { recursive: true, force: true }));
 
