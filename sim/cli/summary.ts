@@ -39,7 +39,7 @@ export function summarize(totals: BatchTotals, options: SimOptions, run: BatchRu
     describeSpeed(totals, run.elapsedMs),
     `${totals.decided} slots decided, ${totals.operations} operations of clients, ${totals.events} events; faults: ${families.join(", ")}`,
     "",
-    "What was seen:",
+    "Cases seen:",
     ...grid(totals),
     "",
     verdict(isJudged, isSwarm, missing),

@@ -30,7 +30,7 @@ test("a batch that is judged by its coverage has every named schedule", () => {
   }
 });
 
-test("a core is a quorum of undamaged disks, or there is none and what is left is no quorum", () => {
+test("a core is a quorum of undamaged disks, or there is none and the rest is not a quorum", () => {
   let halves = 0;
   let blockedHalves = 0;
   let crowds = 0;

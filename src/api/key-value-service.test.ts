@@ -28,7 +28,7 @@ const request = (key: string, value = "", more: MessageInitShape<typeof PutReque
   toBinary(PutRequestSchema, create(PutRequestSchema, { key, value, ...more }));
 const limits: KeyValueLimits = { maxKeyBytes: 16, maxRequestBytes: 64, requestTimeoutMs: 5000 };
 const done: Reply = { kind: "put", revision: revision(2) };
-/** Of session 1 of the played server's store; session 2 is a server's own. */
+/** The secret of session 1 of the played server's store; session 2 is a server's own. */
 const SECRET = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
 const unavailable = new StoreError("unavailable", "not-applied", "No server coordinates yet.");
 

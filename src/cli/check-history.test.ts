@@ -58,7 +58,7 @@ test("stdin is read, draws only where it is told, and a drawing that cannot be w
   assert.match(stderr, /^The timeline could not be written: .*\ntry: --svg/);
 });
 
-test("what is no history says so, with the line and what to write", () => {
+test("a file that is not a history is refused, with the line and what to write", () => {
   const cases: ReadonlyArray<readonly [text: string | Uint8Array, status: number, says: RegExp]> = [
     ["", 3, /holds no operation\ntry: /],
     [`${good}{"client":1}\n`, 3, /line 11: "outcome" is missing\ntry: "outcome": "ok" or "fail" or "unknown"/],

@@ -1,4 +1,4 @@
-/** A connection whose other side is gone without a word: ended by the client itself, but never while anything still comes. */
+/** A connection whose other side vanished silently: ended by the client itself, but never while anything still comes. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { encodeFrame, FRAME } from "../http2/frames.js";

@@ -147,7 +147,7 @@ test("random commands: replies, reads, totals, slices, hashes and snapshots are 
   }
 });
 
-/** Applies what can be read of the batch, in slices of so many units. */
+/** Applies what can be read of the batch, in slices of the given size. */
 function applyReadable(store: KvStore, slot: number, payload: Uint8Array, units: number): void {
   try {
     store.startBatch(slot, payload, DEAF);

@@ -43,11 +43,11 @@ export type Outcome = {
   /** How cables are made bad; null where all servers share the loopback interface. */
   readonly network: Means | null;
   readonly rounds: number;
-  /** Of the recorded history, by kind and outcome. */
+  /** The operations of the recorded history, by kind and outcome. */
   readonly operations: Readonly<Record<string, number>>;
   /** Writes of keys that are written once. */
   readonly ownWrites: { readonly acknowledged: number; readonly unknown: number; readonly refused: number };
-  /** Of all followers together; `compactions`: how often the next revision of one was compacted. */
+  /** Totals of all followers; `compactions`: how often the next revision of one was compacted. */
   readonly watched: { readonly events: number; readonly streams: number; readonly compactions: number };
   readonly locksTaken: number;
   readonly faults: Readonly<Record<string, number>>;
@@ -55,7 +55,7 @@ export type Outcome = {
   readonly elections: number;
   readonly coordinatorChanges: number;
   readonly configurationChanges: number;
-  /** How often a change left so many voters. */
+  /** How often a change left each number of voters. */
   readonly voterCounts: Readonly<Record<string, number>>;
   readonly unknown: number;
   readonly lostWrites: number;

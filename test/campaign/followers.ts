@@ -20,7 +20,7 @@ export class Followers {
     this.followers = followEach(endpoints, from, STAY_MS);
   }
 
-  /** Of all together: events heard, streams that served one of them, and how often its next revision was compacted. */
+  /** Totals of all followers: events heard, streams that served one of them, and how often its next revision was compacted. */
   get counts() {
     const sum = (of: (follower: Follower) => number): number => this.followers.reduce((total, follower) => total + of(follower), 0);
     return {

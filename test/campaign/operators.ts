@@ -72,7 +72,7 @@ export class Operators {
     );
   }
 
-  /** Whether somebody coordinates who was asked to. */
+  /** Whether the requested server now coordinates. */
   async handover(heir: number | null): Promise<boolean> {
     const address = heir === null ? undefined : this.cluster.server(heir).paxosAddress;
     return (await this.ask(`handover ${address ?? ""}`, () => this.client.handover(address))) === "done";

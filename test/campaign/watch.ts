@@ -15,7 +15,7 @@ export class Watch {
   crash: string | null = null;
   elections = 0;
   coordinatorChanges = 0;
-  /** How often there were so many voters after a change, as far as it was seen. */
+  /** How often each number of voters was seen after a change. */
   readonly voterCounts = new Map<number, number>();
   private readonly work: Promise<unknown>;
   private stopping = false;

@@ -13,7 +13,7 @@ const SETTINGS = { remove_after_ms: 1500, stable_ms: 500 };
 const WRITERS = 8;
 const PACE_MS = 10;
 const WRITES_A_STEP = 40;
-/** Of one write; far longer than any take-over. */
+/** The timeout of one write; far longer than any take-over. */
 const PATIENCE_MS = 30_000;
 
 test("a cluster grows 1 → 3 → 5 → 6, loses a disk, and shrinks to 3, under load", async () => {

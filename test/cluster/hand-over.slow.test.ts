@@ -19,7 +19,7 @@ test("GetCoordinator, ElectCoordinator and Ping on my_paxos", async () => {
       assert.equal(await channel.coordinator(), cluster.server(first).paxosAddress);
     }
 
-    // Each server in turn is made coordinator by a word to itself, while writes go on.
+    // Each server in turn is made coordinator by a request to that server, while writes go on.
     const load = cluster.load({ writers: 8, name: "turns" });
     for (const { index } of [...cluster.others(first), cluster.server(first)]) {
       const { paxosAddress } = cluster.server(index);

@@ -11,7 +11,7 @@ import type { ServerProcess } from "../support/server-process.js";
 const ALL = [0, 1, 2, 3, 4];
 const WRITERS = 8;
 const PACE_MS = 10;
-/** Of one write; far longer than any take-over. */
+/** The timeout of one write; far longer than any take-over. */
 const PATIENCE_MS = 30_000;
 /** Acknowledged between two departures. */
 const WRITES_A_STEP = 40;

@@ -14,7 +14,7 @@ import { until } from "../support/wait.js";
 const ALL = [0, 1, 2, 3, 4];
 const WRITERS = 8;
 const PACE_MS = 10;
-/** Of one write; far longer than any take-over. */
+/** The timeout of one write; far longer than any take-over. */
 const PATIENCE_MS = 30_000;
 /** Acknowledged between two faults. */
 const WRITES_A_STEP = 40;

@@ -14,7 +14,7 @@ import { textFormat } from "../support/server-process.js";
 import { pause, until } from "../support/wait.js";
 
 const SIZE = 3;
-/** After so long TCP's next attempt is about as far away: it doubles its pause from 0.2 s on, and has just tried at 12.6 s. */
+/** After this long TCP's next attempt is about as far away: it doubles its pause from 0.2 s on, and has just tried at 12.6 s. */
 const OUTAGE_MS = 14_000;
 /** Silence of 2.5 s at most, a dial of 2 s at most, an election; TCP alone needs 11 s and more. */
 const RECOVERY_MS = 7000;

@@ -1,4 +1,4 @@
-/** The Clients view in a real browser: a lock with one who waits for it, and a watch whose client does not read. */
+/** The Clients view in a real browser: a lock with one waiter, and a watch whose client does not read. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { askHttp, openHttp } from "../support/http-ask.js";

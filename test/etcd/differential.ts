@@ -18,7 +18,7 @@ export type DifferentialOptions = {
   readonly operations: number;
 };
 
-/** Of so many requests one opens a watcher. */
+/** The share of requests that open a watcher. */
 const WATCH_SHARE = 0.01;
 /** A watcher sees about so many requests. */
 const UNWATCH_SHARE = 0.1;

@@ -7,7 +7,7 @@ import { flagsOf, numberOf } from "../support/flags.js";
 import { compareWithEtcd, type Tally } from "./differential.js";
 import { HAS_ETCD, withBothSystems } from "./systems.js";
 
-/** One pair of servers gets so many: later requests then meet a store that is not too full of history. */
+/** One pair of servers gets this many operations: later requests then meet a store that is not too full of history. */
 const OPERATIONS_A_SEED = 10_000;
 
 function report(tally: Tally): string {

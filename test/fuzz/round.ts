@@ -25,8 +25,7 @@ export type Seen = {
 };
 
 /**
- * Runs `act` again and again in so many lanes at a time, each with random numbers of its own. Ends early with the first problem, and never
- * rejects.
+ * Runs `act` again and again in parallel lanes, each with random numbers of its own. Ends early with the first problem, and never rejects.
  */
 export async function inLanes(
   { seed, ms }: RoundOptions,

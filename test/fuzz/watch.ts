@@ -22,7 +22,7 @@ export type Watched = { readonly cluster: Cluster; readonly watch: Watch };
 
 export class Watch {
   private readonly cluster: Cluster;
-  /** Of each server: its memory at the beginning, and how much of its log was read. */
+  /** For each server: its memory at the beginning, and how much of its log was read. */
   private readonly memory: readonly number[];
   private readonly read = new Map<ServerProcess, number>();
 

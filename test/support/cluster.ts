@@ -15,10 +15,10 @@ import { ServerProcess, type Settings } from "./server-process.js";
 import { Hopeless, until } from "./wait.js";
 
 const HOST = "127.0.0.1";
-/** Of each server's log, at the end of a failed test. */
+/** How much of each server's log is shown at the end of a failed test. */
 const LOG_LINES_SHOWN = 40;
 const LOG_LINE_CHARS = 400;
-/** Of a line that says why a server died. */
+/** The longest line shown that says why a server died. */
 const FATAL_LINE_CHARS = 4000;
 
 /** Machines of their own for the servers; ports need not be drawn there. */
@@ -31,7 +31,7 @@ const MACHINE_PAXOS_PORT = 9000;
 
 export type ClusterOptions = {
   readonly size: number;
-  /** How many of them found the cluster, and start with it; all by default. The others know these as whom to join, once a test starts them. */
+  /** How many of them found the cluster, and start with it; all by default. The others join through these, once a test starts them. */
   readonly founders?: number;
   /** For all servers. */
   readonly settings?: Settings;

@@ -1,8 +1,8 @@
 /**
- * Servers on machines of their own, as far as Linux can pretend: each in a network namespace with one cable to a switch, which
- * can be pulled. A pulled cable loses packets without a word, which killing and stopping processes never does; so does a way from one
- * host to another that is cut, and a cable can be slow or lose some. Must run below `unshare --net --mount`: whatever is made here
- * ends with the last process in there, and the machine's own network is never touched.
+ * Servers on machines of their own, as far as Linux can pretend: each in a network namespace with one cable to a switch, which can be
+ * pulled. A pulled cable loses packets silently, which killing and stopping processes never does; so does a way from one host to another
+ * that is cut, and a cable can be slow or lose some. Must run below `unshare --net --mount`: whatever is made here ends with the last
+ * process in there, and the machine's own network is never touched.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 

@@ -1,4 +1,4 @@
-/** Streams that would stay open for hours: which ends they meet at a server that is of no use to them any more. Streams and server are the test's. */
+/** How long-lived streams end when their server can no longer serve them. The test plays the streams and the server. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import type { ServerStream } from "../../grpc/service.js";

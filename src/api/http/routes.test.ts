@@ -1,4 +1,4 @@
-/** Our own services by JSON: each call that the proto files have, without a word about it here. */
+/** Our own services by JSON: every call in the proto files gets a route without being listed here. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { FILES } from "../etcd/catalog.js";

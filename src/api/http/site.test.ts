@@ -56,7 +56,7 @@ test("a page may change something only with a token of the cluster's secret; pro
   const bearer = (secret: Secret, endsAtMs: number): object => ({ authorization: `Bearer ${makeToken(secret, endsAtMs)}` });
   const good = { ...page, ...bearer(SECRET, Date.now() + TOKEN_MS) };
   const foreign = { ...page, ...bearer(secretOf(Buffer.alloc(32)), Date.now() + TOKEN_MS) };
-  const changing = "/v3/kv/deleterange"; // has no handler here, which only those hear who may call it
+  const changing = "/v3/kv/deleterange"; // has no handler here, which only authorised callers are told
   equal(await statusOf("/v3/kv/range", page), 200);
   equal(await statusOf(changing, page), 401);
   equal(await statusOf(changing, { "sec-fetch-site": "cross-site" }), 401, "a form, from a browser that names no origin");

@@ -92,7 +92,7 @@ test("names that mean nobody, or two, are refused with what to type", () => {
   }
 });
 
-test("a name that no member has, in whatever spelling, is that of nobody; what is no name at all is not", () => {
+test("a name that no member has, in whatever spelling, is that of nobody; an invalid name is not", () => {
   const view = viewOf(MEMBERS);
   for (const name of ["4", "10.0.0.7:9000", "10.0.0.9:8000"]) {
     assert.equal(isNobody(view, name, 1n), true, name);

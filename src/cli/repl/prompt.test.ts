@@ -74,7 +74,7 @@ test("the history is kept in order, bounded, and readable only by its owner", ()
   assert.equal(loadHistory(path)[0], `line ${HISTORY_MAX + 4}`);
 });
 
-test("a history that cannot be read or written is no error", () => {
+test("a history that cannot be read or written is not an error", () => {
   const home = folder();
   chmodSync(home, 0o500);
   saveHistory(join(home, "no", "such", "folder"), ["x"]);

@@ -1,4 +1,4 @@
-/** Sessions: what is executed once, what is answered from the cache, what is refused, and who expires. Limits are made small. */
+/** Sessions: what is executed once, what is answered from the cache, what is refused, and which session expires. Limits are made small. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES } from "../../base/bytes.js";

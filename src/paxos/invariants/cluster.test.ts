@@ -148,7 +148,7 @@ test("13: the epoch rises by one, and one voter changes", () => {
   assert.equal(changed(TWO).configurations.length, 2);
   violates(13, () => changed({ ...TWO, epoch: 3 }));
   violates(13, () => changed({ ...TWO, voters: [replicaId(1)] }));
-  violates(13, () => changed({ ...TWO, voters: [replicaId(2), replicaId(3)] })); // who breaks ties does not vote
+  violates(13, () => changed({ ...TWO, voters: [replicaId(2), replicaId(3)] })); // the tie-break is not a voter
   violates(13, () => changed({ ...TWO, roster: TWO.roster.slice(1) }));
   const stale = changed({ ...TWO, prevEpoch: 0, epoch: 9 });
   assert.deepEqual([stale.configurations.length, stale.staleEntries], [1, 1]);

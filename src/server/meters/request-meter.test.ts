@@ -11,7 +11,7 @@ import { RequestMeter } from "./request-meter.js";
 function harness() {
   const clock = new TestClock();
   const meter = new RequestMeter(clock);
-  /** One write that takes so long while `others` wait, too. */
+  /** One write that takes `millis` while `others` wait, too. */
   const write = (millis: number, others = 0): void => {
     const arrival = meter.arrive();
     meter.mark(1 + others);

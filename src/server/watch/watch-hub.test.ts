@@ -62,7 +62,7 @@ class World {
     return client;
   }
 
-  /** Everybody who lags has had the time to catch up. */
+  /** Gives all lagging watchers time to catch up. */
   settle(): void {
     this.clock.advance(1000);
   }

@@ -95,7 +95,7 @@ test("a number that is still asked for is not called acknowledged by the writes 
   deepEqual(sessions.applied, ["2 put a=1", "3 put b=1", "1 put slow=1"]);
 });
 
-test("a silent server gets half of the time, and one that says unknown is no end either", async () => {
+test("a silent server gets half of the time, and one that says unknown does not end it either", async () => {
   const sessions = new FakeSessions();
   const silent = await fake({ sessions, afterPut: silence });
   const unclear = await fake({
