@@ -23,6 +23,7 @@ const TimersList = Reflect.get(
 const stores = await Promise.all(
   process.argv.slice(2).map(async (endpoint) => {
     const db = patient(endpoint);
+    await db.live({ prefix: "none/" }); // keeps the stream open, whose end would sweep forgotten watchers away
     return { endpoint, db, revision: await db.put("churn", "") };
   }),
 );
@@ -43,11 +44,11 @@ const USES: Readonly<Record<string, (store: (typeof stores)[number], index: numb
   },
 };
 
-/** Counts the objects that survive a garbage collection, once the servers have no watchers left. Bytes would vary with the compiler. */
+/** Counts the objects that survive a garbage collection, once the servers have dropped the watchers. Bytes would vary with the compiler. */
 async function objectsAtRest(): Promise<number> {
   for (const { endpoint } of stores) {
-    await eventually(`${endpoint} to have no watchers`, async () => {
-      return /^etcd_debugging_mvcc_watcher_total 0$/m.test((await askHttp(endpoint, "/metrics", "", { method: "GET" })).text);
+    await eventually(`${endpoint} to have only the watcher of the map`, async () => {
+      return /^etcd_debugging_mvcc_watcher_total 1$/m.test((await askHttp(endpoint, "/metrics", "", { method: "GET" })).text);
     });
   }
   await pause(LINGER_MS + 100); // closed sockets stay for so long

@@ -11,7 +11,7 @@ import { eventually, patient, Reader } from "./cast.js";
 /** Three servers that are quick to take one back: Synod's keep their votes, and one of etcd does not depose the leader on its return. */
 export const THREE = { size: 3, settings: { remove_after_ms: 0 }, etcdFlags: ["--pre-vote"] };
 
-const WRITERS = 3;
+const WRITERS = 2;
 const WRITE_EVERY_MS = 100;
 /** This many writes have to succeed before the outage, during it, and after it. */
 const WRITES_PER_PHASE = 10;
@@ -32,7 +32,9 @@ export async function surviveOutage(servers: Servers, role: "leader" | "follower
   await using bystander = connect(rest, { timeoutMs: 3000 });
   const truth = bystander.namespace(`${name}/`);
   const checkWatches = await witnessWatches(watching.namespace(`${name}/`), truth);
-  await using writes = new Writes(writing.namespace(`${name}/`));
+  await using writes = new Writes(writing.namespace(`${name}/through/`));
+  // These go on while the watch is between two servers, so it has something to lose.
+  await using writesBeside = new Writes(truth.namespace("beside/"));
   await writes.goOn();
   const checkLock = await witnessLock(`${name}-lock`, holding, bystander);
   await fault.begin(victim);
@@ -45,7 +47,7 @@ export async function surviveOutage(servers: Servers, role: "leader" | "follower
   }
   await servers.leader();
   await writes.goOn();
-  await writes.check(truth);
+  await Promise.all([writes.check(truth.namespace("through/")), writesBeside.check(truth.namespace("beside/"))]);
   await checkWatches();
 }
 

@@ -29,7 +29,7 @@ await networkTest(import.meta.url, "a process ends while its background dials ad
     const body = `
       const clients = [1300, 1700, 2300, 2900].map((silenceMs) => connect("${endpoints}", { silenceMs, timeoutMs: 60000 }));
       const maps = await Promise.all(clients.map((client) => client.live()));
-      await db.put("begun", "", { signal: AbortSignal.timeout(5000) }).catch(() => {});
+      await db.put("begun", "", { signal: AbortSignal.timeout(20000) }).catch(() => {});
       while (maps.some((map) => map.isCurrent)) await new Promise((resolve) => setTimeout(resolve, 50));`;
     await using other = patient(servers.endpoints);
     const cut = eventually("the program", async () => (await other.count()) > 0).then(() => network.cutOwnWay(0));

@@ -27,7 +27,7 @@ testOnBoth("a process with a client", {}, async (servers, t) => {
       ...["gone", "silent"].map((state) =>
         scene(`while that background looks for a server that is ${state}`, async ({ relay, other }) => {
           const body = `${BACKGROUND}
-            await db.put("${state}", "", { signal: lock.signal }).catch(() => {});
+            await db.put("${state}", "", { signal: AbortSignal.timeout(20000) }).catch(() => {});
             while (live.isCurrent || !lock.signal.aborted) await new Promise((resolve) => setTimeout(resolve, 50));`;
           const cut = eventually("the program", () => other.delete(state)).then(() =>
             state === "gone" ? relay.close() : relay.lose("everything"),
