@@ -34,7 +34,7 @@ export function configurationLine({ configuration, members, role }: StatusRespon
   const awaited = members.filter(({ replicaId }) => configuration.unsettled.includes(replicaId)).map(describeMember);
   const settled =
     configuration.settled === undefined
-      ? `as a ${role} knows it`
+      ? `according to one ${role}`
       : configuration.settled
         ? "settled"
         : `not settled: ${awaited.length === 0 ? "a quorum of its voters" : awaited.join(", ")} must have it on disk first`;

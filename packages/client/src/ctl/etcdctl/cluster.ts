@@ -109,7 +109,7 @@ export const member: Group = {
 
 /** A hidden command of etcdctl that fails with status 4. `instead` names the command of the program `synod` that does the job. */
 export function missing(name: string, instead?: string): Command {
-  const hint = `etcdctl for an etcd cluster${instead === undefined ? "" : `; for Synod, the command '${instead}' of the program synod`}`;
+  const hint = `etcdctl, if the servers are etcd${instead === undefined ? "" : `\nSynod's server package has the command '${instead}' for this`}`;
   const run = () => Promise.reject(new CliError(`etcdctl's command '${name}' is not supported yet`, { exitCode: EXIT.serverError, hint }));
   return { name, summary: "", isRaw: true, run };
 }
