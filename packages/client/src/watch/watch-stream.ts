@@ -33,7 +33,7 @@ export function hasSoundWatches(version: string): boolean {
 
 export class WatchStream {
   readonly endpoint: string;
-  /** When the server last sent something, on the clock of `performance.now`. */
+  /** The `performance.now` of the last event or progress. Creations do not count: a server that applies nothing still answers them. */
   heardAt = performance.now();
   private readonly connection: Connection;
   private readonly events: StreamEvents;
@@ -122,7 +122,6 @@ export class WatchStream {
   }
 
   private onMessage(message: Uint8Array): void {
-    this.heardAt = performance.now();
     try {
       this.onResponse(this.connection.decode(Watch.watch, message), message.length);
     } catch (error) {
@@ -134,6 +133,7 @@ export class WatchStream {
     if (response.created) {
       return this.onCreated(response);
     }
+    this.heardAt = response.canceled ? this.heardAt : performance.now();
     if (response.watchId === ALL_WATCHERS && !response.canceled) {
       return this.onProgress(response.header.revision);
     }
