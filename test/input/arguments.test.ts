@@ -26,7 +26,7 @@ const GOOD = `${ADDR} ${PAXOS} ${REPLICA}`;
 const SERVER: ReadonlyArray<readonly [argument: string, message: RegExp]> = [
   ["", /my_addr is missing: address for clients/],
   [`${PAXOS} ${REPLICA}`, /my_addr is missing/],
-  [`${ADDR} ${REPLICA}`, /my_paxos is missing: address for the other servers/],
+  [`${ADDR} ${REPLICA}`, /my_paxos is missing: address at which the other servers reach this one/],
   [`${ADDR} ${PAXOS}`, /replica is missing/],
   [`my_addr:8000 ${PAXOS} ${REPLICA}`, /my_addr \(argument 1:9\) is '?8000'?; expected host:port in quotes/],
   [`my_addr:'localhost' ${PAXOS} ${REPLICA}`, /my_addr 'localhost' has no port .*expected host:port/],
