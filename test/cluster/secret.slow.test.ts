@@ -34,8 +34,10 @@ test("servers with different secrets name them on both sides; the copied file is
     )) {
       assert.match(log, /copy the secret file/);
     }
-    const { blocked } = await cluster.statusOf(0);
-    assert.match(blocked, /runs, and does not understand this server: its secret has the fingerprint/);
+    // The log may speak of the other server's call. The status needs this server's own call to have failed.
+    await cluster.awaitStatus(0, "to name the secret", ({ blocked }) =>
+      /runs, and does not understand this server: its secret has the fingerprint/.test(blocked),
+    );
     writeFileSync(fileOf(cluster, 1), readFileSync(fileOf(cluster, 0)));
     await cluster.awaitCoordinator();
   });
