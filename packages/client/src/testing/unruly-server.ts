@@ -101,6 +101,7 @@ class UnrulyConnection implements SessionRole {
       () => writer.reset(stream, ERROR.REFUSED_STREAM),
       () => this.socket.destroy(),
       () => this.answer(stream, GRPC_STATUS.UNAVAILABLE, "no quorum. Nothing was written."),
+      () => this.answer(stream, GRPC_STATUS.INVALID_ARGUMENT, "refused"),
       () => this.leaveOut(stream),
       () => setTimeout(() => this.apply(put), nextInt(prng, 0, LATE_MS)),
       () => {
