@@ -22,6 +22,7 @@ export const HINTS: Hints = {
     [/key is not provided/, "a key; --prefix with an empty one means all keys"],
     [/key not found/, "the same without --ignore-value and --ignore-lease, which need an existing key"],
     [/requested lease not found/, "synod lease list"],
+    [/would hold this lock/, "a name under a prefix of its own, such as locks/nightly"],
     [/too large lease TTL/, "a shorter time to live"],
     [/is a future revision/, "a lower revision; synod get KEY -w fields shows the current one"],
     [/duplicate key given/, "one put for each key; a transaction cannot write a key twice"],
