@@ -26,7 +26,10 @@ const EMITS = 1 << 16;
 const FAILS = 1 << 17;
 
 const codes = canonicalCodes();
-const { table, padding } = decodingTable();
+const tree = codeTree();
+const padding = paddingNodes();
+/** Where four more bits lead from each node. An entry is 0 until it is first used: filling all of them would slow down every command. */
+const table = new Uint32Array(NODES * NIBBLES);
 
 /** Codes by symbol: in order of length, then of symbol, each the previous plus one, shifted to its length. */
 function canonicalCodes(): Uint32Array {
@@ -34,10 +37,8 @@ function canonicalCodes(): Uint32Array {
   let next = 0;
   for (let length = 1; length <= CODE_BITS_MAX; length++) {
     next *= 2;
-    for (let symbol = 0; symbol < SYMBOLS; symbol++) {
-      if (CODE_LENGTHS[symbol] === length) {
-        made[symbol] = next++;
-      }
+    for (let symbol = CODE_LENGTHS.indexOf(length); symbol >= 0; symbol = CODE_LENGTHS.indexOf(length, symbol + 1)) {
+      made[symbol] = next++;
     }
   }
   return made;
@@ -62,29 +63,28 @@ function codeTree(): Int32Array {
   return children;
 }
 
-/** Where four more bits lead from each node, and which nodes are a valid end: at most seven bits, all ones, below the root. */
-function decodingTable(): { readonly table: Uint32Array; readonly padding: Uint8Array } {
-  const children = codeTree();
-  const steps = new Uint32Array(NODES * NIBBLES);
-  for (let start = 0; start < NODES; start++) {
-    for (let nibble = 0; nibble < NIBBLES; nibble++) {
-      steps[start * NIBBLES + nibble] = stepFrom(children, start, nibble);
-    }
-  }
+/** The nodes at which a text may end: at most seven bits, all ones, below the root. */
+function paddingNodes(): Uint8Array {
   const ends = new Uint8Array(NODES);
   let node = 0;
   for (let bits = 0; bits < 8; bits++) {
     ends[node] = 1;
-    node = children[node * 2 + 1] as number;
+    node = tree[node * 2 + 1] as number;
   }
-  return { table: steps, padding: ends };
+  return ends;
 }
 
-function stepFrom(children: Int32Array, start: number, nibble: number): number {
+function lookUp(node: number, nibble: number): number {
+  const at = node * NIBBLES + nibble;
+  table[at] ||= stepFrom(node, nibble);
+  return table[at];
+}
+
+function stepFrom(start: number, nibble: number): number {
   let node = start;
   let emitted = 0;
   for (let bit = 3; bit >= 0; bit--) {
-    const child = children[node * 2 + ((nibble >>> bit) & 1)] as number;
+    const child = tree[node * 2 + ((nibble >>> bit) & 1)] as number;
     if (child >= 0) {
       node = child;
       continue;
@@ -114,11 +114,11 @@ export function huffmanDecode(bytes: Uint8Array, from: number, end: number): str
   let length = 0;
   for (let at = from; at < end; at++) {
     const byte = bytes[at] as number;
-    const high = table[node * NIBBLES + (byte >>> 4)] as number;
+    const high = lookUp(node, byte >>> 4);
     if (high & EMITS) {
       scratch[length++] = high >>> SYMBOL_SHIFT;
     }
-    const low = table[(high & 0xff) * NIBBLES + (byte & 15)] as number;
+    const low = lookUp(high & 0xff, byte & 15);
     if (low & EMITS) {
       scratch[length++] = low >>> SYMBOL_SHIFT;
     }
