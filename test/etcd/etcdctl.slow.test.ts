@@ -39,9 +39,12 @@ test("synodctl beside etcdctl: the same output and exit status", { skip: SKIP },
       const lines = ["get q --prefix -w protobuf", "get q --prefix -w json", "member list -w table", "member list -w fields"];
       for (const words of [...lines, "endpoint status -w table", "endpoint status --cluster -w fields"]) {
         const run = (program: string) => runProgram(program, words.split(" "), { env: { ETCDCTL_ENDPOINTS: `http://${etcd}` } });
-        // etcd's size and indexes move in the background, so ours must equal the answer just before or just after.
-        const [before, ours, after] = [await run("etcdctl"), await run(SYNODCTL), await run("etcdctl")];
-        assert.deepEqual(ours, ours.stdout === before.stdout ? before : after);
+        // etcd's size and indexes move when leases expire, so ours is compared between two equal answers.
+        const [ours, theirs] = await until("etcd to stand still", async () => {
+          const [before, between, after] = [await run("etcdctl"), await run(SYNODCTL), await run("etcdctl")];
+          return before.stdout === after.stdout ? [between, after] : null;
+        });
+        assert.deepEqual(ours, theirs);
       }
     });
     await t.test("each waits for the other's lock, and sees the other's leader", async () => {
