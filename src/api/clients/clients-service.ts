@@ -6,8 +6,8 @@ import { Clients } from "../../gen/clients_pb.js";
 import { pathOf } from "../../grpc/path.js";
 import type { UnaryHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
-import { Turns } from "../etcd/kv/turns.js";
 import { decodeOr, encode } from "../etcd/messages.js";
+import { Turns } from "../etcd/turns.js";
 import { type LeaseBackend, LeaseList } from "./lease-list.js";
 import { type WatchBackend, watchList } from "./watch-list.js";
 

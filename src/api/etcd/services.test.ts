@@ -22,7 +22,7 @@ import { randomOf } from "../../server/testing/random-of.js";
 import { authService } from "./auth-service.js";
 import { clusterService } from "./cluster-service.js";
 import { healthService } from "./health-service.js";
-import { maintenanceService } from "./maintenance-service.js";
+import { maintenanceService } from "./maintenance/maintenance-service.js";
 import { reflectionService } from "./reflection-service.js";
 import { etcdServices } from "./services.js";
 import { callUnary } from "./testing/store-backend.js";

@@ -8,7 +8,7 @@ import { clusterService } from "./cluster-service.js";
 import { healthService } from "./health-service.js";
 import { kvService } from "./kv/kv-service.js";
 import { leaseService } from "./lease/lease-service.js";
-import { maintenanceService } from "./maintenance-service.js";
+import { maintenanceService } from "./maintenance/maintenance-service.js";
 import { reflectionService } from "./reflection-service.js";
 import { requiringLeader } from "./require-leader.js";
 import { StreamGuard } from "./stream-guard.js";

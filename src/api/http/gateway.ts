@@ -13,7 +13,7 @@ import type { Newcomer } from "../../grpc/server.js";
 import type { GrpcServices } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import type { Failure } from "../calls.js";
-import { Turns } from "../etcd/kv/turns.js";
+import { Turns } from "../etcd/turns.js";
 import { failure, NOT_FOUND, sendFailure, sendStatus } from "./answers.js";
 import { HttpConnection } from "./http-connection.js";
 import { callByJson, noMethod } from "./json-call.js";

@@ -3,7 +3,7 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import { KV, Maintenance } from "../../gen/etcd/rpc_pb.js";
 import type { GrpcServices } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
-import { ETCD_VERSION } from "../etcd/maintenance-service.js";
+import { ETCD_VERSION } from "../etcd/maintenance/maintenance-service.js";
 import { OK, SERVICE_UNAVAILABLE, sendJson } from "./answers.js";
 import { flawOf } from "./health.js";
 import { PROBE_PATHS, showProbe } from "./probes.js";

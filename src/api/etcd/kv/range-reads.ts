@@ -18,8 +18,8 @@ import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
 import { ofKvError } from "../errors.js";
 import { headerOf } from "../header.js";
 import { encode } from "../messages.js";
+import { Turns } from "../turns.js";
 import { foundBytesMax, writeFound } from "./pair-codec.js";
-import { Turns } from "./turns.js";
 
 /** The work of one slice, in the state machine's units of about a microsecond. */
 const SLICE_UNITS = 500;

@@ -11,7 +11,7 @@ import type { CallOf } from "../../calls.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
 import { fail } from "../calls.js";
 import { ofStoreError } from "../errors.js";
-import { Turns } from "../kv/turns.js";
+import { Turns } from "../turns.js";
 
 /** Leases or keys written in one slice. */
 const SLICE_ITEMS = 1000;
