@@ -76,6 +76,19 @@ test("of etcd's calls a web page without a token may make those that change noth
   );
 });
 
+test("etcd's calls that change members, copy all data or move the coordinator answer on loopback only", () => {
+  const changes = ["Add", "Remove", "Update", "Promote"].map((change) => `Cluster/Member${change}`);
+  for (const call of [...changes, "Maintenance/Snapshot", "Maintenance/MoveLeader"]) {
+    assert.equal(bar(`/etcdserverpb.${call}`, nobody), undefined);
+    for (const [, caller] of CALLERS) {
+      assert.equal(bar(`/etcdserverpb.${call}`, { ...caller, isLoopback: false })?.status, GRPC_STATUS.PERMISSION_DENIED, call);
+    }
+  }
+  for (const call of ["Cluster/MemberList", "Maintenance/Status", "Maintenance/Alarm"]) {
+    assert.equal(bar(`/etcdserverpb.${call}`, { ...nobody, isLoopback: false }), undefined);
+  }
+});
+
 test("a call without a rule is closed, also to the holder of the secret", () => {
   for (const [, caller] of CALLERS) {
     assert.match(bar("/synod.Admin/New", caller)?.message ?? "", /^No rule allows/);

@@ -7,10 +7,13 @@ import type { GrpcServices } from "../grpc/service.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 
 /**
- * `everybody`, for calls that change nothing; `client`: everybody but web pages without a token; `operator`: knows the secret, or has a token;
- * `server`: knows the secret, or has a certificate that my_paxos accepts.
+ * - `everybody`: for calls that change nothing.
+ * - `client`: everybody but web pages without a token.
+ * - `local`: a client on loopback. It stands in for etcd's user root, as etcd's tools cannot show the secret.
+ * - `operator`: knows the secret, or has a token.
+ * - `server`: knows the secret, or has a certificate that my_paxos accepts.
  */
-export type Rule = "everybody" | "client" | "operator" | "server";
+export type Rule = "everybody" | "client" | "local" | "operator" | "server";
 
 /**
  * The minimum that a port requires of every caller, before any rule.
@@ -31,6 +34,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ["/etcdserverpb.Lease/LeaseLeases", "everybody"],
   ["/etcdserverpb.Cluster/MemberList", "everybody"],
   ["/etcdserverpb.Maintenance/Status", "everybody"],
+  ["/etcdserverpb.Maintenance/Alarm", "client"],
   ["/synod.Admin/Status", "everybody"],
   ["/synod.Admin/ChangeMembers", "operator"],
   ["/synod.Admin/Handover", "operator"],
@@ -52,8 +56,8 @@ const SERVICE_RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ["/etcdserverpb.KV", "client"],
   ["/etcdserverpb.Watch", "everybody"],
   ["/etcdserverpb.Lease", "client"],
-  ["/etcdserverpb.Cluster", "client"],
-  ["/etcdserverpb.Maintenance", "client"],
+  ["/etcdserverpb.Cluster", "local"],
+  ["/etcdserverpb.Maintenance", "local"],
   ["/etcdserverpb.Auth", "client"],
   ["/synod.Keyspace", "everybody"],
   ["/synod.Clients", "everybody"],
@@ -66,6 +70,8 @@ const SERVICE_RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
 const REASONS: Readonly<Record<Rule, string>> = {
   everybody: "",
   client: "",
+  local:
+    "This call is answered on loopback only: run it on the server's machine, with an endpoint at 127.0.0.1. From elsewhere use `synod member`, `synod backup` or `synod handover` with the secret. Nothing was changed.",
   operator:
     "This call needs the secret of the cluster: run it as the user of a server, or copy that user's secret file (`synod config show` names it) and give it with --secret-file. Nothing was changed.",
   server: "This call is for servers of the cluster, which prove that they belong to it. To change the coordinator, use `synod handover`.",
@@ -75,12 +81,15 @@ const REASONS: Readonly<Record<Rule, string>> = {
 const PAGE_REASON =
   "This page may only read: it has no token, or its token has expired. Open the address that `synod console` prints. Nothing was changed.";
 
-function isAllowed(rule: Rule, { proof, token, isPage }: Caller): boolean {
+function isAllowed(rule: Rule, { proof, token, isPage, isLoopback }: Caller): boolean {
+  const isClient = isPage !== true || token !== undefined;
   switch (rule) {
     case "everybody":
       return true;
     case "client":
-      return isPage !== true || token !== undefined;
+      return isClient;
+    case "local":
+      return isClient && isLoopback;
     case "operator":
       return proof?.kind === "secret" || token !== undefined;
     case "server":
@@ -101,7 +110,8 @@ export function barAt(admission: Admission): NonNullable<GrpcServices["bar"]> {
     }
     const flaw = caller.flaw === undefined ? "" : `Your certificate ${caller.flaw}. `;
     const message = rule === undefined ? `No rule allows ${path}.` : caller.isPage === true ? PAGE_REASON : `${flaw}${REASONS[rule]}`;
-    return { status: caller.proof === null ? GRPC_STATUS.UNAUTHENTICATED : GRPC_STATUS.PERMISSION_DENIED, message };
+    const lacksProof = caller.proof === null && rule !== "local";
+    return { status: lacksProof ? GRPC_STATUS.UNAUTHENTICATED : GRPC_STATUS.PERMISSION_DENIED, message };
   };
 }
 
