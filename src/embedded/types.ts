@@ -78,6 +78,8 @@ export type ServerOptions = ClusterOptions & {
   readonly join?: readonly string[];
   /** With `join`: false adds the server as an observer, without a vote. */
   readonly electable?: boolean;
+  /** The name of this server in lists of members. Default: `myPaxos`. */
+  readonly name?: string;
 };
 
 /** A server in this process. It keeps the process alive until it stops. */

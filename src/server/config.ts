@@ -30,6 +30,9 @@ export const PLAIN_TEXT = ["auto", "true", "false"] as const;
 /** The most replicas that a list may name. A larger cluster is neither faster nor more reliable. */
 export const REPLICAS_MAX = 64;
 
+/** The longest name of a server: room for any host name. */
+export const NAME_BYTES_MAX = 255;
+
 /** Inclusive bounds and the default of a number that an operator may set. */
 export type NumberLimit = { readonly min: number; readonly max: number; readonly default: number };
 
@@ -78,6 +81,8 @@ export type ServerConfig = {
   /** The version of the program, as `synod --version` prints it. */
   readonly version: string;
 
+  /** The name of this server in lists of members. It is only a label, and may change between starts. Default: `paxosAddress`. */
+  readonly name: string;
   /** my_addr: where clients connect; bound as given, every interface included. */
   readonly clientListen: ListenAddress;
   /**

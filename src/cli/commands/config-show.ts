@@ -73,7 +73,7 @@ function missing({ setting }: ShownSetting, shown: readonly ShownSetting[]): str
   if (setting.isRequired) {
     return "required";
   }
-  if (setting.kind === "path") {
+  if (setting.kind !== "addresses") {
     return "none";
   }
   const other = shown.find((one) => one.setting.kind === "addresses" && one.value !== undefined);

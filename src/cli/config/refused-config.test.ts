@@ -177,6 +177,11 @@ const WRONG: ReadonlyArray<readonly [what: string, input: Input, message: string
     "window_slots (argument 1:140) is 0; expected a whole number from 1 to 4096 | window_slots:64",
   ],
   [
+    "a name with a separator of member lists",
+    { text: THREE, flags: { name: "a=b" } },
+    "name (--name) is 'a=b'; expected 1 to 255 bytes of text without commas, equals signs or control characters | --name=node1",
+  ],
+  [
     "a log level that does not parse",
     { text: `${THREE} log_level:'loud'` },
     "log_level (argument 1:137) is 'loud'; expected fatal, error, warn, info, debug, trace | log_level:'info'",

@@ -32,6 +32,7 @@ test("defaults", () => {
   const { config } = resolve({ text: THREE });
   assert.deepEqual(config, {
     version: "1.2.3",
+    name: "127.0.0.1:9000",
     clientListen: { host: "127.0.0.1", port: 8000 },
     clientAddress: "127.0.0.1:8000",
     paxosListen: { host: "127.0.0.1", port: 9000 },

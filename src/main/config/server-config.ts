@@ -5,12 +5,12 @@
 import { resolve } from "node:path";
 import { parseAddress } from "../../base/address.js";
 import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.js";
-import type { CertificateFiles, LIMITS, PLAIN_TEXT, ServerConfig } from "../../server/config.js";
+import { type CertificateFiles, type LIMITS, NAME_BYTES_MAX, type PLAIN_TEXT, type ServerConfig } from "../../server/config.js";
 import { usualSecretFile } from "../secret-file.js";
 import { connectionsWithin } from "./open-files.js";
 import { type Origin, type RawSettings, type RawValue, SettingError } from "./raw-settings.js";
 import { serverAddresses } from "./server-addresses.js";
-import { allowedFor, SETTINGS, type Setting } from "./settings.js";
+import { allowedFor, SETTINGS, type Setting, settingNamed } from "./settings.js";
 
 /** One line of `synod config show`. */
 export type ShownSetting = {
@@ -62,6 +62,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     version: options.version,
     ...scalars,
     ...addresses,
+    name: givenName(merged) ?? addresses.paxosAddress,
     dataDir: path("data_dir") ?? defaultDataDir(addresses.paxosAddress, options.workingDir),
     secretFile: path("secret_file") ?? usualSecretFile(),
     secret: overridesEnvironment(merged, "secret_file") ? null : (options.secret ?? null),
@@ -250,6 +251,20 @@ function missing(name: string) {
     `${name} is missing: ${meaning}`,
     `synod server "my_addr:'127.0.0.1:8000' my_paxos:'127.0.0.1:9000' replica:'127.0.0.1:9000'"\nfor several servers on this machine: synod up${name === "replica" ? "\nto add this server to a running cluster, give join in place of replica" : ""}`,
   );
+}
+
+/** The setting `name`. Tools print members as `name=url,name=url`, so a name contains neither separator. */
+function givenName(merged: RawSettings): string | undefined {
+  const raw = merged.get("name")?.[0];
+  const setting = settingNamed("name");
+  if (raw === undefined || setting === undefined) {
+    return undefined;
+  }
+  const name = String(raw.value);
+  if (!/^[^,=\p{C}]+$/u.test(name) || Buffer.byteLength(name) > NAME_BYTES_MAX) {
+    throw notAllowed(setting, raw);
+  }
+  return name;
 }
 
 /** The absolute path that `name` was given; undefined where it was not. */

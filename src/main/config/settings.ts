@@ -2,13 +2,13 @@
  * The table of a server's settings, each with its kind, bounds and meaning. Flags, variables, the configuration file, the options of an
  * embedded server, the help and `synod config show` are all made from it. It must never read a value.
  */
-import { LIMITS, LOG_FORMATS, LOG_LEVELS, type NumberLimit, PLAIN_TEXT } from "../../server/config.js";
+import { LIMITS, LOG_FORMATS, LOG_LEVELS, NAME_BYTES_MAX, type NumberLimit, PLAIN_TEXT } from "../../server/config.js";
 
 /**
  * How a value is written: an address; several addresses; a plain number; a duration (`100`, `"100ms"`), a size (`1048576`, `"1MiB"`);
- * one of some words; a path.
+ * one of some words; a path; a name.
  */
-export type SettingKind = "address" | "addresses" | "ratio" | "duration" | "bytes" | "count" | "choice" | "path";
+export type SettingKind = "address" | "addresses" | "ratio" | "duration" | "bytes" | "count" | "choice" | "path" | "name";
 
 export type Setting = {
   /** As in the text format, snake case; the flag is `--kebab-case`, the variable `SYNOD_UPPER_CASE`. */
@@ -89,6 +89,14 @@ export const SETTINGS: readonly Setting[] = [
     default: "true",
     summary: "if false, a new server votes only after you run: synod member promote",
     example: "false",
+    isRequired: false,
+  },
+  {
+    name: "name",
+    key: "name",
+    kind: "name",
+    summary: "name of this server in lists of members; default: my_paxos",
+    example: "'node1'",
     isRequired: false,
   },
   number("fail_rate", "failRate", "ratio", "for tests: share of messages that this server refuses or ignores"),
@@ -218,5 +226,7 @@ export function allowedFor(setting: Setting): string {
       return (setting.choices ?? []).join(", ");
     case "path":
       return "a path in quotes, not empty";
+    case "name":
+      return `1 to ${NAME_BYTES_MAX} bytes of text without commas, equals signs or control characters`;
   }
 }
