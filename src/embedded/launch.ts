@@ -8,8 +8,8 @@ import { MemoryFileSystem } from "../adapters/memory-file-system.js";
 import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import { assemble, type RunningServer } from "../main/assemble.js";
+import { Credentials } from "../main/credentials.js";
 import { type Disk, openDisk } from "../main/disk.js";
-import { Doors } from "../main/doors.js";
 import { createLogger } from "../main/logger.js";
 import type { ServerConfig } from "../server/config.js";
 import { SILENT_LOGGER } from "../server/logger.js";
@@ -75,9 +75,9 @@ async function start(prepared: Prepared, replica: readonly string[], undo: Undo)
   const config = configOf(options, { myAddr, myPaxos, replica });
   const isQuiet = (options.onLog ?? options.logLevel ?? options.logFormat) === undefined;
   const log = isQuiet ? SILENT_LOGGER : createLogger(config, options.onLog);
-  const doors = new Doors({ config, random: new NodeRandom(), log });
+  const credentials = new Credentials({ config, random: new NodeRandom(), log });
   undo.delete(disk); // the assembly closes it from here on
-  const running = await assemble({ config, log, disk, doors, beforeListen: releasePorts });
+  const running = await assemble({ config, log, disk, credentials, beforeListen: releasePorts });
   const server = handleOf(running, config);
   undo.set(server, server.stop);
   if (options.replica === undefined && options.join === undefined) {

@@ -20,7 +20,7 @@ import { secretOf } from "./secret.js";
 import { GrpcServer, type GrpcServerOptions } from "./server.js";
 import { type ServiceLog, testServices } from "./testing/services.js";
 import { dataFrame, grpcMessage, parseFrames, requestFields, u32 } from "./testing/wire.js";
-import { TlsDoor } from "./tls-server.js";
+import { TlsServer } from "./tls-server.js";
 
 const MIB = 1024 * 1024;
 const linuxOnly = process.platform === "linux" ? {} : { skip: "needs a second loopback address" };
@@ -139,7 +139,7 @@ test("connections whose calls wait for the server are not ended for a newcomer",
 
 test("TLS handshakes that never end count for the memory they cost: the oldest make room, and a new client gets in", async (t) => {
   const secret = secretOf(new Uint8Array(32).fill(1));
-  const tls = new TlsDoor({ secrets: [secret], handshakeMsMax: 60_000 });
+  const tls = new TlsServer({ secrets: [secret], handshakeMsMax: 60_000 });
   const { port, server } = await start(t, { heldBytesMax: MIB }, { tls: () => tls });
   const clientHello = Buffer.from([0x16, 3, 1, 0, 4, 1, 2, 0, 0]); // a record of 4 bytes, which promises a message of 128 KiB
   const ended: Promise<unknown>[] = [];
@@ -170,7 +170,7 @@ test("TLS handshakes that never end count for the memory they cost: the oldest m
 
 test("a server that proved who it is keeps its place among strangers; any other client over TLS hears why it loses its own", async (t) => {
   const secret = secretOf(new Uint8Array(32).fill(1));
-  const tls = new TlsDoor({ secrets: [secret], handshakeMsMax: 10_000 });
+  const tls = new TlsServer({ secrets: [secret], handshakeMsMax: 10_000 });
   const isProved = ({ proof }: Caller): boolean => proof !== null;
   for (const isPeer of [isProved, () => false]) {
     const { port } = await start(t, { connectionsMax: 2 }, { tls: () => tls, isPeer });

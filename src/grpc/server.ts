@@ -13,7 +13,7 @@ import { HandshakePace } from "./handshake-pace.js";
 import { DEFAULT_LIMITS, type GrpcLimits } from "./limits.js";
 import { ServerConnection } from "./server-connection.js";
 import type { GrpcServices } from "./service.js";
-import type { TlsDoor } from "./tls-server.js";
+import type { TlsServer } from "./tls-server.js";
 
 export interface GrpcServerOptions extends GrpcServices {
   /** Whether a caller is another server of this cluster, and so exempt from the overall limits. Default: no caller is. */
@@ -21,7 +21,7 @@ export interface GrpcServerOptions extends GrpcServices {
   /** Connections were ended because there were too many, or because they held too much. At most once a minute. */
   readonly onPressure?: (pressure: Pressure) => void;
   /** Takes connections that begin with TLS. Read for each of them, so that new secrets and certificates hold from then on. Without it they are closed. */
-  readonly tls?: () => TlsDoor;
+  readonly tls?: () => TlsServer;
   /** Takes connections that begin with neither HTTP/2 nor TLS. Default: HTTP/1 is answered with 505, and the connection is closed. */
   readonly onOtherProtocol?: (newcomer: Newcomer) => Conversation;
   /** The system could not give us a new connection (no file descriptors, say); we go on listening. */
@@ -160,9 +160,9 @@ export class GrpcServer {
   }
 
   /**
-   * `socket`: the decrypted connection; `wire`: the raw one (the same without TLS); `entered`: the TlsDoor that authenticated the caller.
+   * `socket`: the decrypted connection; `wire`: the raw one (the same without TLS); `securedBy`: the TlsServer that authenticated the caller.
    */
-  private awaitProtocol(socket: Socket, wire: Socket, caller: Caller, entered?: TlsDoor): void {
+  private awaitProtocol(socket: Socket, wire: Socket, caller: Caller, securedBy?: TlsServer): void {
     let first: Buffer = Buffer.alloc(0);
     const timeout = setTimeout(() => socket.destroy(), this.limits.firstBytesMsMax);
     const stop = () => {
@@ -178,17 +178,17 @@ export class GrpcServer {
       }
       stop();
       const current = this.options.tls?.();
-      const door = protocol === "tls" && socket === wire ? current : undefined;
-      if (entered !== undefined && entered !== current) {
+      const tlsServer = protocol === "tls" && socket === wire ? current : undefined;
+      if (securedBy !== undefined && securedBy !== current) {
         socket.destroy(); // the credentials changed meanwhile, so the caller must reconnect
       } else if (protocol === "http2") {
         this.attach(new SocketLink(socket, this.open.watch(wire)), wire, caller).onData(first.subarray(PREFACE.length));
-      } else if (door !== undefined) {
+      } else if (tlsServer !== undefined) {
         this.inTurn(socket, () => {
           this.open.shakeHands(wire);
-          door.enter(socket, first, (secure, finding) => {
+          tlsServer.handshake(socket, first, (secure, finding) => {
             secure.on("error", () => {});
-            this.awaitProtocol(secure, wire, { ...caller, isEncrypted: true, ...finding }, door);
+            this.awaitProtocol(secure, wire, { ...caller, isEncrypted: true, ...finding }, tlsServer);
           });
         });
       } else {

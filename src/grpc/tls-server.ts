@@ -31,12 +31,12 @@ export type TlsServerOptions = {
 type Finding = Pick<Caller, "proof" | "flaw">;
 type Admit = (socket: TLSSocket, finding: Finding) => void;
 
-export class TlsDoor {
+export class TlsServer {
   private readonly options: TlsServerOptions;
   /** Never listens: it is given connections. */
   private readonly server: Server;
   /** Handshakes under way, by both ends of the connection: a caller may use one port of its own for several addresses of ours. */
-  private readonly entering = new Map<string, Admit>();
+  private readonly handshakes = new Map<string, Admit>();
   /** The secrets that callers named. A name proves nothing: it is public, and TLS 1.3 goes on by certificate where the key does not fit. */
   private readonly named = new WeakMap<TLSSocket, Secret>();
   /** The fingerprints of secrets that are not ours. */
@@ -66,12 +66,12 @@ export class TlsDoor {
   }
 
   /** Goes on with a connection that began with `firstBytes`. Calls `admit` when the handshake is done; if it fails the socket is closed. */
-  enter(socket: Socket, firstBytes: Buffer, admit: Admit): void {
+  handshake(socket: Socket, firstBytes: Buffer, admit: Admit): void {
     const ends = endsOf(socket);
-    this.entering.set(ends, admit);
+    this.handshakes.set(ends, admit);
     socket.once("close", () => {
-      if (this.entering.get(ends) === admit) {
-        this.entering.delete(ends);
+      if (this.handshakes.get(ends) === admit) {
+        this.handshakes.delete(ends);
       }
     });
     socket.pause();
@@ -91,8 +91,8 @@ export class TlsDoor {
 
   private onSecure(socket: TLSSocket): void {
     const ends = endsOf(socket);
-    const admit = this.entering.get(ends);
-    this.entering.delete(ends);
+    const admit = this.handshakes.get(ends);
+    this.handshakes.delete(ends);
     if (admit === undefined) {
       socket.destroy(); // it closed meanwhile
     } else {

@@ -21,7 +21,7 @@ import { GrpcServer } from "./server.js";
 import { GRPC_STATUS } from "./status.js";
 import { testServices } from "./testing/services.js";
 import { type KeyPair, NOT_PROVED, type Security } from "./tls-client.js";
-import { TlsDoor, type TlsServerOptions } from "./tls-server.js";
+import { TlsServer, type TlsServerOptions } from "./tls-server.js";
 
 const testdata = fileURLToPath(new URL("../../../src/grpc/testdata", import.meta.url));
 const pem = (name: string): string => readFileSync(join(testdata, `${name}.pem`), "utf8");
@@ -29,14 +29,14 @@ const pairOf = (name: string): KeyPair => ({ cert: pem(name), key: pem(`${name}-
 const secretNumber = (number: number): Secret => secretOf(new Uint8Array(32).fill(number));
 const [OURS, THEIRS, OLD] = [secretNumber(1), secretNumber(2), secretNumber(3)] as const;
 
-type Running = { readonly port: number; readonly callers: Caller[]; readonly refused: string[]; tls: TlsDoor };
+type Running = { readonly port: number; readonly callers: Caller[]; readonly refused: string[]; tls: TlsServer };
 
 /** A server that lets nobody call Fail, and notes all others. */
 async function serve(context: TestContext, options: Partial<TlsServerOptions>, limits: Partial<GrpcLimits> = {}): Promise<Running> {
   const callers: Caller[] = [];
   const refused: string[] = [];
   const onRefused = (_caller: string, reason: string): void => void refused.push(reason);
-  const running = { port: 0, callers, refused, tls: new TlsDoor({ secrets: [], handshakeMsMax: 10_000, onRefused, ...options }) };
+  const running = { port: 0, callers, refused, tls: new TlsServer({ secrets: [], handshakeMsMax: 10_000, onRefused, ...options }) };
   const server = new GrpcServer({
     ...testServices().services,
     limits,
@@ -102,7 +102,7 @@ test("while a secret is changed, servers that know the old one, the new one or b
   for (const secrets of [[OLD], [OURS], [OLD, OURS], [THEIRS, OURS]]) {
     await answers(running.port, { kind: "secret", secrets });
   }
-  running.tls = new TlsDoor({ secrets: [OURS], handshakeMsMax: 10_000 });
+  running.tls = new TlsServer({ secrets: [OURS], handshakeMsMax: 10_000 });
   assert.match(`${await ask(running.port, { kind: "secret", secrets: [OLD] })}`, /fingerprint/);
 });
 
@@ -159,13 +159,13 @@ test("with an authority for callers, its certificates and the secret are proofs;
 
 type Admitted = Pick<Caller, "proof" | "flaw"> & { readonly isResumed: boolean };
 
-/** A port that notes what the door of `options` finds out about each caller, and says goodbye. */
+/** A port that notes what the TLS server of `options` finds out about each caller, and says goodbye. */
 async function watchDoor(context: TestContext, options: Partial<TlsServerOptions>): Promise<{ port: number; admitted: Admitted[] }> {
   const admitted: Admitted[] = [];
-  const door = new TlsDoor({ secrets: [], certificate: pairOf("server"), callerCa: pem("ca"), handshakeMsMax: 10_000, ...options });
+  const tlsServer = new TlsServer({ secrets: [], certificate: pairOf("server"), callerCa: pem("ca"), handshakeMsMax: 10_000, ...options });
   const listener = createServer((socket) => {
     socket.once("data", (first) =>
-      door.enter(socket, first, (secure, finding) => {
+      tlsServer.handshake(socket, first, (secure, finding) => {
         admitted.push({ ...finding, isResumed: secure.isSessionReused() });
         secure.on("error", () => {}).end("seen");
       }),
@@ -210,12 +210,12 @@ test("a caller without a good certificate gains none by resuming its session", a
 const linuxOnly = process.platform === "linux" ? {} : { skip: "needs a second loopback address" };
 
 test("two connections from one port of a caller, to two addresses of ours, are not mixed up", linuxOnly, async (context) => {
-  const door = new TlsDoor({ secrets: [], certificate: pairOf("server"), handshakeMsMax: 10_000 });
+  const tlsServer = new TlsServer({ secrets: [], certificate: pairOf("server"), handshakeMsMax: 10_000 });
   const waiting: Array<() => void> = [];
   const listener = createServer((socket) => {
     const { localAddress } = socket;
     socket.once("data", (first) => {
-      waiting.push(() => door.enter(socket, first, (secure) => secure.on("error", () => {}).end(`${localAddress}`)));
+      waiting.push(() => tlsServer.handshake(socket, first, (secure) => secure.on("error", () => {}).end(`${localAddress}`)));
       if (waiting.length === 2) {
         waiting.map((enter) => enter()); // both handshakes are under way at once
       }
@@ -236,11 +236,11 @@ test("two connections from one port of a caller, to two addresses of ours, are n
   assert.deepEqual(await Promise.all(answers), ["127.0.0.1", "127.0.0.2"]);
 });
 
-test("a caller that proved itself to a door that was replaced before it spoke is sent away", async (context) => {
+test("a caller that proved itself to a TLS server that was replaced before it spoke is sent away", async (context) => {
   const running = await serve(context, { certificate: pairOf("server") });
   const socket = connectTls({ host: "127.0.0.1", port: running.port, ca: pem("ca") });
   await once(socket, "secureConnect");
-  running.tls = new TlsDoor({ secrets: [], certificate: pairOf("server"), handshakeMsMax: 10_000 });
+  running.tls = new TlsServer({ secrets: [], certificate: pairOf("server"), handshakeMsMax: 10_000 });
   socket.on("error", () => {}).write(PREFACE);
   const outcome = (event: string): Promise<string> => once(socket, event).then(() => event);
   assert.equal(await Promise.race([outcome("data"), outcome("close")]), "close");

@@ -23,10 +23,10 @@ import type { Logger } from "../server/logger.js";
 import { Server } from "../server/server.js";
 import { loadStore } from "../server/upkeep/load-store.js";
 import type { Storage } from "../storage/storage.js";
+import { type Credentials, exposureOf, type Ports } from "./credentials.js";
 import { checkOwner, type Disk } from "./disk.js";
-import { type Doors, exposureOf, type Ports } from "./doors.js";
-import type { Overseer } from "./overseer.js";
 import { WEB_FOLDER } from "./package.js";
+import type { Supervisor } from "./supervisor.js";
 
 /** How long one server waits for another's answer to a unary call. */
 const PEER_CALL_MS = 5000;
@@ -36,9 +36,9 @@ export type Parts = {
   readonly config: ServerConfig;
   readonly log: Logger;
   readonly disk: Disk;
-  readonly doors: Doors;
+  readonly credentials: Credentials;
   /** The `synod up` that started this process, if one did. */
-  readonly overseer?: Overseer | null;
+  readonly supervisor?: Supervisor | null;
   /** Called just before the ports are bound. */
   readonly beforeListen?: () => void;
   /** Called if the disk hangs, so that the server cannot close its files. */
@@ -64,19 +64,19 @@ export type RunningServer = {
 
 /** Starts the server and resolves once both ports listen. Closes the disk before it rejects. */
 export async function assemble(parts: Parts): Promise<RunningServer> {
-  const { config, log, disk, doors, overseer } = parts;
+  const { config, log, disk, credentials, supervisor } = parts;
   const store = await recoverStore(parts);
   let ended: (ending: Ending) => void = () => {};
   const closed = new Promise<Ending>((resolve) => {
     ended = resolve;
   });
   const clock = new NodeClock();
-  const network = new GrpcPeerNetwork({ connect, security: () => doors.security, clock, suspectMs: config.suspectMs });
+  const network = new GrpcPeerNetwork({ connect, security: () => credentials.security, clock, suspectMs: config.suspectMs });
   const server = new Server({
     config,
     clock,
     random: new NodeRandom(),
-    network: overseer?.networkOver(network) ?? network,
+    network: supervisor?.networkOver(network) ?? network,
     storage: disk.storage,
     log,
     trace: null,
@@ -89,7 +89,7 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
   });
   const ports = portsOf(parts, server, network);
   const shut = (status: number, failure = server.life.failure): void => {
-    doors.close();
+    credentials.close();
     ports.client.close();
     ports.paxos.close();
     ports.gateway.close();
@@ -102,13 +102,13 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
     await server.end("This server could not start.");
     throw error;
   }
-  doors.guard(ports, network);
+  credentials.watch(ports, network);
   disk.onFailure((failure) => server.fatal(failure));
   await server.start();
   return {
     stop: () => void stop(parts, { server, ports, shut }),
     fail: (error) => server.fatal(error),
-    reload: () => doors.reload(),
+    reload: () => credentials.reload(),
     awaitCoordinator: () => awaitCoordinator(server, clock, config),
     closed,
   };
@@ -152,14 +152,18 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
   }
 }
 
-function portsOf({ config, doors, log, overseer }: Parts, server: Server, network: GrpcPeerNetwork): Ports & { readonly gateway: Gateway } {
+function portsOf(
+  { config, credentials, log, supervisor }: Parts,
+  server: Server,
+  network: GrpcPeerNetwork,
+): Ports & { readonly gateway: Gateway } {
   const services = {
     server,
     config,
     random: new NodeRandom(),
     memoryBytes: () => process.memoryUsage.rss(),
-    call: peerCaller(doors),
-    trial: overseer?.call ?? null,
+    call: peerCaller(credentials),
+    trial: supervisor?.call ?? null,
   };
   const peers = { exchange: network.onExchange, messageBytesMax: PEER_MESSAGE_BYTES_MAX };
   const warnOfPressure = (port: string) => (pressure: Pressure) =>
@@ -173,11 +177,11 @@ function portsOf({ config, doors, log, overseer }: Parts, server: Server, networ
     peers: network.traffic,
   }));
   const pages = new Map([["/metrics", metrics]]);
-  const gateway = new Gateway({ services: forClients, server, config, webFolder: WEB_FOLDER, pages, secrets: () => doors.secrets });
+  const gateway = new Gateway({ services: forClients, server, config, webFolder: WEB_FOLDER, pages, secrets: () => credentials.secrets });
   const client = new GrpcServer({
     ...forClients,
     onOtherProtocol: gateway.take,
-    tls: () => doors.client,
+    tls: () => credentials.client,
     onPressure: warnOfPressure("my_addr"),
   });
   return {
@@ -186,7 +190,7 @@ function portsOf({ config, doors, log, overseer }: Parts, server: Server, networ
     // Unauthenticated connections never displace an authenticated server from this port.
     paxos: new GrpcServer({
       ...paxosServices(services, peers),
-      tls: () => doors.paxos,
+      tls: () => credentials.paxos,
       onPressure: warnOfPressure("my_paxos"),
       isPeer: ({ proof }) => proof !== null,
     }),
@@ -244,10 +248,10 @@ function logStart(config: ServerConfig, storage: Storage, log: Logger): void {
 }
 
 /** Makes each unary call over a new connection. This is for operators' requests, never for the hot path. */
-function peerCaller(doors: Doors): ServicesOptions["call"] {
+function peerCaller(credentials: Credentials): ServicesOptions["call"] {
   return async (peer, path, message, metadata) => {
     const nothing = (): void => {};
-    const options = { ...splitAddress(peer), security: doors.security };
+    const options = { ...splitAddress(peer), security: credentials.security };
     const channel = connect(options, { onConnected: nothing, onRefused: nothing, onClosed: nothing });
     const reply = await channel.unary(path, message, { timeoutMs: PEER_CALL_MS, metadata });
     channel.close();

@@ -6,10 +6,10 @@ import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import type { ServerConfig } from "../server/config.js";
 import { assemble, type RunningServer } from "./assemble.js";
+import { Credentials } from "./credentials.js";
 import { openDisk } from "./disk.js";
-import { Doors } from "./doors.js";
 import { createLogger } from "./logger.js";
-import { Overseer } from "./overseer.js";
+import { Supervisor } from "./supervisor.js";
 
 /**
  * Starts a server and resolves once it listens on both ports. Rejects with a StorageFailure if its data directory cannot be used, or with
@@ -17,11 +17,11 @@ import { Overseer } from "./overseer.js";
  */
 export async function runServer(config: ServerConfig): Promise<RunningServer> {
   const log = createLogger(config);
-  const doors = new Doors({ config, random: new NodeRandom(), log });
-  const overseer = await Overseer.find();
+  const credentials = new Credentials({ config, random: new NodeRandom(), log });
+  const supervisor = await Supervisor.find();
   const fileSystem = new NodeFileSystem();
-  const disk = await openDisk(config, overseer?.diskOver(fileSystem) ?? fileSystem);
-  const server = await assemble({ config, log, disk, doors, overseer, onStuck: endByForce });
+  const disk = await openDisk(config, supervisor?.diskOver(fileSystem) ?? fileSystem);
+  const server = await assemble({ config, log, disk, credentials, supervisor, onStuck: endByForce });
   process.on("uncaughtException", server.fail);
   return { ...server, closed: server.closed.finally(() => process.removeListener("uncaughtException", server.fail)) };
 }

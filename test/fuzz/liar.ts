@@ -15,7 +15,7 @@ import { PeerFrameSchema } from "../../src/gen/keyvaluestore_pb.js";
 import { connect } from "../../src/grpc/client.js";
 import { secretOf } from "../../src/grpc/secret.js";
 import { GrpcServer } from "../../src/grpc/server.js";
-import { TlsDoor } from "../../src/grpc/tls-server.js";
+import { TlsServer } from "../../src/grpc/tls-server.js";
 import { decodeEnvelope, type Envelope, MESSAGE_KIND } from "../../src/paxos/codec/message-codec.js";
 import { ballot } from "../../src/paxos/terms/ballot.js";
 import { type Batch, commandsBatch } from "../../src/paxos/terms/batch.js";
@@ -65,11 +65,11 @@ export class Liar {
     this.place = place;
     this.self = self;
     this.round = self.promised.round;
-    const door = new TlsDoor({ secrets: SECRETS, handshakeMsMax: HANDSHAKE_MS });
+    const tlsServer = new TlsServer({ secrets: SECRETS, handshakeMsMax: HANDSHAKE_MS });
     this.ear = new GrpcServer({
       unary: new Map(),
       streaming: new Map([[EXCHANGE_PATH, (stream) => stream.onMessage((frame) => this.hear(frame))]]),
-      tls: () => door,
+      tls: () => tlsServer,
     });
   }
 

@@ -2,7 +2,7 @@
  * The partitions and slow disks of one `synod up`. They outlive the processes, so a restarted server is still cut off. It must never touch
  * a process.
  */
-import type { Faults } from "../../main/overseer.js";
+import type { Faults } from "../../main/supervisor.js";
 import type { PlannedServer } from "./plan.js";
 
 /** How much longer a sync takes on a slow disk. Milliseconds. */

@@ -4,8 +4,8 @@ import { closeSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { ApiError } from "../../api/errors.js";
-import type { Faults, ToOverseer, ToServer, UP_VARIABLE } from "../../main/overseer.js";
 import { LAUNCHER } from "../../main/package.js";
+import type { Faults, ToServer, ToSupervisor, UP_VARIABLE } from "../../main/supervisor.js";
 import { makeDirectories } from "./directories.js";
 import type { PlannedServer } from "./plan.js";
 import { type ProcessRecord, recordOf } from "./processes.js";
@@ -54,7 +54,7 @@ export class ServerProcess {
       env: { SYNOD_LOG_FORMAT: "pretty", ...process.env, ...UP_MARK },
     });
     this.tell({ kind: "faults", faults });
-    this.child.on("message", ({ id, method, message }: ToOverseer) => {
+    this.child.on("message", ({ id, method, message }: ToSupervisor) => {
       void answer(method, message).then((told) => this.tell({ kind: "answer", id, answer: told }));
     });
     closeSync(log.descriptor);

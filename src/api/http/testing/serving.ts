@@ -12,7 +12,7 @@ import type { GrpcLimits } from "../../../grpc/limits.js";
 import { SECRET_BYTES, type Secret, secretOf } from "../../../grpc/secret.js";
 import { GrpcServer } from "../../../grpc/server.js";
 import type { Responder, ServerStream } from "../../../grpc/service.js";
-import { TlsDoor } from "../../../grpc/tls-server.js";
+import { TlsServer } from "../../../grpc/tls-server.js";
 import { type Admission, barAt } from "../../access.js";
 import { encode } from "../../etcd/messages.js";
 import { Gateway } from "../gateway.js";
@@ -52,8 +52,12 @@ export async function serve(t: TestContext, admission: Admission = "anybody", li
   const secrets = (): readonly Secret[] => [SECRET];
   const config = { clientListen: { host: "127.0.0.1", port: 8000 } };
   const gateway = new Gateway({ services, server: members.server(0), config, secrets, webFolder: WEB_FOLDER });
-  const door = new TlsDoor({ secrets: [], certificate: { cert: pem("server.pem"), key: pem("server-key.pem") }, handshakeMsMax: 10_000 });
-  const server = new GrpcServer({ ...services, onOtherProtocol: gateway.take, tls: () => door });
+  const tlsServer = new TlsServer({
+    secrets: [],
+    certificate: { cert: pem("server.pem"), key: pem("server-key.pem") },
+    handshakeMsMax: 10_000,
+  });
+  const server = new GrpcServer({ ...services, onOtherProtocol: gateway.take, tls: () => tlsServer });
   t.after(() => server.close());
   const { port } = await server.listen("127.0.0.1", 0);
   return { port, server, calls, watches };

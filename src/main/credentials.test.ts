@@ -20,7 +20,7 @@ import type { ServerConfig } from "../server/config.js";
 import type { Logger } from "../server/logger.js";
 import { StorageFailure } from "../storage/storage-failure.js";
 import { CLIENT_SETTINGS, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.js";
-import { Doors, exposureOf } from "./doors.js";
+import { Credentials, exposureOf } from "./credentials.js";
 
 const testdata = fileURLToPath(new URL("../../../src/grpc/testdata", import.meta.url));
 const SECRET = "ab".repeat(32);
@@ -72,23 +72,23 @@ test("files that cannot work are refused with their setting and the remedy", (co
   assert.match(told(), /^cert: .*ENOENT.*Give this user the right to read it, or name another file with cert\.$/);
 });
 
-type Running = { readonly doors: Doors; readonly port: number; readonly log: string[] };
+type Running = { readonly credentials: Credentials; readonly port: number; readonly log: string[] };
 
 /** Starts two ports that only complete the TLS handshake; `port` is that of my_addr. */
 async function guard(context: TestContext, { paths }: Files): Promise<Running> {
   const log: string[] = [];
   const logger: Logger = { log: (level, _code, text) => void log.push(`${level}: ${text}`) };
   const config = { secretFile: "", secret: SECRET, clientCertificate: paths, peerCertificate: null };
-  const doors = new Doors({ config, random: new NodeRandom(), log: logger });
+  const credentials = new Credentials({ config, random: new NodeRandom(), log: logger });
   const services = { unary: new Map(), streaming: new Map() };
-  const client = new GrpcServer({ ...services, tls: () => doors.client });
-  const paxos = new GrpcServer({ ...services, tls: () => doors.paxos });
-  doors.guard({ client, paxos }, { turnedAway: () => {}, renew: () => {} });
+  const client = new GrpcServer({ ...services, tls: () => credentials.client });
+  const paxos = new GrpcServer({ ...services, tls: () => credentials.paxos });
+  credentials.watch({ client, paxos }, { turnedAway: () => {}, renew: () => {} });
   context.after(() => {
-    doors.close();
+    credentials.close();
     client.close();
   });
-  return { doors, port: (await client.listen("127.0.0.1", 0)).port, log };
+  return { credentials, port: (await client.listen("127.0.0.1", 0)).port, log };
 }
 
 /** An open connection, and a promise of its end. */
@@ -122,7 +122,7 @@ function nameOf(port: number): Promise<string | undefined> {
 
 test("new files hold for new connections; a wrong one changes nothing; an authority that is gone ends its callers", async (context) => {
   const files = new Files(context);
-  const { doors, port, log } = await guard(context, files);
+  const { credentials, port, log } = await guard(context, files);
   const own = readCertificates(
     { ...files.paths, cert: join(testdata, "client.pem"), key: join(testdata, "client-key.pem") },
     CLIENT_SETTINGS,
@@ -134,13 +134,13 @@ test("new files hold for new connections; a wrong one changes nothing; an author
     (await channel.unary("/test.Service/Nothing", new Uint8Array())).status === GRPC_STATUS.UNIMPLEMENTED;
 
   copyFileSync(join(testdata, "other.pem"), files.paths.cert);
-  doors.reload();
+  credentials.reload();
   assert.match(log.join("\n"), /error: .*it is not the key of the certificate.* The previous certificate stays in use\./);
   assert.equal(await nameOf(port), "server");
 
   files.put("other", "ca");
   appendFileSync(files.paths.ca, readFileSync(join(testdata, "other-ca.pem")));
-  doors.reload();
+  credentials.reload();
   assert.equal(await nameOf(port), "other");
   assert.deepEqual([await answers(certified), await answers(operator)], [true, true]);
 
@@ -157,19 +157,19 @@ test("our own connections to other servers are made anew where a secret or an au
   write("1");
   for (const peerCertificate of [null, files.paths]) {
     const config = { secretFile, secret: null, clientCertificate: null, peerCertificate };
-    const doors = new Doors({ config, random: new NodeRandom(), log: { log: () => {} } });
+    const credentials = new Credentials({ config, random: new NodeRandom(), log: { log: () => {} } });
     const server = new GrpcServer({ unary: new Map(), streaming: new Map() });
     let renewed = 0;
-    doors.guard({ client: server, paxos: server }, { turnedAway: () => {}, renew: () => renewed++ });
+    credentials.watch({ client: server, paxos: server }, { turnedAway: () => {}, renew: () => renewed++ });
     context.after(() => {
-      doors.close();
+      credentials.close();
       server.close();
     });
     const counts: number[] = [];
     const changes = [() => write("2", "1"), () => write("2"), () => files.put("other", "other-ca")];
     for (const change of changes) {
       change();
-      doors.reload();
+      credentials.reload();
       counts.push(renewed);
     }
     assert.deepEqual(counts, peerCertificate === null ? [0, 1, 1] : [0, 0, 1]);

@@ -7,7 +7,7 @@ import { isLoopback, isWildcard } from "../base/address.js";
 import { hintOf, parseSecrets, type Secret } from "../grpc/secret.js";
 import type { GrpcServer } from "../grpc/server.js";
 import type { Security } from "../grpc/tls-client.js";
-import { TlsDoor } from "../grpc/tls-server.js";
+import { TlsServer } from "../grpc/tls-server.js";
 import type { Random } from "../ports/random.js";
 import type { CertificateFiles, ServerConfig } from "../server/config.js";
 import type { Logger } from "../server/logger.js";
@@ -21,7 +21,7 @@ const HANDSHAKE_MS_MAX = 10_000;
 /** The interval between checks for expiring certificates. */
 const EXPIRY_EVERY_MS = 24 * 3_600_000;
 
-export type DoorsOptions = {
+export type CredentialsOptions = {
   readonly config: Pick<ServerConfig, "secretFile" | "secret" | "clientCertificate" | "peerCertificate">;
   readonly random: Random;
   readonly log: Logger;
@@ -38,18 +38,18 @@ export type Peers = {
   renew(): void;
 };
 
-export class Doors {
-  private readonly options: DoorsOptions;
+export class Credentials {
+  private readonly options: CredentialsOptions;
   private known: readonly Secret[];
   /** Null: without certificates, clients speak plain text and servers prove that they know the secret. */
   private readonly certificates: { client: Certificates | null; paxos: Certificates | null };
-  private made: { readonly client: TlsDoor; readonly paxos: TlsDoor };
+  private made: { readonly client: TlsServer; readonly paxos: TlsServer };
   private peers: Peers = { turnedAway: () => {}, renew: () => {} };
   private following: readonly Following[] = [];
   private expiry: NodeJS.Timeout | undefined;
 
   /** Throws StorageFailure where a file cannot be used, or the secret cannot be made. */
-  constructor(options: DoorsOptions) {
+  constructor(options: CredentialsOptions) {
     this.options = options;
     const { clientCertificate, peerCertificate } = options.config;
     this.certificates = {
@@ -66,12 +66,12 @@ export class Doors {
   }
 
   /** For callers at my_addr. */
-  get client(): TlsDoor {
+  get client(): TlsServer {
     return this.made.client;
   }
 
   /** For callers at my_paxos. */
-  get paxos(): TlsDoor {
+  get paxos(): TlsServer {
     return this.made.paxos;
   }
 
@@ -82,7 +82,7 @@ export class Doors {
   }
 
   /** Starts to watch the files for changes. */
-  guard(ports: Ports, peers: Peers): void {
+  watch(ports: Ports, peers: Peers): void {
     this.peers = peers;
     const { clientCertificate, peerCertificate } = this.options.config;
     this.following = [
@@ -176,12 +176,12 @@ export class Doors {
     return follow({ ...options, onUnusable });
   }
 
-  private make(): { readonly client: TlsDoor; readonly paxos: TlsDoor } {
+  private make(): { readonly client: TlsServer; readonly paxos: TlsServer } {
     const { client, paxos } = this.certificates;
     const { log } = this.options;
     const common = { handshakeMsMax: HANDSHAKE_MS_MAX };
     return {
-      client: new TlsDoor({
+      client: new TlsServer({
         ...common,
         secrets: this.known,
         certificate: client?.own,
@@ -189,7 +189,7 @@ export class Doors {
         // Only at debug level: the client gets the error itself, and there may be many clients.
         onRefused: (caller, reason) => log.log("debug", "client-refused", `A client was turned away: ${reason}.`, { caller }),
       }),
-      paxos: new TlsDoor({
+      paxos: new TlsServer({
         ...common,
         secrets: paxos === null ? this.known : [],
         certificate: paxos?.own,
@@ -214,7 +214,7 @@ export function exposureOf(
   return `Everybody who reaches ${where} can read and change all data${how}. To ask for certificates, set cert, key and client_ca.`;
 }
 
-function firstSecrets({ config, random, log }: DoorsOptions): readonly Secret[] {
+function firstSecrets({ config, random, log }: CredentialsOptions): readonly Secret[] {
   if (config.secret === null) {
     const { secretFile } = config;
     const made = `Made a secret for all servers that this user starts, in ${secretFile}. Servers on other machines need a copy of it.`;

@@ -21,7 +21,7 @@ export type ToServer =
   | { readonly kind: "faults"; readonly faults: Faults }
   | { readonly kind: "answer"; readonly id: number; readonly answer: Uint8Array | ApiError };
 /** A message from a server to `synod up`. */
-export type ToOverseer = { readonly kind: "call"; readonly id: number; readonly method: string; readonly message: Uint8Array };
+export type ToSupervisor = { readonly kind: "call"; readonly id: number; readonly method: string; readonly message: Uint8Array };
 
 /** Calls that may wait for their answer at the same time; a page has one or two. */
 const CALLS_MAX = 64;
@@ -29,7 +29,7 @@ const NO_FAULTS: Faults = { cutFrom: [], diskDelayMs: 0 };
 const GONE: ApiError = { status: GRPC_STATUS.UNAVAILABLE, text: "The `synod up` that started this server has ended. Start it again." };
 const BUSY: ApiError = { status: GRPC_STATUS.RESOURCE_EXHAUSTED, text: "`synod up` does not answer. Look at its terminal." };
 
-export class Overseer {
+export class Supervisor {
   private readonly waiting = new Map<number, (answer: Uint8Array | ApiError) => void>();
   private lastId = 0;
   private faults = NO_FAULTS;
@@ -37,23 +37,23 @@ export class Overseer {
   private network: CutNetwork | null = null;
 
   /** Resolves after the first message of `synod up`; null if `synod up` did not start this process. */
-  static async find(): Promise<Overseer | null> {
+  static async find(): Promise<Supervisor | null> {
     if (process.env[UP_VARIABLE] === undefined || !process.connected) {
       return null;
     }
-    const overseer = new Overseer();
+    const supervisor = new Supervisor();
     await new Promise<void>((resolve) => {
       process.on("message", (message: ToServer) => {
-        overseer.onMessage(message);
+        supervisor.onMessage(message);
         resolve();
       });
       process.once("disconnect", () => {
-        overseer.onDisconnect();
+        supervisor.onDisconnect();
         resolve();
       });
     });
     process.channel?.unref(); // the channel must not keep a stopped server alive
-    return overseer;
+    return supervisor;
   }
 
   /** Wraps `inner` so that a fault can slow it down. */
@@ -79,7 +79,7 @@ export class Overseer {
       return Promise.resolve(BUSY);
     }
     const id = ++this.lastId;
-    const call: ToOverseer = { kind: "call", id, method, message };
+    const call: ToSupervisor = { kind: "call", id, method, message };
     return new Promise((resolve) => {
       this.waiting.set(id, resolve);
       process.send?.(call, undefined, undefined, (error) => {
