@@ -10,8 +10,8 @@ import {
   toBinary,
 } from "@bufbuild/protobuf";
 import type { RequestOptions } from "../../packages/client/src/api.js";
-import { boundsOf, Caller } from "../../packages/client/src/calls/caller.js";
-import { readStream } from "../../packages/client/src/calls/read-stream.js";
+import { Caller } from "../../packages/client/src/calls/caller.js";
+import { streamFromAny } from "../../packages/client/src/calls/read-stream.js";
 import type { CallerOptions } from "../../packages/client/src/calls/settings.js";
 import { checkWhole } from "../../packages/client/src/checks.js";
 import type { Method } from "../../packages/client/src/wire/protobuf.js";
@@ -76,23 +76,7 @@ export class AdminClient {
     const { caller } = this;
     const waitMs = options.timeoutMs ?? caller.settings.timeoutMs;
     const request = { waitMs: BigInt(Math.ceil(waitMs)), target: await this.target(options) };
-    const limits = { silenceMs: waitMs + ANSWER_MS, signal: options.signal };
-    const { head, parts } = await caller.servers.ask(
-      "read",
-      async (connection) => {
-        const parts = readStream(connection, methodOf(Admin.method.backup), request, limits);
-        return { head: await parts.next(), parts };
-      },
-      caller.withDeadline(boundsOf(options)),
-    );
-    try {
-      if (head.done !== true) {
-        yield head.value;
-        yield* parts;
-      }
-    } finally {
-      await parts.return(); // a reader may stop at the head, and nothing else ends the call then
-    }
+    yield* streamFromAny(caller, methodOf(Admin.method.backup), request, { ...options, silenceMs: waitMs + ANSWER_MS });
   }
 
   /** Drops all connections and fails their calls. The next call dials again. */

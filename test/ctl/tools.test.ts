@@ -174,6 +174,6 @@ test("an error reaches a slow reader to its end", async () => {
 });
 
 test("commands that are not there yet say so", async () => {
-  await refused("snapshot restore file --data-dir d", 4, /^Error: etcdctl's command 'snapshot' is not supported yet\ntry: /);
+  await refused("snapshot restore file --data-dir d", 4, /^Error: etcdctl's command 'restore' is not supported\ntry: /);
   await refused("user list", 1, /try: an etcd server; Synod does not have users/);
 });

@@ -1,18 +1,47 @@
 /** A call with one request and many responses, such as a backup. Responses that nobody has asked for yet stay with the server. */
 import type { CallStatus } from "../../../../src/grpc/channel.js";
+import type { Metadata } from "../../../../src/grpc/metadata.js";
 import { GRPC_STATUS } from "../../../../src/grpc/status.js";
 import { StoreError } from "../error.js";
 import { type Bounds, keepAlive, waitFor } from "../waiting.js";
 import type { Method } from "../wire/protobuf.js";
 import { fromCallStatus } from "./call-error.js";
+import { boundsOf, type Caller, type CallOptions } from "./caller.js";
 import type { Connection } from "./connection.js";
+
+/** `silenceMs`: how long each response may take. */
+type Limits = { readonly silenceMs: number; readonly signal?: AbortSignal | undefined };
+
+/** The responses of the first server that sends one. A later failure ends the loop: another server's responses would not fit. */
+export async function* streamFromAny<I, O>(
+  caller: Caller,
+  method: Method<I, O>,
+  request: I,
+  options: CallOptions & Limits,
+): AsyncGenerator<O, void> {
+  const bounds = caller.withDeadline(boundsOf(options));
+  const metadata = caller.login && (await keepAlive(caller.login.token.get(bounds)));
+  const begin = async (connection: Connection) => {
+    const rest = readStream(connection, method, request, { ...options, metadata });
+    return { first: await rest.next(), rest };
+  };
+  const { first, rest } = await keepAlive(caller.servers.ask("read", begin, bounds));
+  try {
+    if (first.done !== true) {
+      yield first.value;
+      yield* rest;
+    }
+  } finally {
+    await rest.return(); // a reader may stop at the first, and nothing else ends the call then
+  }
+}
 
 /** Yields the responses, each of which may take `silenceMs`. Leaving the loop ends the call. */
 export async function* readStream<I, O>(
   connection: Connection,
   method: Method<I, O>,
   request: I,
-  { silenceMs, signal }: { readonly silenceMs: number; readonly signal?: AbortSignal | undefined },
+  { silenceMs, signal, metadata }: Limits & { readonly metadata?: Metadata | undefined },
 ): AsyncGenerator<O, void> {
   const { endpoint } = connection;
   const bounds = (): Bounds => ({ endsAt: performance.now() + silenceMs, signal });
@@ -25,7 +54,7 @@ export async function* readStream<I, O>(
   const onArrival = (listener: () => void): void => {
     wake = listener;
   };
-  const { stream } = await keepAlive(connection.open(method.path, { onMessage: arrive, onEnd: arrive }, bounds()));
+  const { stream } = await keepAlive(connection.open(method.path, { onMessage: arrive, onEnd: arrive }, bounds(), metadata));
   try {
     stream.send(method.encode(request));
     stream.halfClose();

@@ -1,10 +1,12 @@
 /** The commands that `synodctl` and `synod` share, in the order of --help. They must work on etcd as well as on Synod. */
 import { auth, role, user } from "./etcdctl/auth.js";
-import { alarm, endpoint, missing } from "./etcdctl/cluster.js";
+import { endpoint, missing } from "./etcdctl/cluster.js";
 import { compaction, del, get, put, txn } from "./etcdctl/kv.js";
 import { lease } from "./etcdctl/lease.js";
 import { elect, lock } from "./etcdctl/lock.js";
 import { makeMirror } from "./etcdctl/mirror.js";
+import { snapshot } from "./etcdctl/snapshot.js";
+import { alarm, defrag } from "./etcdctl/upkeep.js";
 import { watch } from "./etcdctl/watch.js";
 import type { Command } from "./frame/command.js";
 import { EXIT } from "./frame/errors.js";
@@ -30,13 +32,13 @@ const version: Command = {
   },
 };
 
-const MISSING = [missing("defrag"), missing("move-leader", "handover"), missing("snapshot", "backup")];
+const MISSING = [missing("move-leader", "handover")];
 
 /** Each program puts these lists under its headings, beside commands of its own. */
 export const COMMANDS = {
   use: [get, put, del, watch, txn, lease, lock, elect],
   browse: [ls, tree, history, diff, revert, edit, exportKeys, importKeys],
-  operate: [endpoint, alarm, compaction, makeMirror, auth, user, role, ...MISSING],
+  operate: [endpoint, alarm, compaction, defrag, snapshot, makeMirror, auth, user, role, ...MISSING],
   test: [bench, check],
   setUp: [context, completion, complete, version],
 };

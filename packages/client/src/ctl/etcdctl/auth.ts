@@ -46,6 +46,18 @@ export const auth: Group = {
         await print(["Authentication Disabled"]);
       },
     }),
+    storeCommand({
+      name: "status",
+      summary: "show whether a login is required",
+      formats: ["simple", "json"],
+      async run({ caller, show }) {
+        const status = await caller.read(Authentication.status, {});
+        await show({
+          simple: () => [`Authentication Status: ${status.enabled}`, `AuthRevision: ${status.authRevision}`],
+          json: () => goMessage(status),
+        });
+      },
+    }),
   ],
 };
 

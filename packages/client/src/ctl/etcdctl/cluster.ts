@@ -1,21 +1,22 @@
-/** `endpoint`, `member` and `alarm`, with etcdctl's output. A command that is not built yet must say so, and never pretend to succeed. */
+/** `endpoint` and `member`, with etcdctl's output. A command that is not built must say so, and never pretend to succeed. */
 import { hasCode, messageOf } from "../../checks.js";
 import { Cluster, KV, Maintenance, type Member, type StatusResponse } from "../../wire/etcd.js";
 import type { Decoded } from "../../wire/protobuf.js";
 import type { Command, Group } from "../frame/command.js";
 import { CliError, EXIT } from "../frame/errors.js";
-import { isSet, textFlag } from "../frame/flags.js";
+import { isSet, numberFlag, textFlag } from "../frame/flags.js";
 import { type Job, storeCommand } from "../job.js";
 import { fieldLines, framedTable, goMessage, headerLines } from "../output/go.js";
 import { note, type Result } from "../output/print.js";
 import { bytesOf, quote } from "../output/text.js";
-import { ALARM_TYPES, listAlarms } from "./wire.js";
+import { Upkeep } from "./wire.js";
 
 type Status = Decoded<typeof StatusResponse> & { readonly endpoint: string };
 type Health = { readonly endpoint: string; readonly health: boolean; readonly took: string; readonly error: string | undefined };
 
 const formats = ["simple", "json", "fields", "table"];
-const CLUSTER_FLAG = { "--cluster": "ask all members, not only --endpoints" };
+/** The flag that `endpointsOf` reads. */
+export const CLUSTER_FLAG = { "--cluster": "ask all members, not only --endpoints" };
 const STATUS_HEADINGS = "ENDPOINT,ID,VERSION,DB SIZE,IS LEADER,IS LEARNER,RAFT TERM,RAFT INDEX,RAFT APPLIED INDEX,ERRORS".split(",");
 
 const health = storeCommand({
@@ -54,14 +55,13 @@ const status = storeCommand({
   flags: CLUSTER_FLAG,
   formats,
   async run(job) {
-    const answers = await Promise.all((await endpointsOf(job)).map((endpoint) => statusOf(job, endpoint)));
-    const all = answers.filter((answer) => answer !== undefined);
+    const { all, exitCode } = await askAll(job, "status", (endpoint) => job.caller.at(endpoint, Maintenance.status, {}));
     await job.show({
       ...rowsResult(STATUS_HEADINGS, all.map(statusRow)),
       json: () => all.map(({ endpoint, ...rest }) => ({ Endpoint: endpoint, Status: goMessage(rest, {}) })),
       fields: () => all.flatMap(statusFields),
     });
-    return all.length === answers.length ? EXIT.ok : EXIT.error;
+    return exitCode;
   },
 });
 
@@ -79,16 +79,24 @@ const memberList = storeCommand({
   },
 });
 
-const alarmList = storeCommand({
-  name: "list",
-  summary: "list the active alarms",
-  formats: ["simple", "json"],
-  async run({ caller, show }) {
-    const response = await caller.read(listAlarms, {});
-    await show({
-      simple: () => response.alarms.map(({ memberID, alarm }) => `memberID:${memberID} alarm:${ALARM_TYPES[alarm]} `),
-      json: () => goMessage(response),
+const hashkv = storeCommand({
+  name: "hashkv",
+  summary: "show a checksum of each server's data; all must have the same at one revision",
+  flags: { ...CLUSTER_FLAG, "--rev <revision>": "the revision (default: the newest)" },
+  formats,
+  async run(job) {
+    const revision = numberFlag(job.flags, "rev") ?? 0;
+    const { all, exitCode } = await askAll(job, "hash", (endpoint) => job.caller.at(endpoint, Upkeep.hashKv, { revision }));
+    await job.show({
+      ...rowsResult(
+        ["ENDPOINT", "HASH"],
+        all.map(({ endpoint, hash }) => [endpoint, hash]),
+      ),
+      json: () =>
+        all.map(({ endpoint, ...rest }) => ({ Endpoint: endpoint, HashKV: goMessage(rest, { compactRevision: "compact_revision" }) })),
+      fields: () => all.flatMap(({ endpoint, header, hash }) => [...headerLines(header, { Endpoint: quote(endpoint), Hash: hash }), ""]),
     });
+    return exitCode;
   },
 });
 
@@ -96,10 +104,8 @@ const alarmList = storeCommand({
 export const endpoint: Group = {
   name: "endpoint",
   summary: "show the health or status of each server",
-  commands: [health, status, missing("hashkv")],
+  commands: [health, status, hashkv],
 };
-/** The alarms of the cluster. */
-export const alarm: Group = { name: "alarm", summary: "list alarms, such as a full store", commands: [alarmList, missing("disarm")] };
 /** For `synodctl` only: `synod` has a `member` of its own. */
 export const member: Group = {
   name: "member",
@@ -110,11 +116,12 @@ export const member: Group = {
 /** A hidden command of etcdctl that fails with status 4. `instead` names the command of the program `synod` that does the job. */
 export function missing(name: string, instead?: string): Command {
   const hint = `etcdctl, if the servers are etcd${instead === undefined ? "" : `\nSynod's server package has the command '${instead}' for this`}`;
-  const run = () => Promise.reject(new CliError(`etcdctl's command '${name}' is not supported yet`, { exitCode: EXIT.serverError, hint }));
+  const run = () => Promise.reject(new CliError(`etcdctl's command '${name}' is not supported`, { exitCode: EXIT.serverError, hint }));
   return { name, summary: "", isRaw: true, run };
 }
 
-async function endpointsOf({ flags, caller, connection }: Job): Promise<readonly string[]> {
+/** The servers of a command that asks each one. */
+export async function endpointsOf({ flags, caller, connection }: Job): Promise<readonly string[]> {
   if (isSet(flags, "cluster")) {
     return (await caller.read(Cluster.memberList, {})).members.flatMap(({ clientUrls }) => clientUrls);
   }
@@ -133,13 +140,18 @@ async function healthOf({ caller }: Job, endpoint: string): Promise<Health> {
   return { endpoint, health: error === undefined, took: `${(performance.now() - askedAt).toFixed(6)}ms`, error };
 }
 
-async function statusOf({ caller }: Job, endpoint: string): Promise<Status | undefined> {
-  try {
-    return { ...(await caller.at(endpoint, Maintenance.status, {})), endpoint };
-  } catch (error) {
-    note(`Failed to get the status of endpoint ${endpoint} (${messageOf(error)})`);
-    return undefined;
-  }
+/** The answers of all servers that gave one, each with its endpoint. */
+async function askAll<T extends object>(job: Job, what: string, ask: (endpoint: string) => Promise<T>) {
+  const answerOf = async (endpoint: string) => ({ ...(await ask(endpoint)), endpoint });
+  const endpoints = await endpointsOf(job);
+  const answers = await Promise.all(endpoints.map((endpoint) => orNote(`get the ${what} of endpoint ${endpoint}`, answerOf(endpoint))));
+  const all = answers.filter((answer) => answer !== undefined);
+  return { all, exitCode: all.length === answers.length ? EXIT.ok : EXIT.error };
+}
+
+/** One server's answer, or undefined after a note that `action` failed: the other servers are still asked. */
+export function orNote<T>(action: string, answer: Promise<T>): Promise<T | undefined> {
+  return answer.catch((error: unknown) => void note(`Failed to ${action} (${messageOf(error)})`));
 }
 
 function rowsResult(headings: readonly string[], rows: ReadonlyArray<readonly unknown[]>): Result {

@@ -1,4 +1,4 @@
-/** The methods of etcd's API that only the command line calls: users, roles and alarms. The library must never import this file. */
+/** The methods of etcd's API that only the command line calls: users, roles and upkeep. The library must never import this file. */
 import { Empty, header } from "../../wire/etcd.js";
 import { type Decoded, type Message, message, method } from "../../wire/protobuf.js";
 
@@ -23,7 +23,11 @@ function auth<I extends Message, O extends Message>(call: string, request: I, re
 }
 
 /** Turns authentication on and off. */
-export const Authentication = { enable: auth("AuthEnable", Empty, Done), disable: auth("AuthDisable", Empty, Done) };
+export const Authentication = {
+  enable: auth("AuthEnable", Empty, Done),
+  disable: auth("AuthDisable", Empty, Done),
+  status: auth("AuthStatus", Empty, message({ header, enabled: [2, "bool"], authRevision: [3, "number"] })),
+};
 
 /** In each request, `name` is the user. */
 export const Users = {
@@ -46,6 +50,25 @@ export const Roles = {
   revokePermission: auth("RoleRevokePermission", message({ name, key: [2, "bytes"], rangeEnd: [3, "bytes"] }), Done),
 };
 
-const Alarm = message({ memberID: [1, "uint64"], alarm: [2, "number"] });
-/** An empty request to `Alarm` lists the alarms of all members. */
-export const listAlarms = method("/etcdserverpb.Maintenance/Alarm", Empty, message({ header, alarms: [2, Alarm, "repeated"] }));
+/** One member's alarm. */
+export const Alarm = message({ memberID: [1, "uint64"], alarm: [2, "number"] });
+/** The action that ends an alarm. A request without an action lists the alarms of all members. */
+export const DEACTIVATE = 2;
+
+const MAINTENANCE = "/etcdserverpb.Maintenance";
+
+/** The calls of the Maintenance service that the library does not make. */
+export const Upkeep = {
+  alarm: method(
+    `${MAINTENANCE}/Alarm`,
+    message({ action: [1, "number"], memberID: [2, "uint64"], alarm: [3, "number"] }),
+    message({ header, alarms: [2, Alarm, "repeated"] }),
+  ),
+  defragment: method(`${MAINTENANCE}/Defragment`, Empty, Empty),
+  hashKv: method(
+    `${MAINTENANCE}/HashKV`,
+    message({ revision: [1, "number"] }),
+    message({ header, hash: [2, "number"], compactRevision: [3, "number"] }),
+  ),
+  snapshot: method(`${MAINTENANCE}/Snapshot`, Empty, message({ blob: [3, "bytes"] })),
+};

@@ -1,0 +1,58 @@
+/** `alarm` and `defrag`, with etcdctl's output. Synod needs neither `disarm` nor `defrag`, but scripts call them, and etcd needs both. */
+import type { Decoded } from "../../wire/protobuf.js";
+import type { Group } from "../frame/command.js";
+import { EXIT } from "../frame/errors.js";
+import { storeCommand } from "../job.js";
+import { goMessage } from "../output/go.js";
+import { print, type Result } from "../output/print.js";
+import { CLUSTER_FLAG, endpointsOf, orNote } from "./cluster.js";
+import { ALARM_TYPES, type Alarm, DEACTIVATE, Upkeep } from "./wire.js";
+
+const formats = ["simple", "json"];
+
+const list = storeCommand({
+  name: "list",
+  summary: "list the active alarms",
+  formats,
+  run: async ({ caller, show }) => await show(alarmsResult(await caller.read(Upkeep.alarm, {}))),
+});
+
+const disarm = storeCommand({
+  name: "disarm",
+  summary: "end all alarms (Synod's end by themselves)",
+  formats,
+  async run({ caller, show }) {
+    const { alarms } = await caller.read(Upkeep.alarm, {});
+    const answers = await Promise.all(alarms.map((one) => caller.writeIdempotent(Upkeep.alarm, { ...one, action: DEACTIVATE })));
+    await show(alarmsResult({ alarms: answers.flatMap((answer) => answer.alarms) }));
+  },
+});
+
+/** The alarms of the cluster. */
+export const alarm: Group = { name: "alarm", summary: "list or end alarms, such as a full store", commands: [list, disarm] };
+
+/** It asks one server at a time, because etcd does not serve meanwhile. */
+export const defrag = storeCommand({
+  name: "defrag",
+  summary: "give unused disk space back (Synod does that by itself)",
+  flags: CLUSTER_FLAG,
+  async run(job) {
+    let status: number = EXIT.ok;
+    for (const endpoint of await endpointsOf(job)) {
+      const member = `etcd member[${endpoint}]`;
+      if ((await orNote(`defragment ${member}`, job.caller.at(endpoint, Upkeep.defragment, {}))) === undefined) {
+        status = EXIT.error;
+      } else {
+        await print([`Finished defragmenting ${member}`]);
+      }
+    }
+    return status;
+  },
+});
+
+function alarmsResult(response: { readonly alarms: ReadonlyArray<Decoded<typeof Alarm>> }): Result {
+  return {
+    simple: () => response.alarms.map(({ memberID, alarm }) => `memberID:${memberID} alarm:${ALARM_TYPES[alarm]} `),
+    json: () => goMessage(response),
+  };
+}
