@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Admin } from "../gen/admin_pb.js";
 import { Clients } from "../gen/clients_pb.js";
+import { Election } from "../gen/etcd/election_pb.js";
+import { Lock } from "../gen/etcd/lock_pb.js";
 import * as wire from "../gen/etcd/rpc_pb.js";
 import { Keyspace } from "../gen/keyspace_pb.js";
 import { KeyValueStore, MultiPaxos } from "../gen/keyvaluestore_pb.js";
@@ -64,7 +66,9 @@ test("each call is open to the callers of the table, and to no others", () => {
 });
 
 test("of etcd's calls a web page without a token may make those that change nothing", () => {
-  const etcd = [wire.KV, wire.Watch, wire.Lease, wire.Cluster, wire.Maintenance, wire.Auth].flatMap(({ methods }) => methods);
+  const etcd = [wire.KV, wire.Watch, wire.Lease, wire.Cluster, wire.Maintenance, wire.Auth, Lock, Election].flatMap(
+    ({ methods }) => methods,
+  );
   const page = { ...nobody, isPage: true };
   assert.deepEqual(
     etcd.filter((method) => bar(pathOf(method), page) === undefined).map(({ name }) => name),
@@ -84,7 +88,7 @@ test("etcd's calls that change members, copy all data or move the coordinator an
       assert.equal(bar(`/etcdserverpb.${call}`, { ...caller, isLoopback: false })?.status, GRPC_STATUS.PERMISSION_DENIED, call);
     }
   }
-  for (const call of ["Cluster/MemberList", "Maintenance/Status", "Maintenance/Alarm"]) {
+  for (const call of ["Cluster/MemberList", "Maintenance/Status", "Maintenance/Alarm", "Maintenance/Defragment", "Maintenance/HashKV"]) {
     assert.equal(bar(`/etcdserverpb.${call}`, { ...nobody, isLoopback: false }), undefined);
   }
 });

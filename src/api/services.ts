@@ -7,7 +7,8 @@ import { REPLICAS_MAX, type ServerConfig } from "../server/config.js";
 import type { Server } from "../server/server.js";
 import { type Admission, barAt } from "./access.js";
 import { statusHandler } from "./admin-service.js";
-import { backupHandler } from "./backup-service.js";
+import { backupHandler } from "./backup/backup-service.js";
+import { BackupStreams } from "./backup/backup-streams.js";
 import { clientsHandlers } from "./clients/clients-service.js";
 import type { ElectOptions } from "./elect.js";
 import { OUTCOME_TRAILERS, tooLargeRequest } from "./errors.js";
@@ -30,14 +31,12 @@ const ETCD = "/etcdserverpb.";
 
 /** Synod's alternatives to etcd calls that it does not serve, per call or per service. */
 const REMEDIES: ReadonlyMap<string, string> = new Map([
-  [`${ETCD}Maintenance/Snapshot`, "use the command `synod backup`"],
+  [`${ETCD}Maintenance/Downgrade`, "Synod has no cluster version to lower"],
   [`${ETCD}Maintenance/MoveLeader`, "use the command `synod handover`"],
   [`${ETCD}Cluster/MemberAdd`, "use the command `synod member add`"],
   [`${ETCD}Cluster/MemberRemove`, "use the command `synod member remove`"],
   [`${ETCD}Cluster/MemberPromote`, "use the command `synod member promote`"],
   [`${ETCD}Auth`, "there are no users, but the setting `client_ca` asks clients for certificates"],
-  ["/v3lockpb.Lock", "use the command `etcdctl lock`"],
-  ["/v3electionpb.Election", "use the command `etcdctl elect`"],
 ]);
 
 /** Requests up to this many bytes above `max_request_bytes` reach their handler, which refuses them in the words of its API. */
@@ -93,7 +92,8 @@ export function clientServices({ server, config, random, memoryBytes, call, tria
   const { get, put, del, compareAndSet } = keyValueHandlers(server, config);
   const sessions = sessionHandlers(server, { random, requestTimeoutMs: config.requestTimeoutMs });
   const members = memberHandlers({ server, call, self: addressOf(config.paxosAddress), waitMsMax: config.requestTimeoutMs });
-  const etcd = etcdServices({ server, config, random });
+  const backups = new BackupStreams(server);
+  const etcd = etcdServices({ backups, server, config, random });
   const forServers = elsewhere([MULTI_PAXOS], `this port is for clients (my_addr); servers use ${config.paxosAddress} (my_paxos)`);
   return {
     unary: new Map([
@@ -112,7 +112,7 @@ export function clientServices({ server, config, random, memoryBytes, call, tria
       ...clientsHandlers(server),
       ...keyspaceHandlers({ server, times: noteTimes(server) }),
     ]),
-    streaming: new Map([...etcd.streaming, [`${ADMIN}/Backup`, backupHandler(server, config.requestTimeoutMs)]]),
+    streaming: new Map([...etcd.streaming, [`${ADMIN}/Backup`, backupHandler(server, backups, config.requestTimeoutMs)]]),
     counts: new CallCounts(),
     limits: {
       messageBytesMax: config.maxRequestBytes + ENVELOPE_BYTES,

@@ -140,6 +140,9 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
   }
   log.log("info", "stopping", "The server hands over, ends its requests, and stops.");
   try {
+    // Calls that wait for a lock end with their watchers. They get one turn to leave their queues while writes are still taken.
+    server.endWatches("This server is stopping.");
+    await new Promise((resolve) => setImmediate(resolve));
     await Promise.all([ports.client.drain(config.drainMs), server.stop()]);
   } catch (cause) {
     const failure = new Error(`The server did not stop cleanly: ${String(cause)}`, { cause });

@@ -460,7 +460,7 @@ export class Server {
   }
 
   /** Watchers go on at another server, from where they are. */
-  private endWatches(why: string): void {
+  endWatches(why: string): void {
     this.watches.endAll(new StoreError("unavailable", "not-applied", why));
   }
 

@@ -95,10 +95,9 @@ test("OpenStack's bare numbers, and what is refused, with etcd's texts", async (
     deepEqual((await refused("/v3/kv/put", "{key")).slice(0, 2), [400, 3]);
     const unserved = [
       ["cluster/member/add", "etcdserverpb.Cluster/MemberAdd", "use the command `synod member add`"],
-      ["maintenance/snapshot", "etcdserverpb.Maintenance/Snapshot", "use the command `synod backup`"],
+      ["maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade", "Synod has no cluster version to lower"],
       ["maintenance/transfer-leadership", "etcdserverpb.Maintenance/MoveLeader", "use the command `synod handover`"],
       ["auth/user/add", "etcdserverpb.Auth/UserAdd", "there are no users, but the setting `client_ca` asks clients for certificates"],
-      ["lock/lock", "v3lockpb.Lock/Lock", "use the command `etcdctl lock`"],
       ["election/campaign", "v3electionpb.Election/Campaign", "use the command `etcdctl elect`"],
     ];
     for (const [path = "", method = "", remedy = ""] of unserved) {

@@ -37,8 +37,12 @@ export class ApiClient {
   }
 
   /** The answer as JSON, or `{ code, message }`. */
-  async ask<I extends DescMessage, O extends DescMessage>(method: DescMethodUnary<I, O>, request: MessageInitShape<I>): Promise<JsonValue> {
-    const reply = await this.send(method, request);
+  async ask<I extends DescMessage, O extends DescMessage>(
+    method: DescMethodUnary<I, O>,
+    request: MessageInitShape<I>,
+    timeoutMs = CALL_MS,
+  ): Promise<JsonValue> {
+    const reply = await this.send(method, request, timeoutMs);
     return reply.message === undefined
       ? { code: reply.status, message: reply.statusMessage }
       : toJson(method.output, fromBinary(method.output, reply.message));
@@ -59,8 +63,9 @@ export class ApiClient {
   private send<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
+    timeoutMs = CALL_MS,
   ): Promise<UnaryReply> {
-    return this.channel.unary(pathOf(method), toBinary(method.input, create(method.input, request)), { timeoutMs: CALL_MS });
+    return this.channel.unary(pathOf(method), toBinary(method.input, create(method.input, request)), { timeoutMs });
   }
 
   /** All messages of the answer to one request. */

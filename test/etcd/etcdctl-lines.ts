@@ -70,6 +70,9 @@ export const LINES: readonly Line[] = [
   { words: "member list" },
   { words: "member list -w json" },
   { words: "alarm list" },
+  { words: "alarm disarm -w json" },
+  { words: "defrag --cluster" },
+  { words: "endpoint hashkv -w json" },
 ];
 
 /** The syntax, formats and mistakes that a replacement of etcdctl has to get right. They follow `LINES`. */

@@ -37,7 +37,7 @@ test("synodctl beside etcdctl: the same output and exit status", { skip: SKIP },
     });
     await t.test("reads of the same server, with nothing masked", async () => {
       const lines = ["get q --prefix -w protobuf", "get q --prefix -w json", "member list -w table", "member list -w fields"];
-      for (const words of [...lines, "endpoint status -w table", "endpoint status --cluster -w fields"]) {
+      for (const words of [...lines, "endpoint hashkv -w fields", "endpoint status -w table", "endpoint status --cluster -w fields"]) {
         const run = (program: string) => runProgram(program, words.split(" "), { env: { ETCDCTL_ENDPOINTS: `http://${etcd}` } });
         // etcd's size and indexes move when leases expire, so ours is compared between two equal answers.
         const [ours, theirs] = await until("etcd to stand still", async () => {

@@ -95,7 +95,7 @@ const NAMES: ReadonlyArray<readonly [RegExp, string]> = [
   [/^\{"level":.*\n/gm, ""],
   [/\bhttps?:\/\/127\.0\.0\.1:\d+/g, "URL"],
   [/\b127\.0\.0\.1:\d+/g, "ADDRESS"],
-  [/"(cluster_id|member_id|raft_term|ID|id|leader|raftTerm|raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|lease)":[1-9]\d*/g, '"$1":N'],
+  [/"(cluster_id|member_id|raft_term|ID|id|leader|raftTerm|raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|hash|lease)":[1-9]\d*/g, '"$1":N'],
   [/"(ClusterID|MemberID|RaftTerm|Lease|ID)" : [1-9]\d*/g, '"$1" : N'],
   [/"version":"\d+\.\d+\.\d+"/g, '"version":"VERSION"'],
   [/"name":"[^"]+"/g, '"name":"NAME"'],

@@ -2,7 +2,9 @@
 import type { DescFile } from "@bufbuild/protobuf";
 import { file_admin } from "../../gen/admin_pb.js";
 import { file_clients } from "../../gen/clients_pb.js";
+import { file_etcd_election } from "../../gen/etcd/election_pb.js";
 import { file_etcd_health } from "../../gen/etcd/health_pb.js";
+import { file_etcd_lock } from "../../gen/etcd/lock_pb.js";
 import { file_etcd_reflection } from "../../gen/etcd/reflection_pb.js";
 import { file_etcd_rpc } from "../../gen/etcd/rpc_pb.js";
 import { file_keyspace } from "../../gen/keyspace_pb.js";
@@ -18,6 +20,8 @@ export const FILES: readonly DescFile[] = [
   file_clients,
   file_trial,
   file_etcd_rpc,
+  file_etcd_lock,
+  file_etcd_election,
   file_etcd_health,
   file_etcd_reflection,
 ];

@@ -51,9 +51,9 @@ function answerTo({ messageRequest }: ServerReflectionRequest): Answer {
   }
 }
 
-/** A file and those that it imports, each after the one that needs it. */
+/** A file and those that it imports, each once and after all that need it. */
 function withImports(file: DescFile): readonly DescFile[] {
-  return [file, ...file.dependencies.flatMap(withImports)];
+  return [file, ...file.dependencies.flatMap(withImports)].filter((one, at, all) => all.lastIndexOf(one) === at);
 }
 
 const ALL_FILES: readonly DescFile[] = [...new Set(FILES.flatMap(withImports))];
@@ -70,6 +70,6 @@ function answerWith(file: DescFile | undefined): Answer {
       value: { errorCode: GRPC_STATUS.NOT_FOUND, errorMessage: "This server has no file or symbol of that name." },
     };
   }
-  const fileDescriptorProto = [...new Set(withImports(file))].map(({ proto }) => toBinary(FileDescriptorProtoSchema, proto));
+  const fileDescriptorProto = withImports(file).map(({ proto }) => toBinary(FileDescriptorProtoSchema, proto));
   return { case: "fileDescriptorResponse", value: { fileDescriptorProto } };
 }

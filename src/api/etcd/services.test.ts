@@ -19,6 +19,7 @@ import { GRPC_STATUS } from "../../grpc/status.js";
 import { type Address, address } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../../server/config.js";
 import { randomOf } from "../../server/testing/random-of.js";
+import { BackupStreams } from "../backup/backup-streams.js";
 import { authService } from "./auth-service.js";
 import { clusterService } from "./cluster-service.js";
 import { healthService } from "./health-service.js";
@@ -67,7 +68,12 @@ test("the members, with the addresses at which their clients go on, in the way t
 test("a call that wants a leader is refused at once where the server knows none", async () => {
   const cluster = await TestCluster.started(3);
   const server = cluster.server(0);
-  const { unary } = etcdServices({ server, config: { ...config, grantMs: 600 } as ServerConfig, random: randomOf(() => 1n) });
+  const { unary } = etcdServices({
+    server,
+    backups: new BackupStreams(server),
+    config: { ...config, grantMs: 600 } as ServerConfig,
+    random: randomOf(() => 1n),
+  });
   const list = (hasLeader: string) => {
     const messages = [wire.MemberListRequestSchema, wire.MemberListResponseSchema] as const;
     return callUnary(unary.get("/etcdserverpb.Cluster/MemberList"), messages, {}, [["hasleader", hasLeader]]);
@@ -115,7 +121,13 @@ test("an alarm while the store is full; it ends by itself, and never by hand", a
 });
 
 test("a client with a password hears that there is no authentication, in the words at which it goes on without", async () => {
-  const { unary } = authService({ server: { nowMicros: () => 0 }, config });
+  const { unary } = authService({ server: (await TestCluster.started(1)).server(0), config });
+  const status = await callUnary(
+    unary.get("/etcdserverpb.Auth/AuthStatus"),
+    [wire.AuthStatusRequestSchema, wire.AuthStatusResponseSchema],
+    {},
+  );
+  deepEqual("response" in status && [status.response.enabled, status.response.authRevision], [false, 1n]);
   const messages = [wire.AuthenticateRequestSchema, wire.AuthenticateResponseSchema] as const;
   const ended = await callUnary(unary.get("/etcdserverpb.Auth/Authenticate"), messages, { name: "root", password: "pw" });
   deepEqual(ended, { status: GRPC_STATUS.FAILED_PRECONDITION, text: "etcdserver: authentication is not enabled", trailers: [] });

@@ -3,18 +3,29 @@ import type { Handlers } from "../../grpc/service.js";
 import type { Random } from "../../ports/random.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { Server } from "../../server/server.js";
+import type { BackupStreams } from "../backup/backup-streams.js";
 import { authService } from "./auth-service.js";
 import { clusterService } from "./cluster-service.js";
 import { healthService } from "./health-service.js";
 import { kvService } from "./kv/kv-service.js";
 import { leaseService } from "./lease/lease-service.js";
+import { electionService } from "./lock/election-service.js";
+import { lockService } from "./lock/lock-service.js";
+import { hashService } from "./maintenance/hash-service.js";
 import { maintenanceService } from "./maintenance/maintenance-service.js";
+import { snapshotService } from "./maintenance/snapshot-service.js";
 import { reflectionService } from "./reflection-service.js";
 import { requiringLeader } from "./require-leader.js";
 import { StreamGuard } from "./stream-guard.js";
+import { Turns } from "./turns.js";
 import { watchService } from "./watch/watch-service.js";
 
-export type EtcdOptions = { readonly server: Server; readonly config: ServerConfig; readonly random: Random };
+export type EtcdOptions = {
+  readonly server: Server;
+  readonly config: ServerConfig;
+  readonly random: Random;
+  readonly backups: BackupStreams;
+};
 
 /**
  * etcd's default election timeout, with which streams survive three seconds without a leader.
@@ -26,12 +37,17 @@ const ELECTION_MS_MIN = 1000;
 export function etcdServices(options: EtcdOptions): Handlers {
   const { server, config } = options;
   const guard = new StreamGuard(server, Math.max(ELECTION_MS_MIN, config.grantMs));
+  const turns = new Turns();
   const parts: readonly Handlers[] = [
     kvService(options),
     watchService({ ...options, guard }),
     guard.around(leaseService(options)),
     clusterService(options),
     maintenanceService(options),
+    hashService({ ...options, turns }),
+    snapshotService(options),
+    lockService({ ...options, turns }),
+    electionService({ ...options, turns, guard }),
     authService(options),
     healthService(options),
     reflectionService(),

@@ -3,6 +3,8 @@
  * Calls without a handler get the same error as in gRPC, even etcd calls that our proto files omit.
  */
 import type { DescMethod } from "@bufbuild/protobuf";
+import { Election } from "../../gen/etcd/election_pb.js";
+import { Lock } from "../../gen/etcd/lock_pb.js";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../gen/etcd/rpc_pb.js";
 import { pathOf } from "../../grpc/path.js";
 import { FILES } from "../etcd/catalog.js";
@@ -30,7 +32,13 @@ export const ROUTES: ReadonlyMap<string, DescMethod> = new Map<string, DescMetho
   ["/v3/cluster/member/list", Cluster.method.memberList],
   ["/v3/maintenance/status", Maintenance.method.status],
   ["/v3/maintenance/alarm", Maintenance.method.alarm],
+  ["/v3/maintenance/defragment", Maintenance.method.defragment],
+  ["/v3/maintenance/hash", Maintenance.method.hash],
+  ["/v3/maintenance/hashkv", Maintenance.method.hashKV],
+  ["/v3/maintenance/snapshot", Maintenance.method.snapshot],
+  ["/v3/auth/status", Auth.method.authStatus],
   ["/v3/auth/authenticate", Auth.method.authenticate],
+  ...[...Lock.methods, ...Election.methods].map((method) => [`/v3/${method.parent.name}/${method.name}`.toLowerCase(), method] as const),
 ]);
 
 /** Services of etcd that have more calls than we serve, by the folder of their paths. */
@@ -38,8 +46,6 @@ const SERVICES: ReadonlyMap<string, string> = new Map([
   ["cluster", "etcdserverpb.Cluster"],
   ["maintenance", "etcdserverpb.Maintenance"],
   ["auth", "etcdserverpb.Auth"],
-  ["lock", "v3lockpb.Lock"],
-  ["election", "v3electionpb.Election"],
 ]);
 
 /** Derives the gRPC name of a call without a route, by etcd's convention: `/v3/cluster/member/add` is `/etcdserverpb.Cluster/MemberAdd`. */

@@ -1,11 +1,19 @@
 /** A backup being streamed: a view of the whole state, its position in the log, and a hash of the chunks sent. It changes nothing. */
-import { chainHash, type Hash64, ZERO_HASH } from "../../base/hash64.js";
+import { concatBytes } from "../../base/bytes.js";
+import type { Hash64 } from "../../base/hash64.js";
 import type { KvStore, ReadView } from "../../kv/kv-store.js";
 import type { Revision } from "../../kv/model.js";
 import { type ReplicaState, snapshotBase } from "../../paxos/replica.js";
 import { type ClusterId, type Lineage, slot } from "../../paxos/terms/ids.js";
 import type { SnapshotBase } from "../../ports/snapshot-store.js";
-import { hashChunk } from "../../storage/snapshots/snapshot-file.js";
+import {
+  type ChunkPlace,
+  encodeEnd,
+  encodeHead,
+  hashChunk,
+  hashChunks,
+  SNAPSHOT_HEAD_BYTES,
+} from "../../storage/snapshots/snapshot-file.js";
 
 export class Backup {
   readonly base: SnapshotBase;
@@ -13,9 +21,8 @@ export class Backup {
   readonly clusterId: ClusterId;
   readonly lineage: Lineage;
   private readonly view: ReadView;
-  private chunks = 0;
+  private readonly chunks: ChunkPlace[] = [];
   private bytes = 0;
-  private hash: Hash64 = ZERO_HASH;
 
   /** Must not be called while a batch is being applied. The memory of its view is not reclaimed until it is done or closed. */
   constructor(store: KvStore, replica: ReplicaState) {
@@ -35,16 +42,28 @@ export class Backup {
   next(units: number): Uint8Array | undefined {
     const chunk = this.view.next(units);
     if (chunk !== undefined) {
-      this.chunks++;
+      this.chunks.push({ offset: SNAPSHOT_HEAD_BYTES + this.bytes, bytes: chunk.length, hash: hashChunk(chunk) });
       this.bytes += chunk.length;
-      this.hash = chainHash(this.hash, hashChunk(chunk));
     }
     return chunk;
   }
 
   /** The size and hash of all chunks that were handed out. */
   end(): { readonly chunks: number; readonly bytes: number; readonly hash: Hash64 } {
-    return { chunks: this.chunks, bytes: this.bytes, hash: this.hash };
+    return { chunks: this.chunks.length, bytes: this.bytes, hash: hashChunks(this.chunks.map(({ hash }) => hash)) };
+  }
+
+  /** The bytes that precede the chunks in a backup file. */
+  fileHead(): Uint8Array {
+    return encodeHead();
+  }
+
+  /** The bytes that follow the last chunk, padded so that the file's size is a multiple of `unitBytes`. */
+  fileEnd(unitBytes: number): Uint8Array {
+    const content = { meta: { ...this.base, ...this.end() }, chunks: this.chunks };
+    const chunksEnd = SNAPSHOT_HEAD_BYTES + this.bytes;
+    const padding = unitBytes - ((chunksEnd + encodeEnd(content, chunksEnd).length) % unitBytes);
+    return concatBytes([new Uint8Array(padding), encodeEnd(content, chunksEnd + padding)]);
   }
 
   close(): void {

@@ -22,6 +22,8 @@ const MAGIC = 0x4e53_5953; // "SYSN" in the file
 /** The magic, which a file begins and ends with. */
 const MARK_BYTES = 4;
 const TAIL_BYTES = 32;
+/** The SHA-256 that follows the tail in a backup that a client of etcd saved. */
+const CHECKSUM_BYTES = 32;
 const CHUNK_SEED = 2;
 
 /** Bytes before the first chunk (format): magic, version, zeros. */
@@ -83,8 +85,7 @@ export function encodeEnd(content: SnapshotContent, offset: number): Uint8Array 
 
 /** Reads footer and tail of the file at `path`. Throws a StorageFailure (corrupt, newer-format), or the disk's error. */
 export async function readContent(file: File, path: string): Promise<SnapshotContent> {
-  const size = await file.size();
-  const tailBytes = size < TAIL_BYTES ? new Uint8Array(0) : await file.read(size - TAIL_BYTES, TAIL_BYTES);
+  const { tailBytes, size } = await findTail(file);
   if (tailBytes.length < TAIL_BYTES) {
     throw damaged(path, "too short for a snapshot");
   }
@@ -95,7 +96,7 @@ export async function readContent(file: File, path: string): Promise<SnapshotCon
   const footerCrc = tail.u32();
   tail.u32();
   const version = tail.u32();
-  if (tail.u32() !== crc32c(tailBytes, 0, 24) || tail.u32() !== MAGIC) {
+  if (!isTail(tailBytes)) {
     throw damaged(path, `the tail is damaged (at byte ${size - TAIL_BYTES})`);
   }
   if (version > FORMAT_VERSION) {
@@ -109,6 +110,22 @@ export async function readContent(file: File, path: string): Promise<SnapshotCon
     throw damaged(path, `the footer is damaged (at byte ${footerAt})`);
   }
   return decodeFooter(footer, path);
+}
+
+/** The tail, and the size of the file up to the tail's end. A checksum after it is skipped: the chunks and the footer have their own. */
+async function findTail(file: File): Promise<{ readonly tailBytes: Uint8Array; readonly size: number }> {
+  const size = await file.size();
+  const length = Math.min(size, TAIL_BYTES + CHECKSUM_BYTES);
+  const end = await file.read(size - length, length);
+  const first = end.subarray(0, TAIL_BYTES);
+  return end.length === TAIL_BYTES + CHECKSUM_BYTES && isTail(first)
+    ? { tailBytes: first, size: size - CHECKSUM_BYTES }
+    : { tailBytes: end.subarray(-TAIL_BYTES), size };
+}
+
+function isTail(bytes: Uint8Array): boolean {
+  const view = viewOf(bytes);
+  return view.getUint32(24, true) === crc32c(bytes, 0, 24) && view.getUint32(28, true) === MAGIC;
 }
 
 /** One chunk, its hash checked. */

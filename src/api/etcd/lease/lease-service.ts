@@ -11,6 +11,7 @@ import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
 import type { Reply } from "../../../kv/operations/reply.js";
 import type { Random } from "../../../ports/random.js";
 import type { ServerConfig } from "../../../server/config.js";
+import { drawNonce } from "../../../server/draws.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
 import { type CallOf, WriteCall } from "../../calls.js";
@@ -74,7 +75,7 @@ class LeaseService {
     if (TTL > LEASE_TTL_SECONDS_MAX) {
       throw refusal("lease-ttl-too-large", LEASE_TTL_SECONDS_MAX);
     }
-    const lease = ID === NO_LEASE ? this.drawId() : leaseId(ID);
+    const lease = ID === NO_LEASE ? drawLeaseId(this.random) : leaseId(ID);
     const encodeReply = (reply: Reply): Uint8Array => {
       const granted = reply.kind === "leaseGranted" ? { ID: reply.lease, TTL: BigInt(reply.ttlSeconds) } : {};
       return encode(wire.LeaseGrantResponseSchema, { header: headerOf(this.server, reply.revision), ...granted });
@@ -133,11 +134,9 @@ class LeaseService {
   private numberOf({ responder, stream }: CallOf): WriteNumber | undefined {
     return writeNumberOf(responder.metadata(stream), this.tokens);
   }
+}
 
-  /** A positive number of 63 bits: some clients cannot hold others. */
-  private drawId(): LeaseId {
-    const bytes = this.random.bytes(8);
-    const id = new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getBigUint64(0);
-    return leaseId(BigInt.asUintN(63, id) || 1n);
-  }
+/** A positive id of 63 random bits, as etcd's are. */
+export function drawLeaseId(random: Random): LeaseId {
+  return leaseId(BigInt.asUintN(63, drawNonce(random)) || 1n);
 }

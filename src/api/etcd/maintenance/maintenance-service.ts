@@ -1,4 +1,6 @@
-/** etcd's Maintenance service, as far as clients and probes ask for it: Status and Alarm. It answers from memory at any time. */
+/** Status, Alarm and Defragment of etcd's Maintenance service. They answer from memory at any time. */
+
+import { EMPTY_BYTES } from "../../../base/bytes.js";
 import {
   AlarmRequest_AlarmAction as Action,
   AlarmRequestSchema,
@@ -46,6 +48,8 @@ export function maintenanceService(options: CallOptions & { readonly server: Mai
     unary: new Map([
       ["/etcdserverpb.Maintenance/Status", status],
       ["/etcdserverpb.Maintenance/Alarm", alarm],
+      // Space is reclaimed while the server runs, so nothing is left to do.
+      ["/etcdserverpb.Maintenance/Defragment", handler((_message, { responder, stream }) => responder.reply(stream, EMPTY_BYTES))],
     ]),
     streaming: new Map(),
   };

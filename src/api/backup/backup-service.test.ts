@@ -6,17 +6,18 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { ZERO_HASH } from "../base/hash64.js";
-import { BackupPartSchema, BackupRequestSchema, type TargetSchema } from "../gen/admin_pb.js";
-import { callerOf } from "../grpc/caller.js";
-import type { CancelReason, ServerStream } from "../grpc/service.js";
-import { GRPC_STATUS } from "../grpc/status.js";
-import { revision } from "../kv/model.js";
-import { genesisConfiguration } from "../paxos/terms/configuration.js";
-import { address, clusterId, diskId, formatClusterId, slot } from "../paxos/terms/ids.js";
-import type { ReadWaiter } from "../server/requests/reads.js";
-import { StoreError } from "../server/requests/store-error.js";
-import { type BackupServer, backupHandler } from "./backup-service.js";
+import { ZERO_HASH } from "../../base/hash64.js";
+import { BackupPartSchema, BackupRequestSchema, type TargetSchema } from "../../gen/admin_pb.js";
+import { callerOf } from "../../grpc/caller.js";
+import type { CancelReason, ServerStream } from "../../grpc/service.js";
+import { GRPC_STATUS } from "../../grpc/status.js";
+import { revision } from "../../kv/model.js";
+import { genesisConfiguration } from "../../paxos/terms/configuration.js";
+import { address, clusterId, diskId, formatClusterId, slot } from "../../paxos/terms/ids.js";
+import type { ReadWaiter } from "../../server/requests/reads.js";
+import { StoreError } from "../../server/requests/store-error.js";
+import { backupHandler } from "./backup-service.js";
+import { type BackupServer, BackupStreams } from "./backup-streams.js";
 
 const STALL_MS = 150;
 /** Longer than any backup here takes. */
@@ -28,6 +29,10 @@ const CLUSTER = clusterId(5n);
 function requestOf(waitMs = 0n): Uint8Array {
   const target = { clusterId: formatClusterId(CLUSTER), epoch: BigInt(CONFIGURATION.epoch) };
   return toBinary(BackupRequestSchema, create(BackupRequestSchema, { target, waitMs }));
+}
+
+function handlerOf(server: FakeServer) {
+  return backupHandler(server, new BackupStreams(server, STALL_MS), 1000);
 }
 
 /** A server with a state of `chunks` chunks, each of which takes two slices. */
@@ -55,6 +60,10 @@ class FakeServer implements BackupServer {
     this.reads.push(waiter);
   }
 
+  readStale(): void {
+    assert.fail("a backup of synod.Admin asks a quorum");
+  }
+
   openBackup(): ReturnType<BackupServer["openBackup"]> {
     this.opened++;
     let turns = 0;
@@ -76,6 +85,8 @@ class FakeServer implements BackupServer {
         return Uint8Array.of(turns / 2);
       },
       end: () => ({ chunks: fake.chunks, bytes: fake.chunks, hash: ZERO_HASH }),
+      fileHead: () => assert.fail(),
+      fileEnd: () => assert.fail(),
       close: () => {
         fake.closed++;
       },
@@ -171,7 +182,7 @@ function pass(ms: number): void {
 test("a head, the chunks in order, an end; nothing is opened before the read is answered", () => {
   const server = new FakeServer(3);
   const stream = new FakeStream();
-  backupHandler(server, 1000, STALL_MS)(stream);
+  handlerOf(server)(stream);
   pass(20);
   assert.deepEqual([server.opened, stream.parts], [0, []]);
   assert.equal(server.reads[0]?.deadline, 1_000_000);
@@ -184,7 +195,7 @@ test("a head, the chunks in order, an end; nothing is opened before the read is 
 test("a backup that is due in the middle of a large batch waits for its end", () => {
   const server = new FakeServer(1);
   const stream = new FakeStream();
-  backupHandler(server, 1000, STALL_MS)(stream);
+  handlerOf(server)(stream);
   server.store.busy = true;
   server.reads[0]?.answer();
   assert.deepEqual([server.opened, server.reads.length, stream.status], [0, 2, null]);
@@ -197,7 +208,7 @@ test("a backup that is due in the middle of a large batch waits for its end", ()
 test("a client that takes no more is waited for with one part in hand, and after a while given up", () => {
   const server = new FakeServer(5);
   const stream = new FakeStream(2);
-  backupHandler(server, 1000, STALL_MS)(stream);
+  handlerOf(server)(stream);
   server.reads[0]?.answer();
   pass(STALL_MS / 2);
   assert.deepEqual([stream.parts, server.handedOut, stream.status], [["head", "chunk 1"], 2, null]);
@@ -212,7 +223,7 @@ test("a client that takes no more is waited for with one part in hand, and after
 test("the end waits for room as well, and is said once", () => {
   const server = new FakeServer(1);
   const stream = new FakeStream(2);
-  backupHandler(server, 1000, STALL_MS)(stream);
+  handlerOf(server)(stream);
   server.reads[0]?.answer();
   pass(STALL_MS / 2);
   assert.deepEqual([stream.parts, stream.status], [["head", "chunk 1"], null]);
@@ -223,7 +234,7 @@ test("the end waits for room as well, and is said once", () => {
 
 test("one at a time; a client that goes away, or a read that fails, makes room for the next", () => {
   const server = new FakeServer(100);
-  const handler = backupHandler(server, 1000, STALL_MS);
+  const handler = handlerOf(server);
   const first = new FakeStream();
   handler(first);
   server.reads[0]?.answer();
@@ -246,10 +257,10 @@ test("one at a time; a client that goes away, or a read that fails, makes room f
 
 test("a client says how long it waits; an invalid request is refused", () => {
   const server = new FakeServer(1);
-  backupHandler(server, 1000, STALL_MS)(new FakeStream(1, requestOf(250n)));
+  handlerOf(server)(new FakeStream(1, requestOf(250n)));
   assert.equal(server.reads[0]?.deadline, 250_000);
   const stream = new FakeStream(1, Uint8Array.of(0xff));
-  backupHandler(server, 1000, STALL_MS)(stream);
+  handlerOf(server)(stream);
   assert.deepEqual([stream.status, server.reads.length], [GRPC_STATUS.INVALID_ARGUMENT, 1]);
 });
 
@@ -257,7 +268,7 @@ test("a backup names the cluster and the members that it is meant for, as other 
   const server = new FakeServer(1);
   const answerTo = (target: MessageInitShape<typeof TargetSchema> | undefined): string => {
     const stream = new FakeStream(1, toBinary(BackupRequestSchema, create(BackupRequestSchema, target === undefined ? {} : { target })));
-    backupHandler(server, 1000, STALL_MS)(stream);
+    handlerOf(server)(stream);
     return `${stream.status} ${stream.text}`;
   };
   assert.match(answerTo(undefined), /^3 The request names no target/);

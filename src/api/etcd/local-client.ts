@@ -1,0 +1,142 @@
+/**
+ * The store as promises, for calls that take several steps, such as a lock. Each step has the server's request timeout, and rejects with a
+ * Refusal. It must never be used on a hot path.
+ */
+import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { MICROS_A_MILLI } from "../../base/time.js";
+import { pathOf } from "../../grpc/path.js";
+import type { UnaryHandler } from "../../grpc/service.js";
+import { GRPC_STATUS } from "../../grpc/status.js";
+import type { Found, HistoryEvent, RangeRequest, RangeResult } from "../../kv/model.js";
+import type { Command } from "../../kv/operations/command.js";
+import type { Reply } from "../../kv/operations/reply.js";
+import { StoreError } from "../../server/requests/store-error.js";
+import type { Server } from "../../server/server.js";
+import type { Interest } from "../../server/watch/interest.js";
+import type { WatchClient, Watcher } from "../../server/watch/watcher.js";
+import { type CallOptions, fail, failureOf, unaryHandlers } from "./calls.js";
+import { ofKvError, ofStoreError, Refusal, stopped } from "./errors.js";
+import { decode, encode } from "./messages.js";
+import type { Turns } from "./turns.js";
+
+/** The work of one slice of a range, in the state machine's units of about a microsecond. */
+const SLICE_UNITS = 200;
+
+const CANCELLED = { status: GRPC_STATUS.CANCELLED, text: "etcdserver: request canceled", trailers: [] };
+
+/** All clients of a server share `turns`. */
+export type LocalOptions = CallOptions & {
+  readonly server: Pick<Server, "submit" | "read" | "readStale" | "store" | "watches" | "identity">;
+  readonly turns: Turns;
+};
+
+/** Makes the path and handler of a unary call whose answer is a promise. Bytes of the request are valid only until `serve` returns. */
+export function asyncHandler<I extends DescMessage, O extends DescMessage>(
+  options: LocalOptions,
+  method: DescMethodUnary<I, O>,
+  serve: (request: MessageShape<I>, client: LocalClient) => Promise<MessageInitShape<O>>,
+): [string, UnaryHandler] {
+  const handler = unaryHandlers(options)((message, { responder, stream }) => {
+    const client = new LocalClient(options, responder.caller);
+    responder.onCancel(stream, () => client.cancel());
+    serve(decode(method.input, message), client).then(
+      (response) => responder.reply(stream, encode(method.output, response)),
+      (error: unknown) => fail({ responder, stream }, failureOf(error)),
+    );
+  });
+  return [pathOf(method), handler];
+}
+
+/** Serves one call, one step at a time. */
+export class LocalClient {
+  private readonly options: LocalOptions;
+  /** The connection that watchers count for. */
+  private readonly owner: object;
+  private isCancelled = false;
+  private interrupt: (refusal: Refusal) => void = () => {};
+
+  constructor(options: LocalOptions, owner: object) {
+    this.options = options;
+    this.owner = owner;
+  }
+
+  /** The call has ended. Reads and waits fail from now on; writes go on, so that the call can clean up. */
+  cancel(): void {
+    this.isCancelled = true;
+    this.interrupt(new Refusal(CANCELLED));
+  }
+
+  /** A refusal by the state machine is a reply like any other. The command's bytes are copied before this returns. */
+  write(command: Command): Promise<Reply> {
+    return new Promise((done, reject) => {
+      this.options.server.submit(command, { deadline: this.deadline(), done, fail: (error) => reject(new Refusal(ofStoreError(error))) });
+    });
+  }
+
+  /** Reads a range in slices, linearizably unless it `isStale`. `onPair`: see `KvStore.openRange`. */
+  range(request: RangeRequest & { readonly isStale?: boolean }, onPair?: (pair: Found) => void): Promise<RangeResult> {
+    const { server, turns } = this.options;
+    return this.wait((resolve, reject) => {
+      const answer = (): number => {
+        const scan = server.store.openRange(request, onPair);
+        turns.start(() => {
+          if (this.isCancelled) {
+            scan.close();
+          } else if (scan.step(SLICE_UNITS)) {
+            const result = scan.result();
+            "kind" in result ? reject(new Refusal(ofKvError(result))) : resolve(result);
+          } else {
+            return false;
+          }
+          return true;
+        });
+        return 0;
+      };
+      server[request.isStale === true ? "readStale" : "read"]({
+        deadline: this.deadline(),
+        answer,
+        isGone: () => this.isCancelled,
+        fail: (error) => reject(new Refusal(ofStoreError(error))),
+      });
+    });
+  }
+
+  /** Waits, without a timeout, for the first event above revision `after`. Undefined if that part of the history was compacted. */
+  async nextEvent(interests: readonly Interest[], after: number): Promise<HistoryEvent | undefined> {
+    const { watches } = this.options.server;
+    const watchers: Watcher[] = [];
+    try {
+      return await this.wait((resolve, reject) => {
+        const client: WatchClient = {
+          onEvents: ([first]) => {
+            resolve(first);
+            return false;
+          },
+          onCompacted: () => resolve(undefined),
+          onEnd: ({ message }) => reject(new Refusal(stopped(message))),
+        };
+        for (const interest of interests) {
+          const watcher = watches.watch(interest, after + 1, client, this.owner);
+          watcher instanceof StoreError ? reject(new Refusal(ofStoreError(watcher))) : watchers.push(watcher);
+        }
+      });
+    } finally {
+      for (const watcher of watchers) {
+        watches.end(watcher);
+      }
+    }
+  }
+
+  /** A promise that also rejects when the call ends. */
+  wait<T>(begin: (resolve: (value: T) => void, reject: (refusal: Refusal) => void) => void): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.interrupt = reject;
+      this.isCancelled ? this.cancel() : begin(resolve, reject);
+    });
+  }
+
+  private deadline(): number {
+    const { server, config } = this.options;
+    return server.nowMicros() + config.requestTimeoutMs * MICROS_A_MILLI;
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * etcd's Election service: a lock among clients whose holder, the leader, publishes a value. It has nothing to do with the coordinator.
+ * A waiting call must never keep its request, whose value may be large.
+ */
+import { Election, type LeaderKey, LeaderRequestSchema, LeaderResponseSchema } from "../../../gen/etcd/election_pb.js";
+import { pathOf } from "../../../grpc/path.js";
+import type { Handlers, ServerStream } from "../../../grpc/service.js";
+import { leaseId, NO_LEASE, type Operation, type Pair } from "../../../kv/model.js";
+import type { Reply } from "../../../kv/operations/reply.js";
+import type { Failure } from "../../calls.js";
+import { failureOf, serverStream } from "../calls.js";
+import { headerOf } from "../header.js";
+import { asyncHandler, LocalClient } from "../local-client.js";
+import { decode, encode } from "../messages.js";
+import type { StreamGuard } from "../stream-guard.js";
+import { applied, LockQueue, lockRefusal, type Place } from "./lock-queue.js";
+import { type LockOptions, leaseOrNew } from "./lock-service.js";
+
+type ElectionOptions = LockOptions & { readonly guard: StreamGuard };
+
+/** Campaign, Proclaim, Leader, Observe and Resign. */
+export function electionService(options: ElectionOptions): Handlers {
+  const { server, random } = options;
+  const lead = async (queue: LockQueue, entering: Promise<Place>) => {
+    const place = await entering;
+    await queue.awaitTurn(place);
+    const { key, lease, createRevision, modRevision } = place;
+    return { header: headerOf(server, modRevision), leader: { name: queue.name, key, rev: BigInt(createRevision), lease } };
+  };
+  const campaign = asyncHandler(options, Election.method.campaign, (request, client) => {
+    const queue = new LockQueue(client, request.name);
+    const value = new Uint8Array(request.value);
+    return lead(
+      queue,
+      leaseOrNew(client, request.lease, random).then((lease) => queue.enter(lease, value)),
+    );
+  });
+  const proclaim = asyncHandler(options, Election.method.proclaim, async ({ leader, value }, client) => {
+    const reply = await asLeader(client, leader, ({ key, lease }) => ({
+      kind: "put",
+      key,
+      value,
+      lease: leaseId(lease),
+      ignoreLease: lease === NO_LEASE,
+    }));
+    if (reply.kind !== "txn" || !reply.succeeded) {
+      throw lockRefusal("election: not leader");
+    }
+    return { header: headerOf(server, reply.revision) };
+  });
+  const resign = asyncHandler(options, Election.method.resign, async ({ leader }, client) => {
+    const { revision } = await asLeader(client, leader, ({ key }) => ({ kind: "deleteRange", key }));
+    return { header: headerOf(server, revision) };
+  });
+  const leader = asyncHandler(options, Election.method.leader, async ({ name }, client) => {
+    const { pair, revision } = await new LockQueue(client, name).holder();
+    if (pair === undefined) {
+      throw lockRefusal("election: no leader");
+    }
+    return { header: headerOf(server, revision), kv: keyValueOf(pair) };
+  });
+  return {
+    unary: new Map([campaign, proclaim, resign, leader]),
+    streaming: new Map([[pathOf(Election.method.observe), serverStream((message, stream) => observe(options, message, stream))]]),
+  };
+}
+
+/** Runs an operation unless the leader's key was deleted since its campaign. */
+function asLeader(client: LocalClient, leader: LeaderKey | undefined, operation: (leader: LeaderKey) => Operation): Promise<Reply> {
+  if (leader === undefined) {
+    throw lockRefusal('"leader" field must be provided');
+  }
+  const compares = [{ key: leader.key, target: "create", result: "equal", operand: leader.rev } as const];
+  return applied(client, { kind: "txn", compares, success: [operation(leader)], failure: [] });
+}
+
+function observe(options: ElectionOptions, message: Uint8Array, stream: ServerStream): void {
+  const client = new LocalClient(options, stream.caller);
+  const queue = new LockQueue(client, decode(LeaderRequestSchema, message).name);
+  const end = ({ status, text, trailers }: Failure): void => {
+    stream.end(status, text, trailers);
+    client.cancel();
+  };
+  const follow = async (): Promise<never> => {
+    for (let holder = await queue.holder(); ; holder = await queue.holderAfter(holder)) {
+      if (holder.pair !== undefined) {
+        const response = encode(LeaderResponseSchema, { header: headerOf(options.server, holder.revision), kv: keyValueOf(holder.pair) });
+        while (!stream.send(response)) {
+          await client.wait<void>((resolve) => stream.onDrain(resolve));
+        }
+      }
+    }
+  };
+  if (options.guard.admit(stream, end)) {
+    stream.onCancel(() => client.cancel());
+    stream.sendHeaders();
+    follow().catch((error: unknown) => end(failureOf(error)));
+  }
+}
+
+function keyValueOf({ createRevision, modRevision, version, ...rest }: Pair) {
+  return { ...rest, createRevision: BigInt(createRevision), modRevision: BigInt(modRevision), version: BigInt(version) };
+}

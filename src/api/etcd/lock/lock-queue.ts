@@ -1,0 +1,113 @@
+/**
+ * The queue behind a lock or an election: a key `name/LEASE` for each contender, and the oldest key holds the lock. etcd's clients keep the
+ * same keys when they lock by themselves, so both kinds exclude each other. It must never delete a key that another call was told it holds.
+ */
+import { assert } from "../../../base/assert.js";
+import { concatBytes } from "../../../base/bytes.js";
+import { GRPC_STATUS } from "../../../grpc/status.js";
+import { errorText } from "../../../kv/error.js";
+import { KEY_BYTES_MAX } from "../../../kv/limits.js";
+import { type LeaseId, type Operation, type Pair, prefixEnd, type Revision } from "../../../kv/model.js";
+import type { Command } from "../../../kv/operations/command.js";
+import type { Reply } from "../../../kv/operations/reply.js";
+import { ofKvError, Refusal } from "../errors.js";
+import type { LocalClient } from "../local-client.js";
+
+/** A contender's key, as one call wrote it. */
+export type Place = Pick<Pair, "key" | "lease" | "createRevision" | "modRevision">;
+/** The holder's pair as of `revision`; undefined if the queue is empty. */
+export type Holder = { readonly pair: Pair | undefined; readonly revision: Revision };
+
+const CHANGES = { puts: true, deletes: true, withPrevious: false };
+const DELETES = { ...CHANGES, puts: false };
+
+/** etcd gives every refusal of Lock and Election the status UNKNOWN. */
+export function lockRefusal(text: string): Refusal {
+  return new Refusal({ status: GRPC_STATUS.UNKNOWN, text, trailers: [] });
+}
+
+/** Writes, and rejects if the state machine refuses. */
+export async function applied(client: LocalClient, command: Command): Promise<Reply> {
+  const reply = await client.write(command);
+  if (reply.kind === "error") {
+    throw new Refusal({ ...ofKvError(reply.error), status: GRPC_STATUS.UNKNOWN });
+  }
+  return reply;
+}
+
+/** One call's view of one queue. */
+export class LockQueue {
+  readonly name: Uint8Array;
+  private readonly client: LocalClient;
+  private readonly keys: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
+
+  /** Copies `name`. */
+  constructor(client: LocalClient, name: Uint8Array) {
+    if (name.length > KEY_BYTES_MAX) {
+      throw lockRefusal(errorText("key-too-large"));
+    }
+    const prefix = new Uint8Array(concatBytes([name, Buffer.from("/")]));
+    this.name = prefix.subarray(0, -1);
+    this.client = client;
+    this.keys = { key: prefix, rangeEnd: prefixEnd(prefix) };
+  }
+
+  /** A lease that is in the queue already keeps its place. Its key is written all the same, so that `leave` can tell. */
+  async enter(lease: LeaseId, value: Uint8Array): Promise<Place> {
+    const key = concatBytes([this.keys.key, Buffer.from(lease.toString(16))]);
+    const reply = await applied(this.client, { kind: "put", key, value, lease, prevKv: true });
+    assert(reply.kind === "put", "a put gets the reply of a put");
+    return { key, lease, createRevision: reply.previous?.createRevision ?? reply.revision, modRevision: reply.revision };
+  }
+
+  /** Resolves to a revision at which `place` holds the lock. If the wait fails or the call ends, it leaves the queue. */
+  async awaitTurn(place: Place): Promise<Revision> {
+    const { client, keys } = this;
+    const ownAndAhead = { maxCreateRevision: place.createRevision, sortTarget: "create", sortOrder: "descend", limit: 2 } as const;
+    try {
+      for (;;) {
+        const { pairs, revision } = await client.range({ ...keys, ...ownAndAhead, keysOnly: true });
+        if (pairs[0]?.createRevision !== place.createRevision) {
+          throw lockRefusal("mutex: session is expired");
+        }
+        if (pairs.length === 1) {
+          return revision;
+        }
+        await client.nextEvent(
+          pairs.map(({ key }) => ({ key, ...DELETES })),
+          revision,
+        );
+      }
+    } catch (error) {
+      await this.leave(place);
+      throw error;
+    }
+  }
+
+  /**
+   * A client that gave up on this call may have repeated it at another server, and may hold the lock through the same key.
+   * So the key stays if a later call wrote it, or if an earlier call created it and it is the oldest.
+   */
+  private async leave({ key, createRevision, modRevision }: Place): Promise<void> {
+    const remove: Operation = { kind: "deleteRange", key };
+    const isOldest = { ...this.keys, target: "create", result: "greater", operand: BigInt(createRevision - 1) } as const;
+    await this.client.write({
+      kind: "txn",
+      compares: [{ key, target: "mod", result: "equal", operand: BigInt(modRevision) }],
+      success: [createRevision === modRevision ? remove : { kind: "txn", compares: [isOldest], success: [], failure: [remove] }],
+      failure: [],
+    });
+  }
+
+  /** A linearizable read. */
+  async holder(): Promise<Holder> {
+    const { pairs, revision } = await this.client.range({ ...this.keys, sortTarget: "create", sortOrder: "ascend", limit: 1 });
+    return { pair: pairs[0], revision };
+  }
+
+  /** Waits until the holder writes its key or loses it, or until an empty queue gets a holder. */
+  async holderAfter({ pair, revision }: Holder): Promise<Holder> {
+    const event = await this.client.nextEvent([{ ...(pair === undefined ? this.keys : { key: pair.key }), ...CHANGES }], revision);
+    return event?.kind === "put" ? { pair: event.pair, revision: event.pair.modRevision } : await this.holder();
+  }
+}

@@ -1,0 +1,42 @@
+/** etcd's Lock service. The server queues on its client's behalf; it must never renew the client's lease. */
+import { EMPTY_BYTES } from "../../../base/bytes.js";
+import { Lock } from "../../../gen/etcd/lock_pb.js";
+import type { Handlers } from "../../../grpc/service.js";
+import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
+import type { Random } from "../../../ports/random.js";
+import { headerOf } from "../header.js";
+import { drawLeaseId } from "../lease/lease-service.js";
+import { asyncHandler, type LocalClient, type LocalOptions } from "../local-client.js";
+import { applied, LockQueue } from "./lock-queue.js";
+
+/** The lease of a call that names none, as in etcd. */
+const TTL_SECONDS = 60;
+
+/** `random` draws the ids of leases. */
+export type LockOptions = LocalOptions & { readonly random: Random };
+
+/** Lock and Unlock. */
+export function lockService(options: LockOptions): Handlers {
+  const { server, random } = options;
+  const lock = asyncHandler(options, Lock.method.lock, ({ name, lease }, client) => {
+    const queue = new LockQueue(client, name);
+    return leaseOrNew(client, lease, random)
+      .then((id) => queue.enter(id, EMPTY_BYTES))
+      .then(async (place) => ({ header: headerOf(server, await queue.awaitTurn(place)), key: place.key }));
+  });
+  const unlock = asyncHandler(options, Lock.method.unlock, async ({ key }, client) => {
+    const { revision } = await applied(client, { kind: "deleteRange", key });
+    return { header: headerOf(server, revision) };
+  });
+  return { unary: new Map([lock, unlock]), streaming: new Map() };
+}
+
+/** The lease that a request names, or a new one if it names none. */
+export async function leaseOrNew(client: LocalClient, named: bigint, random: Random): Promise<LeaseId> {
+  if (named !== NO_LEASE) {
+    return leaseId(named);
+  }
+  const lease = drawLeaseId(random);
+  await applied(client, { kind: "grantLease", lease, ttlSeconds: TTL_SECONDS });
+  return lease;
+}

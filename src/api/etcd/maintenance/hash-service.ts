@@ -1,0 +1,44 @@
+/**
+ * Hash and HashKV of etcd's Maintenance service: a checksum of the pairs at one revision, by which operators compare servers.
+ * It must be computed from the stored bytes, never taken from the running state hash, or damaged memory would go unseen.
+ */
+import { crc32 } from "../../../base/native.js";
+import { Maintenance } from "../../../gen/etcd/rpc_pb.js";
+import type { Handlers } from "../../../grpc/service.js";
+import { FIRST_KEY, type Found, OPEN_END, REVISION_NOW } from "../../../kv/model.js";
+import { HASH_SEED, ItemHasher } from "../../../kv/versions/state-hash.js";
+import { headerOf } from "../header.js";
+import { asyncHandler, type LocalClient, type LocalOptions } from "../local-client.js";
+import { numberOf } from "../messages.js";
+
+const NEVER_COMPACTED = -1n;
+
+/** Both calls answer from this server's own state, without a quorum. */
+export function hashService(options: LocalOptions): Handlers {
+  const { server } = options;
+  const hashAt = async (revision: number, client: LocalClient) => {
+    const hasher = new ItemHasher().begin(HASH_SEED.state);
+    const { compactedRevision } = server.store;
+    const read = await client.range({ key: FIRST_KEY, rangeEnd: OPEN_END, revision, isStale: true }, (pair) => addPair(hasher, pair));
+    return {
+      header: headerOf(server, read.revision),
+      hash: hasher.end().low >>> 0,
+      hashRevision: BigInt(revision > 0 ? revision : read.revision),
+      // etcd names the first revision that is kept, and the store the last one that is gone.
+      compactRevision: compactedRevision === 0 ? NEVER_COMPACTED : BigInt(compactedRevision + 1),
+    };
+  };
+  return {
+    unary: new Map([
+      asyncHandler(options, Maintenance.method.hash, (_, client) => hashAt(REVISION_NOW, client)),
+      asyncHandler(options, Maintenance.method.hashKV, ({ revision }, client) => hashAt(numberOf(revision), client)),
+    ]),
+    streaming: new Map(),
+  };
+}
+
+function addPair(hasher: ItemHasher, { bytes, keyFrom, valueFrom, valueEnd, createRevision, modRevision, version, lease }: Found): void {
+  hasher.word(crc32(bytes.subarray(keyFrom, valueEnd))).word(valueFrom - keyFrom);
+  hasher.number(createRevision).number(modRevision).number(version);
+  hasher.word(Number(lease >> 32n)).word(Number(BigInt.asIntN(32, lease)));
+}
