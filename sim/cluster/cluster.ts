@@ -189,7 +189,6 @@ export class Cluster {
 }
 
 function configOf({ settings, servers }: Layout, addresses: readonly Address[], index: number): ServerConfig {
-  const listen = { host: "127.0.0.1", port: 1 };
   const defaults = Object.fromEntries(Object.entries(LIMITS).map(([name, limit]) => [name, limit.default])) as {
     -readonly [K in keyof typeof LIMITS]: number;
   };
@@ -200,9 +199,10 @@ function configOf({ settings, servers }: Layout, addresses: readonly Address[], 
     join: [],
     electable: true,
     version: "simulated",
-    clientListen: listen,
+    clientListen: [],
     clientAddress: `127.0.0.1:${8000 + index}`,
-    paxosListen: listen,
+    paxosListen: [],
+    metricsListen: [],
     name: "",
     paxosAddress: present(addresses[index], "the server is of the cluster"),
     replicas: index < servers ? addresses.slice(0, servers) : addresses.slice(index, index + 1),

@@ -17,7 +17,17 @@ const PROCESS_SECRET = randomBytes(SECRET_BYTES).toString("hex");
 /** Stands for the data directory in the log and the status. */
 const MEMORY_DIRECTORY = "(in memory)";
 const SETTING_OF_OPTION = new Map(SETTINGS.map((setting) => [optionOf(setting), setting]));
-const OF_ONE_SERVER = ["myAddr", "myPaxos", "replica", "join", "electable", "name"] as const;
+const OF_ONE_SERVER = [
+  "myAddr",
+  "myPaxos",
+  "clientListen",
+  "paxosListen",
+  "metricsListen",
+  "replica",
+  "join",
+  "electable",
+  "name",
+] as const;
 
 /** The addresses that a server gets if its options name none. */
 export type DefaultAddresses = Required<Pick<ServerOptions, "myAddr" | "myPaxos" | "replica">>;

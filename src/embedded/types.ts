@@ -63,6 +63,7 @@ export type ClusterOptions = {
   readonly minVoters?: number;
   readonly maxConnections?: number;
   readonly idleTimeoutMs?: Duration;
+  readonly watchProgressMs?: Duration;
   readonly drainMs?: Duration;
 };
 
@@ -72,6 +73,12 @@ export type ServerOptions = ClusterOptions & {
   readonly myAddr?: string;
   /** `host:port` for other servers. Default: the address that `dataDir` was made with, or a free port on 127.0.0.1. */
   readonly myPaxos?: string;
+  /** Addresses to listen on in place of `myAddr`, which is then only advertised. */
+  readonly clientListen?: readonly string[];
+  /** The same for `myPaxos`. */
+  readonly paxosListen?: readonly string[];
+  /** Addresses that serve only metrics and health checks, without TLS. */
+  readonly metricsListen?: readonly string[];
   /** `myPaxos` of every server of a new cluster, this one included. */
   readonly replica?: readonly string[];
   /** `peerAddress` of one or more servers of a running cluster, to join it. */

@@ -40,7 +40,7 @@ export type Newcomer = {
 export class GrpcServer {
   private readonly options: GrpcServerOptions;
   private readonly limits: GrpcLimits;
-  private readonly server: Server;
+  private readonly listeners: Server[] = [];
   private readonly open: Connections;
   private readonly pace: HandshakePace;
   /** Bytes of connections that are closed. */
@@ -54,9 +54,6 @@ export class GrpcServer {
     const { isPeer = () => false, onPressure = () => {} } = options;
     this.pace = new HandshakePace(this.limits);
     this.open = new Connections({ limits: this.limits, isPeer, onPressure });
-    this.server = createServer((socket) => this.onSocket(socket));
-    // One more than allowed: the newcomer for which another makes room.
-    this.server.maxConnections = this.limits.connectionsMax + 1;
   }
 
   /** Open connections. */
@@ -73,14 +70,18 @@ export class GrpcServer {
     return sum;
   }
 
-  /** Port 0 takes any free one. Rejects with the system's error, e.g. EADDRINUSE. */
+  /** Adds an address; all share the limits. Port 0 takes any free one. Rejects with the system's error, e.g. EADDRINUSE. */
   listen(host: string, port: number): Promise<{ readonly port: number }> {
+    const listener = createServer((socket) => this.onSocket(socket));
+    // One more than allowed: the newcomer for which another makes room.
+    listener.maxConnections = this.limits.connectionsMax + 1;
+    this.listeners.push(listener);
     return new Promise((resolve, reject) => {
-      this.server.once("error", reject);
-      this.server.listen(port, host, () => {
-        this.server.removeListener("error", reject);
-        this.server.on("error", (error) => this.options.onAcceptError?.(error));
-        const address = this.server.address();
+      listener.once("error", reject);
+      listener.listen(port, host, () => {
+        listener.removeListener("error", reject);
+        listener.on("error", (error) => this.options.onAcceptError?.(error));
+        const address = listener.address();
         resolve({ port: typeof address === "object" && address !== null ? address.port : port });
       });
     });
@@ -91,8 +92,7 @@ export class GrpcServer {
    * Resolves when all connections are closed.
    */
   async drain(deadlineMs: number): Promise<void> {
-    this.draining = true;
-    this.server.close();
+    this.stopListening();
     for (const [socket, connection] of [...this.open.all()]) {
       if (connection === undefined) {
         socket.destroy();
@@ -108,8 +108,7 @@ export class GrpcServer {
 
   /** Ends everything at once. */
   close(): void {
-    this.draining = true;
-    this.server.close();
+    this.stopListening();
     this.open.close();
     for (const [socket] of this.open.all()) {
       socket.destroy();
@@ -122,6 +121,13 @@ export class GrpcServer {
       if (connection !== undefined && isOver(connection.caller)) {
         connection.shutDown();
       }
+    }
+  }
+
+  private stopListening(): void {
+    this.draining = true;
+    for (const listener of this.listeners) {
+      listener.close();
     }
   }
 

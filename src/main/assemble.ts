@@ -6,8 +6,9 @@ import { GrpcPeerNetwork } from "../adapters/grpc-peer-network.js";
 import { NodeClock } from "../adapters/node-clock.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import { PEER_MESSAGE_BYTES_MAX } from "../adapters/peer-link.js";
-import { Gateway } from "../api/http/gateway.js";
+import { Gateway, type GatewayOptions } from "../api/http/gateway.js";
 import { metricsPage } from "../api/http/metrics/metrics-page.js";
+import { pagesOf } from "../api/http/pages.js";
 import { clientServices, paxosServices, type ServicesOptions } from "../api/services.js";
 import { splitAddress } from "../base/address.js";
 import { connect } from "../grpc/client.js";
@@ -30,6 +31,11 @@ import type { Supervisor } from "./supervisor.js";
 
 /** How long one server waits for another's answer to a unary call. */
 const PEER_CALL_MS = 5000;
+
+/** Enough for probes and scrapers. They count towards the open files that a server keeps for itself. */
+const METRICS_CONNECTIONS_MAX = 16;
+
+type AllPorts = Ports & { readonly gateway: Gateway; readonly metrics: GrpcServer; readonly metricsGateway: Gateway };
 
 /** The parts that differ between `synod server` and an embedded server. */
 export type Parts = {
@@ -90,9 +96,9 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
   const ports = portsOf(parts, server, network);
   const shut = (status: number, failure = server.life.failure): void => {
     credentials.close();
-    ports.client.close();
-    ports.paxos.close();
-    ports.gateway.close();
+    for (const part of Object.values(ports)) {
+      part.close();
+    }
     ended({ status, failure });
   };
   try {
@@ -114,12 +120,15 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
   };
 }
 
-async function listen({ config, log, beforeListen }: Parts, ports: Ports): Promise<void> {
-  const { clientListen, paxosListen, clientAddress, paxosAddress } = config;
+async function listen({ config, log, beforeListen }: Parts, ports: AllPorts): Promise<void> {
+  const { clientAddress, paxosAddress } = config;
   beforeListen?.();
-  await ports.client.listen(clientListen.host, clientListen.port);
-  // This port opens last, and the server starts in the same turn of the event loop, so it misses no Hello.
-  await ports.paxos.listen(paxosListen.host, paxosListen.port);
+  // The Paxos port opens last, and the server starts in the same turn of the event loop, so it misses no Hello.
+  for (const name of ["client", "metrics", "paxos"] as const) {
+    for (const { host, port } of config[`${name}Listen`]) {
+      await ports[name].listen(host, port);
+    }
+  }
   const where = { client: clientAddress, paxos: paxosAddress, connectionsMax: config.maxConnections };
   log.log("info", "listening", `Clients connect to ${clientAddress}, servers to ${paxosAddress}.`, where);
 }
@@ -155,11 +164,7 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
   }
 }
 
-function portsOf(
-  { config, credentials, log, supervisor }: Parts,
-  server: Server,
-  network: GrpcPeerNetwork,
-): Ports & { readonly gateway: Gateway } {
+function portsOf({ config, credentials, log, supervisor }: Parts, server: Server, network: GrpcPeerNetwork): AllPorts {
   const services = {
     server,
     config,
@@ -188,6 +193,7 @@ function portsOf(
     onPressure: warnOfPressure("my_addr"),
   });
   return {
+    ...metricsPort({ server, config, pages: new Map([...pagesOf(forClients), ...pages]) }),
     gateway,
     client,
     // Unauthenticated connections never displace an authenticated server from this port.
@@ -198,6 +204,13 @@ function portsOf(
       isPeer: ({ proof }) => proof !== null,
     }),
   };
+}
+
+/** The port of metrics_listen. It asks callers for no proof, so it has only `pages` and not a single call. */
+function metricsPort(options: Pick<GatewayOptions, "server" | "config" | "pages">): Pick<AllPorts, "metrics" | "metricsGateway"> {
+  const services = { unary: new Map(), streaming: new Map(), limits: { connectionsMax: METRICS_CONNECTIONS_MAX } };
+  const metricsGateway = new Gateway({ ...options, services, secrets: () => [] });
+  return { metricsGateway, metrics: new GrpcServer({ ...services, onOtherProtocol: metricsGateway.take }) };
 }
 
 /** The log message for a port that reached its limits. */

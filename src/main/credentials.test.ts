@@ -189,12 +189,19 @@ test("a certificate is told of in its last 30 days", () => {
 test("a server that other machines reach says what they can do there without a proof", () => {
   const own = { cert: "c", key: "k", ca: null };
   const told = (host: string, clientCertificate: ServerConfig["clientCertificate"], plainText: boolean): string =>
-    exposureOf({ clientListen: { host, port: 1 }, clientAddress: "a:1", clientCertificate, plainText })?.replace(/\..*/, "") ?? "";
+    exposureOf({
+      clientListen: [
+        { host: "::1", port: 2 },
+        { host, port: 1 },
+      ],
+      clientCertificate,
+      plainText,
+    })?.replace(/\. .*/, "") ?? "";
   const open = (where: string): string => `Everybody who reaches ${where} can read and change all data`;
   assert.deepEqual(
     [told("127.0.0.1", null, true), told("10.0.0.1", { ...own, ca: "a" }, false), told("10.0.0.1", null, false)],
     ["", "", ""],
   );
   assert.equal(told("0.0.0.0", null, true), `${open("port 1 on any interface of this machine")}, and the traffic is not encrypted`);
-  assert.equal(told("10.0.0.1", own, false), open("a:1"));
+  assert.equal(told("10.0.0.1", own, false), open("10.0.0.1:1"));
 });

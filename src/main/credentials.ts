@@ -3,7 +3,7 @@
  * they change, and ends connections whose secret or authority was removed. It must never decide which calls a caller may make:
  * api/access.ts does.
  */
-import { isLoopback, isWildcard } from "../base/address.js";
+import { isLoopback, isWildcard, joinAddress } from "../base/address.js";
 import { hintOf, parseSecrets, type Secret } from "../grpc/secret.js";
 import type { GrpcServer } from "../grpc/server.js";
 import type { Security } from "../grpc/tls-client.js";
@@ -201,17 +201,17 @@ export class Credentials {
 }
 
 /** The warning for a my_addr that other machines can use without authentication; null if they cannot. */
-export function exposureOf(
-  config: Pick<ServerConfig, "clientListen" | "clientAddress" | "clientCertificate" | "plainText">,
-): string | null {
-  const { clientListen, clientAddress, clientCertificate, plainText } = config;
-  const isLocal = isLoopback(clientListen.host) && !isWildcard(clientListen.host);
-  if (isLocal || !(plainText || clientCertificate?.ca === null)) {
+export function exposureOf(config: Pick<ServerConfig, "clientListen" | "clientCertificate" | "plainText">): string | null {
+  const { clientListen, clientCertificate, plainText } = config;
+  const open = clientListen.filter(({ host }) => !isLoopback(host) || isWildcard(host));
+  if (open.length === 0 || !(plainText || clientCertificate?.ca === null)) {
     return null;
   }
   const how = plainText ? ", and the traffic is not encrypted" : "";
-  const where = isWildcard(clientListen.host) ? `port ${clientListen.port} on any interface of this machine` : clientAddress;
-  return `Everybody who reaches ${where} can read and change all data${how}. To ask for certificates, set cert, key and client_ca.`;
+  const where = open.map(({ host, port }) =>
+    isWildcard(host) ? `port ${port} on any interface of this machine` : joinAddress(host, port),
+  );
+  return `Everybody who reaches ${where.join(" or ")} can read and change all data${how}. To ask for certificates, set cert, key and client_ca.`;
 }
 
 function firstSecrets({ config, random, log }: CredentialsOptions): readonly Secret[] {

@@ -59,6 +59,7 @@ export const LIMITS = {
   keepBytes: { min: 0, max: 1024 * GIB, default: 64 * MIB },
   maxConnections: { min: 1, max: 1_000_000, default: 10_000 },
   idleTimeoutMs: { min: 0, max: 7 * 24 * 3_600_000, default: 0 },
+  watchProgressMs: { min: 100, max: 24 * 3_600_000, default: 600_000 },
   removeAfterMs: { min: 0, max: 3_600_000, default: 5000 },
   stableMs: { min: 0, max: 3_600_000, default: 3000 },
   minVoters: { min: 1, max: REPLICAS_MAX, default: 1 },
@@ -83,15 +84,17 @@ export type ServerConfig = {
 
   /** The name of this server in lists of members. It is only a label, and may change between starts. Default: `paxosAddress`. */
   readonly name: string;
-  /** my_addr: where clients connect; bound as given, every interface included. */
-  readonly clientListen: ListenAddress;
+  /** client_listen, or else my_addr: where clients connect; bound as given, every interface included. */
+  readonly clientListen: readonly ListenAddress[];
   /**
    * The client address that is announced to other servers and to tools. Where my_addr names every interface, it is the host
    * of `paxosAddress`, which others are known to reach.
    */
   readonly clientAddress: string;
-  /** my_paxos: where the other servers connect; bound as given. */
-  readonly paxosListen: ListenAddress;
+  /** paxos_listen, or else my_paxos: where the other servers connect; bound as given. */
+  readonly paxosListen: readonly ListenAddress[];
+  /** Addresses that serve only metrics and health checks, in plain text and to everybody. Default: none. */
+  readonly metricsListen: readonly ListenAddress[];
   /** This server's name in the list of replicas: an element of `replicas`. */
   readonly paxosAddress: string;
   /** The Paxos addresses of all servers of the cluster, this one included: normalised, without repetition, in ascending order of code units. */
@@ -188,6 +191,8 @@ export type ServerConfig = {
   readonly maxConnections: number;
   /** A client connection without a call for this long is closed. Milliseconds, 0 to a week, default 0: never. */
   readonly idleTimeoutMs: number;
+  /** The interval of progress notifications for idle watchers that ask for them. Milliseconds, 100 to a day, default 10 minutes. */
+  readonly watchProgressMs: number;
   /** How long a graceful stop waits for running requests. Milliseconds, 0 to 600,000, default 5,000. */
   readonly drainMs: number;
 };

@@ -41,8 +41,8 @@ export type GatewayOptions = SiteOptions & {
   readonly secrets: () => readonly Secret[];
   /** Pages that need more than the services, by path. */
   readonly pages?: ReadonlyMap<string, Page>;
-  /** The folder with the files of the web page. Where it is missing there is no page. */
-  readonly webFolder: string;
+  /** The folder with the files of the web page. Without it there is no page. */
+  readonly webFolder?: string;
 };
 
 export class Gateway {
@@ -54,7 +54,7 @@ export class Gateway {
   private readonly turns = new Turns();
   private readonly site: Site;
   private readonly webSockets: WebSockets;
-  private readonly files: WebFiles;
+  private readonly files: WebFiles | null;
   private readonly pages: ReadonlyMap<string, Page>;
 
   constructor({ services, secrets, pages = new Map(), webFolder, ...site }: GatewayOptions) {
@@ -75,7 +75,7 @@ export class Gateway {
     this.pages = new Map([...pagesOf(services), ...pages]);
     this.site = new Site(site);
     this.webSockets = new WebSockets(this.limits.messageBytesMax * JSON_SHARE);
-    this.files = new WebFiles(webFolder, this.site);
+    this.files = webFolder === undefined ? null : new WebFiles(webFolder, this.site);
   }
 
   /** Takes a connection of the port; see GrpcServerOptions. */
@@ -108,7 +108,7 @@ export class Gateway {
       allowPage(response, headers.origin);
     }
     const [path = "", query = ""] = (incoming.url ?? "").split("?", 2);
-    const page = this.pages.get(path) ?? this.files.pageAt(path);
+    const page = this.pages.get(path) ?? this.files?.pageAt(path);
     const method = page?.like ?? ROUTES.get(path);
     if (method === undefined) {
       const unserved = unservedCall(path);

@@ -60,7 +60,7 @@ export class Site {
   private isMember(host: string, defaultPort = 0): boolean {
     const place = placeOf(host, defaultPort);
     const { clientListen } = this.options.config;
-    const isHere = isLoopback(clientListen.host) && place === `loopback:${clientListen.port}`;
+    const isHere = clientListen.some((own) => isLoopback(own.host) && place === `loopback:${own.port}`);
     return isHere || (place !== undefined && this.members.some((member) => placeOf(member) === place));
   }
 }

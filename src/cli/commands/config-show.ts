@@ -9,6 +9,9 @@ import { readVersion } from "../../main/package.js";
 import { readSources } from "../config/read-sources.js";
 import { quoteText } from "../config/text-format.js";
 
+/** A server needs one of these settings. */
+const MEMBER_LISTS = ["replica", "join"];
+
 /** Prints the settings. If a server could not start with them, it says why and the status is 128. */
 export function runConfigShow(text: string | undefined, flags: Flags): number {
   const sources = readSources(text, flags);
@@ -73,10 +76,10 @@ function missing({ setting }: ShownSetting, shown: readonly ShownSetting[]): str
   if (setting.isRequired) {
     return "required";
   }
-  if (setting.kind !== "addresses") {
+  if (!MEMBER_LISTS.includes(setting.name)) {
     return "none";
   }
-  const other = shown.find((one) => one.setting.kind === "addresses" && one.value !== undefined);
+  const other = shown.find((one) => MEMBER_LISTS.includes(one.setting.name) && one.value !== undefined);
   return other === undefined ? "required: replica or join" : `none, there is ${other.setting.name}`;
 }
 

@@ -41,27 +41,33 @@ function isOnTerminal(): boolean {
   return process.stdin.isTTY || process.stdout.isTTY || process.stderr.isTTY;
 }
 
-/** The setting that a listen error is about, such as `my_addr 127.0.0.1:8000`. */
+/** Every address that the server listens on, with the name of its port. */
+function listenersOf({ clientListen, paxosListen, metricsListen }: ServerConfig) {
+  const ports = Object.entries({ my_addr: clientListen, my_paxos: paxosListen, metrics_listen: metricsListen });
+  return ports.flatMap(([name, addresses]) => addresses.map((address) => ({ name, ...address })));
+}
+
+/** The address that a listen error is about, such as `my_addr 127.0.0.1:8000`. */
 function settingOf(error: unknown, config: ServerConfig): string {
-  const port = error instanceof Error && "port" in error ? error.port : undefined;
-  const [name, listen] =
-    port === config.paxosListen.port ? (["my_paxos", config.paxosListen] as const) : (["my_addr", config.clientListen] as const);
-  return `${name} ${joinAddress(listen.host, listen.port)}`;
+  const onPort = listenersOf(config).filter(({ port }) => port === fieldOf(error, "port"));
+  const listener = onPort.find(({ host }) => host === fieldOf(error, "address")) ?? onPort[0];
+  return listener === undefined ? "an address" : `${listener.name} ${joinAddress(listener.host, listener.port)}`;
 }
 
 /** The setting that a failed host lookup is about. */
-function hostSettingOf(error: unknown, { clientListen, paxosListen }: ServerConfig): string {
-  const host = error instanceof Error && "hostname" in error ? error.hostname : undefined;
-  const names = [host === clientListen.host ? "my_addr" : null, host === paxosListen.host ? "my_paxos" : null].filter(
-    (name) => name !== null,
-  );
-  return `${names.length === 0 ? "an address" : names.join(" and ")} '${String(host)}'`;
+function hostSettingOf(error: unknown, config: ServerConfig): string {
+  const hostname = fieldOf(error, "hostname");
+  const names = listenersOf(config).flatMap(({ name, host }) => (host === hostname ? [name] : []));
+  return `${names.length === 0 ? "an address" : names.join(" and ")} '${String(hostname)}'`;
+}
+
+function fieldOf(error: unknown, name: string): unknown {
+  return error instanceof Error ? Reflect.get(error, name) : undefined;
 }
 
 /** Turns the error of a failed start into one that names the setting to change. */
 export function startFailure(error: unknown, config: ServerConfig): unknown {
-  const code = error instanceof Error && "code" in error ? String(error.code) : "";
-  switch (code) {
+  switch (fieldOf(error, "code")) {
     case "EADDRINUSE":
       return new CliError(`${settingOf(error, config)} is in use by another program`, {
         exitCode: EXIT_STATUS.startup,

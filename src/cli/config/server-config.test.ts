@@ -33,9 +33,10 @@ test("defaults", () => {
   assert.deepEqual(config, {
     version: "1.2.3",
     name: "127.0.0.1:9000",
-    clientListen: { host: "127.0.0.1", port: 8000 },
+    clientListen: [{ host: "127.0.0.1", port: 8000 }],
     clientAddress: "127.0.0.1:8000",
-    paxosListen: { host: "127.0.0.1", port: 9000 },
+    metricsListen: [],
+    paxosListen: [{ host: "127.0.0.1", port: 9000 }],
     paxosAddress: "127.0.0.1:9000",
     replicas: ["127.0.0.1:9000", "127.0.0.1:9001", "127.0.0.1:9002"],
     warnings: [],
@@ -73,6 +74,7 @@ test("defaults", () => {
     electable: true,
     maxConnections: 10_000,
     idleTimeoutMs: 0,
+    watchProgressMs: 600_000,
     drainMs: 5000,
   });
 });
@@ -205,7 +207,10 @@ test("a port that this user may not use is told by its setting, as a server that
 test("spellings of loopback mean one server, and differing ones are warned of", () => {
   const { config } = resolve({ text: "my_addr:'0.0.0.0:8000' my_paxos:'0.0.0.0:9000' replica:'localhost:9001' replica:'localhost:9000'" });
   assert.deepEqual(config.replicas, ["127.0.0.1:9000", "127.0.0.1:9001"]);
-  assert.deepEqual([config.paxosAddress, config.paxosListen.host, config.clientAddress], ["127.0.0.1:9000", "0.0.0.0", "127.0.0.1:8000"]);
+  assert.deepEqual(
+    [config.paxosAddress, config.paxosListen[0]?.host, config.clientAddress],
+    ["127.0.0.1:9000", "0.0.0.0", "127.0.0.1:8000"],
+  );
   assert.deepEqual(config.warnings, [
     "my_paxos '0.0.0.0:9000' stands for 127.0.0.1:9000 in the list of replicas: all servers must run on this machine",
     "my_paxos '0.0.0.0:9000' is taken to be replica 'localhost:9000': both are dialled as 127.0.0.1:9000; write one spelling in both places",
@@ -217,7 +222,7 @@ test("on a network a my_addr of every interface is announced under the host of m
     text: "my_addr:'0.0.0.0:8000' my_paxos:'10.0.0.1:9000' replica:'10.0.0.1:9000' replica:'[2001:db8::2]:9000'",
   });
   assert.equal(config.clientAddress, "10.0.0.1:8000");
-  assert.deepEqual(config.clientListen, { host: "0.0.0.0", port: 8000 });
+  assert.deepEqual(config.clientListen, [{ host: "0.0.0.0", port: 8000 }]);
 });
 
 test("unwise intervals are warned of", () => {

@@ -3,19 +3,15 @@
  * has its own message. It must never use the network.
  */
 import { type Address, isLoopback, isWildcard, joinAddress, parseAddress } from "../../base/address.js";
-import { REPLICAS_MAX } from "../../server/config.js";
+import { type ListenAddress, REPLICAS_MAX, type ServerConfig } from "../../server/config.js";
 import { type RawValue, SettingError } from "./raw-settings.js";
+import { settingNamed } from "./settings.js";
 
 /** The addresses as `ServerConfig` holds them. */
-export type ServerAddresses = {
-  readonly clientListen: { readonly host: string; readonly port: number };
-  readonly clientAddress: string;
-  readonly paxosListen: { readonly host: string; readonly port: number };
-  readonly paxosAddress: string;
-  readonly replicas: readonly string[];
-  readonly join: readonly string[];
-  readonly warnings: readonly string[];
-};
+export type ServerAddresses = Pick<
+  ServerConfig,
+  "clientListen" | "clientAddress" | "paxosListen" | "paxosAddress" | "metricsListen" | "replicas" | "join" | "warnings"
+>;
 
 type Written = { readonly field: string; readonly text: string; readonly address: Address; readonly where: string };
 
@@ -25,6 +21,8 @@ export type RawAddresses = {
   /** One of the two is empty. */
   readonly replicas: readonly RawValue[];
   readonly join: readonly RawValue[];
+  /** The values of a setting such as client_listen. */
+  readonly listeners: (name: string) => readonly RawValue[];
 };
 
 /** Reads and checks the address settings together. Throws `SettingError`. */
@@ -50,14 +48,20 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
   // A joining server has no list of its own: it gets the members from the cluster.
   const list = join.length > 0 ? [paxos] : replicas;
   return {
-    clientListen: { host: client.address.host, port: client.address.port },
+    clientListen: listenAddresses(raw, "client_listen", [client]),
     clientAddress: announced(client.address, paxos.address),
-    paxosListen: { host: paxos.address.host, port: paxos.address.port },
+    paxosListen: listenAddresses(raw, "paxos_listen", [paxos]),
+    metricsListen: listenAddresses(raw, "metrics_listen", []),
     paxosAddress: paxos.address.canonical,
     replicas: list.map((replica) => replica.address.canonical).sort(),
     join: join.map((member) => member.address.canonical),
     warnings: [...wildcardWarnings(paxos), ...spellingWarnings(paxos, list)],
   };
+}
+
+function listenAddresses(raw: RawAddresses, name: string, usual: readonly Written[]): readonly ListenAddress[] {
+  const given = raw.listeners(name).map((one) => written(name, one));
+  return (given.length > 0 ? given : usual).map(({ address: { host, port } }) => ({ host, port }));
 }
 
 /** A server joins through others, and must be named so that they can dial it. */
@@ -91,7 +95,7 @@ function written(field: string, raw: RawValue): Written {
 }
 
 function exampleFor(field: string): string {
-  return field === "my_addr" ? "'127.0.0.1:8000'" : "'127.0.0.1:9000'";
+  return settingNamed(field)?.example ?? "";
 }
 
 function otherPort(port: number): number {

@@ -55,6 +55,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     client: required(merged, "my_addr"),
     paxos: required(merged, "my_paxos"),
     ...listsOf(merged),
+    listeners: (name) => quotedList(merged, name),
   });
   const path = (name: string): string | undefined => pathOf(merged, name, options.workingDir);
   const clientCertificate = certificateFiles(path, ["cert", "key"], "client_ca");

@@ -47,6 +47,11 @@ function file(name: string, summary: string): Setting {
   return { name, key: name, kind: "path", summary, example: `'/etc/synod/${name.replaceAll("_", "-")}.pem'`, isRequired: false };
 }
 
+/** Addresses to listen on. */
+function listeners(name: string, port: number, summary: string): Setting {
+  return { name, key: name, kind: "addresses", summary, example: `'0.0.0.0:${port}'`, isRequired: false };
+}
+
 /** Every setting, in the order in which people read them. */
 export const SETTINGS: readonly Setting[] = [
   {
@@ -99,6 +104,9 @@ export const SETTINGS: readonly Setting[] = [
     example: "'node1'",
     isRequired: false,
   },
+  listeners("client_listen", 8000, "addresses to listen on for clients; my_addr is then only advertised"),
+  listeners("paxos_listen", 9000, "addresses to listen on for servers; my_paxos is then only advertised"),
+  listeners("metrics_listen", 8100, "addresses that serve only /metrics and health checks, without TLS"),
   number("fail_rate", "failRate", "ratio", "for tests: share of messages that this server refuses or ignores"),
   {
     name: "data_dir",
@@ -180,6 +188,7 @@ export const SETTINGS: readonly Setting[] = [
     "duration",
     "idle timeout of client connections; 0: close idle ones only to make room for new ones",
   ),
+  number("watch_progress_ms", "watchProgressMs", "duration", "interval of progress notifications for idle watchers"),
   number("drain_ms", "drainMs", "duration", "time for running requests to finish when the server stops"),
 ];
 

@@ -52,7 +52,9 @@ class World extends StoreBackend {
   static async start(context: TestContext, progressMs = 600_000): Promise<World> {
     const world = new World();
     const guard = new StreamGuard(world, ELECTION_MS);
-    const server = new GrpcServer(watchService({ server: world, config: { maxRequestBytes: MAX_REQUEST_BYTES }, guard, progressMs }));
+    const server = new GrpcServer(
+      watchService({ server: world, config: { maxRequestBytes: MAX_REQUEST_BYTES, watchProgressMs: progressMs }, guard }),
+    );
     const { port } = await server.listen("127.0.0.1", 0);
     const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure(), { "grpc.max_receive_message_length": -1 });
     world.client = client;

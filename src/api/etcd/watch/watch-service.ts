@@ -8,19 +8,16 @@ import { type WatchBackend, WatchStream } from "./watch-stream.js";
 
 /** Room for a response besides the request that made its events, as etcd counts it. */
 const OVERHEAD_BYTES = 512 * 1024;
-/** The interval of progress notifications for idle watchers that asked for them. Up to a tenth is added, to spread them out. */
-const PROGRESS_MS = 600_000;
+/** Up to this share is added to the interval of progress notifications, to spread them out. */
 const JITTER = 0.1;
 
 export type WatchOptions = {
   readonly server: WatchBackend;
-  readonly config: Pick<ServerConfig, "maxRequestBytes">;
+  readonly config: Pick<ServerConfig, "maxRequestBytes" | "watchProgressMs">;
   readonly guard: StreamGuard;
-  /** Shorter in tests only. */
-  readonly progressMs?: number;
 };
 
-export function watchService({ server, config, guard, progressMs = PROGRESS_MS }: WatchOptions): Handlers {
+export function watchService({ server, config, guard }: WatchOptions): Handlers {
   const responses = new WatchResponses((revision) => headerOf(server, revision));
   return {
     unary: new Map(),
@@ -32,7 +29,7 @@ export function watchService({ server, config, guard, progressMs = PROGRESS_MS }
             server,
             responses,
             fragmentBytesMax: config.maxRequestBytes + OVERHEAD_BYTES,
-            progressMs: progressMs * (1 + JITTER * Math.random()),
+            progressMs: config.watchProgressMs * (1 + JITTER * Math.random()),
           });
           if (guard.admit(stream, (why) => call.end(why))) {
             stream.sendHeaders();
