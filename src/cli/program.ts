@@ -9,6 +9,7 @@ import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
 import { flagOf, SETTINGS } from "../main/config/settings.js";
 import { readVersion } from "../main/package.js";
 import { clientOptions } from "./client-options.js";
+import { ETCD_FLAGS, spellingsOf } from "./config/etcd/flags.js";
 import { explain } from "./failures.js";
 import { DEFAULT_DATA_DIR } from "./local-cluster.js";
 
@@ -38,6 +39,10 @@ Each setting can be given in four places. The first one that has it wins:
   3. an environment variable  SYNOD_MY_ADDR=127.0.0.1:8000
   4. a file                   --config FILE
 To see each value and where it comes from: synod config show
+
+In place of my_addr, my_paxos, replica and join, you can use etcd's flags and ETCD_* variables:
+  synod server --name one --listen-client-urls http://127.0.0.1:2379
+etcd's defaults then apply: ports 2379 and 2380, a cluster of one. See docs/ETCD-FLAGS.md.
 
 Writes are grouped into batches. Each batch fills one slot (position) of the replicated log.
 
@@ -78,9 +83,10 @@ Exit status:
 docs/OPERATIONS.md has examples.
 `;
 
-/** The flags of settings are hidden, because `SERVER_HELP` lists them. */
+/** The flags of settings are hidden, because `SERVER_HELP` lists them, and docs/ETCD-FLAGS.md those of etcd. */
 const SETTING_FLAGS: Terms = {
   "--config <file>": "configuration file, text format or JSON (SYNOD_CONFIG)",
+  ...Object.fromEntries(ETCD_FLAGS.flatMap((flag) => spellingsOf(flag).map((name) => [`--${name}${flag.isSwitch ? "" : " <value>"}`, ""]))),
   ...Object.fromEntries(SETTINGS.map((setting) => [`${flagOf(setting)} <${setting.kind === "addresses" ? "values..." : "value"}>`, ""])),
 };
 const TABLE_FORMATS = ["table", "simple", "json"];
@@ -138,6 +144,7 @@ const server: Command = {
   summary: "run one server",
   args: { "[config]": "the settings, in double quotes (see below)", "[more...]": "" },
   flags: SETTING_FLAGS,
+  takesOneDash: true,
   notes: SERVER_HELP,
   async run({ args, flags }) {
     if (args.length > 1) {
@@ -159,6 +166,7 @@ const config: Group = {
       summary: "show each setting, its value and where it comes from",
       args: { "[config]": "as for synod server" },
       flags: SETTING_FLAGS,
+      takesOneDash: true,
       formats: ["table", "json", "text"],
       run: async ({ args: [text], flags }) => (await tools()).runConfigShow(text, flags),
     },

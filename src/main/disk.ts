@@ -19,6 +19,7 @@ export type Disk = {
 
 /** Rejects with a StorageFailure if the directory is locked, foreign, damaged or of a newer version. */
 export async function openDisk({ dataDir, segmentBytes }: ServerConfig, fileSystem: FileSystem): Promise<Disk> {
+  await refuseEtcdData(dataDir, fileSystem);
   let early: StorageFailure | null = null;
   let report = (failure: StorageFailure): void => {
     early = failure;
@@ -41,6 +42,17 @@ export async function openDisk({ dataDir, segmentBytes }: ServerConfig, fileSyst
       }
     },
   };
+}
+
+/** Runs before the directory is locked, because the lock is a file in it and etcd's data must stay untouched. */
+async function refuseEtcdData(dataDir: string, fileSystem: FileSystem): Promise<void> {
+  const names = await fileSystem.list(`${dataDir}/member`).catch((): readonly string[] => []);
+  if (names.includes("wal") || names.includes("snap")) {
+    throw new StorageFailure("foreign", "this directory holds the data of etcd, which Synod cannot read", {
+      path: dataDir,
+      remedy: "Nothing was changed. Give Synod a new directory, and copy the keys as docs/MIGRATING.md describes.",
+    });
+  }
 }
 
 /** Throws a StorageFailure if the directory belongs to another server: two servers must never share one identity. */

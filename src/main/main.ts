@@ -11,16 +11,37 @@ import { openDisk } from "./disk.js";
 import { createLogger } from "./logger.js";
 import { Supervisor } from "./supervisor.js";
 
+/** The input of `runServer`. */
+export type Start = {
+  /** The configuration as far as it is known before the data directory is open. */
+  readonly draft: ServerConfig;
+  /** The final one. With etcd's flags, the directory's owner can change the Paxos address and the list of replicas. */
+  readonly configFor: (owner: string | null) => ServerConfig;
+  /** Sentences to log about ignored flags and variables of etcd. */
+  readonly notes: readonly string[];
+};
+
 /**
  * Starts a server and resolves once it listens on both ports. Rejects with a StorageFailure if its data directory cannot be used, or with
  * the system's error if a port cannot. Nothing is held after a rejection.
  */
-export async function runServer(config: ServerConfig): Promise<RunningServer> {
-  const log = createLogger(config);
-  const credentials = new Credentials({ config, random: new NodeRandom(), log });
+export async function runServer({ draft, configFor, notes }: Start): Promise<RunningServer> {
+  const early = createLogger(draft);
+  for (const note of notes) {
+    early.log("warn", "etcd-flags", note);
+  }
+  const credentials = new Credentials({ config: draft, random: new NodeRandom(), log: early });
   const supervisor = await Supervisor.find();
   const fileSystem = new NodeFileSystem();
-  const disk = await openDisk(config, supervisor?.diskOver(fileSystem) ?? fileSystem);
+  const disk = await openDisk(draft, supervisor?.diskOver(fileSystem) ?? fileSystem);
+  let config: ServerConfig;
+  try {
+    config = configFor(disk.owner);
+  } catch (error) {
+    await disk.storage.close();
+    throw error;
+  }
+  const log = createLogger(config);
   const server = await assemble({ config, log, disk, credentials, supervisor, onStuck: endByForce });
   process.on("uncaughtException", server.fail);
   return { ...server, closed: server.closed.finally(() => process.removeListener("uncaughtException", server.fail)) };

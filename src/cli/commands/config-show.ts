@@ -20,7 +20,7 @@ export function runConfigShow(text: string | undefined, flags: Flags): number {
   process.stdout.write(renderShown(shown, format));
   const { config } = resolve(sources);
   if (format === "table") {
-    for (const warning of config.warnings) {
+    for (const warning of [...sources.notes, ...config.warnings]) {
       process.stderr.write(`Warning: ${warning}\n`);
     }
   }

@@ -19,9 +19,13 @@ const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 /** Runs until the server has ended; resolves to its exit status. */
 export async function runServerCommand(text: string | undefined, flags: Flags): Promise<number> {
-  const { config } = resolveServerConfig({ ...readSources(text, flags), version: readVersion(), workingDir: process.cwd() });
+  const sources = { ...readSources(text, flags), version: readVersion(), workingDir: process.cwd() };
+  const { config } = resolveServerConfig(sources);
+  const configFor = (owner: string | null) => resolveServerConfig({ ...sources, layers: sources.layersFor(owner) }).config;
   const { runServer } = await import("../../main/main.js");
-  const server = await runServer(config).catch((error: unknown) => Promise.reject(startFailure(error, config)));
+  const server = await runServer({ draft: config, configFor, notes: sources.notes }).catch((error: unknown) =>
+    Promise.reject(startFailure(error, config)),
+  );
   let stopping = false;
   const onSignal = (signal: keyof typeof SIGNAL_STATUS): void => {
     if (stopping) {

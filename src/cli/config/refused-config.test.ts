@@ -214,7 +214,7 @@ const WRONG: ReadonlyArray<readonly [what: string, input: Input, message: string
   [
     "a file that is not there",
     { flags: { config: "/nowhere/x" } },
-    "the configuration file '/nowhere/x' (--config) cannot be read: ENOENT | a path to a file in text format or JSON",
+    "the configuration file '/nowhere/x' (--config) cannot be read: ENOENT | the path of a file that this user may read",
   ],
 ];
 

@@ -3,6 +3,7 @@
  * that remember their origin. It must never decide whether a value is allowed; server-config.ts does, after the layers are merged.
  */
 
+import { readFileSync } from "node:fs";
 import { badArgument, type CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { nearest } from "../../base/suggest.js";
 import type { Layer, Origin, RawSettings, RawValue } from "../../main/config/raw-settings.js";
@@ -91,6 +92,19 @@ export function fromFlags(flags: Readonly<Record<string, unknown>>): RawSettings
     }
   }
   return settings;
+}
+
+/** The text of the file that the flag or variable `where` names. Throws `CliError`. */
+export function readConfigFile(path: string, where: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch (error) {
+    const reason = error instanceof Error && "code" in error ? String(error.code) : String(error);
+    throw badArgument(
+      `the configuration file '${path}' (${where}) cannot be read: ${reason}`,
+      "the path of a file that this user may read",
+    );
+  }
 }
 
 /** Reads a configuration file: JSON where it begins with a brace, text format otherwise. */

@@ -1,7 +1,10 @@
 /** Settings as they were written, each with its origin, and the error for a wrong one. It must never check a value. */
 
 /** The sources of settings, the strongest first. The options of an embedded server count as its argument. */
-export type Layer = "flag" | "argument" | "environment" | "file" | "default";
+export const LAYERS = ["flag", "argument", "environment", "file", "default"] as const;
+
+/** One of `LAYERS`. */
+export type Layer = (typeof LAYERS)[number];
 
 /** The place that a value came from. */
 export type Origin = {
@@ -15,6 +18,11 @@ export type RawValue = { readonly value: string | number; readonly isQuoted: boo
 
 /** The values that one layer gives, by the name of their setting. */
 export type RawSettings = ReadonlyMap<string, readonly RawValue[]>;
+
+/** The values that win among `layers`, of which the first is the strongest. */
+export function merge(layers: readonly RawSettings[]): RawSettings {
+  return new Map(layers.toReversed().flatMap((layer) => [...layer]));
+}
 
 /** A setting is wrong. The message names it and says what is allowed. */
 export class SettingError extends Error {

@@ -8,7 +8,7 @@ import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../ba
 import { type CertificateFiles, type LIMITS, NAME_BYTES_MAX, type PLAIN_TEXT, type ServerConfig } from "../../server/config.js";
 import { usualSecretFile } from "../secret-file.js";
 import { connectionsWithin } from "./open-files.js";
-import { type Origin, type RawSettings, type RawValue, SettingError } from "./raw-settings.js";
+import { merge, type Origin, type RawSettings, type RawValue, SettingError } from "./raw-settings.js";
 import { serverAddresses } from "./server-addresses.js";
 import { allowedFor, SETTINGS, type Setting, settingNamed } from "./settings.js";
 
@@ -103,16 +103,6 @@ export function meaningOf(shown: ShownSetting): string {
     return shown.value < 1024 ? "" : formatBytes(shown.value);
   }
   return shown.setting.kind === "duration" && shown.value >= 1000 ? formatDuration(shown.value) : "";
-}
-
-function merge(layers: readonly RawSettings[]): RawSettings {
-  const merged = new Map<string, readonly RawValue[]>();
-  for (const layer of [...layers].reverse()) {
-    for (const [name, values] of layer) {
-      merged.set(name, values);
-    }
-  }
-  return merged;
 }
 
 function checkScalars(merged: RawSettings, openFiles = Number.POSITIVE_INFINITY): Scalars {

@@ -16,6 +16,8 @@ export type Command = {
   readonly args?: Terms;
   /** Such as `--prefix` or `-o, --output <format>`. A flag with `<values...>` may be repeated. */
   readonly flags?: Terms;
+  /** A long flag may also be written with one dash, as Go programs allow. */
+  readonly takesOneDash?: boolean;
   /** The choices of --write-out. The first one is the default. */
   readonly formats?: readonly string[];
   /** The command talks to servers, so it also takes the program's `connectionFlags`. */

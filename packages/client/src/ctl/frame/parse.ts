@@ -23,7 +23,7 @@ export type Found = {
 };
 
 /** The words that a command accepts. */
-export type Syntax = Pick<Command, "args" | "flags"> & Pick<Found, "path">;
+export type Syntax = Pick<Command, "args" | "flags" | "takesOneDash"> & Pick<Found, "path">;
 
 /** Takes the terms of flags apart. */
 export function syntaxOf(flags: Terms): readonly FlagSyntax[] {
@@ -64,7 +64,8 @@ export function parseWords(syntax: Syntax, words: readonly string[]): Input {
   const afterDashes: string[] = [];
   const flags: Record<string, string | boolean | readonly string[]> = {};
   let positionals = args;
-  for (const token of tokensOf(words, known)) {
+  const spelled = syntax.takesOneDash === true ? words.map((word) => withTwoDashes(word, known)) : words;
+  for (const token of tokensOf(spelled, known)) {
     if (token.kind === "positional") {
       positionals.push(token.value);
     } else if (token.kind === "option-terminator") {
@@ -93,6 +94,10 @@ export function checkArgs(syntax: Syntax, { args }: Input): void {
     const hint = `${syntax.path} --help\nan argument with spaces needs double quotes around it`;
     throw badArgument(`too many arguments: got ${args.length}, expected at most ${terms.length}`, hint);
   }
+}
+
+function withTwoDashes(word: string, known: readonly FlagSyntax[]): string {
+  return known.some(({ name }) => word.split("=")[0] === `-${name}`) ? `-${word}` : word;
 }
 
 function isAfterDashes(term: string): boolean {

@@ -1,0 +1,123 @@
+/**
+ * Every flag of etcd 3.4 to 3.6, and whether Synod translates, ignores or refuses it. docs/ETCD-FLAGS.md shows the same table.
+ * A flag that restricts access must never be ignored, unless Synod is at least as strict without it.
+ */
+
+/** A flag whose value becomes that of `settings`. A conversion gives undefined to keep Synod's default. */
+export type Mapped = {
+  readonly kind: "mapped";
+  readonly settings: readonly string[];
+  readonly convert: (text: string) => string | undefined;
+};
+
+/** The treatment of one flag. `combined`: translated together with others. `refused`: unless Synod behaves as the value asks anyway. */
+export type Rule =
+  | Mapped
+  | { readonly kind: "combined" }
+  | { readonly kind: "ignored" }
+  | { readonly kind: "refused"; readonly reason: string; readonly remedy: string; readonly isMet: (text: string) => boolean };
+
+/** The suites that Synod offers with TLS 1.2, by Go's names. Go accepts those of ChaCha20 with and without a final `_SHA256`. */
+const CIPHER_SUITES = ["ECDSA", "RSA"].flatMap((key) =>
+  ["AES_128_GCM_SHA256", "AES_256_GCM_SHA384", "CHACHA20_POLY1305"].map((cipher) => `TLS_ECDHE_${key}_WITH_${cipher}`),
+);
+
+const unlessZero = (text: string): string | undefined => (/^0s?$/.test(text) ? undefined : text);
+const is = (value: string) => (text: string) => text === value;
+
+function mapped(settings: string, convert: Mapped["convert"] = (text) => text): Rule {
+  return { kind: "mapped", settings: settings.split(" "), convert };
+}
+
+function refused(reason: string, remedy: string, isMet = is("false")): Rule {
+  return { kind: "refused", reason, remedy, isMet };
+}
+
+/** Names of flags, without `experimental-`. A question mark follows a switch, which needs no value. */
+const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
+  ["name", mapped("name")],
+  ["data-dir", mapped("data_dir")],
+  ["heartbeat-interval", mapped("ping_ms")],
+  ["election-timeout", mapped("suspect_ms grant_ms")],
+  ["quota-backend-bytes", mapped("quota_bytes", (text) => (/^-\d+$/.test(text) ? "1TiB" : unlessZero(text)))],
+  ["max-request-bytes", mapped("max_request_bytes")],
+  ["snapshot-count", mapped("snapshot_every_slots", unlessZero)],
+  ["snapshot-catchup-entries", mapped("keep_slots")],
+  ["watch-progress-notify-interval", mapped("watch_progress_ms", unlessZero)],
+  ["log-level", mapped("log_level", (text) => text.toLowerCase().replace(/^panic$/, "fatal"))],
+  ["log-format", mapped("log_format", (text) => text.replace(/^console$/, "pretty"))],
+  ["peer-cert-file", mapped("peer_cert")],
+  ["peer-key-file", mapped("peer_key")],
+  ["peer-trusted-ca-file", mapped("peer_ca")],
+  [
+    `config-file listen-client-urls listen-client-http-urls advertise-client-urls listen-metrics-urls listen-peer-urls
+    initial-advertise-peer-urls initial-cluster initial-cluster-state cert-file key-file trusted-ca-file client-cert-auth?
+    peer-client-cert-auth? auto-compaction-mode auto-compaction-retention`,
+    { kind: "combined" },
+  ],
+  [
+    `backend-batch-interval backend-batch-limit backend-bbolt-freelist-type bootstrap-defrag-threshold-megabytes compaction-batch-limit
+    compaction-sleep-interval max-snapshots max-wals memory-mlock? stop-grpc-service-on-defrag? txn-mode-write-with-shared-buffer?
+    unsafe-no-fsync?
+
+    compact-hash-check-enabled? compact-hash-check-time corrupt-check-time initial-corrupt-check?
+
+    downgrade-check-time enable-lease-checkpoint? enable-lease-checkpoint-persist? feature-gates initial-cluster-token
+    initial-election-tick-advance? max-learners pre-vote? strict-reconfig-check?
+
+    enable-grpc-gateway? grpc-keepalive-interval grpc-keepalive-min-time grpc-keepalive-timeout max-concurrent-streams raft-read-timeout
+    raft-write-timeout socket-reuse-address? socket-reuse-port?
+
+    auth-token auth-token-ttl bcrypt-cost client-cert-file client-key-file cors peer-auto-tls? peer-skip-client-san-verification?
+    self-signed-cert-validity
+
+    debug? distributed-tracing-address distributed-tracing-instance-id distributed-tracing-sampling-rate distributed-tracing-service-name
+    enable-distributed-tracing? enable-log-rotation? enable-pprof? log-output log-outputs log-package-levels log-rotation-config-json
+    logger metrics warning-apply-duration warning-unary-request-duration
+
+    discovery-cacert discovery-cert discovery-dial-timeout discovery-fallback discovery-insecure-skip-tls-verify?
+    discovery-insecure-transport? discovery-keepalive-time discovery-keepalive-timeout discovery-key discovery-password discovery-proxy
+    discovery-request-timeout discovery-srv-name discovery-user proxy-dial-timeout proxy-failure-wait proxy-read-timeout
+    proxy-refresh-interval proxy-write-timeout v2-deprecation`,
+    { kind: "ignored" },
+  ],
+  ["wal-dir", refused("Synod keeps its log in the data directory", "--data-dir on the disk for the log")],
+  ["force-new-cluster?", refused("Synod never rewrites the members of a data directory", "synod recover --help")],
+  ["discovery discovery-srv discovery-token discovery-endpoints", refused("Synod has no discovery", "--initial-cluster")],
+  ["enable-v2? enable-v2v3", refused("Synod serves only the v3 API", "moving the clients to v3")],
+  ["proxy", refused("Synod is not a proxy", "giving clients the addresses of the servers", is("off"))],
+  ["max-txn-ops", refused("Synod's limit is fixed at 128", "smaller transactions", (text) => Number(text) <= 128)],
+  ["auto-tls?", refused("Synod makes no certificates", "--cert-file and --key-file; docs/SECURITY.md shows how to make them")],
+  ["ca-file peer-ca-file", refused("etcd 3.4 removed this flag", "--trusted-ca-file or --peer-trusted-ca-file")],
+  ["client-crl-file peer-crl-file", refused("Synod reads no revocation lists", "a new CA that has signed no revoked certificate")],
+  [
+    "client-cert-allowed-hostname peer-cert-allowed-cn peer-cert-allowed-hostname",
+    refused("Synod accepts every certificate that the trusted CA signed", "a CA that signs only the allowed certificates"),
+  ],
+  [
+    "peer-client-cert-file peer-client-key-file",
+    refused("Synod has one certificate for peers", "a --peer-cert-file that is valid for both server and client use"),
+  ],
+  ["host-whitelist", refused("Synod checks the host only for browsers", "--client-cert-auth, to keep other programs out", is("*"))],
+  ["tls-min-version", refused("Synod always accepts TLS 1.2", "TLS1.2, if your policy allows it", is("TLS1.2"))],
+  ["tls-max-version", refused("Synod always accepts TLS 1.3", "TLS1.3", is("TLS1.3"))],
+  [
+    "cipher-suites",
+    refused("Synod's suites are fixed", `a list that includes ${CIPHER_SUITES.join(",")}`, (text) =>
+      CIPHER_SUITES.every((suite) => text.includes(suite)),
+    ),
+  ],
+];
+
+/** One flag of etcd. */
+export type EtcdFlag = { readonly name: string; readonly isSwitch: boolean; readonly rule: Rule };
+
+/** All flags of etcd. */
+export const ETCD_FLAGS: readonly EtcdFlag[] = TABLE.flatMap(([names, rule]) =>
+  names.split(/\s+/).map((name) => ({ name: name.replace("?", ""), isSwitch: name.endsWith("?"), rule })),
+);
+
+/** The names that a flag goes by. etcd 3.6 dropped the prefix from many of them. */
+export function spellingsOf({ name }: EtcdFlag): readonly string[] {
+  return [name, `experimental-${name}`];
+}

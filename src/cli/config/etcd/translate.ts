@@ -1,0 +1,100 @@
+/**
+ * Turns etcd's flags, variables and configuration file into Synod's settings, which are then checked like any others.
+ * It must never drop a value without a note for the log.
+ */
+import type { Environment, Flags } from "../../../../packages/client/src/ctl/frame/flags.js";
+import { parseBytes, parseDuration } from "../../../base/quantities.js";
+import { type RawSettings, SettingError } from "../../../main/config/raw-settings.js";
+import { flagOf, SETTINGS } from "../../../main/config/settings.js";
+import { LIMITS } from "../../../server/config.js";
+import { readConfigFile } from "../sources.js";
+import { etcdFile, etcdFlags, etcdVariables, type Given, mergeGiven, type Value } from "./given.js";
+import { ETCD_DEFAULT, Translation } from "./translation.js";
+import { type Owner, translateClientUrls, translatePeerUrls } from "./urls.js";
+
+/** All settings of a server, and sentences for the log about the values that were ignored. */
+export type Translated = { readonly settings: RawSettings; readonly notes: readonly string[] };
+
+/** A start with one of these settings is Synod's own. ETCD_* variables around it are meant for another program. */
+const OWN_ADDRESSES = ["my_addr", "my_paxos", "replica", "join"];
+
+/**
+ * Reads etcd's sources. The result adds them to `own`; it needs the data directory's owner, because etcd's initial-* flags count only for
+ * a new server. Both steps throw `SettingError`.
+ */
+export function etcdTranslator(own: RawSettings, flags: Flags, environment: Environment): (owner: Owner) => Translated {
+  const direct: Given = new Map([...etcdVariables(environment), ...etcdFlags(flags)]);
+  const address = OWN_ADDRESSES.find((name) => own.has(name));
+  if (address !== undefined || direct.size === 0) {
+    return () => untranslated(new Translation(direct, own), address);
+  }
+  const path = direct.get("config-file");
+  const file: Given = path?.text ? etcdFile(readConfigFile(path.text, path.origin.where), path.text) : new Map();
+  const overridden = [...file].flatMap(([name, value]) => ((direct.get(name) ?? value).text === value.text ? [] : [value]));
+  const given = mergeGiven(file, direct);
+  return (owner) => {
+    const to = new Translation(given, own);
+    to.ignore(overridden, "because flags and variables beat the file, unlike in etcd");
+    applyRules(to);
+    applyDefaults(to);
+    translateCompaction(to);
+    translateClientUrls(to);
+    translatePeerUrls(to, owner);
+    return to;
+  };
+}
+
+function untranslated(to: Translation, address: string | undefined): Translated {
+  const foreign = [...to.given.values()].filter(({ origin }) => !SETTINGS.some((setting) => flagOf(setting) === origin.where));
+  const flag = foreign.find(({ origin }) => origin.layer === "flag");
+  if (flag !== undefined) {
+    throw new SettingError(
+      `${flag.origin.where} is a flag of etcd, and cannot be combined with ${address}`,
+      "etcd's flags for all addresses, or only Synod's settings; docs/ETCD-FLAGS.md lists the pairs",
+    );
+  }
+  to.ignore(foreign, `because ${address} is set`);
+  return to;
+}
+
+function applyRules(to: Translation): void {
+  const ignored: Value[] = [];
+  for (const { text, origin, rule } of to.given.values()) {
+    if (rule.kind === "mapped") {
+      const converted = rule.convert(text);
+      for (const setting of rule.settings) {
+        to.set(setting, ...(converted === undefined ? [] : [{ text: converted, origin }]));
+      }
+    } else if (rule.kind === "refused" && !rule.isMet(text)) {
+      throw new SettingError(`${origin.where} is '${text}', but ${rule.reason}`, rule.remedy);
+    } else if (rule.kind !== "combined") {
+      ignored.push({ text, origin });
+    }
+  }
+  to.ignore(ignored, "because Synod has no such setting (docs/ETCD-FLAGS.md)");
+}
+
+function applyDefaults(to: Translation): void {
+  to.set("name", { text: "default", origin: ETCD_DEFAULT });
+  to.set("data_dir", { text: `${to.settings.get("name")?.[0]?.value}.etcd`, origin: ETCD_DEFAULT });
+  // etcd has no flags for the buffers that must hold the largest request.
+  const requestBytes = parseBytes(String(to.settings.get("max_request_bytes")?.[0]?.value)) ?? 0;
+  if (requestBytes > LIMITS.windowBytes.default) {
+    const origin = { layer: "default", where: "follows max_request_bytes" } as const;
+    to.set("window_bytes", { text: String(requestBytes), origin });
+    to.set("segment_bytes", { text: String(2 * requestBytes), origin });
+  }
+}
+
+/** A retention without a unit counts hours, and 0 turns compaction by age off. */
+function translateCompaction(to: Translation): void {
+  const mode = to.valueOr("auto-compaction-mode", "periodic");
+  const retention = to.valueOr("auto-compaction-retention", "0");
+  if (mode.text === "revision") {
+    to.ignore([mode], "because Synod bounds history by age and size (history_max_bytes), not by revisions");
+  } else if (mode.text !== "periodic") {
+    throw new SettingError(`${mode.origin.where} is '${mode.text}'; expected periodic or revision`, `${mode.origin.where}=periodic`);
+  } else if (parseDuration(retention.text, { bareIsMs: false }) !== 0) {
+    to.set("history_max_age_ms", { ...retention, text: retention.text.replace(/^[\d.]+$/, "$&h") });
+  }
+}

@@ -1,0 +1,153 @@
+/** Translates etcd's URLs into addresses, members and TLS settings. A client URL with https must never serve plain text. */
+import { asksForTls, isLoopback, joinAddress, parseAddress, splitAddress } from "../../../base/address.js";
+import { SettingError } from "../../../main/config/raw-settings.js";
+import type { Value } from "./given.js";
+import type { Translation } from "./translation.js";
+
+/** `text` is `host:port`. */
+type Url = Value & { readonly isTls: boolean };
+
+/** The Paxos address in the data directory; null if the directory has none yet, undefined before it is opened. */
+export type Owner = string | null | undefined;
+
+const CLIENT_FILES = { "cert-file": "cert", "key-file": "key", "trusted-ca-file": "client_ca" };
+
+/** Sets the addresses and the TLS for clients and for metrics. */
+export function translateClientUrls(to: Translation): void {
+  const listen = [to.valueOr("listen-client-urls", "http://localhost:2379"), to.given.get("listen-client-http-urls")].flatMap(urlsOf);
+  const advertised = urlsOf(to.given.get("advertise-client-urls"));
+  const candidates = advertised.length > 0 ? advertised : listen;
+  const remote = candidates.filter(({ text }) => !isLoopback(splitAddress(text).host));
+  to.set("client_listen", ...listen);
+  to.set("my_addr", ...[...remote, ...candidates].slice(0, 1));
+  translateClientTls(to, [...listen, ...advertised]);
+
+  const metrics = urlsOf(to.given.get("listen-metrics-urls"));
+  const secure = metrics.find(({ isTls }) => isTls);
+  if (secure !== undefined) {
+    throw new SettingError(`${describe(secure)}: this port has no TLS in Synod`, "http, or /metrics at a client URL with https");
+  }
+  to.set("metrics_listen", ...metrics);
+}
+
+function translateClientTls(to: Translation, urls: readonly Url[]): void {
+  const secure = urls.find(({ isTls }) => isTls);
+  const plain = urls.find(({ isTls }) => !isTls);
+  const auth = to.valueOr("client-cert-auth", "false");
+  if (secure === undefined) {
+    const unused = Object.keys(CLIENT_FILES).flatMap((flag) => to.given.get(flag) ?? []);
+    to.ignore(auth.text === "true" ? [...unused, auth] : unused, "as by etcd, because no client URL has https");
+    return;
+  }
+  if (plain !== undefined) {
+    throw new SettingError(
+      `${describe(secure)} and ${describe(plain)} mix schemes; expected one scheme for all client URLs`,
+      "https for all, and --listen-metrics-urls with http for health checks",
+    );
+  }
+  for (const [flag, setting] of Object.entries(CLIENT_FILES)) {
+    to.set(setting, ...[to.given.get(flag) ?? []].flat());
+  }
+  if (!to.settings.has("cert")) {
+    throw new SettingError(`${describe(secure)} needs a certificate`, "--cert-file and --key-file");
+  }
+  if (to.settings.get("plain_text")?.[0]?.value === "true") {
+    throw new SettingError(`${describe(secure)} must not serve plain text, but plain_text is true`, "leaving out plain_text");
+  }
+  if (auth.text === "true" && !to.settings.has("client_ca")) {
+    throw new SettingError(`${auth.origin.where} needs the CA that signs the certificates of clients`, "--trusted-ca-file");
+  }
+}
+
+/** Sets the addresses for servers, and whether this one founds or joins a cluster. Their schemes do not matter: servers always use TLS. */
+export function translatePeerUrls(to: Translation, owner: Owner): void {
+  const listen = urlsOf(to.valueOr("listen-peer-urls", "http://localhost:2380"));
+  const members = membersOf(to.given.get("initial-cluster"));
+  const stored: Value | undefined = owner ? { text: owner, origin: { layer: "default", where: "data directory" } } : undefined;
+  const named = members.get(String(to.settings.get("name")?.[0]?.value));
+  const advertised = to.given.get("initial-advertise-peer-urls");
+  const self = advertised === undefined ? (stored ?? named ?? lowest(listen)) : lowest(urlsOf(advertised));
+  to.set("paxos_listen", ...listen);
+  to.set("my_paxos", self);
+  translateMembers(to, self, [...members.values()], owner === null);
+
+  const auth = to.valueOr("peer-client-cert-auth", "false");
+  to.ignore(auth.text === "true" && !to.settings.has("peer_ca") ? [auth] : [], "because the cluster's secret authenticates servers");
+}
+
+/** Only a new server needs a correct list. Later its data directory names the members, and the list may be stale. */
+function translateMembers(to: Translation, self: Value, members: readonly Url[], isNew: boolean): void {
+  const state = to.valueOr("initial-cluster-state", "new");
+  if (state.text !== "new" && state.text !== "existing") {
+    throw new SettingError(`${state.origin.where} is '${state.text}'; expected new or existing`, `${state.origin.where}=new`);
+  }
+  const others = members.filter(({ text }) => text !== self.text);
+  if (state.text === "existing" && others.length > 0) {
+    to.set("join", ...others);
+  } else if (state.text === "new" && others.length < members.length) {
+    to.set("replica", ...members);
+  } else if (isNew && state.text === "existing") {
+    throw new SettingError(
+      `${state.origin.where} is 'existing', but --initial-cluster names no other member`,
+      "the values that etcdctl member add prints",
+    );
+  } else if (isNew && members.length > 0) {
+    throw new SettingError(
+      `${members[0]?.origin.where} lacks this server, ${self.text} (${self.origin.where})`,
+      "--initial-advertise-peer-urls with this server's URL in that list",
+    );
+  } else {
+    to.set("replica", self);
+  }
+}
+
+/** Reads `name=url,name=url`. A name may appear with several URLs. */
+function membersOf(list: Value | undefined): ReadonlyMap<string, Url> {
+  const members = new Map<string, Url>();
+  for (const { text, origin } of itemsOf(list)) {
+    const [name = "", written] = text.split("=");
+    if (written === undefined) {
+      throw new SettingError(`${origin.where} has '${text}'; expected name=URL`, `${origin.where}=node1=http://10.0.0.1:2380`);
+    }
+    const url = urlOf({ text: written, origin });
+    members.set(name, lowest([url, members.get(name) ?? url]));
+  }
+  return members;
+}
+
+/** A server has one Paxos address. Every server must pick the same one of its URLs, in whatever order they are listed. */
+function lowest(urls: readonly Url[]): Url {
+  return urls.reduce((a, b) => (b.text < a.text ? b : a));
+}
+
+function itemsOf(list: Value | undefined): readonly Value[] {
+  const texts = list?.text.replace(/,\s*$/, "").split(",") ?? [];
+  return list === undefined ? [] : texts.map((text) => ({ text: text.trim(), origin: list.origin }));
+}
+
+function urlsOf(list: Value | undefined): readonly Url[] {
+  return [
+    ...new Map(
+      itemsOf(list)
+        .map(urlOf)
+        .map((url) => [describe(url), url]),
+    ).values(),
+  ];
+}
+
+function urlOf({ text, origin }: Value): Url {
+  const address = /^https?:\/\//i.test(text) ? parseAddress(text, { allowScheme: true }) : { problem: "is not an http or https URL" };
+  if ("problem" in address) {
+    throw new SettingError(`'${text}' (${origin.where}) ${address.problem}`, "http://host:port or https://host:port");
+  }
+  // Go listens on 127.0.0.1 for localhost, where Node may pick ::1.
+  return {
+    text: address.host === "localhost" ? address.canonical : joinAddress(address.host, address.port),
+    origin,
+    isTls: asksForTls(text),
+  };
+}
+
+function describe({ isTls, text, origin }: Url): string {
+  return `${isTls ? "https" : "http"}://${text} (${origin.where})`;
+}
