@@ -7,6 +7,7 @@ import {
   LEASE_OVERHEAD_BYTES,
   LEASE_TTL_SECONDS_MAX,
   QUOTA_BYTES_DEFAULT,
+  QUOTA_SHARE_HIGH,
   SESSION_OUTSTANDING_MAX,
   TXN_OPERATIONS_MAX,
 } from "../../src/kv/limits.js";
@@ -43,6 +44,9 @@ export class Model {
   readonly leases = new Map<LeaseId, number>();
   /** Requests that ran, were answered from their session, or were turned away by it; and sessions that expired. */
   readonly counts = { executed: 0, repeated: 0, turnedAway: 0, expired: 0 };
+  private quotaCountsHistory = true;
+  /** The growth that the quota refused last, while the store is full. */
+  private refusedBytes = 0;
   private takeOvers = 0;
   private nextSession = 1;
   private uses = 0;
@@ -57,9 +61,22 @@ export class Model {
     return this.versions.at(this.revision);
   }
 
-  /** The bytes that count for the quota. */
+  /** The bytes of the leases, and of the pairs with their history. */
   get dataBytes(): number {
     return this.versions.bytes + this.leases.size * LEASE_OVERHEAD_BYTES;
+  }
+
+  /** The bytes of the leases, and of the pairs that exist. */
+  get liveBytes(): number {
+    return this.versions.liveBytes + this.leases.size * LEASE_OVERHEAD_BYTES;
+  }
+
+  get isFull(): boolean {
+    return this.countedBytes >= this.quotaBytes * QUOTA_SHARE_HIGH && this.countedBytes + this.refusedBytes > this.quotaBytes;
+  }
+
+  private get countedBytes(): number {
+    return this.quotaCountsHistory ? this.dataBytes : this.liveBytes;
   }
 
   leaseKeys(id: LeaseId): Uint8Array[] {
@@ -113,6 +130,7 @@ export class Model {
 
   private execute(command: Command, slot: number): Reply {
     this.counts.executed++;
+    this.refusedBytes = this.isFull ? this.refusedBytes : 0;
     try {
       const reply = this.run(command, slot);
       this.revision = reply.revision;
@@ -137,7 +155,7 @@ export class Model {
       case "put":
         checkPut(command);
         this.checkLease(command);
-        this.checkQuota(this.weightOf(command));
+        this.checkQuota(this.growthOf(command));
         return this.put(command);
       case "deleteRange":
         checkKey(command.key);
@@ -169,6 +187,8 @@ export class Model {
         return { kind: "sessionsExpired", revision, count: this.expire(({ lastSlot }) => lastSlot < command.usedBelowSlot) };
       case "setQuota":
         this.quotaBytes = command.bytes;
+        this.quotaCountsHistory = command.countsHistory === true;
+        this.refusedBytes = 0;
         return { kind: "quotaSet", revision };
     }
   }
@@ -233,9 +253,10 @@ export class Model {
     }
   }
 
-  private checkQuota(weight: number): void {
-    if (weight > 0 && this.dataBytes + weight > this.quotaBytes) {
-      throw new Refused("quota-exceeded", this.quotaBytes, this.dataBytes + weight);
+  private checkQuota(growth: number): void {
+    if (growth > 0 && this.countedBytes + growth > this.quotaBytes) {
+      this.refusedBytes = this.quotaCountsHistory ? 0 : growth;
+      throw new Refused("quota-exceeded", this.quotaBytes, this.countedBytes + growth);
     }
   }
 
@@ -248,8 +269,9 @@ export class Model {
     return { value: ignoreValue ? old.value : value, lease: ignoreLease ? old.lease : lease };
   }
 
-  private weightOf(put: PutRequest): number {
-    return weightOf(put.key, this.contentOf(put).value);
+  private growthOf(put: PutRequest): number {
+    const old = this.quotaCountsHistory ? undefined : this.versions.get(nameOf(put.key), this.revision);
+    return weightOf(put.key, this.contentOf(put).value) - (old === undefined ? 0 : weightOf(old.key, old.value));
   }
 
   private put(put: PutRequest): Reply & OperationResult {
@@ -298,16 +320,18 @@ export class Model {
     checkIntervals(txn.success);
     checkIntervals(txn.failure);
     const chosen = this.chosen(txn);
-    let weight = 0;
+    let growth = 0;
     for (const put of chosen.filter((one) => one.kind === "put")) {
-      weight += this.weightOf(put);
+      growth += this.growthOf(put);
       this.checkLease(put);
     }
     for (const range of chosen.filter((one) => one.kind === "range")) {
       this.readRange(range);
     }
-    this.checkQuota(weight);
-    const writes = weight > 0 || chosen.some((one) => one.kind === "deleteRange" && this.versions.at(this.revision, one).length > 0);
+    this.checkQuota(growth);
+    const writes = chosen.some(
+      (one) => one.kind === "put" || (one.kind === "deleteRange" && this.versions.at(this.revision, one).length > 0),
+    );
     return this.runTxn(txn, (this.revision + (writes ? 1 : 0)) as Revision);
   }
 

@@ -28,19 +28,26 @@ export function weightOf(key: Uint8Array, value: Uint8Array | undefined): number
   return key.length + (value?.length ?? 0) + VERSION_OVERHEAD_BYTES;
 }
 
+function liveWeightOf(pair: Pair | undefined): number {
+  return pair === undefined ? 0 : weightOf(pair.key, pair.value);
+}
+
 /** The history of the store. */
 export class Versions {
   /** In the order of writing. */
   readonly all: Version[] = [];
   compacted = 0;
-  /** Counted for the quota: the pairs at the compacted revision, and every later version. */
+  /** The weight of the pairs at the compacted revision, and of every later version. */
   bytes = 0;
+  /** The weight of the pairs that exist. */
+  liveBytes = 0;
   private readonly byName = new Map<string, Version[]>();
 
   add(version: Version): void {
     const name = nameOf(version.key);
     const versions = this.byName.get(name) ?? [];
     this.byName.set(name, versions);
+    this.liveBytes += liveWeightOf(version.pair) - liveWeightOf(versions.at(-1)?.pair);
     versions.push(version);
     this.all.push(version);
     this.bytes += weightOf(version.key, version.pair?.value);
@@ -50,7 +57,8 @@ export class Versions {
   rollBack(revision: number): void {
     for (const { key, pair } of this.after(revision)) {
       this.all.pop();
-      this.byName.get(nameOf(key))?.pop();
+      const versions = this.byName.get(nameOf(key)) ?? [];
+      this.liveBytes -= liveWeightOf(versions.pop()?.pair) - liveWeightOf(versions.at(-1)?.pair);
       this.bytes -= weightOf(key, pair?.value);
     }
   }

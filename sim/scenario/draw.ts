@@ -156,7 +156,8 @@ function drawSettings(prng: Prng, { pingMs, servers }: Frame): Omit<Settings, ke
     snapshotEveryBytes: pick(prng, [64 * 1024, 1024 * 1024]),
     historyMaxAgeMs: pick(prng, [0, 500, 5000, 600_000]),
     historyMaxBytes: pick(prng, [0, 2000, 256 * 1024 * 1024]),
-    quotaBytes: pick(prng, [64 * 1024, 1024 * 1024 * 1024, 1024 * 1024 * 1024, 1024 * 1024 * 1024]),
+    // The small quota holds two of the largest values, or sixteen of 300 bytes.
+    quotaBytes: pick(prng, [6500, 1024 * 1024 * 1024, 1024 * 1024 * 1024, 1024 * 1024 * 1024]),
     segmentBytes: pick(prng, [32 * 1024, 64 * 1024, 64 * 1024, 128 * 1024]),
     // Each life of a server takes a session. With a low limit, those of earlier lives and idle servers expire.
     sessionsMax: pick(prng, [SESSIONS_MAX, SESSIONS_MAX, SESSIONS_MAX, servers + 1]),

@@ -44,7 +44,7 @@ export function ofKvError(error: KvError, isDoubtful: boolean): Refused {
     case "quota-exceeded":
       return {
         status: GRPC_STATUS.RESOURCE_EXHAUSTED,
-        text: `The store is full: keys, values and history may take ${error.limit} bytes, and this write needs ${error.size}. Nothing was written. Delete keys, or raise quota_bytes on every server.`,
+        text: `The store is full: keys and values may take ${error.limit} bytes, and with this write they would take ${error.size}. Nothing was written. Delete keys, or raise quota_bytes on every server.`,
         outcome: "not-applied",
       };
     case "key-too-large":

@@ -154,7 +154,7 @@ test("what the server's and the state machine's errors become", () => {
   equal(call("put", request("k", "v"), fail(new StoreError("too-large", "not-applied", "Too large."))).answer, `${INVALID} Too large.`);
   match(
     call("put", request("k", "v"), refuse("quota-exceeded", 100, 120)).answer,
-    /^8 The store is full: .* 100 bytes, and this write needs 120/,
+    /^8 The store is full: .* 100 bytes, and with this write they would take 120/,
   );
   match(call("put", request("k", "v"), refuse("key-too-large", 10, 12)).answer, /^3 12 bytes are too many, at most 10/);
   match(call("put", request("k", "v"), refuse("too-many-outstanding", 0, 0)).answer, /^8 /);

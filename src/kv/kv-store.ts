@@ -103,14 +103,17 @@ export type KvStats = {
   readonly compactedRevision: Revision;
   /** Keys that exist now. */
   readonly keys: number;
-  /**
-   * Replicated bytes: every retained version's key, value and overhead, and the leases.
-   * The quota limits this number, which is the same on every replica.
-   */
+  /** Replicated bytes, the same on every replica: every retained version's key, value and overhead, and the leases. */
   readonly dataBytes: number;
   /** The part of `dataBytes` that compacting to the newest revision would free. */
   readonly historyBytes: number;
+  /** The rest of `dataBytes`. The quota limits this number. */
+  readonly liveBytes: number;
   readonly quotaBytes: number;
+  /** The quota still limits `dataBytes`, because no coordinator of this version has set it. */
+  readonly quotaCountsHistory: boolean;
+  /** The quota refused a write, and no room was made for it since. */
+  readonly isFull: boolean;
   readonly sessions: number;
   /** Bytes this process allocated for all of it; differs between replicas. */
   readonly memoryBytes: number;
@@ -177,6 +180,8 @@ export interface KvStore {
    */
   sessionSecret(session: SessionId): Uint8Array | "gone" | "unseen";
 
+  /** The lowest revision to compact to so that at most `historyBytes` remain. */
+  revisionLeaving(historyBytes: number): number;
   /** Reclaims history that was compacted and memory that lies idle, for about `units` microseconds; true when nothing is left to do. */
   maintain(units: number): boolean;
   /** The hash of the whole replicated state; equal states have equal hashes. Not while a batch is under way. */

@@ -1,12 +1,12 @@
 /**
  * Memory and large states: what is compacted is reclaimed, in slices, and reused; a delete and a read of many keys run in slices
- * while reads see the state before; sorting many keys; the quota that refuses and gives way. Sizes are hundreds of thousands.
+ * while reads see the state before; sorting many keys. Sizes are hundreds of thousands.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextInt, seedPrng } from "../base/prng.js";
 import type { KvStore } from "./kv-store.js";
-import { QUOTA_BYTES_DEFAULT, VERSION_OVERHEAD_BYTES } from "./limits.js";
+import { VERSION_OVERHEAD_BYTES } from "./limits.js";
 import { FIRST_KEY, NO_SESSION, OPEN_END } from "./model.js";
 import { BatchBuilder } from "./operations/batch.js";
 import { encodeCommand, encodePlainPut } from "./operations/command.js";
@@ -48,7 +48,7 @@ test("200,000 keys: counts, reads at both ends of history, bytes a key, and all 
   const before = store.stats();
   assert.equal(before.historyBytes, 200_000 * (200 + 16 + VERSION_OVERHEAD_BYTES));
   run(store, { kind: "compact", revision: store.revision });
-  assert.equal(store.stats().historyBytes, 0, "the quota counts at once");
+  assert.equal(store.stats().historyBytes, 0, "it is accounted at once");
   reclaimAll(store);
   assert.ok(store.stats().memoryBytes < before.memoryBytes * 0.8, `${store.stats().memoryBytes} of ${before.memoryBytes}`);
   assert.equal(restoreFrom(chunksOf(store.openReadView())).stateHash(), store.stateHash());
@@ -160,29 +160,6 @@ test("sorting 60,000 pairs by what is not their key, and the first few of them",
   run(store, { kind: "compact", revision: store.revision });
   reclaimAll(store);
   assert.equal(store.stats().keys, 60_000 - slices);
-});
-
-test("the quota: refuses puts with its size, lets deletes and compaction pass, and gives way by itself", () => {
-  const store = Store.empty();
-  assert.equal(store.stats().quotaBytes, QUOTA_BYTES_DEFAULT);
-  const weight = 1 + 100 + VERSION_OVERHEAD_BYTES;
-  run(store, { kind: "setQuota", bytes: 3 * weight });
-  const value = "v".repeat(100);
-  assert.deepEqual(
-    ["a", "b", "c"].map((key) => put(store, key, value).kind),
-    ["put", "put", "put"],
-  );
-  const refused = put(store, "d", value);
-  assert.deepEqual(refused.kind === "error" && refused.error, { kind: "quota-exceeded", limit: 3 * weight, size: 4 * weight });
-  const txn = { kind: "txn", compares: [], success: [{ kind: "put", key: bytes("d"), value: bytes(value) }], failure: [] } as const;
-  assert.equal(run(store, txn).kind, "error");
-  assert.equal(run(store, { ...txn, success: [{ kind: "deleteRange", key: bytes("a") }] }).kind, "txn");
-  assert.equal(put(store, "d", value).kind, "error", "a delete alone frees nothing: history keeps the pair");
-  assert.equal(run(store, { kind: "compact", revision: store.revision }).kind, "compact");
-  assert.equal(put(store, "d", value).kind, "put");
-  assert.equal(put(store, "e", value).kind, "error");
-  run(store, { kind: "setQuota", bytes: 10 * weight });
-  assert.equal(put(store, "e", value).kind, "put");
 });
 
 test("a key with 30,000 versions: any revision is found, and compaction in the middle keeps the rest", () => {

@@ -16,6 +16,7 @@ import { bytes, chunksOf, DEAF, payloadOf, put, restoreFrom, run, runIn } from "
 
 /** The part of a header on leases, in a store without any: two small numbers and one of 64 bits. */
 const LEASE_FIELDS_BYTES = 10;
+const QUOTA_FIELDS_BYTES = 2;
 
 function churn(store: KvStore, seed: number, count: number): void {
   const prng = seedPrng(seed);
@@ -139,7 +140,7 @@ test("a snapshot of format 1, from before sessions had secrets", () => {
   const older = Buffer.from(chunk);
   older[11] = 1;
   const headerEnd = older.indexOf(store.stateHash()) + store.stateHash().length;
-  const session = headerEnd + LEASE_FIELDS_BYTES; // its record: tag, number, the secret's length
+  const session = headerEnd + LEASE_FIELDS_BYTES + QUOTA_FIELDS_BYTES; // its record: tag, number, the secret's length
   assert.deepEqual([...older.subarray(session, session + 3)], [RECORD_TAG.session, 1, 0]);
   const restored = restoreFrom([
     Buffer.concat([older.subarray(0, headerEnd), older.subarray(session, session + 2), older.subarray(session + 3)]),
@@ -153,7 +154,7 @@ test("a snapshot of a newer program, and a file that is not a snapshot, say so",
   const [chunk] = chunksOf(store.openReadView()) as [Uint8Array];
   const newer = chunk.slice();
   newer[11] = 9; // chunk kind, record tag, length of the magic, eight letters, then the version
-  assert.throws(() => restoreFrom([newer]), /format 9, this program reads up to format 3/);
+  assert.throws(() => restoreFrom([newer]), /format 9, this program reads up to format 4/);
   const foreign = chunk.slice();
   foreign[5] = 0x21;
   assert.throws(() => restoreFrom([foreign]), /this is not a snapshot of a store/);

@@ -78,6 +78,8 @@ function compareReads(prng: Prng, model: Model, store: KvStore): void {
     assert.deepEqual(store.get(pair.key), pair);
   }
   assert.equal(store.stats().dataBytes, model.dataBytes);
+  assert.equal(store.stats().liveBytes, model.liveBytes);
+  assert.equal(store.stats().isFull, model.isFull);
   assert.equal(store.stats().keys, model.pairs.length);
   assert.deepEqual(keysByLease(store), new Map([...model.leases.keys()].map((id) => [id, model.leaseKeys(id)])));
   const from = nextInt(prng, model.versions.compacted + 1, model.revision + 2);

@@ -24,7 +24,7 @@ import { type KvError, kvError } from "./error.js";
 import type { HistoryReader, KeyVersion, KeyWalk, KvStats, KvStore, LeaseKeys, Leases, RangeScan, ReadView, Restore } from "./kv-store.js";
 import { LeaseKeyScan } from "./leases/lease-keys.js";
 import type { Lease } from "./leases/lease-table.js";
-import { KEY_BYTES_MAX, QUOTA_BYTES_DEFAULT, VALUE_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "./limits.js";
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "./limits.js";
 import {
   type Found,
   NO_SESSION,
@@ -42,6 +42,7 @@ import { BatchCursor } from "./operations/batch.js";
 import { type Budget, runToEnd, type Sliced } from "./operations/budget.js";
 import { COMMAND_TAG, decodeCommand } from "./operations/command.js";
 import { type ApplyContext, refusal } from "./operations/context.js";
+import { Quota } from "./operations/quota.js";
 import { RangeWork } from "./operations/range.js";
 import type { Reply, ReplySink } from "./operations/reply.js";
 import { mayWrite, readTxn } from "./operations/txn.js";
@@ -85,17 +86,18 @@ export class Store implements KvStore {
   private work: Sliced<Reply> | undefined;
 
   private constructor(state: RestoredState) {
-    const { mvcc, sessions, slot, quotaBytes } = state;
+    const { mvcc, sessions, slot, quota } = state;
     this.mvcc = mvcc;
     this.sessions = sessions;
     this.applied = slot;
-    this.context = { mvcc, sessions, budget: this.budget, quotaBytes, slot };
+    this.context = { mvcc, sessions, budget: this.budget, quota, slot };
     this.reclaimer = new Reclaimer(mvcc);
   }
 
   /** An empty store, at revision 1. `limits` are smaller in tests only: they are part of what the log means. */
   static empty(limits: SessionLimits = SESSION_LIMITS): Store {
-    return new Store({ mvcc: new Mvcc(), sessions: new SessionTable(limits), slot: 0, quotaBytes: QUOTA_BYTES_DEFAULT });
+    const mvcc = new Mvcc();
+    return new Store({ mvcc, sessions: new SessionTable(limits), slot: 0, quota: new Quota(mvcc) });
   }
 
   /** A store from the chunks of a read view. */
@@ -204,7 +206,7 @@ export class Store implements KvStore {
 
   readTxn(txn: TxnRequest): TxnResult | KvError {
     assert(!mayWrite(txn), "a transaction that may write goes through the log");
-    return checkTxn(txn) ?? runToEnd(this.readBudget, readTxn(this.mvcc, txn, this.readBudget));
+    return checkTxn(txn) ?? runToEnd(this.readBudget, readTxn(this.mvcc, txn, this.context.quota, this.readBudget));
   }
 
   history(from: number, follows = false): HistoryReader {
@@ -231,6 +233,10 @@ export class Store implements KvStore {
     return this.sessions.secretOf(session);
   }
 
+  revisionLeaving(historyBytes: number): number {
+    return this.mvcc.revisionLeaving(historyBytes);
+  }
+
   maintain(units: number): boolean {
     return this.reclaimer.step(units);
   }
@@ -238,8 +244,9 @@ export class Store implements KvStore {
   stateHash(): Hash64 {
     assert(!this.busy, "the state between the slices of a batch has no hash");
     const { mvcc, sessions, hasher } = this;
+    const { quota } = this.context;
     hasher.begin(HASH_SEED.state).number(mvcc.visibleRevision).number(mvcc.compactedRevision);
-    hasher.number(this.context.quotaBytes).number(sessions.nextId).number(mvcc.keys);
+    hasher.number(quota.bytes).number(sessions.nextId).number(mvcc.keys);
     for (const sum of [mvcc.retained, sessions.sum]) {
       hasher.word(sum.high).word(sum.low).number(sum.count).number(sum.bytes);
     }
@@ -249,19 +256,25 @@ export class Store implements KvStore {
       hasher.word(high).word(low).number(count).number(leases.takeOvers);
       hasher.word(Number(BigInt.asUintN(32, leases.office))).word(Number(BigInt.asUintN(32, leases.office >> 32n)));
     }
+    if (!quota.countsHistory) {
+      hasher.number(quota.wantedBytes);
+    }
     hasher.end();
     return hashText(hasher.high, hasher.low);
   }
 
   stats(): KvStats {
-    const { mvcc } = this;
+    const { mvcc, quota } = this.context;
     return {
       revision: this.revision,
       compactedRevision: this.compactedRevision,
       keys: mvcc.keys,
       dataBytes: mvcc.dataBytes,
       historyBytes: mvcc.historyBytes,
-      quotaBytes: this.context.quotaBytes,
+      liveBytes: mvcc.liveBytes,
+      quotaBytes: quota.bytes,
+      quotaCountsHistory: quota.countsHistory,
+      isFull: quota.isFull,
       sessions: this.sessions.size,
       memoryBytes: mvcc.memoryBytes,
     };
@@ -270,7 +283,7 @@ export class Store implements KvStore {
   openReadView(): ReadView {
     assert(!this.busy, "a view is of the state between batches");
     const { mvcc, sessions } = this;
-    return new SnapshotView({ mvcc, sessions, slot: this.applied, quotaBytes: this.context.quotaBytes, stateHash: this.stateHash() });
+    return new SnapshotView({ mvcc, sessions, slot: this.applied, quota: this.context.quota, stateHash: this.stateHash() });
   }
 
   private nextGroup(batch: Batch): boolean {
@@ -304,9 +317,7 @@ export class Store implements KvStore {
       }
     }
     const { payload, commandFrom, commandEnd } = cursor;
-    if (payload[commandFrom] === COMMAND_TAG.plainPut) {
-      this.plainPut(batch, commandFrom + 1);
-    } else {
+    if (payload[commandFrom] !== COMMAND_TAG.plainPut || !this.plainPut(batch, commandFrom + 1)) {
       this.work = applyCommand(this.context, decodeCommand(payload.subarray(commandFrom, commandEnd)));
       // Hold the rows: one freed now could be reused at this command's revision, and stale links to it would look valid.
       this.mvcc.holds++;
@@ -331,17 +342,15 @@ export class Store implements KvStore {
     return true;
   }
 
-  /** The hot path: reads key and value in place and copies them once, into the slab. */
-  private plainPut(batch: Batch, at: number): void {
+  /** The hot path: reads key and value in place and copies them once, into the slab. Declines a put that may have to be refused. */
+  private plainPut(batch: Batch, at: number): boolean {
     const { cursor } = batch;
     const { mvcc, session } = this;
     const keyFrom = this.readKeyLength(cursor, at);
     const valueFrom = keyFrom + this.keyLength;
     const valueLength = cursor.commandEnd - valueFrom;
-    const error = this.checkPlainPut(this.keyLength, valueLength);
-    if (error !== undefined) {
-      this.finishRefused(batch, error);
-      return;
+    if (!this.admitsPlainPut(this.keyLength, valueLength)) {
+      return false;
     }
     mvcc.draftPair(cursor.payload, keyFrom, valueFrom, cursor.commandEnd);
     const next = mvcc.visibleRevision + 1;
@@ -356,6 +365,7 @@ export class Store implements KvStore {
       this.sessions.keep(session, cursor.seq, kept);
     }
     batch.sink.onReply(cursor.session as SessionId, cursor.seq, { kind: "put", revision: next as Revision });
+    return true;
   }
 
   private keyLength = 0;
@@ -379,29 +389,9 @@ export class Store implements KvStore {
     throw new MalformedBytes(`put with a key that does not fit, at byte ${at}`);
   }
 
-  private checkPlainPut(keyLength: number, valueLength: number): KvError | undefined {
-    if (keyLength === 0) {
-      return kvError("key-not-provided");
-    }
-    if (keyLength > KEY_BYTES_MAX) {
-      return kvError("key-too-large", KEY_BYTES_MAX, keyLength);
-    }
-    if (valueLength > VALUE_BYTES_MAX) {
-      return kvError("value-too-large", VALUE_BYTES_MAX, valueLength);
-    }
-    const size = this.mvcc.dataBytes + keyLength + valueLength + VERSION_OVERHEAD_BYTES;
-    return size > this.context.quotaBytes ? kvError("quota-exceeded", this.context.quotaBytes, size) : undefined;
-  }
-
-  /** A refusal that belongs to the request and is kept for its repeats. */
-  private finishRefused(batch: Batch, error: KvError): void {
-    const reply = refusal(this.mvcc, error);
-    const { session } = this;
-    if (session !== undefined) {
-      keptForm(reply, this.kept);
-      this.sessions.keep(session, batch.cursor.seq, this.kept);
-    }
-    batch.sink.onReply(batch.cursor.session as SessionId, batch.cursor.seq, reply);
+  private admitsPlainPut(keyLength: number, valueLength: number): boolean {
+    const isValid = keyLength > 0 && keyLength <= KEY_BYTES_MAX && valueLength <= VALUE_BYTES_MAX;
+    return isValid && this.context.quota.hasRoomFor(keyLength + valueLength + VERSION_OVERHEAD_BYTES);
   }
 
   /** A refusal of the session's rules: nothing was executed and nothing is kept. */

@@ -36,7 +36,7 @@ export function judge(rows: readonly ServerRow[]): Health {
   const voters = coordinator.voters.length;
   const able = coordinator.voters.filter((voter) => isAble(coordinator, voter)).length;
   const isWell = answers.length === rows.length && notes.length === warningNotes(rows).length && able === voters && isWhole(coordinator);
-  const state = isWell ? "healthy" : "degraded";
+  const state = isWell && !coordinator.full ? "healthy" : "degraded";
   return { state, summary: `${state}: ${servers}, ${coordinator.paxosAddress} coordinates${spareText(coordinator)}`, members, notes };
 }
 

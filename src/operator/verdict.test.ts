@@ -75,6 +75,13 @@ const TROUBLES: ReadonlyArray<readonly [what: string, rows: readonly ServerRow[]
     "later",
   ],
   [
+    "the quota refuses writes",
+    IDS.map((id) => seen(id, IDS, { dataBytes: 990n, full: true })),
+    "The store is full.",
+    "Delete what is not needed, or raise quota_bytes on every server.",
+    "now",
+  ],
+  [
     "the quota is nearly full",
     IDS.map((id) => seen(id, IDS, { dataBytes: 920n })),
     "The data fills 92 % of its quota.",

@@ -26,6 +26,7 @@ const PERCENT = 100;
 const SAFE = "Nothing that was acknowledged is lost.";
 const WORKS = "Reads and writes work.";
 const WAITS = "Requests wait, then fail with UNAVAILABLE.";
+const MAKE_ROOM = "Delete what is not needed, or raise quota_bytes on every server.";
 const IF_LOST =
   "Are their disks gone for good? Read “When a majority is lost for good” in docs/OPERATIONS.md first: starting over can lose writes.";
 
@@ -47,6 +48,10 @@ export function explain(rows: readonly ServerRow[], health: Health): Verdict {
     return { ...verdict, clients: WAITS, urgency: "now", ...explainBlocked(rows, answers) };
   }
   const data = `${spareText(coordinator)} ${quotaText(coordinator)}`.trim();
+  if (coordinator.full) {
+    const clients = "Writes that add data are refused. Reads and deletes work.";
+    return { ...verdict, headline: "The store is full.", clients, data, remedy: MAKE_ROOM, urgency: "now" };
+  }
   const trouble = explainTrouble(troubleOf(rows, coordinator), spareOf(coordinator) > 0 ? "later" : "now");
   return { ...verdict, data, urgency: "none", ...(trouble ?? explainWarnings(rows, health, coordinator)) };
 }
@@ -145,9 +150,8 @@ function explainTrouble({ silent, cutOff, unfit, unreached, behind }: Trouble, u
 function explainWarnings(rows: readonly ServerRow[], { state }: Health, view: StatusResponse): Part {
   const share = shareOfQuota(view);
   if (share >= QUOTA_SHARE_MANY) {
-    const remedy = "Delete what is not needed, or raise quota_bytes on every server.";
     const clients = `${WORKS} Once the quota is full, writes are refused.`;
-    return { headline: `The data fills ${percent(share)} of its quota.`, clients, remedy, urgency: "later" };
+    return { headline: `The data fills ${percent(share)} of its quota.`, clients, remedy: MAKE_ROOM, urgency: "later" };
   }
   const [warning = ""] = rows.flatMap(({ status }) => [...(status?.warnings ?? []), ...(status?.blocked ? [status.blocked] : [])]);
   if (warning !== "") {

@@ -149,11 +149,11 @@ export type ServerConfig = {
   /** The most bytes proposed and not yet decided. Bytes, 1 Ki to 1 Gi, default 8 Mi. */
   readonly windowBytes: number;
 
-  /** Keys, values and history above this are refused with a clear error; deletes go on. Bytes, 64 Ki to 1 Ti, default 2 Gi; the same on every server. */
+  /** The limit of current keys, values and leases; history does not count. Bytes, 64 Ki to 1 Ti, default 2 Gi; the same on every server. */
   readonly quotaBytes: number;
   /** History older than this is compacted. Milliseconds, 0 to a year, default a year: clients of etcd expect to find it until somebody compacts it. */
   readonly historyMaxAgeMs: number;
-  /** History is compacted when it takes more than this. Bytes, 0 to 1 Ti, default 256 Mi. */
+  /** History is compacted when it takes more than this, or than `quotaBytes`. Bytes, 0 to 1 Ti, default 256 Mi. */
   readonly historyMaxBytes: number;
 
   /** The size of a segment file of the log, filled with zeros ahead of use. Bytes, 256 Ki to 1 Gi, default 16 Mi; holds at least two of the largest batches. */

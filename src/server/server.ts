@@ -54,6 +54,7 @@ import { DiskWatch } from "./upkeep/disk-watch.js";
 import { Housekeeping } from "./upkeep/housekeeping.js";
 import { MemberNews } from "./upkeep/member-news.js";
 import { Notices } from "./upkeep/notices.js";
+import { QuotaWatch } from "./upkeep/quota-watch.js";
 import { Reclaimer } from "./upkeep/reclaimer.js";
 import { Snapshots } from "./upkeep/snapshots.js";
 import { WatchHub } from "./watch/watch-hub.js";
@@ -90,6 +91,7 @@ export class Server {
   private readonly housekeeping: Housekeeping;
   private readonly reclaimer: Reclaimer;
   private readonly disk: DiskWatch;
+  private readonly quota: QuotaWatch;
   private readonly notices: Notices;
   private readonly memberNews: MemberNews;
   private readonly departure: Departure;
@@ -145,6 +147,7 @@ export class Server {
     this.housekeeping = new Housekeeping(parts);
     this.reclaimer = new Reclaimer(this.life, this.applier);
     this.disk = new DiskWatch(parts);
+    this.quota = new QuotaWatch(parts);
     this.departure = new Departure({ ...parts, changes: this.changes });
     this.pulse = new Pulse({ ...parts, pingMs: config.pingMs, onTick: () => this.onTick() });
   }
@@ -383,6 +386,7 @@ export class Server {
         ...storage.warnings,
         ...replica.warnings,
         ...(disk === null ? [] : [disk]),
+        ...this.quota.warnings,
         ...this.notices.warnings,
       ],
     };
@@ -420,6 +424,7 @@ export class Server {
     this.leases.tick(now, () => `The lease's coordinator did not answer in time: ${missing()}`);
     this.proposals.tick(now);
     this.notices.tick(now);
+    this.quota.tick(now);
     this.memberNews.tick();
     this.housekeeping.tick(now);
     this.meter.mark(this.writes.waiting);

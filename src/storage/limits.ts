@@ -3,7 +3,7 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /** The version in every file this layer writes. A reader refuses a higher one and reads every lower one; a change of any format raises it. */
-export const FORMAT_VERSION = 5;
+export const FORMAT_VERSION = 6;
 
 /** The alignment of the log (format): a modern disk's sector, so that a write never touches a sector of the previous batch. */
 export const BLOCK_BYTES = 4 * KIB;

@@ -44,13 +44,14 @@ export function checkEnd(replay: Replay, final: Final, storeOf: (server: number)
 /** Checks that a store at the model's slot has the model's totals and pairs. */
 export function compareState(model: Model, server: number, store: KvStore): void {
   const { pairs } = model;
-  const { revision, compactedRevision, keys, dataBytes, quotaBytes, sessions } = store.stats();
-  const held = { revision, compactedRevision, keys, dataBytes, quotaBytes, sessions };
+  const held = store.stats();
   const due = {
     revision: model.revision,
     compactedRevision: model.versions.compacted,
     keys: pairs.length,
     dataBytes: model.dataBytes,
+    liveBytes: model.liveBytes,
+    isFull: model.isFull,
     quotaBytes: model.quotaBytes,
     sessions: model.sessions.size,
   };

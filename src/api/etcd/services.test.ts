@@ -113,6 +113,8 @@ test("an alarm while the store is full; it ends by itself, and never by hand", a
   await cluster.until(() => cluster.server(0).status().store.quotaBytes === 65_536);
   deepEqual(await alarmsOf(cluster), []);
   await cluster.outcomeOf(cluster.put(0, "k", "v".repeat(65_536 - 200)));
+  deepEqual(await alarmsOf(cluster), [], "nothing was refused yet");
+  equal(await cluster.outcomeOf(cluster.put(0, "more", "v".repeat(200))), "quota-exceeded");
   const [alarm] = (await alarmsOf(cluster)) as readonly wire.AlarmMember[];
   equal(alarm?.alarm, wire.AlarmType.NOSPACE);
   deepEqual((await statusOf(cluster, 0)).errors, [`memberID:${alarm?.memberID} alarm:NOSPACE `]);

@@ -11,14 +11,14 @@ import type { Sliced } from "../operations/budget.js";
 import type { EndLease, GrantLease } from "../operations/command.js";
 import { type ApplyContext, refusal } from "../operations/context.js";
 import type { Reply } from "../operations/reply.js";
-import { checkQuota, WriteSet } from "../operations/write.js";
+import { WriteSet } from "../operations/write.js";
 import type { Lease } from "./lease-table.js";
 
-export function applyGrant({ mvcc, quotaBytes, slot }: ApplyContext, { lease, ttlSeconds }: GrantLease): Reply {
+export function applyGrant({ mvcc, quota, slot }: ApplyContext, { lease, ttlSeconds }: GrantLease): Reply {
   const refused =
     checkGrant(mvcc.leases.get(lease), lease, ttlSeconds) ??
     (mvcc.leases.size < LEASES_MAX ? undefined : kvError("too-many-leases", LEASES_MAX, LEASES_MAX + 1)) ??
-    checkQuota(mvcc, quotaBytes, LEASE_OVERHEAD_BYTES);
+    quota.admit(LEASE_OVERHEAD_BYTES);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }

@@ -1,4 +1,4 @@
-/** Applies every command except the plain put; long ones run in slices. `store.ts` handles the plain put and each request's session. */
+/** Applies commands; long ones run in slices. `store.ts` has a shortcut for plain puts, and handles each request's session. */
 
 import { kvError } from "../error.js";
 import { applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.js";
@@ -10,7 +10,7 @@ import { type ApplyContext, refusal } from "./context.js";
 import type { Reply } from "./reply.js";
 import { runTxn } from "./txn.js";
 import { checkDeleteRange, checkPut, checkTxn } from "./txn-check.js";
-import { checkExisting, checkLease, checkQuota, putWeight, WriteSet } from "./write.js";
+import { checkExisting, checkLease, WriteSet } from "./write.js";
 
 /** Applies one command. */
 export function* applyCommand(context: ApplyContext, command: Command): Sliced<Reply> {
@@ -35,7 +35,7 @@ export function* applyCommand(context: ApplyContext, command: Command): Sliced<R
       return { kind: "sessionsExpired", revision: revision(mvcc.visibleRevision), count };
     }
     case "setQuota":
-      context.quotaBytes = command.bytes;
+      context.quota.set(command.bytes, command.countsHistory === true);
       return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
     case "skipRevisions":
       mvcc.visibleRevision += command.by;
@@ -54,8 +54,7 @@ export function* applyCommand(context: ApplyContext, command: Command): Sliced<R
 
 function* applyPut(context: ApplyContext, put: PutRequest): Sliced<Reply> {
   const { mvcc } = context;
-  const refused =
-    checkPut(put) ?? checkLease(mvcc, put) ?? checkExisting(mvcc, put) ?? checkQuota(mvcc, context.quotaBytes, putWeight(mvcc, put));
+  const refused = checkPut(put) ?? checkLease(mvcc, put) ?? checkExisting(mvcc, put) ?? context.quota.admitPuts([put]);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }
@@ -91,7 +90,7 @@ function* applyTxn(context: ApplyContext, txn: TxnRequest): Sliced<Reply> {
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }
-  const result = yield* runTxn(mvcc, txn, context.quotaBytes, context.budget);
+  const result = yield* runTxn(mvcc, txn, context.quota, context.budget);
   return "kind" in result ? refusal(mvcc, result) : { kind: "txn", ...result };
 }
 
@@ -109,7 +108,7 @@ function* applyExpire(context: ApplyContext, usedBelowSlot: number): Sliced<Repl
 }
 
 /**
- * Drops the events up to `to` from the history and the quota; their memory is reclaimed in the background.
+ * Drops the events up to `to` from the history; their memory is reclaimed in the background.
  * The first compaction may be to revision 0 and do nothing, because etcd's clients start that way.
  */
 function applyCompact(mvcc: Mvcc, to: number): Reply {

@@ -40,7 +40,8 @@ export type Command =
   | { readonly kind: "expireSessions"; readonly usedBelowSlot: number }
   /** Expires a session that its client has closed. Does nothing if the session is already gone. */
   | { readonly kind: "closeSession"; readonly session: SessionId }
-  | { readonly kind: "setQuota"; readonly bytes: number }
+  /** `countsHistory`: only in logs before format 6. */
+  | { readonly kind: "setQuota"; readonly bytes: number; readonly countsHistory?: true }
   /**
    * Advances the revision by `by` (1 to SKIP_REVISIONS_MAX) and compacts all history.
    * A recovery or a restore starts with this, so that no client mistakes the new state for the old one.
@@ -63,7 +64,8 @@ export const COMMAND_TAG = {
   /** Before sessions had secrets: read, never written. */
   registerWithoutSecret: 6,
   expireSessions: 7,
-  setQuota: 8,
+  /** Before the quota counted only live bytes: no server proposes it. */
+  setQuotaWithHistory: 8,
   closeSession: 9,
   skipRevisions: 10,
   registerSession: 11,
@@ -71,6 +73,7 @@ export const COMMAND_TAG = {
   revokeLease: 13,
   endLease: 14,
   takeOverLeases: 15,
+  setQuota: 16,
 } as const;
 
 /** The most revisions that one command may skip: far from the end of the safe integers, however often it is done. */
@@ -114,7 +117,7 @@ export function encodeCommand(command: Command, allocate: (length: number) => Ui
     return encodePlainPut(command.key, command.value, allocate);
   }
   const writer = new ByteWriter(roomFor(command));
-  writer.u8(COMMAND_TAG[command.kind]);
+  writer.u8(COMMAND_TAG["countsHistory" in command ? "setQuotaWithHistory" : command.kind]);
   switch (command.kind) {
     case "put":
       writePut(writer, command);
@@ -181,6 +184,8 @@ function readBody(tag: number, reader: ByteReader): Command {
       return { kind: "registerSession", nonce: reader.big64(), secret: readSecret(reader) };
     case COMMAND_TAG.expireSessions:
       return { kind: "expireSessions", usedBelowSlot: reader.varint() };
+    case COMMAND_TAG.setQuotaWithHistory:
+      return { kind: "setQuota", bytes: reader.varint(), countsHistory: true };
     case COMMAND_TAG.setQuota:
       return { kind: "setQuota", bytes: reader.varint() };
     case COMMAND_TAG.closeSession:

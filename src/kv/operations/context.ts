@@ -4,13 +4,14 @@ import { revision } from "../model.js";
 import type { SessionTable } from "../sessions/session-table.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import type { Budget } from "./budget.js";
+import type { Quota } from "./quota.js";
 import type { Reply } from "./reply.js";
 
 export type ApplyContext = {
   readonly mvcc: Mvcc;
   readonly sessions: SessionTable;
   readonly budget: Budget;
-  quotaBytes: number;
+  readonly quota: Quota;
   /** The slot being applied. */
   slot: number;
 };

@@ -5,12 +5,21 @@
  */
 import { assert } from "../../base/assert.js";
 import type { KvError } from "../error.js";
-import { type Operation, type OperationResult, type Revision, revision, type TxnRequest, type TxnResult } from "../model.js";
+import {
+  type Operation,
+  type OperationResult,
+  type PutRequest,
+  type Revision,
+  revision,
+  type TxnRequest,
+  type TxnResult,
+} from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import type { Budget, Sliced } from "./budget.js";
 import { evaluateAll } from "./compare.js";
+import type { Quota } from "./quota.js";
 import { checkRange, RangeWork } from "./range.js";
-import { checkExisting, checkLease, checkQuota, putWeight, WriteSet } from "./write.js";
+import { checkExisting, checkLease, WriteSet } from "./write.js";
 
 /** The result of a transaction while it is being filled. */
 type OpenResult = { readonly kind: "txn"; revision: Revision; readonly succeeded: boolean; readonly results: OperationResult[] };
@@ -53,15 +62,15 @@ function* makePlan(mvcc: Mvcc, txn: TxnRequest, budget: Budget): Sliced<Plan> {
 }
 
 /** Checks the operations against the state: puts first, then reads, as in etcd; then the quota, for all puts together. */
-function checkSteps(mvcc: Mvcc, steps: readonly Step[], quotaBytes: number): KvError | undefined {
-  let weight = 0;
+function checkSteps(mvcc: Mvcc, steps: readonly Step[], quota: Quota): KvError | undefined {
+  const puts: PutRequest[] = [];
   for (const step of steps) {
     if (step.kind === "run" && step.operation.kind === "put") {
       const refused = checkExisting(mvcc, step.operation) ?? checkLease(mvcc, step.operation);
       if (refused !== undefined) {
         return refused;
       }
-      weight += putWeight(mvcc, step.operation);
+      puts.push(step.operation);
     }
   }
   for (const step of steps) {
@@ -72,7 +81,7 @@ function checkSteps(mvcc: Mvcc, steps: readonly Step[], quotaBytes: number): KvE
       }
     }
   }
-  return weight === 0 ? undefined : checkQuota(mvcc, quotaBytes, weight);
+  return quota.admitPuts(puts);
 }
 
 function* runOperation(writes: WriteSet, operation: SimpleOperation): Sliced<OperationResult | KvError> {
@@ -108,9 +117,9 @@ function isError(result: OperationResult | KvError): result is KvError {
 }
 
 /** Runs a transaction whose shape was checked (`checkTxn`). A refusal has changed nothing. */
-export function* runTxn(mvcc: Mvcc, txn: TxnRequest, quotaBytes: number, budget: Budget): Sliced<TxnResult | KvError> {
+export function* runTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota, budget: Budget): Sliced<TxnResult | KvError> {
   const { top, steps } = yield* makePlan(mvcc, txn, budget);
-  const refused = checkSteps(mvcc, steps, quotaBytes);
+  const refused = checkSteps(mvcc, steps, quota);
   if (refused !== undefined) {
     return refused;
   }
@@ -158,9 +167,9 @@ export function mayWrite(txn: TxnRequest): boolean {
 }
 
 /** A transaction that only reads, answered from the visible state. The caller has checked its shape and that it cannot write. */
-export function* readTxn(mvcc: Mvcc, txn: TxnRequest, budget: Budget): Sliced<TxnResult | KvError> {
+export function* readTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota, budget: Budget): Sliced<TxnResult | KvError> {
   const before = mvcc.log.end;
-  const result = yield* runTxn(mvcc, txn, Number.MAX_SAFE_INTEGER, budget);
+  const result = yield* runTxn(mvcc, txn, quota, budget);
   assert(mvcc.log.end === before, "a read-only transaction writes nothing");
   return result;
 }

@@ -5,7 +5,7 @@
 
 import { type KvError, kvError } from "../error.js";
 import { IndexCursor } from "../index/index-cursor.js";
-import { REPLY_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "../limits.js";
+import { REPLY_BYTES_MAX } from "../limits.js";
 import {
   type DeleteRangeRequest,
   type DeleteRangeResult,
@@ -161,23 +161,4 @@ export function checkExisting(mvcc: Mvcc, put: PutRequest): KvError | undefined 
 /** Refuses a put whose lease does not exist. */
 export function checkLease(mvcc: Mvcc, { lease = NO_LEASE }: PutRequest): KvError | undefined {
   return lease === NO_LEASE || mvcc.leases.get(lease) !== undefined ? undefined : kvError("lease-not-found");
-}
-
-/** The replicated bytes that a put adds. */
-export function putWeight(mvcc: Mvcc, put: PutRequest): number {
-  let valueLength = put.value.length;
-  if (put.ignoreValue === true) {
-    const row = mvcc.readKey(put.key, mvcc.visibleRevision);
-    if (row !== NO_ROW) {
-      mvcc.versions.open(row);
-      valueLength = mvcc.versions.valueLength;
-    }
-  }
-  return put.key.length + valueLength + VERSION_OVERHEAD_BYTES;
-}
-
-/** Refuses `weight` more bytes if they exceed the quota. Deletes are never checked, because they are how space is freed. */
-export function checkQuota(mvcc: Mvcc, quotaBytes: number, weight: number): KvError | undefined {
-  const size = mvcc.dataBytes + weight;
-  return size > quotaBytes ? kvError("quota-exceeded", quotaBytes, size) : undefined;
 }

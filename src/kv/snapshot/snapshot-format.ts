@@ -8,11 +8,13 @@
 /** First field of the header record. */
 export const SNAPSHOT_MAGIC = "synod-kv";
 /** Raise it with any change of layout; a reader refuses what is newer than itself, and reads what is older. */
-export const SNAPSHOT_VERSION = 3;
+export const SNAPSHOT_VERSION = 4;
 /** The first version in which sessions have secrets. */
 export const SECRETS_VERSION = 2;
 /** The first version with leases. */
 export const LEASES_VERSION = 3;
+/** The first version whose quota may count only live bytes. */
+export const LIVE_QUOTA_VERSION = 4;
 
 /** First byte of a chunk. */
 export const CHUNK_KIND = {

@@ -7,6 +7,7 @@ import { ByteReader, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base
 import type { KvStore, Restore } from "../kv-store.js";
 import { leaseId, sessionId } from "../model.js";
 import { readSecret } from "../operations/command.js";
+import { Quota } from "../operations/quota.js";
 import { REPLY_STATE, Session } from "../sessions/session.js";
 import { type SessionLimits, SessionTable } from "../sessions/session-table.js";
 import { addFreed } from "../versions/event-log.js";
@@ -15,6 +16,7 @@ import { NO_BYTES, NO_ROW, type Row } from "../versions/versions.js";
 import {
   CHUNK_KIND,
   LEASES_VERSION,
+  LIVE_QUOTA_VERSION,
   RECORD_TAG,
   SECRETS_VERSION,
   SNAPSHOT_MAGIC,
@@ -39,6 +41,8 @@ type Header = {
   readonly leases: number;
   readonly takeOvers: number;
   readonly office: bigint;
+  readonly quotaCountsHistory: boolean;
+  readonly wantedBytes: number;
 };
 
 /** The state that a finished restore passes to the new store. */
@@ -46,7 +50,7 @@ export type RestoredState = {
   readonly mvcc: Mvcc;
   readonly sessions: SessionTable;
   readonly slot: number;
-  readonly quotaBytes: number;
+  readonly quota: Quota;
 };
 
 function readHeader(reader: ByteReader): Header {
@@ -60,7 +64,7 @@ function readHeader(reader: ByteReader): Header {
       `the snapshot has format ${version}, this program reads up to format ${SNAPSHOT_VERSION}; a newer program is needed`,
     );
   }
-  const header = {
+  return {
     version,
     slot: reader.varint(),
     revision: reader.varint(),
@@ -72,10 +76,12 @@ function readHeader(reader: ByteReader): Header {
     versionBytes: reader.varint(),
     events: reader.varint(),
     stateHash: reader.text(),
+    leases: version < LEASES_VERSION ? 0 : reader.varint(),
+    takeOvers: version < LEASES_VERSION ? 0 : reader.varint(),
+    office: version < LEASES_VERSION ? 0n : reader.big64(),
+    quotaCountsHistory: version < LIVE_QUOTA_VERSION || reader.u8() !== 0,
+    wantedBytes: version < LIVE_QUOTA_VERSION ? 0 : reader.varint(),
   };
-  return version < LEASES_VERSION
-    ? { ...header, leases: 0, takeOvers: 0, office: 0n }
-    : { ...header, leases: reader.varint(), takeOvers: reader.varint(), office: reader.big64() };
 }
 
 function expectEqual(what: string, found: number | string, expected: number | string): void {
@@ -158,7 +164,10 @@ export class SnapshotRestore implements Restore {
     expectEqual("versions", this.versions, header.versions);
     expectEqual("bytes of versions", mvcc.retained.bytes, header.versionBytes);
     expectEqual("events", mvcc.log.end, header.events);
-    const store = this.makeStore({ mvcc, sessions, slot: header.slot, quotaBytes: header.quotaBytes });
+    const quota = new Quota(mvcc);
+    quota.set(header.quotaBytes, header.quotaCountsHistory);
+    quota.wantedBytes = header.wantedBytes;
+    const store = this.makeStore({ mvcc, sessions, slot: header.slot, quota });
     expectEqual("state hash", store.stateHash(), header.stateHash);
     return store;
   }

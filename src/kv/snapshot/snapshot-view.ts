@@ -11,6 +11,7 @@ import type { LeaseImage } from "../leases/lease-table.js";
 import { SNAPSHOT_CHUNK_BYTES } from "../limits.js";
 import { FIRST_KEY, OPEN_END, type Revision, revision } from "../model.js";
 import type { Budget } from "../operations/budget.js";
+import type { Quota } from "../operations/quota.js";
 import { REPLY_STATE, type Session } from "../sessions/session.js";
 import type { SessionImage, SessionTable } from "../sessions/session-table.js";
 import type { Mvcc } from "../versions/mvcc.js";
@@ -30,7 +31,7 @@ export type ViewSource = {
   readonly mvcc: Mvcc;
   readonly sessions: SessionTable;
   readonly slot: number;
-  readonly quotaBytes: number;
+  readonly quota: Quota;
   readonly stateHash: Hash64;
 };
 
@@ -121,13 +122,14 @@ export class SnapshotView implements ReadView {
   }
 
   private writeHeader(): void {
-    const { mvcc, sessions, slot, quotaBytes, stateHash } = this.source;
+    const { mvcc, sessions, slot, quota, stateHash } = this.source;
     this.writer.u8(RECORD_TAG.header).text(SNAPSHOT_MAGIC).varint(SNAPSHOT_VERSION);
     this.writer.varint(slot).varint(mvcc.visibleRevision).varint(mvcc.compactedRevision);
-    this.writer.varint(quotaBytes).varint(sessions.nextId);
+    this.writer.varint(quota.bytes).varint(sessions.nextId);
     this.writer.varint(this.image.ids.length).varint(mvcc.retained.count).varint(mvcc.retained.bytes);
     this.writer.varint(this.eventEnd - this.eventFrom).text(stateHash);
     this.writer.varint(this.leases.size).varint(mvcc.leases.takeOvers).big64(mvcc.leases.office);
+    this.writer.u8(quota.countsHistory ? 1 : 0).varint(quota.wantedBytes);
   }
 
   private *run(): Chunks {

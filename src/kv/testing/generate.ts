@@ -153,5 +153,9 @@ export function randomCommand(prng: Prng, now: number, slot: number): Command {
   }
   return nextChance(prng, 0.2)
     ? { kind: "skipRevisions", by: nextInt(prng, 1, 30) }
-    : { kind: "setQuota", bytes: nextChance(prng, 0.5) ? 2 ** 31 : nextInt(prng, 500, 20_000) };
+    : {
+        kind: "setQuota",
+        bytes: nextChance(prng, 0.5) ? 2 ** 31 : nextInt(prng, 200, 3000),
+        ...(nextChance(prng, 0.2) ? { countsHistory: true } : {}),
+      };
 }

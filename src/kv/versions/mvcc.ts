@@ -30,7 +30,7 @@ export class Mvcc {
   /** While above zero somebody holds row numbers, and no version may be freed. */
   holds = 0;
 
-  /** Replicated bytes of all that is kept: what the quota bounds. */
+  /** Replicated bytes of all that is kept. */
   get dataBytes(): number {
     return this.retained.bytes + this.leases.sum.bytes;
   }
@@ -38,6 +38,11 @@ export class Mvcc {
   /** Bytes of `retained` that compacting to now would free. */
   get historyBytes(): number {
     return this.freed.bytes - this.freedCompacted.bytes;
+  }
+
+  /** Replicated bytes of the current versions and the leases. */
+  get liveBytes(): number {
+    return this.dataBytes - this.historyBytes;
   }
 
   get memoryBytes(): number {
@@ -200,6 +205,21 @@ export class Mvcc {
     this.retained.bytes -= gone.bytes;
     this.freedCompacted.copyFrom(freed);
     this.compactedRevision = to;
+  }
+
+  /** The lowest revision to compact to so that at most `bytes` of history remain; the visible one if none does that. */
+  revisionLeaving(bytes: number): number {
+    let low = this.compactedRevision;
+    let high = this.visibleRevision;
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      if (this.freed.bytes - this.log.freedAt(middle, this.freed).bytes > bytes) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return low;
   }
 
   /** Whether compaction has accounted for events whose memory can be reclaimed now. */

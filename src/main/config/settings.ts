@@ -170,7 +170,7 @@ export const SETTINGS: readonly Setting[] = [
   number("batch_max_commands", "batchMaxCommands", "count", "maximum number of commands in a batch"),
   number("window_slots", "windowSlots", "count", "maximum number of slots in flight"),
   number("window_bytes", "windowBytes", "bytes", "maximum number of bytes in flight"),
-  number("quota_bytes", "quotaBytes", "bytes", "maximum size of the store; more writes are refused (same value on every server)"),
+  number("quota_bytes", "quotaBytes", "bytes", "maximum size of keys and values, without history (same value on every server)"),
   number("history_max_age_ms", "historyMaxAgeMs", "duration", "maximum age of old versions"),
   number("history_max_bytes", "historyMaxBytes", "bytes", "maximum size of old versions"),
   number("segment_bytes", "segmentBytes", "bytes", "size of one log file"),

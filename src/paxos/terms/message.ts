@@ -9,7 +9,7 @@ import type { Configuration } from "./configuration.js";
 import { type Address, type ClusterId, type DiskId, type Lineage, type ReplicaId, SLOT_ZERO, type Slot } from "./ids.js";
 
 /** The version of this message format; a Hello that names another is refused. It is the first field of every Hello, for ever. */
-export const PEER_VERSION = 8;
+export const PEER_VERSION = 9;
 
 /** Goes with every message. Fixed in the step that emits the message, never when it leaves. */
 export type Header = {

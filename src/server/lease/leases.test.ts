@@ -105,6 +105,7 @@ test("a cluster without leases writes nothing for them", async () => {
   const cluster = await TestCluster.started(3);
   const at = present(cluster.coordinator(), "there is a coordinator");
   await cluster.outcomeOf(cluster.put(at, "k", "v"));
+  await cluster.until(() => !cluster.server(at).status().store.quotaCountsHistory);
   const slots = cluster.server(at).status().applied;
   equal(await answerTo(cluster, ask(cluster, at, true)), null);
   await cluster.run(3000);

@@ -52,6 +52,17 @@ test("a write goes the way of PROTOCOL 1.5, at the coordinator and at another vo
     "received inform 1",
     "decided",
   ]);
+});
+
+test("the slowest write is found after a faster one", async () => {
+  const { cluster } = await recorded();
+  const mend = cluster.breakDisks("stall", 0, 1, 2);
+  cluster.put(0, "slow", "v");
+  await cluster.run(50);
+  mend();
+  await cluster.run(SETTLED_MS);
+  const trace = present(cluster.server(0).recorder.trace(NEWEST), "a write is recorded");
+  await cluster.outcomeOf(cluster.put(0, "fast", "v"));
   const slowest = present(cluster.server(0).recorder.trace({ kind: "slowest" }), "a write is the slowest");
   deepEqual({ ...slowest, wallMs: trace.wallMs }, trace);
   equal(Math.abs(slowest.wallMs - trace.wallMs) <= 1, true, "the wall times differ only by rounding");

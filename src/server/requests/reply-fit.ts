@@ -16,6 +16,7 @@ const REPLIES: Readonly<Record<keyof typeof COMMAND_TAG, Reply["kind"]>> = {
   registerSession: "registered",
   expireSessions: "sessionsExpired",
   closeSession: "sessionsExpired",
+  setQuotaWithHistory: "quotaSet",
   setQuota: "quotaSet",
   skipRevisions: "compact",
   grantLease: "leaseGranted",

@@ -20,6 +20,8 @@ export const SAMPLES_MAX = 1200;
 export const SESSION_IDLE_MS = 3_600_000;
 /** Sessions are not expired until this many slots were used, so that an idle cluster writes nothing. */
 export const SESSION_EXPIRY_SLOTS_MIN = 1000;
+/** History that exceeds its limit is cut to this share of it, so that compactions are rare. */
+const HISTORY_SHARE_KEPT = 0.5;
 /** A command whose effect does not show in the state is proposed again after this. */
 const REPEAT_MS = 5000;
 
@@ -63,7 +65,8 @@ export class Housekeeping {
     if (now >= this.repeatAt) {
       this.repeatAt = now + REPEAT_MS * MICROS_A_MILLI;
       this.compactingTo = 0;
-      if (store.stats().quotaBytes !== this.options.config.quotaBytes) {
+      const { quotaBytes, quotaCountsHistory } = store.stats();
+      if (quotaCountsHistory || quotaBytes !== this.options.config.quotaBytes) {
         this.propose({ kind: "setQuota", bytes: this.options.config.quotaBytes });
       }
     }
@@ -97,13 +100,12 @@ export class Housekeeping {
     return this.samples.findLast(({ at }) => at <= horizon)?.revision ?? 0;
   }
 
-  /** If the history is too large, the revision halfway through the samples, or the newest if one sample covers it all. */
+  /** The history may not outgrow the quota either, so that a small quota means a small server. */
   private targetByBytes(store: KvStore): number {
-    if (this.compactingTo > store.compactedRevision || store.stats().historyBytes <= this.options.config.historyMaxBytes) {
-      return 0;
-    }
-    const kept = this.samples.filter(({ revision }) => revision > store.compactedRevision);
-    return kept[Math.floor(kept.length / 2)]?.revision ?? store.revision;
+    const { historyMaxBytes, quotaBytes } = this.options.config;
+    const limit = Math.min(historyMaxBytes, quotaBytes);
+    const isDue = this.compactingTo <= store.compactedRevision && store.stats().historyBytes > limit;
+    return isDue ? store.revisionLeaving(limit * HISTORY_SHARE_KEPT) : 0;
   }
 
   private expireSessions(now: Micros, store: KvStore): void {
@@ -114,6 +116,7 @@ export class Housekeeping {
       this.propose({ kind: "expireSessions", usedBelowSlot: below });
     }
   }
+
   private propose(command: Command): void {
     this.options.writes.submitOwn(encodeCommand(command));
   }

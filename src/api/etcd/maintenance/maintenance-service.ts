@@ -19,9 +19,6 @@ import { decode, encode } from "../messages.js";
 
 /** The version of etcd whose API this is. Clients parse it to decide which calls they may use: 3.7 has RangeStream. */
 export const ETCD_VERSION = "3.7.0";
-/** There is an alarm when less than this share of the quota is free, or less room than a large request needs. */
-const FREE_SHARE_MIN = 0.01;
-const FREE_BYTES_MIN = 1.5 * 1024 * 1024;
 
 type MaintenanceBackend = Pick<Server, "status" | "identity" | "nowMicros">;
 type Alarm = { readonly memberID: bigint; readonly alarm: AlarmType };
@@ -57,10 +54,8 @@ export function maintenanceService(options: CallOptions & { readonly server: Mai
 
 /** Alarms that stop writes: the store of every member is full, or the disk of one. */
 function alarmsOf({ replica, store }: ServerStatus): Alarm[] {
-  const { quotaBytes, dataBytes } = store;
-  const isFull = quotaBytes - dataBytes < Math.min(quotaBytes * FREE_SHARE_MIN, FREE_BYTES_MIN);
   return replica.members
-    .filter(({ kind, disk }) => kind !== "other" && (isFull || disk === "full"))
+    .filter(({ kind, disk }) => kind !== "other" && (store.isFull || disk === "full"))
     .map((member) => ({ memberID: BigInt(member.replica), alarm: AlarmType.NOSPACE }));
 }
 
@@ -72,7 +67,7 @@ function statusFields(status: ServerStatus) {
     storageVersion: ETCD_VERSION,
     // Tools divide by it, so it is never 0.
     dbSize: BigInt(Math.max(1, store.dataBytes)),
-    dbSizeInUse: BigInt(store.dataBytes - store.historyBytes),
+    dbSizeInUse: BigInt(store.liveBytes),
     dbSizeQuota: BigInt(store.quotaBytes),
     leader: BigInt(leader),
     raftIndex: BigInt(replica.decided),

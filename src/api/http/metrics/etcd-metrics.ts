@@ -38,11 +38,11 @@ function health({ calls: counts }: Facts): readonly Family[] {
 }
 
 function store({ status: { store: stats }, counts: { watches } }: Facts): readonly Family[] {
-  const { quotaBytes, dataBytes, historyBytes, keys } = stats;
+  const { quotaBytes, dataBytes, liveBytes, keys } = stats;
   return [
-    gauge("etcd_server_quota_backend_bytes", "Limit of the size of the store.", quotaBytes),
+    gauge("etcd_server_quota_backend_bytes", "Limit of the size of the store without history.", quotaBytes),
     gauge("etcd_mvcc_db_total_size_in_bytes", "Size of the store: keys, values and history.", dataBytes),
-    gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the store without history.", dataBytes - historyBytes),
+    gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the store without history.", liveBytes),
     untyped("etcd_debugging_mvcc_keys_total", "Keys in the store.", keys),
     untyped("etcd_debugging_mvcc_watcher_total", "Watchers at this server.", watches.watchers),
     untyped("etcd_debugging_mvcc_slow_watcher_total", "Watchers that lag.", watches.slow),

@@ -1,0 +1,78 @@
+/**
+ * The quota: a limit on the live bytes, which are the current version of each key and the leases. It is replicated state.
+ * It must never refuse a command that adds no live bytes, because those commands are how room is made.
+ */
+import { type KvError, kvError } from "../error.js";
+import { QUOTA_BYTES_DEFAULT, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../limits.js";
+import type { PutRequest } from "../model.js";
+import type { Mvcc } from "../versions/mvcc.js";
+import { NO_ROW } from "../versions/versions.js";
+
+/** Admits or refuses the commands that add to a store, and remembers whether the store is full. */
+export class Quota {
+  bytes = QUOTA_BYTES_DEFAULT;
+  /**
+   * The rule of logs before format 6, which replaying them must follow. Every log begins with it, because a log does not state its rule;
+   * the first coordinator ends it by setting the quota.
+   */
+  countsHistory = true;
+  /** The bytes that the last refused command would have added; 0 once the store was seen to have room for them. */
+  wantedBytes = 0;
+  private readonly mvcc: Mvcc;
+
+  constructor(mvcc: Mvcc) {
+    this.mvcc = mvcc;
+  }
+
+  /** Whether the last refused command would be refused again. One huge write does not make a store full that is not nearly so. */
+  get isFull(): boolean {
+    const { usedBytes } = this;
+    return usedBytes + this.wantedBytes > this.bytes && usedBytes >= this.bytes * QUOTA_SHARE_HIGH;
+  }
+
+  private get usedBytes(): number {
+    return this.countsHistory ? this.mvcc.dataBytes : this.mvcc.liveBytes;
+  }
+
+  set(bytes: number, countsHistory: boolean): void {
+    this.bytes = bytes;
+    this.countsHistory = countsHistory;
+    this.wantedBytes = 0;
+  }
+
+  /** Whether a command that adds at most `bytes` may skip `admit`, and with it the search for the versions that it replaces. */
+  hasRoomFor(bytes: number): boolean {
+    return this.wantedBytes === 0 && this.usedBytes + bytes <= this.bytes;
+  }
+
+  /** Refuses a command that would take the store over the quota by adding `bytes`. */
+  admit(bytes: number): KvError | undefined {
+    const size = this.usedBytes + bytes;
+    if (bytes > 0 && size > this.bytes) {
+      this.wantedBytes = this.countsHistory ? 0 : bytes;
+      return kvError("quota-exceeded", this.bytes, size);
+    }
+    if (!this.isFull) {
+      this.wantedBytes = 0;
+    }
+    return undefined;
+  }
+
+  /** `admit` for all puts of one command, each less the version that it replaces. Without puts it changes nothing. */
+  admitPuts(puts: readonly PutRequest[]): KvError | undefined {
+    const added = puts.reduce((sum, put) => sum + this.bytesOf(put), 0);
+    if (added === 0 || this.hasRoomFor(added)) {
+      return undefined;
+    }
+    return this.admit(this.countsHistory ? added : puts.reduce((sum, { key }) => sum - this.bytesAt(key), added));
+  }
+
+  private bytesOf({ key, value, ignoreValue }: PutRequest): number {
+    return ignoreValue === true ? this.bytesAt(key) : key.length + value.length + VERSION_OVERHEAD_BYTES;
+  }
+
+  private bytesAt(key: Uint8Array): number {
+    const row = this.mvcc.readKey(key, this.mvcc.visibleRevision);
+    return row === NO_ROW ? 0 : this.mvcc.versions.weightOf(row);
+  }
+}
