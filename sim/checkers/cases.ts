@@ -3,18 +3,20 @@ import { governing, type History } from "../../src/paxos/invariants/cluster.js";
 import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
 import type { ReplicaState } from "../../src/paxos/replica.js";
 import type { Batch } from "../../src/paxos/terms/batch.js";
-import type { Configuration } from "../../src/paxos/terms/configuration.js";
+import { type Configuration, rosterEntry } from "../../src/paxos/terms/configuration.js";
 import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Slot } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
 
 /** The membership changes between two configurations. */
 export function changesBetween(before: Configuration, after: Configuration): readonly string[] {
-  const newcomers = after.roster.filter(({ replica }) => replica >= before.nextReplicaId);
+  const newcomers = after.roster.filter(({ replica, diskId }) => replica >= before.nextReplicaId && diskId !== null);
+  const claimed = after.roster.filter(({ replica, diskId }) => diskId !== null && rosterEntry(before, replica)?.diskId === null);
   const isGone = before.roster.some(({ replica }) => !after.roster.some((entry) => entry.replica === replica));
   return [
     ...(before.voters.length === after.voters.length ? [] : [`voters ${before.voters.length} to ${after.voters.length}`]),
     ...newcomers.map(({ address }) => (before.roster.some((entry) => entry.address === address) ? "wiped member joined" : "member joined")),
+    ...claimed.flatMap(() => ["member joined", "reserved id claimed"]),
     ...(isGone ? ["member left"] : []),
     ...(before.tieBreak === after.tieBreak ? [] : ["tie-break moved"]),
   ];

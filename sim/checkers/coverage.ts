@@ -110,6 +110,7 @@ const MEMBERS: readonly string[] = [
   "vote given back",
   "member joined",
   "wiped member joined",
+  "reserved id claimed",
   "member left",
   "removed server ended",
   "machine brought back",

@@ -33,6 +33,7 @@ export class Churn {
   begin(fault: MemberFault): End {
     switch (fault.kind) {
       case "add":
+        this.announce(fault.server, this.victim("coordinator"));
         this.cluster.add(fault.server);
         return NOTHING;
       case "rejoin":
@@ -73,15 +74,36 @@ export class Churn {
     }
   }
 
+  /** Reserves an id for every other machine, as `etcdctl member add` does. The answer is not awaited, so a Join may overtake it. */
+  private announce(index: number, via: Machine | null): void {
+    if (index % 2 === 1) {
+      this.request({ kind: "reserve", address: this.cluster.census.addressOf(index), electable: true }, via);
+    }
+  }
+
+  /** A machine without a member cannot be promoted. An id is reserved for it instead, which may stay unclaimed for long. */
   private ask(kind: "promote" | "remove" | "tieBreak", target: Machine | null, via: Machine | null): void {
     const { cluster } = this;
     const replica = target === null ? UNASSIGNED : this.replicaAt(target.index);
+    if (target !== null && replica === UNASSIGNED && kind === "promote") {
+      this.request({ kind: "reserve", address: cluster.census.addressOf(target.index), electable: false }, via);
+    } else if (target !== null && replica !== UNASSIGNED && this.isSafeChange(kind, target, replica)) {
+      this.request({ kind: kind === "tieBreak" ? "moveTieBreak" : kind, replica }, via);
+      if (kind === "remove") {
+        this.announce(target.index, via); // etcd's way to replace a member at its address
+      }
+    } else {
+      cluster.tally.add("change not asked for");
+    }
+  }
+
+  private request(change: MembershipChange, via: Machine | null): void {
+    const { cluster } = this;
     const { server, host } = via ?? { server: null, host: null };
-    if (replica === UNASSIGNED || server === null || host === null || target === null || !this.isSafeChange(kind, target, replica)) {
+    if (server === null || host === null) {
       cluster.tally.add("change not asked for");
       return;
     }
-    const change: MembershipChange = { kind: kind === "tieBreak" ? "moveTieBreak" : kind, replica };
     host.enter(() => {
       server.change(change, TIMEOUT_MS).then((outcome) => this.onOutcome(change, outcome));
     });
@@ -129,6 +151,7 @@ export class Churn {
   private replace(old: number, by: number): End {
     const { cluster } = this;
     let isOver = false;
+    this.announce(by, this.victim("coordinator"));
     cluster.add(by);
     const step = (): void => {
       if (isOver) {

@@ -23,7 +23,7 @@ const HELLO: Message = {
   boot: 1,
   beginning: EMPTY_BEGINNING,
   address: PEER,
-  clientAddress: "127.0.0.1:8001",
+  label: { name: "", clientAddress: "127.0.0.1:8001" },
   list: [PEER],
   decided: slot(0),
   highestRound: 0,

@@ -43,6 +43,7 @@ const member = (id: number, at: Address, lag: number | null, kind: Member["kind"
   replica: replicaId(id),
   address: at,
   disk: "ok",
+  name: "",
   clientAddress: "",
   kind,
   electable: true,

@@ -31,7 +31,11 @@ function victimOf(prng: Prng, isMember: boolean): Victim {
   }
   const times = { pingMs: 100, grantMs: 600, suspectMs: 600, removeAfterMs: 5000, stableMs: 3000 };
   const sizes = { windowSlots: 4, windowBytes: 5000, keepSlots: 3, keepBytes: 5000, minVoters: 1 };
-  return new Victim(prng, { ...times, ...sizes, address: SELF, clientAddress: "", list: NAMES, join: [], electable: true, seed: 1 }, disk);
+  return new Victim(
+    prng,
+    { ...times, ...sizes, address: SELF, label: { name: "", clientAddress: "" }, list: NAMES, join: [], electable: true, seed: 1 },
+    disk,
+  );
 }
 
 type Said = { readonly address: Address; readonly bytes: Uint8Array };
@@ -58,7 +62,7 @@ function drawLie(prng: Prng, victim: Victim, past: readonly Said[]): Said {
 
 function hello(index: number): Message {
   const { address: own, diskId: disk } = MEMBERS[index] as (typeof MEMBERS)[number];
-  const told = { clientAddress: "", list: NAMES, decided: SLOT_ZERO, highestRound: 1 };
+  const told = { label: { name: "", clientAddress: "" }, list: NAMES, decided: SLOT_ZERO, highestRound: 1 };
   return { kind: "hello", peerVersion: PEER_VERSION, diskId: disk, boot: 1, beginning: EMPTY_BEGINNING, address: own, ...told };
 }
 

@@ -13,8 +13,8 @@ export const SEGMENT_BYTES_MIN = 32 * KIB;
 export const SEGMENT_BYTES_MAX = 1024 * MIB;
 export const SEGMENT_BYTES_DEFAULT = 16 * MIB;
 
-/** Largest segment header: two configurations of the most members with long addresses fit. */
-export const SEGMENT_HEADER_MAX = 64 * KIB;
+/** Largest segment header: two configurations of the most members with long addresses and labels fit. */
+export const SEGMENT_HEADER_MAX = 128 * KIB;
 
 /** Largest body of one batch; a commit of a server's whole window is far smaller. A longer length in a header is damage. */
 export const COMMIT_BYTES_MAX = 1024 * MIB;

@@ -194,7 +194,7 @@ export class Liar {
       boot: self.boot + 1,
       beginning: { start: 1, startBefore: self.start, held: highestHeld(self), promised: self.promised },
       address: address(place.paxosAddress),
-      clientAddress: place.clientAddress,
+      label: { name: "", clientAddress: place.clientAddress },
       list: [],
       decided: durableDecided(self),
       highestRound: self.promised.round,

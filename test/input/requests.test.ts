@@ -104,7 +104,7 @@ const HELLO: Hello = {
   boot: 1,
   beginning: EMPTY_BEGINNING,
   address: address("127.0.0.1:9"),
-  clientAddress: "127.0.0.1:10",
+  label: { name: "", clientAddress: "127.0.0.1:10" },
   list: [address("127.0.0.1:9")],
   decided: slot(0),
   highestRound: 0,

@@ -46,7 +46,7 @@ export function hello(own: Address): Hello {
     boot: 1,
     beginning: EMPTY_BEGINNING,
     address: own,
-    clientAddress: "c:1",
+    label: { name: "", clientAddress: "c:1" },
     list: [own],
     decided: slot(0),
     highestRound: 0,

@@ -18,7 +18,7 @@ import {
 } from "./message-fields.js";
 
 /** The number of each kind of change on the wire. Only add. */
-const CHANGE_KIND = { join: 1, promote: 2, remove: 3, suspend: 4, moveTieBreak: 5 } as const satisfies Record<
+const CHANGE_KIND = { join: 1, promote: 2, remove: 3, suspend: 4, moveTieBreak: 5, reserve: 6 } as const satisfies Record<
   MembershipChange["kind"],
   number
 >;
@@ -45,6 +45,9 @@ export function readJoinReply(reader: ByteReader): JoinReply {
 export function writeChange(writer: ByteWriter, { life, id, change }: Change): void {
   writer.varint(life).varint(id).u8(CHANGE_KIND[change.kind]);
   switch (change.kind) {
+    case "reserve":
+      writer.text(change.address).boolean(change.electable);
+      return;
     case "join":
       writer.text(change.address);
       writeDiskId(writer, change.diskId);
@@ -70,6 +73,8 @@ export function readChange(reader: ByteReader): Change {
 function readMembershipChange(reader: ByteReader): MembershipChange {
   const kind = reader.u8();
   switch (kind) {
+    case CHANGE_KIND.reserve:
+      return { kind: "reserve", address: readAddress(reader), electable: reader.boolean() };
     case CHANGE_KIND.join:
       return { kind: "join", address: readAddress(reader), diskId: readDiskId(reader), electable: reader.boolean() };
     case CHANGE_KIND.promote:

@@ -7,6 +7,7 @@ import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/byt
 import { BATCH_PAYLOAD_MAX } from "../terms/batch.js";
 import { MEMBERS_MAX, readReplicaId } from "../terms/configuration.js";
 import { type Address, BOOTS_END, type ReplicaId, type Slot } from "../terms/ids.js";
+import { readLabel, writeLabel } from "../terms/label.js";
 import type {
   Accepted,
   CatchUpReply,
@@ -22,7 +23,6 @@ import type {
   Reminder,
 } from "../terms/message.js";
 import {
-  ADDRESS_BYTES_MAX,
   readAddress,
   readBallot,
   readBatch,
@@ -32,7 +32,6 @@ import {
   readHash,
   readInform,
   readOptionalBallot,
-  readSentence,
   readSlot,
   writeBallot,
   writeBatch,
@@ -66,7 +65,8 @@ export function writeHello(writer: ByteWriter, hello: Hello): void {
   const { start, startBefore, held, promised } = hello.beginning;
   writer.varint(hello.boot).varint(start).varint(startBefore).varint(held);
   writeBallot(writer, promised);
-  writer.text(hello.address).text(hello.clientAddress);
+  writer.text(hello.address);
+  writeLabel(writer, hello.label);
   writeCount(writer, hello.list.length, MEMBERS_MAX);
   for (const listed of hello.list) {
     writer.text(listed);
@@ -79,13 +79,13 @@ export function readHello(reader: ByteReader, peerVersion: number): Hello {
   const boot = reader.below(BOOTS_END, "a boot count");
   const beginning = { start: reader.varint(), startBefore: reader.varint(), held: readSlot(reader), promised: readBallot(reader) };
   const address = readAddress(reader);
-  const clientAddress = readSentence(reader, ADDRESS_BYTES_MAX, "a client address");
+  const label = readLabel(reader);
   const list: Address[] = [];
   for (let left = readCount(reader, MEMBERS_MAX, "listed addresses"); left > 0; left--) {
     list.push(readAddress(reader));
   }
   const decided = readSlot(reader);
-  return { kind: "hello", peerVersion, diskId, boot, beginning, address, clientAddress, list, decided, highestRound: reader.varint() };
+  return { kind: "hello", peerVersion, diskId, boot, beginning, address, label, list, decided, highestRound: reader.varint() };
 }
 
 export function writeReminder(writer: ByteWriter, { diskId, boot, start, held, promised }: Reminder): void {

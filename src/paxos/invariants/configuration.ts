@@ -45,18 +45,18 @@ export function configurationFault(before: Configuration, after: Configuration, 
 }
 
 function shapeFault({ epoch, voters, tieBreak, roster }: Configuration): Fault | null {
-  const listed = new Set(roster.map(({ replica }) => replica));
+  const listed = new Set(roster.filter(({ diskId }) => diskId !== null).map(({ replica }) => replica));
   const isSound =
     voters.length > 0 && new Set(voters).size === voters.length && voters.every((voter) => listed.has(voter)) && voters.includes(tieBreak);
   return isSound ? null : { invariant: 13, text: `in epoch ${epoch} ${voters.join(", ")} vote, ties are broken by ${tieBreak}` };
 }
 
-/** An id is given once, to one disk at one address; a removed id never returns. */
+/** An id is given once, to one disk at one address, for which it may have been reserved. A removed id never returns. */
 function rosterFault(before: Configuration, after: Configuration, disks: ReadonlyMap<ReplicaId, string>): Fault | null {
   const known = new Set(before.roster.map(({ replica }) => replica));
   for (const entry of after.roster) {
     const held = disks.get(entry.replica);
-    if (held !== undefined && held !== diskOf(entry)) {
+    if (held !== undefined && held !== diskOf(entry) && held !== diskOf({ ...entry, diskId: null })) {
       return { invariant: 33, text: `replica ${entry.replica} was ${held}, and is now ${diskOf(entry)}` };
     }
     if (!known.has(entry.replica) && entry.replica < before.nextReplicaId) {

@@ -17,6 +17,7 @@ import { type Candidate, micros, type Peer, type ReplicaState, type Watched } fr
 import { applyChange } from "./change.js";
 import { pumpChanges } from "./change-requests.js";
 import { hasLiveQuorum, isCaughtUp, isUnfit, mayChange } from "./fitness.js";
+import { withLabels } from "./labels.js";
 import { concludeSettling } from "./settling.js";
 
 /** The wait before a vote is given back doubles with each time it was lost, up to this, ms. */
@@ -163,6 +164,6 @@ function change(state: ReplicaState, out: Outbox, wanted: Parameters<typeof appl
   }
   const { round } = present(state.coordinator, "only a coordinator changes the configuration").ballot;
   notice(state, out, "info", "autopilot", `Configuration ${result.configuration.epoch} of round ${round} is proposed: ${text}.`);
-  propose(state, out, configurationBatch(result.configuration));
+  propose(state, out, configurationBatch(withLabels(state, result.configuration)));
   return true;
 }

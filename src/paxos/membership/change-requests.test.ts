@@ -71,7 +71,7 @@ test("strangers are known up to PEERS_MAX, and forgotten when they are silent; m
       boot: 1,
       beginning: EMPTY_BEGINNING,
       address: from,
-      clientAddress: "",
+      label: { name: "", clientAddress: "" },
       list: [],
       decided: SLOT_ZERO,
       highestRound: 0,

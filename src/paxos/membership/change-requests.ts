@@ -19,6 +19,7 @@ import { type ChangeRequest, micros, NEVER, type Peer, type ReplicaState } from 
 import { blockedSentence } from "../views/status.js";
 import { applyChange } from "./change.js";
 import { hasLiveQuorum, isCaughtUp, mayChange } from "./fitness.js";
+import { withLabels } from "./labels.js";
 import { settlingSlot, unsettledVoters } from "./settling.js";
 
 /** Requests that wait in one server; further ones are refused, or asked again later. */
@@ -222,7 +223,7 @@ function take(state: ReplicaState, out: Outbox, request: ChangeRequest): void {
   }
   request.askedAt = state.now;
   state.membership.proposed = request;
-  propose(state, out, configurationBatch(result.configuration));
+  propose(state, out, configurationBatch(withLabels(state, result.configuration)));
 }
 
 /** Why this change would harm the cluster now, and what to do; null if it would not. */

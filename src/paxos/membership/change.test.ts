@@ -24,7 +24,7 @@ function next(current: Configuration, change: MembershipChange, by: ReplicaId = 
 
 function randomChange(prng: Prng, current: Configuration, disks: { next: number }): MembershipChange {
   const replica = replicaId(nextInt(prng, 1, current.nextReplicaId + 1));
-  switch (nextInt(prng, 0, 5)) {
+  switch (nextInt(prng, 0, 6)) {
     case 0:
       return { kind: "join", address: at(nextInt(prng, 1, 8)), diskId: disk(disks.next++), electable: nextInt(prng, 0, 2) === 1 };
     case 1:
@@ -33,6 +33,8 @@ function randomChange(prng: Prng, current: Configuration, disks: { next: number 
       return { kind: "remove", replica };
     case 3:
       return { kind: "suspend", replica };
+    case 4:
+      return { kind: "reserve", address: at(nextInt(prng, 1, 8)), electable: true };
     default:
       return { kind: "moveTieBreak", replica };
   }
@@ -51,12 +53,12 @@ function checkStep(before: Configuration, after: Configuration): void {
   );
   for (const voter of after.voters) {
     assert.ok(
-      after.roster.some((entry) => entry.replica === voter),
-      "a voter is in the roster",
+      after.roster.some((entry) => entry.replica === voter && entry.diskId !== null),
+      "a voter is in the roster, with a disk",
     );
   }
   assert.equal(new Set(after.roster.map((entry) => entry.replica)).size, after.roster.length);
-  assert.equal(new Set(after.roster.map((entry) => entry.diskId)).size, after.roster.length);
+  assert.equal(new Set(after.roster.map((entry) => entry.diskId ?? entry.replica)).size, after.roster.length);
   assert.ok(after.roster.every((entry) => entry.replica < after.nextReplicaId));
   const observers = after.roster.filter((entry) => !after.voters.includes(entry.replica)).map((entry) => entry.address);
   assert.equal(new Set(observers).size, observers.length, "at most one observer at an address");
@@ -66,7 +68,7 @@ test("a random walk: every step changes one voter at most, and no id is ever giv
   for (let seed = 1; seed <= 200; seed++) {
     const prng = seedPrng(seed);
     const disks = { next: 100 };
-    const owners = new Map<ReplicaId, DiskId>();
+    const owners = new Map<ReplicaId, DiskId | null>();
     let current = genesis(nextInt(prng, 1, 6));
     for (let i = 0; i < 60; i++) {
       const by = current.voters[nextInt(prng, 0, current.voters.length)] ?? ONE;

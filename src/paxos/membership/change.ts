@@ -18,6 +18,8 @@ const DONE: ChangeResult = { kind: "done" };
 /** The configuration after `change`. Its proposer `by` gets the tie-break if it is still a voter. */
 export function applyChange(current: Configuration, change: MembershipChange, by: ReplicaId): ChangeResult {
   switch (change.kind) {
+    case "reserve":
+      return reserve(current, change, by);
     case "join":
       return join(current, change, by);
     case "promote":
@@ -31,6 +33,12 @@ export function applyChange(current: Configuration, change: MembershipChange, by
   }
 }
 
+/** Any member at the address makes this done: the request may be repeated after its reservation was claimed. */
+function reserve(current: Configuration, { address, electable }: Pick<RosterEntry, "address" | "electable">, by: ReplicaId): ChangeResult {
+  const isListed = current.roster.some((entry) => entry.address === address);
+  return isListed ? DONE : add(current, { address, diskId: null, electable }, by);
+}
+
 function join(
   current: Configuration,
   { address, diskId, electable }: Extract<MembershipChange, { kind: "join" }>,
@@ -39,16 +47,27 @@ function join(
   if (current.roster.some((entry) => entry.diskId === diskId)) {
     return DONE;
   }
+  const reserved = current.roster.find((entry) => entry.address === address && entry.diskId === null);
+  if (reserved !== undefined) {
+    // The operator who reserved the id has decided whether it is electable.
+    const roster = current.roster.map((entry) => (entry === reserved ? { ...entry, diskId } : entry));
+    return next(current, { voters: current.voters, roster }, by);
+  }
+  const wasElectable = current.roster.some((entry) => entry.address === address && entry.electable);
+  return add(current, { address, diskId, electable: electable || wasElectable }, by);
+}
+
+/** Lists `member` under the next ReplicaId. */
+function add(current: Configuration, member: Omit<RosterEntry, "replica">, by: ReplicaId): ChangeResult {
   // An observer at this address has lost its disk and cannot return, so it is dropped. A voter stays until its vote is taken.
-  const kept = current.roster.filter((entry) => entry.address !== address || isVoter(current, entry.replica));
+  const kept = current.roster.filter((entry) => entry.address !== member.address || isVoter(current, entry.replica));
   if (kept.length >= MEMBERS_MAX) {
     return {
       kind: "refused",
       text: `The cluster has ${kept.length} members, which is the limit: remove one with \`synod member remove\` first.`,
     };
   }
-  const wasElectable = current.roster.some((entry) => entry.address === address && entry.electable);
-  const entry: RosterEntry = { replica: current.nextReplicaId, address, diskId, electable: electable || wasElectable };
+  const entry: RosterEntry = { replica: current.nextReplicaId, ...member };
   return next(current, { voters: current.voters, roster: [...kept, entry], nextReplicaId: replicaId(current.nextReplicaId + 1) }, by);
 }
 
@@ -59,6 +78,9 @@ function promote(current: Configuration, replica: ReplicaId, by: ReplicaId): Cha
   }
   if (isVoter(current, replica)) {
     return DONE;
+  }
+  if (entry.diskId === null) {
+    return { kind: "refused", text: `Replica ${replica} has not joined yet: start its server at ${entry.address} first.` };
   }
   if (current.roster.some((other) => other.address === entry.address && other.replica > replica)) {
     return { kind: "refused", text: `Replica ${replica} at ${entry.address} lost its disk: a newer replica has its place.` };

@@ -18,6 +18,7 @@ import { type DiskMemory, type Genesis, type Header, type Hello, PEER_VERSION } 
 import { notice, type Outbox, persist } from "../terms/outbox.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { listDifference, peerWarnings, sorted } from "../views/explain.js";
+import { withLabels } from "./labels.js";
 import { noteConfiguration } from "./reconfiguration.js";
 import { answerNewServer } from "./welcome.js";
 
@@ -33,7 +34,7 @@ function ownHello(state: ReplicaState): Hello {
     boot: durable.boot,
     beginning,
     address: options.address,
-    clientAddress: options.clientAddress,
+    label: options.label,
     list: options.join.length > 0 ? [] : sorted(options.list),
     decided: state.decided,
     highestRound: state.highestRound,
@@ -140,7 +141,7 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
   }
   const drawn = (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) | 1n;
   const lineage = { number: 1, random: (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) };
-  giveGenesis(state, out, { clusterId: clusterId(drawn), lineage, configuration: genesisConfiguration(members) });
+  giveGenesis(state, out, { clusterId: clusterId(drawn), lineage, configuration: withLabels(state, genesisConfiguration(members)) });
   notice(state, out, "info", "founded", `Founding a cluster of ${members.length}: ${list.join(", ")}.`);
 }
 

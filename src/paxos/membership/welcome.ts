@@ -49,6 +49,6 @@ export function answerNewServer(state: ReplicaState, out: Outbox, peer: Peer, he
     return;
   }
   const { clusterId, lineage } = state.durable;
-  const listed = configuration.roster.some((entry) => entry.address === hello.address);
+  const listed = configuration.roster.some((entry) => entry.address === hello.address && entry.diskId !== null);
   send(state, out, [peer.address], { kind: "joinReply", clusterId, lineage, listed, configuration: isMember ? configuration : null });
 }

@@ -47,7 +47,7 @@ function inform(chain: string): readonly Effect[] {
     boot: 1,
     beginning: EMPTY_BEGINNING,
     address: address("n1:1"),
-    clientAddress: "",
+    label: { name: "", clientAddress: "" },
     list: LIST,
     decided: slot(1),
     highestRound: 1,

@@ -111,3 +111,25 @@ for (const [what, write] of BAD) {
     assert.throws(() => readConfiguration(new ByteReader(writer.boolean(true).varint(2).finish())), MalformedBytes);
   });
 }
+
+test("labels and reserved ids survive their bytes, and a reserved id never votes", () => {
+  const first = genesisConfiguration(members(1));
+  const labelled = first.roster.map((entry) => ({ ...entry, label: { name: "nœud", clientAddress: "a:2" } }));
+  const reserved = { replica: replicaId(2), address: address("b:1"), diskId: null, electable: false };
+  const sound = { ...first, roster: [...labelled, reserved], nextReplicaId: replicaId(3) };
+  const reread = (configuration: Configuration) => readConfiguration(new ByteReader(encodeConfiguration(configuration)));
+  assert.deepEqual(reread(sound), sound);
+  assert.throws(() => reread({ ...sound, voters: [1, 2].map(replicaId) }), /contradicts itself/);
+  for (const name of ["a\nb", "œ".repeat(151)]) {
+    const roster = labelled.map((entry) => ({ ...entry, label: { name, clientAddress: "" } }));
+    assert.throws(() => reread({ ...first, roster }), /a name with/);
+  }
+});
+
+test("a configuration of format 5 is read, and keeps its bytes", () => {
+  const head = new ByteWriter().raw(Uint8Array.of(1, 0, 1, 1, 1, 1, 1));
+  const bytes = head.text("a:1").text("0".repeat(32)).boolean(true).varint(2).finish();
+  const configuration = readConfiguration(new ByteReader(bytes));
+  assert.deepEqual(configuration, genesisConfiguration([{ address: address("a:1"), diskId: diskId("0".repeat(32)) }]));
+  assert.deepEqual(encodeConfiguration(configuration), bytes);
+});

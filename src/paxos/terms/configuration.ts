@@ -17,13 +17,17 @@ import {
   replicaId,
   UNASSIGNED,
 } from "./ids.js";
+import { type Label, readLabel, writeLabel } from "./label.js";
 
 /** A member: `electable` ones may be made voters without an operator. */
 export type RosterEntry = {
   readonly replica: ReplicaId;
   readonly address: Address;
-  readonly diskId: DiskId;
+  /** Null while the id is only reserved: the first disk that joins at `address` claims it. Such a member never votes. */
+  readonly diskId: DiskId | null;
   readonly electable: boolean;
+  /** Absent until the proposer of an entry has heard this member. */
+  readonly label?: Label;
 };
 
 export type Configuration = {
@@ -42,6 +46,10 @@ export type Configuration = {
 
 /** Largest number of members a configuration may list; bounds what a decoder allocates. */
 export const MEMBERS_MAX = 64;
+
+/** The bits of a roster entry's flags. Formats before 6 have only the first. */
+const ELECTABLE = 1;
+const LABELLED = 2;
 
 const VOTER_WEIGHT = 2;
 const TIE_BREAK_WEIGHT = 3;
@@ -101,7 +109,7 @@ export function writeConfiguration(writer: ByteWriter, configuration: Configurat
   }
   writer.varint(configuration.tieBreak).varint(configuration.roster.length);
   for (const entry of configuration.roster) {
-    writer.varint(entry.replica).text(entry.address).text(entry.diskId).boolean(entry.electable);
+    writeRosterEntry(writer, entry);
   }
   writer.varint(configuration.nextReplicaId);
 }
@@ -111,12 +119,7 @@ export function readConfiguration(reader: ByteReader): Configuration {
   const prevEpoch = reader.varint();
   const voters = Array.from({ length: readCount(reader) }, () => readReplicaId(reader));
   const tieBreak = readReplicaId(reader);
-  const roster = Array.from({ length: readCount(reader) }, () => ({
-    replica: readReplicaId(reader),
-    address: readRosterAddress(reader),
-    diskId: readRosterDiskId(reader),
-    electable: reader.boolean(),
-  }));
+  const roster = Array.from({ length: readCount(reader) }, () => readRosterEntry(reader));
   const nextReplicaId = readReplicaId(reader);
   const configuration = { epoch, prevEpoch, voters, tieBreak, roster, nextReplicaId };
   if (!isSound(configuration)) {
@@ -125,7 +128,7 @@ export function readConfiguration(reader: ByteReader): Configuration {
   return configuration;
 }
 
-/** Whether a configuration is consistent: its epoch follows prevEpoch, its ids are unique, and its voters are members. */
+/** Whether a configuration is consistent: its epoch follows prevEpoch, its ids are unique, and its voters are members with disks. */
 function isSound({ epoch, prevEpoch, voters, tieBreak, roster, nextReplicaId }: Configuration): boolean {
   const ids = new Set(roster.map(({ replica }) => replica));
   return (
@@ -133,6 +136,7 @@ function isSound({ epoch, prevEpoch, voters, tieBreak, roster, nextReplicaId }: 
     ids.size === roster.length &&
     roster.every(({ replica }) => replica !== UNASSIGNED && replica < nextReplicaId) &&
     voters.every((voter, i) => ids.has(voter) && voter > (voters[i - 1] ?? UNASSIGNED)) &&
+    roster.every((entry) => entry.diskId !== null || !voters.includes(entry.replica)) &&
     voters.includes(tieBreak)
   );
 }
@@ -155,12 +159,29 @@ function readCount(reader: ByteReader): number {
   return count;
 }
 
-function readRosterAddress(reader: ByteReader): Address {
-  return dialledAddress(reader.text());
+function writeRosterEntry(writer: ByteWriter, { replica, address, diskId, electable, label }: RosterEntry): void {
+  writer.varint(replica).text(address);
+  writer.text(diskId ?? "").u8((electable ? ELECTABLE : 0) | (label === undefined ? 0 : LABELLED));
+  if (label !== undefined) {
+    writeLabel(writer, label);
+  }
 }
 
-function readRosterDiskId(reader: ByteReader): DiskId {
+function readRosterEntry(reader: ByteReader): RosterEntry {
+  const member = { replica: readReplicaId(reader), address: dialledAddress(reader.text()), diskId: readRosterDiskId(reader) };
+  const flags = reader.u8();
+  if (flags > (ELECTABLE | LABELLED)) {
+    throw new MalformedBytes(`member with the unknown flags ${flags}`);
+  }
+  const entry = { ...member, electable: (flags & ELECTABLE) !== 0 };
+  return (flags & LABELLED) === 0 ? entry : { ...entry, label: readLabel(reader) };
+}
+
+function readRosterDiskId(reader: ByteReader): DiskId | null {
   const text = reader.text();
+  if (text === "") {
+    return null;
+  }
   if (!isDiskId(text)) {
     throw new MalformedBytes("disk id of a member that is not 32 hexadecimal digits");
   }

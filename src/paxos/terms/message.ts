@@ -7,6 +7,7 @@ import { BALLOT_ZERO, type Ballot } from "./ballot.js";
 import type { Batch } from "./batch.js";
 import type { Configuration } from "./configuration.js";
 import { type Address, type ClusterId, type DiskId, type Lineage, type ReplicaId, SLOT_ZERO, type Slot } from "./ids.js";
+import type { Label } from "./label.js";
 
 /** The version of this message format; a Hello that names another is refused. It is the first field of every Hello, for ever. */
 export const PEER_VERSION = 9;
@@ -51,8 +52,7 @@ export type Hello = {
   readonly beginning: Beginning;
   /** Paxos address of the sender, as the lists name it. */
   readonly address: Address;
-  /** Where clients reach the sender: "host:port", for people and `status` only. */
-  readonly clientAddress: string;
+  readonly label: Label;
   /** The sorted list of replicas the sender was started with; empty where it was told to join a cluster. */
   readonly list: readonly Address[];
   readonly decided: Slot;
@@ -321,7 +321,9 @@ export type Notice =
   | Reminder;
 export type Message = Pledge | Notice;
 export type MembershipChange =
-  /** An empty disk becomes an observer under the next ReplicaId; electable: it may be made a voter without an operator. */
+  /** The next ReplicaId is set aside for the server that will join at `address`; electable: it may be made a voter without an operator. */
+  | { readonly kind: "reserve"; readonly address: Address; readonly electable: boolean }
+  /** An empty disk becomes an observer: under the id that is reserved for its address, otherwise under the next one. */
   | { readonly kind: "join"; readonly address: Address; readonly diskId: DiskId; readonly electable: boolean }
   /** An observer becomes a voter, and electable. */
   | { readonly kind: "promote"; readonly replica: ReplicaId }

@@ -22,6 +22,7 @@ import {
   type Slot,
   UNASSIGNED,
 } from "./ids.js";
+import type { Label } from "./label.js";
 import {
   type Beginning,
   type DiskMemory,
@@ -39,8 +40,7 @@ import { type Durable, emptyDurable } from "./record.js";
 export type ReplicaOptions = {
   /** Our Paxos address, as the lists name it. */
   readonly address: Address;
-  /** Where clients reach this server; only announced. */
-  readonly clientAddress: string;
+  readonly label: Label;
   /** All servers that found the cluster, this one included, in any order. */
   readonly list: readonly Address[];
   /** Seeds the replica's generator; from true randomness outside tests. */

@@ -9,7 +9,7 @@ export function loneReplica(address: Address, list: readonly Address[]): Replica
   return createReplica({
     ...STATIC_VOTERS,
     address,
-    clientAddress: "",
+    label: { name: "", clientAddress: "" },
     list,
     seed: 1,
     pingMs: 100,

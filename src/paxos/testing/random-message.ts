@@ -82,7 +82,10 @@ export function randomConfiguration(prng: Prng): Configuration {
 
 function randomChange(prng: Prng): MembershipChange {
   const replica = replicaId(nextInt(prng, 0, 9));
-  const kind = pick(prng, ["join", "promote", "remove", "suspend", "moveTieBreak"] as const);
+  const kind = pick(prng, ["reserve", "join", "promote", "remove", "suspend", "moveTieBreak"] as const);
+  if (kind === "reserve") {
+    return { kind, address: randomAddress(prng), electable: nextChance(prng, 0.5) };
+  }
   return kind === "join"
     ? { kind, address: randomAddress(prng), diskId: randomDisk(prng), electable: nextChance(prng, 0.5) }
     : { kind, replica };
@@ -154,7 +157,7 @@ function randomLiveness(prng: Prng, kind: "hello" | "ping" | "pong"): Message {
         boot: randomBoot(prng),
         beginning: { ...randomMemory(prng), startBefore: randomNumber(prng) },
         address: randomAddress(prng),
-        clientAddress: nextChance(prng, 0.2) ? "" : randomAddress(prng),
+        label: { name: "nœud", clientAddress: nextChance(prng, 0.2) ? "" : randomAddress(prng) },
         list: randomList(prng, 7, () => randomAddress(prng)),
         decided: randomSlot(prng),
         highestRound: randomNumber(prng),

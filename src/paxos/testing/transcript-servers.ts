@@ -38,7 +38,7 @@ export function addressOf(name: string): Address {
 export function optionsOf(name: string, list: readonly string[], limits: Limits): ReplicaOptions {
   return {
     address: addressOf(name),
-    clientAddress: name,
+    label: { name, clientAddress: name },
     list: list.map(addressOf),
     seed: Number(name.slice(1)),
     pingMs: limits.pingMs,

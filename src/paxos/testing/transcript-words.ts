@@ -10,6 +10,7 @@ import { type Batch, commandsBatch } from "../terms/batch.js";
 import { replicaId, type Slot, slot } from "../terms/ids.js";
 import type { MembershipChange } from "../terms/message.js";
 import type { Filter } from "./transcript-cluster.js";
+import { addressOf } from "./transcript-servers.js";
 
 /** Cut where a word ends; a quoted text is one word. */
 const WORD = /"[^"]*"|\S+/g;
@@ -62,8 +63,11 @@ export function textBatch(words: Words): Batch {
   return commandsBatch(utf8Encode(present(words.texts[0], "a text in quotes is given")));
 }
 
-/** `promote n4`, `remove n3` or `moveTieBreak n2`; replicas are called after the server that was given their id. */
-export function changeOf([kind = "", name = ""]: readonly string[]): MembershipChange {
+/** `reserve n4`, `reserve n4 observer`, `promote n4`, `remove n3` or `moveTieBreak n2`. Only `reserve` names an address, not an id. */
+export function changeOf([kind = "", name = "", role]: readonly string[]): MembershipChange {
+  if (kind === "reserve") {
+    return { kind, address: addressOf(name), electable: role !== "observer" };
+  }
   if (kind !== "promote" && kind !== "remove" && kind !== "moveTieBreak") {
     throw new Error(`no such change: ${kind}`);
   }

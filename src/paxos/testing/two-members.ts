@@ -38,7 +38,7 @@ export const HELLO = {
   diskId: DISK2,
   beginning: { ...EMPTY_BEGINNING, start: 2 },
   address: N2,
-  clientAddress: "",
+  label: { name: "", clientAddress: "" },
   list: [],
   highestRound: 0,
 } as const;

@@ -270,19 +270,19 @@ export function describeBatch(batch: Batch, naming: Naming): string {
   }
 }
 
-/** `configuration 2 {n1* n2 n3}`, the star on the tie-break. */
+/** `configuration 2 {n1* n2 n3}`, the star on the tie-break. A question mark follows an id that is only reserved. */
 export function describeConfiguration(configuration: Configuration, naming: Naming): string {
   const voters = configuration.voters.map((voter) => naming.replica(voter) + (voter === configuration.tieBreak ? "*" : ""));
   const observers = configuration.roster
     .filter(({ replica }) => !configuration.voters.includes(replica))
-    .map(({ replica }) => naming.replica(replica));
+    .map(({ replica, diskId }) => naming.replica(replica) + (diskId === null ? "?" : ""));
   const beside = observers.length === 0 ? "" : ` and observers {${observers.join(" ")}}`;
   return `configuration ${configuration.epoch} {${voters.join(" ")}}${beside}`;
 }
 
 /** `promote n4`. */
 export function describeChange(change: MembershipChange, naming: Naming): string {
-  return change.kind === "join" ? `join ${naming.address(change.address)}` : `${change.kind} ${naming.replica(change.replica)}`;
+  return `${change.kind} ${"address" in change ? naming.address(change.address) : naming.replica(change.replica)}`;
 }
 
 export function describeAddresses(addresses: readonly Address[], naming: Naming): string {

@@ -71,7 +71,7 @@ export function peerWarnings(state: ReplicaState, peer: Peer): string[] {
     warnings.push(differenceText(peer, difference));
   }
   const entry = hasIdentity(state) ? currentConfiguration(state).roster.find((listed) => listed.address === address) : undefined;
-  if (hasIdentity(state) && peer.replica === UNASSIGNED && entry?.diskId !== hello.diskId) {
+  if (hasIdentity(state) && peer.replica === UNASSIGNED && entry?.diskId !== null && entry?.diskId !== hello.diskId) {
     const what = entry === undefined ? "is not a member of this cluster" : "has an empty disk in place of the one the cluster knows";
     warnings.push(`${address} ${what}: it does not vote.`);
   }
@@ -87,7 +87,7 @@ export function joiningText(state: ReplicaState): string | null {
   const how = `It has asked ${joining.via} to let it join under a new ReplicaId, and waits until the voters have decided that.`;
   return joining.listed
     ? `This server's disk is empty, but a cluster exists that knows another disk at ${state.options.address}. It does not vote under the lost identity. ${how}`
-    : `A cluster exists that does not list ${state.options.address} yet. ${how} If it should not, check its list of replicas and its my_paxos.`;
+    : `A cluster exists that ${state.options.address} has not joined yet. ${how} If it should not, check its list of replicas and its my_paxos.`;
 }
 
 /** Why this disk's promise keeps its server from voting, and what to do; null where an election may have drawn its round. */

@@ -2,6 +2,7 @@
 
 import { highestKnownDecided } from "../liveness/catch-up.js";
 import { followedCoordinator } from "../liveness/grant.js";
+import { labelOf } from "../membership/labels.js";
 import { newestEntrySlot, settlingSlot, unsettledVoters } from "../membership/settling.js";
 import { isRemoved } from "../membership/strangers.js";
 import { hasRoundLeft } from "../safety/candidate.js";
@@ -13,6 +14,7 @@ import type { Ballot } from "../terms/ballot.js";
 import { isQuorum, type RosterEntry, rosterEntry } from "../terms/configuration.js";
 import type { Address, ClusterId, ReplicaId, Slot } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
+import type { Label } from "../terms/label.js";
 import type { DiskState } from "../terms/message.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { diskOf, disksSentence } from "./disks.js";
@@ -27,13 +29,12 @@ import {
   turnedAwayText,
 } from "./explain.js";
 
-/** A server that this one knows: a member of the roster, or a non-member (`kind` other). */
-export type Member = {
+/** A server that this one knows: a member of the roster, or a non-member (`kind` other). An unknown label is empty. */
+export type Member = Label & {
   readonly replica: ReplicaId;
   readonly address: Address;
-  /** As that server announced it; empty until it was heard from. */
-  readonly clientAddress: string;
-  readonly kind: "voter" | "observer" | "other";
+  /** `unstarted`: its id is reserved, and its server has not joined yet. */
+  readonly kind: "voter" | "observer" | "unstarted" | "other";
   /** Whether the autopilot may make it a voter. */
   readonly electable: boolean;
   readonly live: boolean;
@@ -147,15 +148,18 @@ function membersOf(state: ReplicaState): readonly Member[] {
   return [...own, ...members, ...others];
 }
 
-function memberOf(state: ReplicaState, { replica, address, electable }: RosterEntry, isVoting: boolean): Member {
+const NO_LABEL: Label = { name: "", clientAddress: "" };
+
+function memberOf(state: ReplicaState, entry: RosterEntry, isVoting: boolean): Member {
+  const { replica, address, diskId, electable } = entry;
   const isSelf = replica === state.durable.replica;
   const peer = isSelf ? undefined : peerOf(state, replica);
   const isSpeaker = peer !== undefined && peer.replica === replica;
   return {
     replica,
     address,
-    clientAddress: isSelf ? state.options.clientAddress : isSpeaker ? (peer.hello?.clientAddress ?? "") : "",
-    kind: isVoting ? "voter" : "observer",
+    ...(labelOf(state, entry) ?? NO_LABEL),
+    kind: isVoting ? "voter" : diskId === null ? "unstarted" : "observer",
     electable,
     live: answers(state, replica),
     lag: isSpeaker && Number.isFinite(peer.lag) ? peer.lag : null,
@@ -168,7 +172,7 @@ function strangerOf(state: ReplicaState, peer: Peer): Member {
   return {
     replica,
     address,
-    clientAddress: hello?.clientAddress ?? "",
+    ...(hello?.label ?? NO_LABEL),
     kind: "other",
     electable: false,
     live: isLive(state, peer),
@@ -178,8 +182,8 @@ function strangerOf(state: ReplicaState, peer: Peer): Member {
 }
 
 function ownStranger({ durable, options }: ReplicaState): Member {
-  const { address, clientAddress } = options;
-  return { replica: durable.replica, address, clientAddress, kind: "other", electable: false, live: true, lag: null, disk: "ok" };
+  const { address, label } = options;
+  return { replica: durable.replica, address, ...label, kind: "other", electable: false, live: true, lag: null, disk: "ok" };
 }
 
 function configurationOf(state: ReplicaState): ReplicaStatus["configuration"] {

@@ -8,7 +8,7 @@ import type { ServerConfig } from "../config.js";
 export function replicaOptions(config: ServerConfig, seed: number): ReplicaOptions {
   return {
     address: address(config.paxosAddress),
-    clientAddress: config.clientAddress,
+    label: { name: config.name, clientAddress: config.clientAddress },
     list: config.replicas.map(address),
     seed,
     pingMs: config.pingMs,

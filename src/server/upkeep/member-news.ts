@@ -1,5 +1,5 @@
 /** Logs each member that joins, leaves, loses its vote or regains it. Only the coordinator does, so that each change is logged once. */
-import type { Configuration } from "../../paxos/terms/configuration.js";
+import { type Configuration, rosterEntry } from "../../paxos/terms/configuration.js";
 import type { ReplicaState } from "../../paxos/terms/state.js";
 import type { Logger } from "../logger.js";
 
@@ -36,12 +36,12 @@ export class MemberNews {
 export function changesBetween(before: Configuration, after: Configuration): readonly string[] {
   const isIn = (configuration: Configuration, replica: number): boolean =>
     configuration.roster.some((member) => member.replica === replica);
-  const joined = after.roster.filter(({ replica }) => !isIn(before, replica));
+  const added = after.roster.filter(({ replica, diskId }) => rosterEntry(before, replica)?.diskId !== diskId);
   const left = before.roster.filter(({ replica }) => !isIn(after, replica));
   const suspended = before.voters.filter((voter) => !after.voters.includes(voter) && isIn(after, voter));
   const promoted = after.voters.filter((voter) => !before.voters.includes(voter));
   return [
-    ...joined.map(({ replica, address }) => `Server ${replica} joined at ${address}.`),
+    ...added.map(({ replica, address, diskId }) => `Server ${replica} ${diskId === null ? "is expected" : "joined"} at ${address}.`),
     ...left.map(({ replica }) => `Server ${replica} was removed.`),
     ...suspended.map((voter) => `Server ${voter} lost its vote until it is back and keeps up.`),
     ...promoted.map((voter) => `Server ${voter} votes now.`),

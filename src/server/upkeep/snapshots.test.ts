@@ -55,7 +55,7 @@ async function load(meta: SnapshotMeta): Promise<readonly string[]> {
     join: [],
     electable: true,
     address: SELF,
-    clientAddress: "127.0.0.1:8000",
+    label: { name: "", clientAddress: "127.0.0.1:8000" },
     list: [SELF],
     seed: 1,
     pingMs: 100,
