@@ -81,6 +81,15 @@ test("the console", { skip: LACKS_BROWSER }, async (t) => {
       await page.context().close();
     });
 
+    await t.test("while no server answers, the diagram has no lines and is left out", async () => {
+      const page = await open({ width: 390 });
+      const diagram = page.locator(".space-time svg");
+      await diagram.waitFor({ timeout: PATIENCE_MS });
+      await page.context().setOffline(true);
+      await diagram.waitFor({ state: "detached", timeout: PATIENCE_MS });
+      await page.context().close();
+    });
+
     await t.test("when the server behind the page is killed, the page goes on through another one", async () => {
       const page = await open({ server: 1 });
       const via = page.locator("header .via");

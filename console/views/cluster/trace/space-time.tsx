@@ -18,7 +18,7 @@ const LABEL_ROOM = 80;
 
 type Props = {
   readonly picture: Picture;
-  /** ReplicaIds, in the order of their lines. */
+  /** ReplicaIds, in the order of their lines. It is empty while no server answers. */
   readonly servers: readonly bigint[];
   /** Those that do not answer now. */
   readonly away: ReadonlySet<bigint>;
@@ -30,7 +30,7 @@ export function SpaceTime({ picture, servers, away, place }: Props): JSX.Element
   const [ref, width] = useWidth<HTMLDivElement>();
   return (
     <div ref={ref} class="space-time">
-      {width > 0 && <Drawing {...{ picture, servers, away, place, width }} />}
+      {width > 0 && servers.length > 0 && <Drawing {...{ picture, servers, away, place, width }} />}
     </div>
   );
 }
