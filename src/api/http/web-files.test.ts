@@ -60,6 +60,7 @@ test("a name with a hash is kept for ever, others are asked for again and sent o
   const again = { method: "GET", headers: { "if-none-match": `${headers.etag}` } };
   const same = await ask(port, "/", again);
   deepEqual([same.status, same.text], [304, ""]);
+  match(`${same.headers["content-security-policy"]}`, /connect-src/);
   write("index.html", "<!doctype html><p>new");
   utimesSync(join(WEB_FOLDER, "index.html"), 0, 0);
   equal((await ask(port, "/", again)).text, "<!doctype html><p>new");

@@ -77,6 +77,8 @@ export class WebFiles {
     response.appendHeader("vary", "accept-encoding");
     response.setHeader("cache-control", HASHED.test(name) ? FOR_EVER : ASK_AGAIN);
     response.setHeader("etag", file.tag);
+    // Also for an unchanged file: a page is reloaded to reach new members.
+    response.setHeader("content-security-policy", policyFor(this.site.members, caller.isEncrypted));
     if (headers["if-none-match"] === file.tag) {
       response.writeHead(NOT_MODIFIED).end();
       return;
@@ -88,7 +90,6 @@ export class WebFiles {
       "content-type": type,
       "content-length": body.length,
       ...(isPacked && { "content-encoding": "gzip" }),
-      "content-security-policy": policyFor(this.site.members, caller.isEncrypted),
       "x-content-type-options": "nosniff",
       "referrer-policy": "no-referrer",
     });
