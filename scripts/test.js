@@ -76,13 +76,13 @@ async function runFiles(files) {
   return result;
 }
 
-/** Prints the failures with their output, the skipped tests with their reasons, the type errors, and the totals. */
+/** Prints the output of failed files, the failures, the skipped tests with their reasons, the type errors, and the totals. */
 function report({ passed, skipped, failed, output }, complaints) {
-  for (const { file, name, line, details } of failed) {
-    console.log(`\nFAILED ${file}:${line}: ${name}\n${inspect(details.error.cause ?? details.error)}`);
-  }
   for (const file of new Set(failed.map(({ file }) => file).filter((file) => output.has(file)))) {
     console.log(`\nPrinted by ${file}:\n${output.get(file)}`);
+  }
+  for (const { file, name, line, details } of failed) {
+    console.log(`\nFAILED ${file}:${line}: ${name}\n${inspect(details.error.cause ?? details.error)}`);
   }
   for (const text of skipped) {
     console.log(`SKIPPED ${text}`);

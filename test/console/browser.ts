@@ -20,6 +20,7 @@ export const LACKS_BROWSER = CHROMIUM === undefined && "no Chromium is installed
 /** The token that follows the # in the address that `synod console` prints. */
 export const TOKEN = makeToken(secretOf(Buffer.from(SECRET, "hex")), Date.now() + TOKEN_MS);
 
+const COMPLAINTS_SHOWN = 5;
 const WIDTH = 1280;
 const HEIGHT = 900;
 /** axe-core is a script for the page; its rules run inside. */
@@ -63,7 +64,7 @@ export async function withBrowser(addressOf: (server: number) => string, body: (
   } finally {
     await browser.close();
   }
-  deepEqual(complaints, []);
+  deepEqual([...new Set(complaints)].slice(0, COMPLAINTS_SHOWN), []);
 }
 
 async function open(browser: Browser, address: string, look: Look, complaints: string[]): Promise<Page> {

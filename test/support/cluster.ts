@@ -257,12 +257,12 @@ export class Cluster {
   }
 }
 
-/** The client addresses of all servers, then their Paxos addresses. */
 /** The command under a lower limit of open files, hard and soft. */
 function withOpenFiles(command: readonly string[], openFiles: number | undefined): readonly string[] {
   return openFiles === undefined ? command : ["sh", "-c", `ulimit -n ${openFiles} && exec "$@"`, "sh", ...command];
 }
 
+/** The client addresses of all servers, then their Paxos addresses. */
 async function addressesFor({ size, machines }: ClusterOptions): Promise<readonly string[]> {
   if (machines === undefined) {
     return (await freePorts(2 * size)).map((port) => `${HOST}:${port}`);
