@@ -26,7 +26,7 @@ test("a fast clock is fast, a suspended one stands still, the wall clock jumps a
   equal(port.nowMicros(), 1250);
 });
 
-test("whatever overlaps, time does not go back", async () => {
+test("overlapping faults never set the time back", async () => {
   const prng = seedPrng(1);
   const engine = new Engine(drain);
   const clock = new MachineClock(engine, { mono: 5, wall: 5 });

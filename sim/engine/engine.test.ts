@@ -18,7 +18,7 @@ test("events run in order of time, and of scheduling where times are equal", asy
   equal(engine.now, 100);
 });
 
-test("what a promise sets off belongs to the event, however deep, and turns end after it", async () => {
+test("promise callbacks belong to their event at any depth, and turns end after them", async () => {
   const engine = new Engine(drain);
   const seen: string[] = [];
   engine.after(10, () => {
@@ -37,7 +37,7 @@ test("what a promise sets off belongs to the event, however deep, and turns end 
   deepEqual(seen, ["promise at 10", "turn", "next"]);
 });
 
-test("what the end of a turn sets off belongs to the turn, however deep", async () => {
+test("work that the end of a turn starts belongs to that turn, at any depth", async () => {
   const engine = new Engine(drain);
   const seen: string[] = [];
   engine.after(10, () => {

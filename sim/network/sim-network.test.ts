@@ -20,7 +20,7 @@ test("every server opens a stream to every other, and says Hello on it", async (
   }
 });
 
-test("what is sent on a stream arrives in order, each way by itself, and not before the link's speed allows", async () => {
+test("messages arrive in order in each direction, and no faster than the link allows", async () => {
   const world = await pair();
   const begun = world.engine.now;
   for (const i of numbers(1, 50)) {
@@ -94,7 +94,7 @@ test("a process that is back before the others dial again is not gone, but conne
   deepEqual(world.of(0, "connected"), ["connected 1"]);
 });
 
-test("what is on its way to a process when it dies is lost, also for its next life", async () => {
+test("messages to a process that dies are lost, also after its restart", async () => {
   const world = await pair();
   world.send(0, [1], ping(1));
   world.kill(1);
@@ -104,7 +104,7 @@ test("what is on its way to a process when it dies is lost, also for its next li
   deepEqual(world.lost, ["0>1 no 1"]);
 });
 
-test("what a process had sent when it died arrives up to some message, and whole at times", async () => {
+test("a prefix of a dead process's messages arrives, and sometimes all of them", async () => {
   const arrived = new Set<number>();
   for (const seed of numbers(1, 40)) {
     const world = await pair({ seed });

@@ -85,7 +85,7 @@ test("a recovery that keeps what the survivors know, and says what may be lost, 
   checkRecoveryClaims(history, merged([ONE, TWO, OTHER], 1, true), [told(C, 1)]);
 });
 
-test("what was known to be decided and is lost, or called decided and was not, is noticed", () => {
+test("the checker notices a decided value that is lost, and an undecided one that is called decided", () => {
   const history = threeSlots();
   throws(() => checkRecoveryClaims(history, merged([ONE, OTHER, THREE], 2, true), [told(B, 1)]), /slot 2 was known to be decided/);
   throws(() => checkRecoveryClaims(history, merged([ONE, TWO, THREE, OTHER], 4, true), [told(B, 1)]), /calls slot 4 decided/);

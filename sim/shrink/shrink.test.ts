@@ -89,7 +89,7 @@ test("two faults that are needed together stay, and the rest becomes plain", asy
   assert.ok(runs < 200, `${runs} runs`);
 });
 
-test("what the failure needs of settings and clients stays", async () => {
+test("shrinking keeps the settings and clients that the failure needs", async () => {
   const { scenario } = await shrink(SCENARIO, 60_000_000, {
     fails: async ({ workload, settings, servers }) =>
       workload.clients >= 3 && settings.keepSlots === 1 && servers === 5 ? { at: 65_000_000 } : null,

@@ -154,7 +154,7 @@ test("without trouble everything is answered, swaps succeed and fail, and reads 
   deepEqual(world.answered, history);
 });
 
-test("what surely has not happened is tried again as the same operation, through another server", async () => {
+test("an operation that was certainly not applied is repeated through another server", async () => {
   const world = new Fake();
   world.fate = (_, server) => (server === 0 ? "not-applied" : "done");
   const history = await runFor(world, clientsOf(world), 20);

@@ -104,7 +104,7 @@ function call(kind: "get" | "put" | "del" | "compareAndSet", message: Uint8Array
 
 const INVALID = GRPC_STATUS.INVALID_ARGUMENT;
 
-test("what requests are answered", () => {
+test("the answer to each kind of request", () => {
   const invalidUtf8 = Uint8Array.of(0x0a, 1, 0xff);
   const invalidValue = Uint8Array.of(0x0a, 1, 97, 0x12, 1, 0xc0);
   const table: readonly (readonly [string, "get" | "put" | "del", Uint8Array, string])[] = [
@@ -140,7 +140,7 @@ test("what requests are answered", () => {
   }
 });
 
-test("what the server's and the state machine's errors become", () => {
+test("errors of the server and the state machine become statuses", () => {
   const fail = (error: StoreError): Play => ({ write: (waiter) => waiter.fail(error), read: (waiter) => waiter.fail(error) });
   const refuse = (kind: Parameters<typeof kvError>[0], limit: number, size: number): Play => ({
     write: (waiter) => waiter.done({ kind: "error", revision: revision(2), error: kvError(kind, limit, size) }),
@@ -229,7 +229,7 @@ test("a number in bad order is refused before anything is written, with what is 
   }
 });
 
-test("what the rules of sessions refuse says whether the write may have been applied", () => {
+test("a refusal by the session says whether the write may have been applied", () => {
   const answer = (kind: "session-expired" | "stale-sequence", isDoubtful: boolean) =>
     call("put", request("k", "v"), {
       write: (waiter) => waiter.done({ kind: "error", revision: revision(2), error: kvError(kind) }, isDoubtful),

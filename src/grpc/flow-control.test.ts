@@ -200,7 +200,7 @@ const action = fc.oneof(
   fc.record({ kind: fc.constant("settings" as const), window: fc.integer({ min: 0, max: 60_000 }) }),
 );
 
-test("whatever the peer does with its windows, none is exceeded, and with enough credit every reply arrives whole", () => {
+test("no window of the peer is ever exceeded, and with enough credit every reply arrives whole", () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const client = new WireClient(testServices().services);

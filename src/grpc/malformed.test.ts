@@ -290,7 +290,7 @@ for (const [what, code, bytes] of STREAM_ERRORS) {
   });
 }
 
-test("what is odd but allowed is let pass: unknown settings and frames, a largest frame, resets of streams that are over", () => {
+test("odd but valid input passes: unknown settings and frames, a largest frame, resets of closed streams", () => {
   const { client } = openClient();
   client.send(
     frame(FRAME.SETTINGS, 0, 0, encodeSettings([[0x99, 7]])),

@@ -16,7 +16,7 @@ const UNHANDLED: Unhandled = {
   tooLarge: (bytes: number, bytesMax: number) => ({ status: GRPC_STATUS.INVALID_ARGUMENT, message: `${bytes} of ${bytesMax}` }),
 };
 
-test("what no handler has seen is said with the trailers of the services, and in their words where it is too large", () => {
+test("a request that no handler saw gets the services' trailers, and their text if it is too large", () => {
   const client = new WireClient({ ...testServices({ messageBytesMax: 100 }).services, unhandled: UNHANDLED });
   const cases: ReadonlyArray<readonly [data: Uint8Array, status: number, outcome: string | undefined]> = [
     [grpcMessage(new Uint8Array(101)), GRPC_STATUS.INVALID_ARGUMENT, "none"],

@@ -71,7 +71,7 @@ const tools = (disk: TestDisk) => ({
   segmentBytes: SMALL_SEGMENT,
 });
 
-test("what was written is read back, and begins a cluster with the same state, further on", async () => {
+test("a backup is read back, and starts a cluster with the same state at a later revision", async () => {
   for (const keys of [0, 30]) {
     const disk = newDisk();
     const of = store(keys);

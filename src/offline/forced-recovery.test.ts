@@ -153,7 +153,7 @@ test("a state in quarantine is used only where no other is given, and the report
   );
 });
 
-test("what is in use, damaged, missing, empty or foreign is refused, and nothing is made or kept locked", async () => {
+test("a directory that is in use, damaged, missing, empty or foreign is refused, and nothing is made or stays locked", async () => {
   const disk = await survivors();
   const server = await openWorld(disk, 5, { directory: "/one" });
   assert.match(await refusal(prepareRecovery(options(disk))), /^\/one: .*locked.*Stop the server that uses it first\.$/);

@@ -60,7 +60,7 @@ export function memberNote(view: StatusResponse, member: Member): string {
   }
   const disk = DISK_NOTES[member.disk] ?? "";
   if (member.kind === "voter") {
-    return member.live ? disk : `does not answer; ${disk === "" ? "if it has ended, its log says why" : `last heard: ${disk}`}`;
+    return member.live ? disk : `does not answer; ${disk === "" ? "check its process and its log" : `last heard: ${disk}`}`;
   }
   const returns = member.electable && view.removeAfterMs > 0n;
   if (member.live && disk !== "") {

@@ -120,7 +120,7 @@ for (const [name, lineage] of OTHER_LINEAGES) {
     assert.equal(isKnownPeer(state, headerOf(lineage), N2), false);
   });
 
-  test(`what a counted member says under another lineage is not handled: ${name}`, () => {
+  test(`a member's message under another lineage is not handled: ${name}`, () => {
     const state = acquainted(LINEAGE);
     const peer = state.peers.get(N2);
     assert.ok(peer !== undefined);
@@ -143,7 +143,7 @@ test("nobody owes an answer to a coordinator that stepped down: it can leave the
   assert.equal(nextTieBreak(state), replicaId(2));
 });
 
-test("what a counted member says under another cluster is not handled", () => {
+test("a member's message under another cluster is not handled", () => {
   const state = acquainted(LINEAGE);
   const peer = state.peers.get(N2);
   assert.ok(peer !== undefined);

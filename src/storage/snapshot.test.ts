@@ -137,7 +137,7 @@ test("received in any order, installed with the live tail in one new segment", a
   await checkSnapshot(again.storage);
 });
 
-test("what does not make up the offered snapshot is refused", async () => {
+test("chunks that do not make up the offered snapshot are refused", async () => {
   const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   const meta = offered(10);

@@ -130,7 +130,7 @@ await networkTest(import.meta.url, "a disk that fails with EIO, and is read-only
       broken.log,
       /"code":"storage-failure".*The server stops: StorageFailure: \/\S*\/mounted\/data\S*: cannot .*(EIO|EROFS).*Check the disk/,
     );
-    const told = await awaitText(cluster, /3 \(.*\): (does not answer; if it has ended, its log says why|has no vote)/);
+    const told = await awaitText(cluster, /3 \(.*\): (does not answer; check its process and its log|has no vote)/);
     assert.equal(told.status, 5);
     broken.start();
     assert.equal((await broken.ended(60_000)).status, 1, "it refuses to start on a read-only disk");

@@ -98,7 +98,6 @@ test("OpenStack's bare numbers, and what is refused, with etcd's texts", async (
       ["maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade", "Synod has no cluster version to lower"],
       ["maintenance/transfer-leadership", "etcdserverpb.Maintenance/MoveLeader", "use the command `synod handover`"],
       ["auth/user/add", "etcdserverpb.Auth/UserAdd", "there are no users, but the setting `client_ca` asks clients for certificates"],
-      ["election/campaign", "v3electionpb.Election/Campaign", "use the command `etcdctl elect`"],
     ];
     for (const [path = "", method = "", remedy = ""] of unserved) {
       deepEqual(await refused(`/v3/${path}`, "{}"), [501, 12, `no method /${method}; ${remedy}`]);

@@ -27,7 +27,7 @@ test("the members of a cluster", { skip: LACKS_BROWSER }, async (t) => {
     const ask = page.getByRole("button", { name: `Remove… ${name}` });
     const confirm = page.getByRole("button", { name: `Remove ${name}`, exact: true });
 
-    await t.test("what a removal means is told first, and it may be thought better of", async () => {
+    await t.test("a removal is explained first, and can be cancelled", async () => {
       await ask.click();
       await page.getByText("Now 3 servers vote, and 1 may fail. Afterwards 2 servers vote, and none may fail.").waitFor();
       await page.keyboard.press("Enter"); // on "Keep it"

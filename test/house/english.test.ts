@@ -11,6 +11,8 @@ const CELL_CHARS_MAX = 100;
 
 /** A capital "Who" or "What" opens a sentence. It is allowed in a question, and in a label of up to three words, such as "What happened". */
 const PRONOUN_AS_SUBJECT = /\b(?:Who|Whom|Whose|Whoever|What|Whatever)\b(?![^.:\n]*\?)(?!(?: \w+){0,2}(?:["<]|\*\*| \|))/g;
+/** The titles of tests begin in lower case. */
+const PRONOUN_IN_TITLE = /\b(?:test\(|step\(t, )["`](?:who|whom|whoever|what|whatever) /g;
 /** Matches "it is no member" and "the id is none", but not "there is no member", "is no longer" or "is no larger than". */
 const NO_FOR_NOT = /(?<!\b[Tt]here[\s*/#]+)\b(?:is|are|was|were) (?:none\b(?! of)|no (?!longer|more|less|\w+ than)\w+)/g;
 
@@ -41,7 +43,7 @@ function assertNone(places: readonly string[], remedy: string): void {
 }
 
 test("no statement starts with who, whoever or what", () => {
-  const places = texts.flatMap((text) => placesOf(PRONOUN_AS_SUBJECT, text));
+  const places = texts.flatMap((text) => [...placesOf(PRONOUN_AS_SUBJECT, text), ...placesOf(PRONOUN_IN_TITLE, text)]);
   assertNone(places, 'Name the subject: "The bytes written", not "What was written".');
 });
 
@@ -64,6 +66,7 @@ test("each rule finds its mistake, and leaves correct text alone", () => {
   const page = (...lines: readonly string[]): Text => ({ path: "a", text: lines.join("\n") });
   const subjects = page("Done. Whoever asks waits.", "Who asks?", "<h2>What happened</h2>", "/** What was written. */");
   assert.deepEqual(placesOf(PRONOUN_AS_SUBJECT, subjects), ["a:1: Whoever", "a:4: What"]);
+  assert.deepEqual(placesOf(PRONOUN_IN_TITLE, page('test("what fails"', 'test("whole files"')), ['a:1: test("what ']);
   const denials = page("It is no member, 0 is none.", "There is no quorum, and there", " * is none. It is no longer used.");
   assert.deepEqual(placesOf(NO_FOR_NOT, denials), ["a:1: is no member", "a:1: is none"]);
   const long = "x".repeat(PROSE_COLUMNS_MAX + 1);

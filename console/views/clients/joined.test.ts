@@ -34,7 +34,7 @@ test("a range as people know it", () => {
   );
 });
 
-test("who waits for a lock, in their order", () => {
+test("the waiters of a lock, in their order", () => {
   const claims = [
     { lease: 1n, value: bytes("first") },
     { lease: 2n, value: bytes("worker-2") },

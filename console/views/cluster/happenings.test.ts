@@ -7,7 +7,7 @@ import { newestOf } from "./happenings.js";
 
 const at = (atMs: number, text: string) => create(HappeningSchema, { atMs: BigInt(atMs), text });
 
-test("what several servers tell in the same words is told once; the same an hour later is news", () => {
+test("an event that several servers report is listed once, and again an hour later", () => {
   const gone = "Server 3 lost its vote.";
   const lists = [
     [at(1000, gone), at(9_000_000, gone)],

@@ -23,7 +23,7 @@ test("a body may be compressed with gzip, and is bounded by what it unpacks to",
   equal((await send("{}", "identity"))[0], 200);
 });
 
-test("what is wrong with a value is told without all of the value", async (t) => {
+test("the error about a bad value does not quote all of it", async (t) => {
   const { port } = await serve(t);
   const { status, text } = await ask(port, RANGE, { body: `{"limit":"${"x".repeat(1_000_000)}"}` });
   equal(status, 400);

@@ -187,7 +187,7 @@ test("everything can come from the environment, a JSON file or flags", () => {
   assert.deepEqual(resolve({ flags }).config, expected);
 });
 
-test("what config show prints as text is read back as the same configuration", () => {
+test("the text of config show is read back as the same configuration", () => {
   const input = { text: `${THREE} fail_rate:0.25 data_dir:'/d/it\\'s' log_format: json quota_bytes:'64MiB'` };
   const text = renderShown(showSettings({ ...readSources(input.text, {}, {}), workingDir: "/w" }), "text");
   assert.deepEqual(resolve({ text }).config, resolve(input).config);

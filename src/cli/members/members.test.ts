@@ -115,7 +115,7 @@ test("the address of a new server: what is taken, and what is refused", () => {
   );
 });
 
-test("what to type on the new machine: live members to ask, and a client port as far away as the others have it", () => {
+test("the command for a new machine names live members, and keeps the distance between the two ports", () => {
   const command = "synod server --join 10.0.0.1:9000,10.0.0.2:9000,10.0.0.3:9000";
   assert.equal(joinCommand(viewOf(MEMBERS), "10.0.0.4:9000", false), `${command} --my-paxos 10.0.0.4:9000 --my-addr 10.0.0.4:8000`);
   assert.equal(

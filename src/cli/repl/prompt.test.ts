@@ -52,7 +52,7 @@ test("one line at a time: a line typed while another runs waits for it", async (
   assert.equal(text.match(/FAST is done/g)?.length, 1, "nothing runs after EXIT");
 });
 
-test("what happens meanwhile is said above the line; closing from outside leaves", async () => {
+test("notices appear above the prompt's line; closing from outside ends the prompt", async () => {
   const { prompt, said } = promptOver([]);
   prompt.announce("server 3 has ended");
   assert.match(said(), /server 3 has ended\n.*> /s);

@@ -84,7 +84,7 @@ test("json: numbers are numbers, silent servers have their error", () => {
   assert.deepEqual(parsed.servers[1], { endpoint: "10.0.0.3:8000", paxosAddress: paxos(3), answers: false, error: "no connection" });
 });
 
-test("what a person should know of the members stands below the table", () => {
+test("notes about members stand below the table", () => {
   const rows = [row(2, { configuration: { epoch: 4n, slot: 99n, tieBreak: 2n, settled: true } })];
   const health = judge(rows);
   assert.equal(health.members.length, 1);

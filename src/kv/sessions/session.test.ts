@@ -82,7 +82,7 @@ test("both copies of a request in one batch apply once, and in another order of 
   ]);
 });
 
-test("what was acknowledged is stale; what is too far ahead is refused; both leave no trace", () => {
+test("an acknowledged number is stale, one too far ahead is refused, and neither leaves a trace", () => {
   const store = Store.empty();
   const session = register(store);
   assert.equal(kindOf(ask(store, session, 10, { firstUnacked: 10 })), "put");

@@ -41,7 +41,7 @@ function events(prng: Prng, names: readonly string[]): string[] {
   return [...made, "heal", ...[...down].map((name) => `restart ${name}`), "tick 5s", "members"];
 }
 
-test("whatever happens, the server with another log than the majority ends in quarantine, and no other does", () => {
+test("in every schedule, only the server whose log differs from the majority's ends in quarantine", () => {
   for (let seed = 1; seed <= DIALOGUES; seed++) {
     const prng = seedPrng(seed);
     const names = Array.from({ length: nextInt(prng, 3, 6) }, (_, i) => `n${i + 1}`);

@@ -160,7 +160,7 @@ test("refused: the vote of a disk that was lost, once another has its place", ()
   assert.match(result.kind === "refused" ? result.text : "", /lost its disk: a newer replica has its place/);
 });
 
-test("what is already so is done", () => {
+test("a change that is already in effect is done", () => {
   for (const change of [
     { kind: "promote", replica: replicaId(2) },
     { kind: "moveTieBreak", replica: ONE },

@@ -134,7 +134,7 @@ function contradictsItself(state: ReplicaState, { ballot, slot, batch }: Propose
  * The reason why this acceptor has no room for the batch right now, or null.
  *
  * A slot that we accepted before is accepted again even on a full disk.
- * Otherwise it would stay undecided, reads would wait for it, and every new coordinator would write it once more.
+ * A new coordinator must decide that slot before it can answer reads, so refusing it would block reads too.
  */
 function lackOfRoom(state: ReplicaState, { slot }: Propose): NackReason | null {
   const isDiskFarBehind = slot > state.decided && state.unsyncedBytes > 2 * state.options.windowBytes;

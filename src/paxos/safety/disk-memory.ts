@@ -32,7 +32,7 @@ export function isFormerLife({ hello, starts }: Peer, { diskId, boot, beginning 
 
 /**
  * Whether the original server has restarted after a duplicate ran (see `isFormerLife`). Its boot count then equals the duplicate's.
- * That looks like an old disk, but is harmless as long as the duplicate promised and accepted nothing that the original lacks.
+ * A repeated boot count usually means an old disk. Here it is safe if the original holds all that the duplicate promised and accepted.
  */
 export function isContinued({ goesOn }: Peer, { boot, beginning }: Hello, before: DiskMemory): boolean {
   return goesOn !== 0 && beginning.startBefore === goesOn && boot === before.boot && !lacks(beginning, before);
@@ -67,8 +67,8 @@ function noteLives({ starts }: Peer, { start, startBefore }: Beginning): void {
 
 /**
  * Records that the peer's disk holds `slot` and has promised `ballot`, as reported in life `boot`.
- * The report is ignored until that life's Hello has arrived. The Hello describes the disk at startup, so next to a later report it would
- * look like data loss.
+ * The report is ignored until that life's Hello has arrived. A Hello describes the disk at startup, so it lacks newer slots.
+ * If we recorded those first, we would conclude from the Hello that the disk had lost them.
  */
 export function remember({ said }: Peer, boot: number, slot: Slot, ballot: Ballot): void {
   if (said === null || boot > said.boot) {
@@ -80,8 +80,8 @@ export function remember({ said }: Peer, boot: number, slot: Slot, ballot: Ballo
 
 /**
  * Whether the disk, at the beginning of this life, lacked something that it had reported in an earlier life.
- * The disk also counts as an old copy if its boot count went back, or if it does not know the last life that we saw.
- * That last check is skipped if we missed a restart, or if the Hello names no previous life.
+ * There are two more signs of an old copy: the boot count went back, or the previous life in the Hello differs from the one we saw.
+ * The second check is skipped if we missed a restart, or if the Hello names no previous life.
  */
 export function hasForgotten(boot: number, beginning: Beginning, before: DiskMemory): boolean {
   const { start, startBefore } = beginning;

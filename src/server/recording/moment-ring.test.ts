@@ -19,7 +19,7 @@ test("the newest moments take the place of the oldest", () => {
   equal(ring.newestAnswered(2), null);
 });
 
-test("what waits for the disk gets its time with the sync, and its place by that time", () => {
+test("a moment that waits for the disk gets the time of the sync, and is ordered by it", () => {
   const ring = new MomentRing();
   ring.addBehind(1, slot(5), STORED);
   ring.addBehind(2, slot(6), STORED);

@@ -143,7 +143,7 @@ test("all sources share a batch in the order of asking, each write under its own
   deepEqual(world.sent(), []);
 });
 
-test("what is asked again keeps its number and goes first; what was answered meanwhile does not go again", () => {
+test("a repeated write keeps its number and goes first; one that was answered meanwhile is not sent again", () => {
   const world = new World();
   world.ask("a");
   world.ask("b");
@@ -344,7 +344,7 @@ test("the coordinator's word settles a write where it is definite", () => {
   deepEqual(world.told, ["a: quota-exceeded", "b: put 3"]);
 });
 
-test("what another server asks again while it is on its way is proposed once, and the Forward that asked last is told", () => {
+test("a write that is forwarded twice is proposed once, and the last Forward gets the reply", () => {
   const world = new World();
   world.forward(10, [1, 2, 3]);
   deepEqual(world.sent({ ...CAPS, commands: 1 }), ["2.1/1"]);

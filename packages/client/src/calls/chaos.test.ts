@@ -16,7 +16,7 @@ const WRITES = 2000;
 const CALLERS = 40;
 
 for (const exactlyOnce of [true, false]) {
-  test(`what is said of each write is true, ${exactlyOnce ? "in a session" : "without one"} (SEED=${SEED})`, async (context) => {
+  test(`the reported outcome of each write is true, ${exactlyOnce ? "in a session" : "without one"} (SEED=${SEED})`, async (context) => {
     const prng = seedPrng(Number(SEED));
     const world: UnrulyWorld = { prng, sessions: new FakeSessions(), applied: new Map() };
     const servers = await Promise.all([1, 2, 3].map(() => startUnrulyServer(world)));
