@@ -81,6 +81,9 @@ async function start(prepared: Prepared, replica: readonly string[], undo: Undo)
   const server = handleOf(running, config);
   undo.set(server, server.stop);
   if (options.replica === undefined && options.join === undefined) {
+    if (replica.length === 1) {
+      running.elect(); // saves the wait for the first tick, which would double the time of a start
+    }
     await running.awaitCoordinator();
   }
   return server;

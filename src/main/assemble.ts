@@ -62,8 +62,10 @@ export type RunningServer = {
   fail(error: unknown): void;
   /** Reads the secret and the certificates again now, without waiting for the server to notice a change of their files. */
   reload(): void;
-  /** Resolves when the server knows a coordinator, has ended, or has waited as long as a request would. */
-  awaitCoordinator(): Promise<void>;
+  /** Starts an election of this server now. */
+  elect(): void;
+  /** Resolves when the server knows a coordinator, has ended, or has waited as long as a request would; true if it still runs. */
+  awaitCoordinator(): Promise<boolean>;
   /** Resolves when nothing of the server is left. Never rejects. */
   readonly closed: Promise<Ending>;
 };
@@ -115,6 +117,7 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
     stop: () => void stop(parts, { server, ports, shut }),
     fail: (error) => server.fatal(error),
     reload: () => credentials.reload(),
+    elect: () => void server.elect(address(config.paxosAddress)),
     awaitCoordinator: () => awaitCoordinator(server, clock, config),
     closed,
   };
@@ -133,11 +136,9 @@ async function listen({ config, log, beforeListen }: Parts, ports: AllPorts): Pr
   log.log("info", "listening", `Clients connect to ${clientAddress}, servers to ${paxosAddress}.`, where);
 }
 
-function awaitCoordinator(server: Server, clock: NodeClock, { replicas, paxosAddress, requestTimeoutMs }: ServerConfig): Promise<void> {
-  if (replicas.length === 1) {
-    server.elect(address(paxosAddress)); // saves the wait for the first tick, which would double the time of a start
-  }
-  return until(clock, () => server.coordinator !== null || server.life.phase === "ended", requestTimeoutMs);
+async function awaitCoordinator(server: Server, clock: NodeClock, { requestTimeoutMs }: ServerConfig): Promise<boolean> {
+  await until(clock, () => server.coordinator !== null || server.life.phase === "ended", requestTimeoutMs);
+  return server.life.phase === "running";
 }
 
 type Started = { readonly server: Server; readonly ports: Ports; readonly shut: (status: number, failure?: Error) => void };

@@ -10,6 +10,7 @@ import { Credentials } from "./credentials.js";
 import { openDisk } from "./disk.js";
 import { createLogger } from "./logger.js";
 import { Supervisor } from "./supervisor.js";
+import { reportToSystemd } from "./systemd.js";
 
 /** The input of `runServer`. */
 export type Start = {
@@ -44,7 +45,9 @@ export async function runServer({ draft, configFor, notes }: Start): Promise<Run
   const log = createLogger(config);
   const server = await assemble({ config, log, disk, credentials, supervisor, onStuck: endByForce });
   process.on("uncaughtException", server.fail);
-  return { ...server, closed: server.closed.finally(() => process.removeListener("uncaughtException", server.fail)) };
+  // A server of `synod up` is not the service that systemd started.
+  const reporting = supervisor === null ? reportToSystemd(server, log) : server;
+  return { ...reporting, closed: server.closed.finally(() => process.removeListener("uncaughtException", server.fail)) };
 }
 
 /** A normal exit waits for Node's disk threads, so it would hang as long as the disk does. */
