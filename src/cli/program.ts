@@ -100,6 +100,7 @@ const up: Command = {
     "--data-dir <dir>": `directory for data and logs (default ${DEFAULT_DATA_DIR})`,
     "--host <host>": "address to listen on (default 127.0.0.1)",
     "--port <port>": "first port for clients; the next servers use the ports after it (default 8000)",
+    "--etcd": "default to --port 2379, where etcdctl and other clients of etcd connect",
     "--paxos-port <port>": "first port for traffic between servers (default 9000)",
   },
   run: async ({ args: [count], flags }) => (await tools()).runUp(count, flags),

@@ -4,7 +4,7 @@
  */
 import { join, resolve } from "node:path";
 import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { type Flags, isSet, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
 import { isWildcard, joinAddress, parseAddress } from "../../base/address.js";
 import { REPLICAS_MAX } from "../../server/config.js";
 import { quoteText } from "../config/text-format.js";
@@ -40,6 +40,8 @@ export type PlannedServer = {
 export const DEFAULT_SERVERS = 5;
 const DEFAULT_HOST = "127.0.0.1";
 const DEFAULT_PORT = 8000;
+/** The port that clients of etcd dial by default. */
+const ETCD_PORT = 2379;
 const DEFAULT_PAXOS_PORT = 9000;
 const PORT_MAX = 65_535;
 
@@ -54,7 +56,8 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
   const { dataDir, shown } = upDataDir(flags);
   const count = readCount(countText) ?? saved?.servers ?? DEFAULT_SERVERS;
   const host = readHost(textFlag(flags, "host") ?? saved?.host ?? DEFAULT_HOST);
-  const port = readPort("--port", textFlag(flags, "port")) ?? saved?.port ?? DEFAULT_PORT;
+  const etcdPort = isSet(flags, "etcd") ? ETCD_PORT : undefined;
+  const port = readPort("--port", textFlag(flags, "port")) ?? etcdPort ?? saved?.port ?? DEFAULT_PORT;
   const paxosPort = readPort("--paxos-port", textFlag(flags, "paxosPort")) ?? saved?.paxosPort ?? DEFAULT_PAXOS_PORT;
   checkRanges(count, port, paxosPort);
   checkSaved({ servers: count, host, port, paxosPort }, saved, shown);
