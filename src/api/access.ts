@@ -121,8 +121,8 @@ export function barAt(admission: Admission): NonNullable<GrpcServices["bar"]> {
 }
 
 /** The reason why `caller` may not make any call at all, with the remedy. */
-function lackOf(admission: Admission, { isEncrypted, proof, flaw }: Caller): string | undefined {
-  if (admission === "anybody" || proof !== null) {
+function lackOf(admission: Admission, { isEncrypted, isExempt, proof, flaw }: Caller): string | undefined {
+  if (admission === "anybody" || proof !== null || isExempt === true) {
     return undefined;
   }
   if (!isEncrypted) {

@@ -22,6 +22,7 @@ const OF_ONE_SERVER = [
   "myPaxos",
   "clientListen",
   "paxosListen",
+  "plainListen",
   "metricsListen",
   "replica",
   "join",

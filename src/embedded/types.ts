@@ -77,6 +77,8 @@ export type ServerOptions = ClusterOptions & {
   readonly clientListen?: readonly string[];
   /** The same for `myPaxos`. */
   readonly paxosListen?: readonly string[];
+  /** With `cert`: loopback addresses at which clients need neither TLS nor a certificate. */
+  readonly plainListen?: readonly string[];
   /** Addresses that serve only metrics and health checks, without TLS. */
   readonly metricsListen?: readonly string[];
   /** `myPaxos` of every server of a new cluster, this one included. */

@@ -19,6 +19,8 @@ export type Caller = {
   readonly isLoopback: boolean;
   /** Whether the connection is protected against eavesdropping and tampering. */
   readonly isEncrypted: boolean;
+  /** Whether it came to an address that the operator has exempted from TLS and certificates. */
+  readonly isExempt?: boolean;
   /** Null: it proved nothing. */
   readonly proof: Proof | null;
   /** Why its certificate was not accepted. The text completes a sentence that begins "The certificate". */

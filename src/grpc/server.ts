@@ -70,9 +70,12 @@ export class GrpcServer {
     return sum;
   }
 
-  /** Adds an address; all share the limits. Port 0 takes any free one. Rejects with the system's error, e.g. EADDRINUSE. */
-  listen(host: string, port: number): Promise<{ readonly port: number }> {
-    const listener = createServer((socket) => this.onSocket(socket));
+  /**
+   * Adds an address, whose callers get `traits`; all addresses share the limits. Port 0 takes any free one.
+   * Rejects with the system's error, e.g. EADDRINUSE.
+   */
+  listen(host: string, port: number, traits: Pick<Caller, "isExempt"> = {}): Promise<{ readonly port: number }> {
+    const listener = createServer((socket) => this.onSocket(socket, { ...callerOf(socket), ...traits }));
     // One more than allowed: the newcomer for which another makes room.
     listener.maxConnections = this.limits.connectionsMax + 1;
     this.listeners.push(listener);
@@ -148,7 +151,7 @@ export class GrpcServer {
     }
   }
 
-  private onSocket(socket: Socket): void {
+  private onSocket(socket: Socket, caller: Caller): void {
     if (!this.open.add(socket)) {
       socket.destroy();
       return;
@@ -156,7 +159,7 @@ export class GrpcServer {
     // The reason arrives with "close"; without a listener an error would end the process.
     socket.on("error", () => {});
     socket.on("close", () => this.letGo(socket));
-    this.awaitProtocol(socket, socket, callerOf(socket));
+    this.awaitProtocol(socket, socket, caller);
   }
 
   private letGo(socket: Socket): void {

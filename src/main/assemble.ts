@@ -126,6 +126,9 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
 async function listen({ config, log, beforeListen }: Parts, ports: AllPorts): Promise<void> {
   const { clientAddress, paxosAddress } = config;
   beforeListen?.();
+  for (const { host, port } of config.plainListen) {
+    await ports.client.listen(host, port, { isExempt: true });
+  }
   // The Paxos port opens last, and the server starts in the same turn of the event loop, so it misses no Hello.
   for (const name of ["client", "metrics", "paxos"] as const) {
     for (const { host, port } of config[`${name}Listen`]) {

@@ -93,6 +93,8 @@ export type ServerConfig = {
   readonly clientAddress: string;
   /** paxos_listen, or else my_paxos: where the other servers connect; bound as given. */
   readonly paxosListen: readonly ListenAddress[];
+  /** More addresses for clients, all on loopback, that ask for neither TLS nor a certificate. Default: none. */
+  readonly plainListen: readonly ListenAddress[];
   /** Addresses that serve only metrics and health checks, in plain text and to everybody. Default: none. */
   readonly metricsListen: readonly ListenAddress[];
   /** This server's name in the list of replicas: an element of `replicas`. */

@@ -46,8 +46,8 @@ function isOnTerminal(): boolean {
 }
 
 /** Every address that the server listens on, with the name of its port. */
-function listenersOf({ clientListen, paxosListen, metricsListen }: ServerConfig) {
-  const ports = Object.entries({ my_addr: clientListen, my_paxos: paxosListen, metrics_listen: metricsListen });
+function listenersOf({ clientListen, paxosListen, plainListen, metricsListen }: ServerConfig) {
+  const ports = Object.entries({ my_addr: clientListen, my_paxos: paxosListen, plain_listen: plainListen, metrics_listen: metricsListen });
   return ports.flatMap(([name, addresses]) => addresses.map((address) => ({ name, ...address })));
 }
 

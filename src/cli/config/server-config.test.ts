@@ -35,6 +35,7 @@ test("defaults", () => {
     name: "127.0.0.1:9000",
     clientListen: [{ host: "127.0.0.1", port: 8000 }],
     clientAddress: "127.0.0.1:8000",
+    plainListen: [],
     metricsListen: [],
     paxosListen: [{ host: "127.0.0.1", port: 9000 }],
     paxosAddress: "127.0.0.1:9000",

@@ -10,7 +10,7 @@ import { settingNamed } from "./settings.js";
 /** The addresses as `ServerConfig` holds them. */
 export type ServerAddresses = Pick<
   ServerConfig,
-  "clientListen" | "clientAddress" | "paxosListen" | "paxosAddress" | "metricsListen" | "replicas" | "join" | "warnings"
+  "clientListen" | "clientAddress" | "paxosListen" | "paxosAddress" | "plainListen" | "metricsListen" | "replicas" | "join" | "warnings"
 >;
 
 type Written = { readonly field: string; readonly text: string; readonly address: Address; readonly where: string };
@@ -45,12 +45,14 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
     checkMembership(paxos, replicas);
     checkReach(replicas);
   }
+  checkPlain(raw.listeners("plain_listen").map((one) => written("plain_listen", one)));
   // A joining server has no list of its own: it gets the members from the cluster.
   const list = join.length > 0 ? [paxos] : replicas;
   return {
     clientListen: listenAddresses(raw, "client_listen", [client]),
     clientAddress: announced(client.address, paxos.address),
     paxosListen: listenAddresses(raw, "paxos_listen", [paxos]),
+    plainListen: listenAddresses(raw, "plain_listen", []),
     metricsListen: listenAddresses(raw, "metrics_listen", []),
     paxosAddress: paxos.address.canonical,
     replicas: list.map((replica) => replica.address.canonical).sort(),
@@ -62,6 +64,16 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
 function listenAddresses(raw: RawAddresses, name: string, usual: readonly Written[]): readonly ListenAddress[] {
   const given = raw.listeners(name).map((one) => written(name, one));
   return (given.length > 0 ? given : usual).map(({ address: { host, port } }) => ({ host, port }));
+}
+
+function checkPlain(listeners: readonly Written[]): void {
+  const open = listeners.find(({ address: { host } }) => !isLoopback(host) || isWildcard(host));
+  if (open !== undefined) {
+    throw new SettingError(
+      `plain_listen '${open.text}' (${open.where}) would let other machines bypass TLS; expected a loopback address`,
+      `127.0.0.1:${open.address.port}, or TLS for this address too`,
+    );
+  }
 }
 
 /** A server joins through others, and must be named so that they can dial it. */

@@ -59,6 +59,9 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
   });
   const path = (name: string): string | undefined => pathOf(merged, name, options.workingDir);
   const clientCertificate = certificateFiles(path, ["cert", "key"], "client_ca");
+  if (clientCertificate === null && addresses.plainListen.length > 0) {
+    throw new SettingError("plain_listen is set and cert is not: there is no TLS to make an exception from", "client_listen");
+  }
   const config: ServerConfig = {
     version: options.version,
     ...scalars,

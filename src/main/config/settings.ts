@@ -49,7 +49,7 @@ function file(name: string, summary: string): Setting {
 
 /** Addresses to listen on. */
 function listeners(name: string, port: number, summary: string): Setting {
-  return { name, key: name, kind: "addresses", summary, example: `'0.0.0.0:${port}'`, isRequired: false };
+  return { name, key: name, kind: "addresses", summary, example: `'127.0.0.1:${port}'`, isRequired: false };
 }
 
 /** Every setting, in the order in which people read them. */
@@ -106,6 +106,7 @@ export const SETTINGS: readonly Setting[] = [
   },
   listeners("client_listen", 8000, "addresses to listen on for clients; my_addr is then only advertised"),
   listeners("paxos_listen", 9000, "addresses to listen on for servers; my_paxos is then only advertised"),
+  listeners("plain_listen", 8200, "with cert: loopback addresses at which clients need no TLS and no certificate"),
   listeners("metrics_listen", 8100, "addresses that serve only /metrics and health checks, without TLS"),
   number("fail_rate", "failRate", "ratio", "for tests: share of messages that this server refuses or ignores"),
   {

@@ -10,7 +10,7 @@ import { LIMITS } from "../../../server/config.js";
 import { readConfigFile } from "../sources.js";
 import { etcdFile, etcdFlags, etcdVariables, type Given, mergeGiven, type Value } from "./given.js";
 import { ETCD_DEFAULT, Translation } from "./translation.js";
-import { type Owner, translateClientUrls, translatePeerUrls } from "./urls.js";
+import { type Owner, translateClientUrls, translateMetricsUrls, translatePeerUrls } from "./urls.js";
 
 /** All settings of a server, and sentences for the log about the values that were ignored. */
 export type Translated = { readonly settings: RawSettings; readonly notes: readonly string[] };
@@ -39,6 +39,7 @@ export function etcdTranslator(own: RawSettings, flags: Flags, environment: Envi
     applyDefaults(to);
     translateCompaction(to);
     translateClientUrls(to);
+    translateMetricsUrls(to);
     translatePeerUrls(to, owner);
     return to;
   };

@@ -12,16 +12,27 @@ export type Owner = string | null | undefined;
 
 const CLIENT_FILES = { "cert-file": "cert", "key-file": "key", "trusted-ca-file": "client_ca" };
 
-/** Sets the addresses and the TLS for clients and for metrics. */
+/** Sets the addresses and the TLS for clients. */
 export function translateClientUrls(to: Translation): void {
   const listen = [to.valueOr("listen-client-urls", "http://localhost:2379"), to.given.get("listen-client-http-urls")].flatMap(urlsOf);
   const advertised = urlsOf(to.given.get("advertise-client-urls"));
-  const candidates = advertised.length > 0 ? advertised : listen;
+  const secure = listen.find(({ isTls }) => isTls);
+  const promised = advertised.find(({ isTls }) => isTls);
+  if (secure === undefined && promised !== undefined) {
+    throw new SettingError(`${describe(promised)} is advertised, but the server would serve plain text`, "https in --listen-client-urls");
+  }
+  // Beside a URL with https, those with http are exceptions for this machine, and are not advertised.
+  const isRegular = ({ isTls }: Url): boolean => isTls || secure === undefined;
+  const candidates = (advertised.some(isRegular) ? advertised : listen).filter(isRegular);
   const remote = candidates.filter(({ text }) => !isLoopback(splitAddress(text).host));
-  to.set("client_listen", ...listen);
   to.set("my_addr", ...[...remote, ...candidates].slice(0, 1));
-  translateClientTls(to, [...listen, ...advertised]);
+  to.set("client_listen", ...listen.filter(isRegular));
+  to.set("plain_listen", ...listen.filter((url) => !isRegular(url)));
+  translateClientTls(to, secure);
+}
 
+/** Sets the addresses for metrics and health checks. */
+export function translateMetricsUrls(to: Translation): void {
   const metrics = urlsOf(to.given.get("listen-metrics-urls"));
   const secure = metrics.find(({ isTls }) => isTls);
   if (secure !== undefined) {
@@ -30,20 +41,13 @@ export function translateClientUrls(to: Translation): void {
   to.set("metrics_listen", ...metrics);
 }
 
-function translateClientTls(to: Translation, urls: readonly Url[]): void {
-  const secure = urls.find(({ isTls }) => isTls);
-  const plain = urls.find(({ isTls }) => !isTls);
+/** `secure` is one of the client URLs with https, if there are any. */
+function translateClientTls(to: Translation, secure: Url | undefined): void {
   const auth = to.valueOr("client-cert-auth", "false");
   if (secure === undefined) {
     const unused = Object.keys(CLIENT_FILES).flatMap((flag) => to.given.get(flag) ?? []);
     to.ignore(auth.text === "true" ? [...unused, auth] : unused, "as by etcd, because no client URL has https");
     return;
-  }
-  if (plain !== undefined) {
-    throw new SettingError(
-      `${describe(secure)} and ${describe(plain)} mix schemes; expected one scheme for all client URLs`,
-      "https for all, and --listen-metrics-urls with http for health checks",
-    );
   }
   for (const [flag, setting] of Object.entries(CLIENT_FILES)) {
     to.set(setting, ...[to.given.get(flag) ?? []].flat());
