@@ -1,0 +1,177 @@
+/** etcd's command lines, variables and files, through the real parser to the configuration of a server. No server starts. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Environment } from "../../../../packages/client/src/ctl/frame/flags.js";
+import { findCommand, parseWords } from "../../../../packages/client/src/ctl/frame/parse.js";
+import type { ServerConfig } from "../../../server/config.js";
+import { SYNOD } from "../../program.js";
+import { readSources } from "../read-sources.js";
+import { refusal, resolve, THREE, temporaryFile } from "../testing/resolve.js";
+
+const MIB = 1024 ** 2;
+const HTTPS = "--listen-client-urls https://10.0.0.1:2379 --cert-file c --key-file k";
+const TWO = "--initial-cluster a=http://a:1,b=http://b:1";
+
+function input(line: string, env: Environment = {}) {
+  const { target, path, words } = findCommand(SYNOD, `server ${line}`.trim().split(" "));
+  return { flags: parseWords({ ...target, path }, words).flags, env };
+}
+
+const sourcesOf = (line: string, env: Environment = {}) => readSources(undefined, input(line).flags, env);
+const fileFlag = (yaml: string): string => `--config-file ${temporaryFile("etcd.yml", yaml)}`;
+const at = (port: number, ...hosts: readonly string[]) => hosts.map((host) => ({ host, port }));
+
+function assertGives(line: string, expected: Partial<ServerConfig>, env: Environment = {}): void {
+  const { config } = resolve(input(line, env));
+  assert.deepEqual(config, { ...config, ...expected });
+}
+
+const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
+  "--name a": { dataDir: "/w/a.etcd", clientListen: at(2379, "127.0.0.1"), replicas: ["127.0.0.1:2380"], warnings: [] },
+  "-data-dir=d -debug -heartbeat-interval 50": { name: "default", dataDir: "/w/d", pingMs: 50, warnings: [] },
+  "--election-timeout 2500 --snapshot-count 7": { suspectMs: 2500, grantMs: 2500, snapshotEverySlots: 7 },
+  "--quota-backend-bytes 0": { quotaBytes: 2048 * MIB },
+  "--quota-backend-bytes -1": { quotaBytes: MIB * MIB },
+  "--max-request-bytes 33554432": { maxRequestBytes: 32 * MIB, windowBytes: 32 * MIB, segmentBytes: 64 * MIB },
+  "--auto-compaction-retention 2": { historyMaxAgeMs: 7_200_000 },
+  "--auto-compaction-retention 1m30s": { historyMaxAgeMs: 90_000 },
+  "--auto-compaction-retention 0": { historyMaxAgeMs: 365 * 24 * 3_600_000 },
+  "--auto-compaction-retention 5 --auto-compaction-mode revision": { historyMaxAgeMs: 365 * 24 * 3_600_000 },
+  "--experimental-watch-progress-notify-interval=5s": { watchProgressMs: 5000 },
+  "--log-level panic --log-format console": { logLevel: "fatal", logFormat: "pretty" },
+  "--listen-client-urls http://localhost:1,http://127.0.0.1:1,http://10.0.0.1:1": {
+    clientListen: at(1, "127.0.0.1", "10.0.0.1"),
+    clientAddress: "10.0.0.1:1",
+  },
+  "--listen-client-urls http://[::]:1 --advertise-client-urls http://a:2": { clientListen: at(1, "::"), clientAddress: "a:2" },
+  [`${HTTPS} --trusted-ca-file ca`]: { clientCertificate: { cert: "/w/c", key: "/w/k", ca: "/w/ca" }, plainText: false },
+  [`${HTTPS} --listen-client-urls http://localhost:1,https://localhost:2`]: {
+    plainListen: at(1, "127.0.0.1"),
+    clientListen: at(2, "127.0.0.1"),
+    clientAddress: "127.0.0.1:2",
+    plainText: false,
+  },
+  [`${TWO} --name b`]: { paxosAddress: "b:1", replicas: ["a:1", "b:1"], join: [] },
+  [`${TWO} --name b --initial-cluster-state existing`]: { paxosAddress: "b:1", join: ["a:1"] },
+  [`${TWO},a=http://a:2 --initial-advertise-peer-urls http://a:2,http://a:1`]: { paxosAddress: "a:1", replicas: ["a:1", "b:1"] },
+  "--enable-v2=0 --proxy off --wal-dir= --tls-min-version TLS1.2 --max-txn-ops 128": { warnings: [] },
+};
+for (const [line, expected] of Object.entries(TRANSLATED)) {
+  test(`translated: ${line}`, () => assertGives(line, expected));
+}
+
+const REFUSED: Readonly<Record<string, RegExp>> = {
+  "--listen-client-urls https://a:1": /^https:\/\/a:1 \(--listen-client-urls\) needs a certificate \| --cert-file/,
+  "--advertise-client-urls https://a:1": /is advertised, but the server would serve plain text/,
+  [`${HTTPS} --listen-client-urls https://a:1,http://a:2`]: /'a:2' \(--listen-client-urls\) would let other machines bypass TLS/,
+  [`${HTTPS} --listen-client-http-urls http://0.0.0.0:2`]: /would let other machines bypass TLS/,
+  "--name a --plain-listen 127.0.0.1:2": /^plain_listen is set and cert is not/,
+  [`${HTTPS} --plain-text true`]: /must not serve plain text/,
+  [`${HTTPS} --client-cert-auth`]: /^--client-cert-auth needs the CA .* \| --trusted-ca-file/,
+  [`${HTTPS} --listen-metrics-urls https://a:1`]: /has no TLS/,
+  "--peer-cert-file c --peer-key-file k": /peer_ca is not/,
+  "--peer-cert-allowed-cn etcd": /^--peer-cert-allowed-cn is 'etcd', but .* \| a CA that signs only/,
+  "--client-crl-file crl": /no revocation lists/,
+  "--tls-min-version TLS1.3": /always accepts TLS 1.2/,
+  "--cipher-suites TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384": /suites are fixed/,
+  "--force-new-cluster": /synod recover/,
+  "--max-txn-ops 129": /fixed at 128/,
+  "--listen-peer-urls unix://a:1": /not an http or https URL/,
+  "--listen-peer-urls ,": /not an http or https URL/,
+  "--listen-peer-urls http://a": /^'http:\/\/a' \(--listen-peer-urls\) has no port/,
+  "--initial-cluster http://a:1": /expected name=URL/,
+  "--initial-cluster-state old": /expected new or existing/,
+  "--heartbeat-interval soon": /^ping_ms \(--heartbeat-interval\) is 'soon'/,
+  "--my-addr a:1 --cert-file c": /^--cert-file is a flag of etcd, and cannot be combined with my_addr/,
+};
+for (const [line, expected] of Object.entries(REFUSED)) {
+  test(`refused: ${line}`, () => assert.match(refusal(input(line)), expected));
+}
+
+test("a flag beats a variable, which beats a file; each value names its origin", () => {
+  const file = fileFlag("heartbeat-interval: 10");
+  const ping = (line: string, env: Environment): string => {
+    const shown = resolve(input(`${file} ${line}`, env)).shown.find(({ setting }) => setting.name === "ping_ms");
+    return `${shown?.value} ${shown?.origin.where.replace(/.*\//, "")}`;
+  };
+  const etcd = { ETCD_HEARTBEAT_INTERVAL: "20" };
+  const both = { ...etcd, SYNOD_PING_MS: "30" };
+  assert.deepEqual(
+    [ping("", {}), ping("", etcd), ping("", both), ping("--heartbeat-interval 40", both)],
+    ["10 etcd.yml 1: heartbeat-interval", "20 ETCD_HEARTBEAT_INTERVAL", "30 SYNOD_PING_MS", "40 --heartbeat-interval"],
+  );
+  assert.match(sourcesOf(file, etcd).notes.join(), /beat the file, unlike in etcd: .*heartbeat-interval\.$/);
+});
+
+test("every ignored value is named for the log", () => {
+  assert.deepEqual(
+    sourcesOf("--pre-vote --cert-file c --peer-client-cert-auth", { ETCD_LOGGER: "zap", ETCD_CLIENT_CERT_AUTH: "1" }).notes,
+    [
+      "Ignored, because Synod has no such setting (docs/ETCD-FLAGS.md): ETCD_LOGGER, --pre-vote.",
+      "Ignored, as by etcd, because no client URL has https: --cert-file, ETCD_CLIENT_CERT_AUTH.",
+      "Ignored, because the cluster's secret authenticates servers: --peer-client-cert-auth.",
+    ],
+  );
+});
+
+test("variables of etcd do not change a start with Synod's own addresses", () => {
+  const stray = { ETCD_VERSION: "3.5", ETCD_PORT: "tcp://10.96.0.5:2379" };
+  const env = { ...stray, ETCD_DATA_DIR: "/etcd", ETCD_ENABLE_V2: "yes" };
+  assert.deepEqual(resolve({ text: THREE, env }), resolve({ text: THREE }));
+  assert.deepEqual(readSources(THREE, {}, env).notes, ["Ignored, because my_addr is set: ETCD_DATA_DIR, ETCD_ENABLE_V2."]);
+  assert.match(refusal({ env: stray }), /^my_addr is missing/);
+});
+
+test("a useless list of members stops a new server, but not one with data", () => {
+  for (const [line, error] of [
+    [TWO, /lacks this server/],
+    ["--initial-cluster-state existing", /names no other member/],
+  ] as const) {
+    assert.throws(() => sourcesOf(line).layersFor(null), error);
+    assert.equal(sourcesOf(line).layersFor("c:1")[0]?.get("my_paxos")?.[0]?.value, "c:1");
+  }
+});
+
+test("a configuration file with comments, quotes, lists and sections", () => {
+  const yaml = `---
+# The member's name
+name: 'a #1' # isn't "b"
+wal-dir:
+discovery: null
+listen-client-urls:
+  - https://10.0.0.1:1
+  # for operators
+  - "https://[::1]:1"
+listen-metrics-urls: [
+  http://a:2, 'http://[::1]:2'
+]
+
+client-transport-security:
+  cert-file: c\r
+  key-file: k
+
+  auto-tls: false
+peer-transport-security:
+  cert-file: pc
+  key-file: pk
+  trusted-ca-file: pca
+  allowed-cn:
+watch-progress-notify-interval: 7000000000`;
+  assertGives(fileFlag(yaml), {
+    name: "a #1",
+    clientListen: at(1, "10.0.0.1", "::1"),
+    metricsListen: at(2, "a", "::1"),
+    clientCertificate: { cert: "/w/c", key: "/w/k", ca: null },
+    peerCertificate: { cert: "/w/pc", key: "/w/pk", ca: "/w/pca" },
+    watchProgressMs: 7000,
+  });
+});
+
+test("no line of a configuration file is skipped", () => {
+  const refusalOf = (yaml: string): string => refusal(input(fileFlag(`name: a\n${yaml}`)));
+  for (const yaml of ["client-transport-security: {cert-file: c}", "data-dir: *d", "data-dir: >\n  d", "  continued", '{"name": "a"}']) {
+    assert.match(refusalOf(yaml), /etcd.yml 2: Synod does not read this form of YAML/);
+  }
+  assert.match(refusalOf("client-transport-security:\n  trusted-ca-fil: ca"), /3: .* is not a setting of etcd \| trusted-ca-file$/);
+  assert.match(refusalOf("peer-transport-security:\n  allowed-cn:\n  - a"), /accepts every certificate/);
+});
