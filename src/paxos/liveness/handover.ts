@@ -3,8 +3,9 @@
  * to the most advanced voter, or, after a change of the voters, to this replica. The old ballot's proposals are decided first.
  */
 
+import { unsettledVoters } from "../membership/settling.js";
 import { hasRoundLeft, startCandidacy } from "../safety/candidate.js";
-import { isCounted, otherVoters, votes } from "../safety/peers.js";
+import { isCounted, otherVoters, peerOf, votes } from "../safety/peers.js";
 import { stepDown } from "../safety/proposer.js";
 import { isHeard } from "../safety/suspicion.js";
 import type { Address } from "../terms/ids.js";
@@ -35,15 +36,20 @@ export function passBallotOn(state: ReplicaState, out: Outbox): void {
   if (coordinator === null) {
     return;
   }
-  const { handover, isClosed, proposals, adopted } = coordinator;
+  const { handover, isClosed, proposals } = coordinator;
   if (isClosed && proposals.size === 0) {
     sendPing(state, out, false); // tell everybody at once that the entry is decided, including a removed member
     if ((handover === null && votes(state)) || !retire(state, out, coordinator)) {
       succeedMyself(state, out, coordinator);
     }
-  } else if (handover !== null && (proposals.size + adopted.length === 0 || state.now >= handover.deadline)) {
+  } else if (handover !== null && (isReady(state, coordinator, handover.successor) || state.now >= handover.deadline)) {
     retire(state, out, coordinator);
   }
+}
+
+/** Whether the window is decided, and a named successor has the newest configuration: if it was just promoted, it may not know its vote. */
+function isReady(state: ReplicaState, { proposals, adopted }: Coordinator, successor: Address | null): boolean {
+  return proposals.size + adopted.length === 0 && !unsettledVoters(state).some((voter) => peerOf(state, voter)?.address === successor);
 }
 
 /**
