@@ -52,6 +52,7 @@ export function encodeStatus(status: ServerStatus, { memoryBytes, isBreakable }:
       replicaId: BigInt(member.replica),
       paxosAddress: member.address,
       clientAddress: member.clientAddress,
+      name: member.name,
       kind: member.kind,
       electable: member.electable,
       live: member.live,

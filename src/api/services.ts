@@ -32,10 +32,6 @@ const ETCD = "/etcdserverpb.";
 /** Synod's alternatives to etcd calls that it does not serve, per call or per service. */
 const REMEDIES: ReadonlyMap<string, string> = new Map([
   [`${ETCD}Maintenance/Downgrade`, "Synod has no cluster version to lower"],
-  [`${ETCD}Maintenance/MoveLeader`, "use the command `synod handover`"],
-  [`${ETCD}Cluster/MemberAdd`, "use the command `synod member add`"],
-  [`${ETCD}Cluster/MemberRemove`, "use the command `synod member remove`"],
-  [`${ETCD}Cluster/MemberPromote`, "use the command `synod member promote`"],
   [`${ETCD}Auth`, "there are no users, but the setting `client_ca` asks clients for certificates"],
 ]);
 

@@ -94,9 +94,7 @@ test("OpenStack's bare numbers, and what is refused, with etcd's texts", async (
     deepEqual(await refused("/v3/kv/put", "{}"), [400, 3, "etcdserver: key is not provided"]);
     deepEqual((await refused("/v3/kv/put", "{key")).slice(0, 2), [400, 3]);
     const unserved = [
-      ["cluster/member/add", "etcdserverpb.Cluster/MemberAdd", "use the command `synod member add`"],
       ["maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade", "Synod has no cluster version to lower"],
-      ["maintenance/transfer-leadership", "etcdserverpb.Maintenance/MoveLeader", "use the command `synod handover`"],
       ["auth/user/add", "etcdserverpb.Auth/UserAdd", "there are no users, but the setting `client_ca` asks clients for certificates"],
     ];
     for (const [path = "", method = "", remedy = ""] of unserved) {

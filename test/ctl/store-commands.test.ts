@@ -46,7 +46,7 @@ test("get, put, del and txn", async () => {
     };
     await follow(KEYS);
     const { stdout } = await synod(["get", "bytes", "-w", "json", ...at]);
-    match(stdout, /^\{"header":\{"cluster_id":\d+,"member_id":1,"revision":7,"raft_term":\d+\},"kvs":\[\{"key":"Ynl0ZXM=",/);
+    match(stdout, /^\{"header":\{"cluster_id":\d+,"member_id":\d+,"revision":7,"raft_term":\d+\},"kvs":\[\{"key":"Ynl0ZXM=",/);
     match(stdout, /"create_revision":6,"mod_revision":6,"version":1,"value":"\/wA="\}\],"count":1\}\n$/);
     await follow(TXNS);
     for (const [args, status, stderr, input = ""] of REFUSALS) {

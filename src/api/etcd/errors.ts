@@ -66,8 +66,8 @@ export function stopped(reason: string): Failure {
   return { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: server stopped", trailers: detail(reason) };
 }
 
-/** A trailer is printable ASCII; texts may name paths. */
-function detail(text: string): Metadata {
+/** The trailer `synod-detail`. A trailer is printable ASCII; texts may name paths. */
+export function detail(text: string): Metadata {
   return [["synod-detail", text.replace(/[^\x20-\x7e]/g, "?")]];
 }
 

@@ -1,5 +1,5 @@
 /** The header of etcd's responses: the answering cluster and member, and the revision. */
-import { EMPTY_BYTES } from "../../base/bytes.js";
+import type { ClusterId, ReplicaId } from "../../paxos/terms/ids.js";
 import type { Server } from "../../server/server.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../field-writer.js";
 
@@ -11,12 +11,23 @@ export type Header = {
   readonly raftTerm: bigint;
 };
 
+/** Odd, so that multiplying by it maps different ReplicaIds to different 64-bit numbers. It is 2^64 divided by the golden ratio. */
+const ID_SPREAD = 0x9e3779b97f4a7c15n;
+
+/**
+ * A member's id in etcd's API. It depends on the cluster, so that a command sent to the wrong cluster finds no member.
+ * Users keep these ids: the formula must never change.
+ */
+export function memberIdOf(cluster: ClusterId, replica: ReplicaId): bigint {
+  return BigInt.asUintN(64, cluster + BigInt(replica) * ID_SPREAD);
+}
+
 /** The header of an answer as of `revision`; 0 where the call does not read the store. */
 export function headerOf(server: Pick<Server, "identity">, revision: number): Header {
   const { identity } = server;
   return {
     clusterId: identity?.clusterId ?? 0n,
-    memberId: BigInt(identity?.replica ?? 0),
+    memberId: identity === null ? 0n : memberIdOf(identity.clusterId, identity.replica),
     revision: BigInt(revision),
     raftTerm: BigInt(identity?.round ?? 0),
   };
@@ -28,17 +39,24 @@ const MEMBER_ID = 2;
 const REVISION = 3;
 const RAFT_TERM = 4;
 
-/** Caches the encoded cluster id, which hardly ever changes and is slow to encode. */
-const cluster: { id: bigint; field: Uint8Array } = { id: 0n, field: EMPTY_BYTES };
+/** The ids of cluster and member, which are slow to encode. A server's identity never changes, but one process may hold several servers. */
+const encodedIds = new WeakMap<object, Uint8Array>();
 
 /** Writes the same header by hand. */
-export function writeHeader(writer: FieldWriter, { identity }: Pick<Server, "identity">, revision: number): void {
+export function writeHeader(writer: FieldWriter, server: Pick<Server, "identity">, revision: number): void {
+  const { identity } = server;
   if (identity !== null) {
-    if (identity.clusterId !== cluster.id) {
-      cluster.id = identity.clusterId;
-      cluster.field = new FieldWriter().begin(new Uint8Array(FIELD_BYTES_MAX)).int64(CLUSTER_ID, cluster.id).written();
+    let ids = encodedIds.get(server);
+    if (ids === undefined) {
+      const { clusterId, memberId } = headerOf(server, revision);
+      ids = new FieldWriter()
+        .begin(new Uint8Array(2 * FIELD_BYTES_MAX))
+        .int64(CLUSTER_ID, clusterId)
+        .int64(MEMBER_ID, memberId)
+        .written();
+      encodedIds.set(server, ids);
     }
-    writer.copy(cluster.field).number(MEMBER_ID, identity.replica);
+    writer.copy(ids);
   }
   writer.number(REVISION, revision).number(RAFT_TERM, identity?.round ?? 0);
 }

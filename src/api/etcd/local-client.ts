@@ -4,6 +4,7 @@
  */
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { MICROS_A_MILLI } from "../../base/time.js";
+import type { Caller } from "../../grpc/caller.js";
 import { pathOf } from "../../grpc/path.js";
 import type { UnaryHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
@@ -50,14 +51,14 @@ export function asyncHandler<I extends DescMessage, O extends DescMessage>(
 /** Serves one call, one step at a time. */
 export class LocalClient {
   private readonly options: LocalOptions;
-  /** The connection that watchers count for. */
-  private readonly owner: object;
+  /** The connection of the call. Watchers count for it. */
+  readonly caller: Caller;
   private isCancelled = false;
   private interrupt: (refusal: Refusal) => void = () => {};
 
-  constructor(options: LocalOptions, owner: object) {
+  constructor(options: LocalOptions, caller: Caller) {
     this.options = options;
-    this.owner = owner;
+    this.caller = caller;
   }
 
   /** The call has ended. Reads and waits fail from now on; writes go on, so that the call can clean up. */
@@ -70,6 +71,17 @@ export class LocalClient {
   write(command: Command): Promise<Reply> {
     return new Promise((done, reject) => {
       this.options.server.submit(command, { deadline: this.deadline(), done, fail: (error) => reject(new Refusal(ofStoreError(error))) });
+    });
+  }
+
+  /** Waits until this server has applied everything that was decided before. */
+  catchUp(): Promise<void> {
+    return this.wait((resolve, reject) => {
+      const answer = (): number => {
+        resolve();
+        return 0;
+      };
+      this.options.server.read({ deadline: this.deadline(), answer, fail: (error) => reject(new Refusal(ofStoreError(error))) });
     });
   }
 
@@ -116,7 +128,7 @@ export class LocalClient {
           onEnd: ({ message }) => reject(new Refusal(stopped(message))),
         };
         for (const interest of interests) {
-          const watcher = watches.watch(interest, after + 1, client, this.owner);
+          const watcher = watches.watch(interest, after + 1, client, this.caller);
           watcher instanceof StoreError ? reject(new Refusal(ofStoreError(watcher))) : watchers.push(watcher);
         }
       });

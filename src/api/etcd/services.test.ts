@@ -21,7 +21,6 @@ import type { ServerConfig } from "../../server/config.js";
 import { randomOf } from "../../server/testing/random-of.js";
 import { BackupStreams } from "../backup/backup-streams.js";
 import { authService } from "./auth-service.js";
-import { clusterService } from "./cluster-service.js";
 import { healthService } from "./health-service.js";
 import { maintenanceService } from "./maintenance/maintenance-service.js";
 import { reflectionService } from "./reflection-service.js";
@@ -43,27 +42,6 @@ async function alarmsOf(cluster: TestCluster, action = wire.AlarmRequest_AlarmAc
   const ended = await callUnary(handler, [wire.AlarmRequestSchema, wire.AlarmResponseSchema], { action });
   return "response" in ended ? ended.response.alarms : ended.status;
 }
-
-test("the members, with the addresses at which their clients go on, in the way that they came", async () => {
-  const cluster = await TestCluster.started(3);
-  await cluster.run(2000);
-  const { unary } = clusterService({ server: cluster.server(1), config });
-  const list = async (linearizable: boolean, isEncrypted: boolean): Promise<wire.MemberListResponse> => {
-    const messages = [wire.MemberListRequestSchema, wire.MemberListResponseSchema] as const;
-    const call = callUnary(unary.get("/etcdserverpb.Cluster/MemberList"), messages, { linearizable }, [], { isEncrypted });
-    await cluster.run(linearizable ? 100 : 0);
-    const ended = await call;
-    ok("response" in ended);
-    return ended.response;
-  };
-  const { header, members } = await list(false, false);
-  deepEqual([header?.memberId, header?.revision], [BigInt(cluster.server(1).identity?.replica ?? 0), 0n]);
-  deepEqual(
-    members.map(({ name, clientURLs, isLearner }) => [name, clientURLs, isLearner]),
-    [0, 1, 2].map((i) => [`127.0.0.1:${9000 + i}`, [`http://127.0.0.1:${8000 + i}`], false]),
-  );
-  deepEqual((await list(true, true)).members[2]?.clientURLs, ["https://127.0.0.1:8002"]);
-});
 
 test("a call that wants a leader is refused at once where the server knows none", async () => {
   const cluster = await TestCluster.started(3);

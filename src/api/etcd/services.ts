@@ -5,7 +5,7 @@ import type { ServerConfig } from "../../server/config.js";
 import type { Server } from "../../server/server.js";
 import type { BackupStreams } from "../backup/backup-streams.js";
 import { authService } from "./auth-service.js";
-import { clusterService } from "./cluster-service.js";
+import { clusterService } from "./cluster/cluster-service.js";
 import { healthService } from "./health-service.js";
 import { kvService } from "./kv/kv-service.js";
 import { leaseService } from "./lease/lease-service.js";
@@ -42,7 +42,7 @@ export function etcdServices(options: EtcdOptions): Handlers {
     kvService(options),
     watchService({ ...options, guard }),
     guard.around(leaseService(options)),
-    clusterService(options),
+    clusterService({ ...options, turns }),
     maintenanceService(options),
     hashService({ ...options, turns }),
     snapshotService(options),

@@ -29,7 +29,8 @@ export const ROUTES: ReadonlyMap<string, DescMethod> = new Map<string, DescMetho
     [`${folder}/timetolive`, Lease.method.leaseTimeToLive],
     [`${folder}/leases`, Lease.method.leaseLeases],
   ]),
-  ["/v3/cluster/member/list", Cluster.method.memberList],
+  ...Cluster.methods.map((method) => [method.name.replace("Member", "/v3/cluster/member/").toLowerCase(), method] as const),
+  ["/v3/maintenance/transfer-leadership", Maintenance.method.moveLeader],
   ["/v3/maintenance/status", Maintenance.method.status],
   ["/v3/maintenance/alarm", Maintenance.method.alarm],
   ["/v3/maintenance/defragment", Maintenance.method.defragment],
@@ -43,15 +44,14 @@ export const ROUTES: ReadonlyMap<string, DescMethod> = new Map<string, DescMetho
 
 /** Services of etcd that have more calls than we serve, by the folder of their paths. */
 const SERVICES: ReadonlyMap<string, string> = new Map([
-  ["cluster", "etcdserverpb.Cluster"],
   ["maintenance", "etcdserverpb.Maintenance"],
   ["auth", "etcdserverpb.Auth"],
 ]);
 
-/** Derives the gRPC name of a call without a route, by etcd's convention: `/v3/cluster/member/add` is `/etcdserverpb.Cluster/MemberAdd`. */
+/** Derives the gRPC name of a call without a route, by etcd's convention: `/v3/auth/user/add` is `/etcdserverpb.Auth/UserAdd`. */
 export function unservedCall(path: string): string | undefined {
   const [, folder = "", words = ""] = /^\/v3\/([a-z]+)\/([a-z/-]+)$/.exec(path) ?? [];
   const service = SERVICES.get(folder);
-  const name = words === "transfer-leadership" ? "MoveLeader" : words.replace(/(?:^|\/)(.)/g, (_, first: string) => first.toUpperCase());
+  const name = words.replace(/(?:^|\/)(.)/g, (_, first: string) => first.toUpperCase());
   return service && `/${service}/${name}`;
 }

@@ -14,7 +14,7 @@ import type { Server } from "../../../server/server.js";
 import type { ServerStatus } from "../../../server/status.js";
 import { type CallOptions, unaryHandlers } from "../calls.js";
 import { Refusal } from "../errors.js";
-import { headerOf } from "../header.js";
+import { headerOf, memberIdOf } from "../header.js";
 import { decode, encode } from "../messages.js";
 
 /** The version of etcd whose API this is. Clients parse it to decide which calls they may use: 3.7 has RangeStream. */
@@ -55,13 +55,14 @@ export function maintenanceService(options: CallOptions & { readonly server: Mai
 /** Alarms that stop writes: the store of every member is full, or the disk of one. */
 function alarmsOf({ replica, store }: ServerStatus): Alarm[] {
   return replica.members
-    .filter(({ kind, disk }) => kind !== "other" && (store.isFull || disk === "full"))
-    .map((member) => ({ memberID: BigInt(member.replica), alarm: AlarmType.NOSPACE }));
+    .filter(({ kind, disk }) => (kind === "voter" || kind === "observer") && (store.isFull || disk === "full"))
+    .map((member) => ({ memberID: memberIdOf(replica.clusterId, member.replica), alarm: AlarmType.NOSPACE }));
 }
 
 function statusFields(status: ServerStatus) {
   const { replica, store, applied } = status;
-  const leader = replica.members.find(({ address }) => address === replica.coordinator)?.replica ?? 0;
+  // A voter whose disk was lost may still be listed, before the newer member at its address.
+  const leader = replica.members.findLast(({ address }) => address === replica.coordinator);
   return {
     version: ETCD_VERSION,
     storageVersion: ETCD_VERSION,
@@ -69,13 +70,13 @@ function statusFields(status: ServerStatus) {
     dbSize: BigInt(Math.max(1, store.dataBytes)),
     dbSizeInUse: BigInt(store.liveBytes),
     dbSizeQuota: BigInt(store.quotaBytes),
-    leader: BigInt(leader),
+    leader: leader === undefined ? 0n : memberIdOf(replica.clusterId, leader.replica),
     raftIndex: BigInt(replica.decided),
     raftAppliedIndex: BigInt(applied),
     raftTerm: BigInt(replica.promised.round),
     isLearner: replica.role === "observer",
     errors: [
-      ...(leader === 0 ? ["etcdserver: no leader"] : []),
+      ...(leader === undefined ? ["etcdserver: no leader"] : []),
       ...alarmsOf(status).map(({ memberID }) => `memberID:${memberID} alarm:NOSPACE `),
     ],
   };

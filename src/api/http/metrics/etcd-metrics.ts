@@ -6,6 +6,7 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import { pathOf } from "../../../grpc/path.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { FILES } from "../../etcd/catalog.js";
+import { memberIdOf } from "../../etcd/header.js";
 import type { Facts, PeerTraffic } from "./facts.js";
 import { counter, type Family, gauge, histogram, type Labels, type Sample, untyped } from "./family.js";
 
@@ -52,7 +53,8 @@ function store({ status: { store: stats }, counts: { watches } }: Facts): readon
 }
 
 function network({ status, counts, clients, peers }: Facts): readonly Family[] {
-  const ids = new Map(status.replica.members.map(({ address, replica }) => [address as string, replica.toString(16)]));
+  const { clusterId, members } = status.replica;
+  const ids = new Map(members.map(({ address, replica }) => [address as string, memberIdOf(clusterId, replica).toString(16)]));
   const labelled = (label: string, address: string): Labels => ({ [label]: ids.get(address) ?? address });
   const ofPeers = (label: string, read: (traffic: PeerTraffic) => number): readonly Sample[] =>
     [...peers].map(([address, traffic]) => ({ labels: labelled(label, address), value: read(traffic) }));

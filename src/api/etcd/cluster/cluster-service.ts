@@ -1,0 +1,134 @@
+/**
+ * etcd's Cluster service, and MoveLeader of its Maintenance service. The checks here only choose etcd's error for a request.
+ * Safety must never depend on them: the coordinator checks each change again (PROTOCOL §4.7).
+ */
+import { Cluster, Maintenance, type MemberAddRequest, type MemberUpdateRequest } from "../../../gen/etcd/rpc_pb.js";
+import type { Handlers } from "../../../grpc/service.js";
+import type { Address } from "../../../paxos/terms/ids.js";
+import type { MembershipChange } from "../../../paxos/terms/message.js";
+import type { Server } from "../../../server/server.js";
+import { headerOf } from "../header.js";
+import { asyncHandler, type LocalClient, type LocalOptions } from "../local-client.js";
+import { isLearner, type Member, type MemberConfig, memberFields, membersOf, paxosAddressOf } from "./members.js";
+import { type RefusalKind, refused, timedOut } from "./refusals.js";
+
+/** The parts of a server that these calls use. */
+export type ClusterOptions = LocalOptions & {
+  readonly server: Pick<Server, "replicaStatus" | "change" | "elect" | "waitForCoordinator">;
+  readonly config: MemberConfig;
+};
+
+type Call = ClusterOptions & { readonly client: LocalClient };
+
+/** The handlers of all calls about members. */
+export function clusterService(options: ClusterOptions): Handlers {
+  const { memberList, memberAdd, memberRemove, memberUpdate, memberPromote } = Cluster.method;
+  const unary = new Map([
+    asyncHandler(options, memberList, ({ linearizable }, client) => list({ ...options, client }, linearizable)),
+    asyncHandler(options, memberAdd, (request, client) => add({ ...options, client }, request)),
+    asyncHandler(options, memberRemove, ({ ID }, client) => remove({ ...options, client }, ID)),
+    asyncHandler(options, memberUpdate, (request, client) => update({ ...options, client }, request)),
+    asyncHandler(options, memberPromote, ({ ID }, client) => promote({ ...options, client }, ID)),
+    asyncHandler(options, Maintenance.method.moveLeader, ({ targetID }, client) => moveLeader({ ...options, client }, targetID)),
+  ]);
+  return { unary, streaming: new Map() };
+}
+
+async function list(call: Call, isLinearizable: boolean) {
+  if (isLinearizable) {
+    await call.client.catchUp();
+  }
+  return listing(call);
+}
+
+async function add(call: Call, request: MemberAddRequest) {
+  const address = paxosAddressOf(request.peerURLs);
+  await call.client.catchUp();
+  if (memberAt(call, address) !== undefined) {
+    throw refused("urls-exist");
+  }
+  await change(call, { kind: "reserve", address, electable: !request.isLearner }, "unhealthy");
+  const member = memberAt(call, address);
+  if (member === undefined) {
+    throw refused("not-found", "Another operator has removed the new member already.");
+  }
+  return { ...listing(call), member: memberFields(member, call.config, call.client.caller) };
+}
+
+async function remove(call: Call, id: bigint) {
+  const { replica } = await find(call, id);
+  if (call.server.replicaStatus().voters.every((voter) => voter.replica === replica)) {
+    throw refused("last-voter");
+  }
+  await change(call, { kind: "remove", replica }, "unhealthy");
+  return listing(call);
+}
+
+/** A ReplicaId keeps its address for ever. Tools also send an update to change only the scheme, or nothing, and that succeeds. */
+async function update(call: Call, { ID, peerURLs }: MemberUpdateRequest) {
+  const address = paxosAddressOf(peerURLs);
+  if ((await find(call, ID)).address !== address) {
+    throw refused(memberAt(call, address) === undefined ? "fixed-address" : "urls-exist");
+  }
+  return listing(call);
+}
+
+async function promote(call: Call, id: bigint) {
+  const { kind, replica } = await find(call, id);
+  if (kind === "voter") {
+    throw refused("not-learner");
+  }
+  await change(call, { kind: "promote", replica }, "not-in-sync");
+  return listing(call);
+}
+
+async function moveLeader(call: Call, id: bigint) {
+  const { server, config, client } = call;
+  await client.catchUp(); // each change of the members is followed by a moment without a coordinator
+  if (server.replicaStatus().role !== "coordinator") {
+    throw refused("not-leader");
+  }
+  const successor = membersOf(server).find((member) => member.id === id);
+  if (successor === undefined || isLearner(successor, config) || !successor.live) {
+    throw refused("bad-transferee", "The new leader must be a running member, and not a learner.");
+  }
+  // A member that has just started may still wait for its vote, which MemberList does not show.
+  if (successor.kind !== "voter") {
+    await change(call, { kind: "promote", replica: successor.replica }, "bad-transferee");
+  }
+  server.elect(successor.address);
+  if (!(await server.waitForCoordinator(successor.address, config.requestTimeoutMs))) {
+    throw timedOut(`${successor.address} does not coordinate yet.`);
+  }
+  return {}; // without a header, as in etcd
+}
+
+/** Resolves when this server has applied `wanted`. If the coordinator objects, the call ends with `refusal`. */
+async function change({ server, config, client }: Call, wanted: MembershipChange, refusal: RefusalKind): Promise<void> {
+  const outcome = await server.change(wanted, config.requestTimeoutMs);
+  if (!outcome.ok) {
+    throw outcome.isOpen ? timedOut(outcome.text) : refused(refusal, outcome.text);
+  }
+  await client.catchUp().catch(() => {
+    throw timedOut("The change was made, but this server could not read the new members.");
+  });
+}
+
+/** The member with this id, among the members of this moment. */
+async function find({ server, client }: Call, id: bigint): Promise<Member> {
+  await client.catchUp();
+  const found = membersOf(server).find((member) => member.id === id);
+  if (found === undefined) {
+    throw refused("not-found");
+  }
+  return found;
+}
+
+function memberAt({ server }: Call, address: Address): Member | undefined {
+  return membersOf(server).find((member) => member.address === address);
+}
+
+function listing({ server, config, client }: Call) {
+  const members = membersOf(server).map((member) => memberFields(member, config, client.caller));
+  return { header: headerOf(server, 0), members };
+}
