@@ -72,7 +72,8 @@ The exit status is 5 if the cluster is not healthy.
 `;
 
 const MEMBER_HELP = `
-A member is named by its id, its address for servers (my_paxos) or its address for clients (my_addr).
+A member is named by its id, its name, or its address for servers (my_paxos) or clients (my_addr).
+The ids are those of 'synod member list', not the long ones of etcdctl.
 The name 'self' means the server that this command connects to.
 The command returns when all live voters have the change on disk.
 

@@ -81,9 +81,9 @@ function newMembers(rows: readonly ServerRow[], asked: ReadonlyMap<string, Known
   return found;
 }
 
-/** The servers that this one knows, except non-members that are gone: a removed server is not reported as missing. */
+/** The servers that this one knows, except those that are not expected to run: a removed or unstarted one is not missing. */
 function membersKnown(status: StatusResponse | undefined) {
-  return (status?.members ?? []).filter(({ kind, live }) => kind !== "other" || live);
+  return (status?.members ?? []).filter(({ kind, live }) => (kind !== "other" && kind !== "unstarted") || live);
 }
 
 /** Merges the rows of one server: it may have been asked under two names, or be silent and also named by others. */
@@ -101,7 +101,7 @@ function withoutRepetition(rows: readonly ServerRow[]): readonly ServerRow[] {
       continue;
     }
     const member =
-      members.find((one) => {
+      members.findLast((one) => {
         const address = parseAddress(one.clientAddress);
         return "canonical" in address && address.canonical === row.endpoint;
       }) ?? newestOf(members, row.paxosAddress);

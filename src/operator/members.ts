@@ -3,7 +3,7 @@ import type { Member, StatusResponse } from "../gen/admin_pb.js";
 
 /** The members of the cluster, without servers that are merely known, in order of their ids. */
 export function membersOf(view: StatusResponse): readonly Member[] {
-  return view.members.filter(({ kind }) => kind === "voter" || kind === "observer").sort((a, b) => Number(a.replicaId - b.replicaId));
+  return view.members.filter(({ kind }) => kind !== "other").sort((a, b) => Number(a.replicaId - b.replicaId));
 }
 
 /** `3 (10.0.0.3:9000)`. */
@@ -57,6 +57,9 @@ export function memberNote(view: StatusResponse, member: Member): string {
   const isReplaced = view.members.some((other) => other.paxosAddress === member.paxosAddress && other.replicaId > member.replicaId);
   if (isReplaced) {
     return "its disk was lost; the newer id at this address takes its place";
+  }
+  if (member.kind === "unstarted") {
+    return `its server has not joined yet; start it, or run synod member remove ${member.replicaId}`;
   }
   const disk = DISK_NOTES[member.disk] ?? "";
   if (member.kind === "voter") {

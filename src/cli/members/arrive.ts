@@ -51,7 +51,8 @@ export async function arrive(operator: Operator, arrival: Arrival): Promise<{ re
   let done: { readonly member: Member; readonly slot: number } | undefined;
   let last = "it has not joined";
   const { isReached } = await operator.until(waitMs, async (view) => {
-    const member = newestAt(view, address);
+    const listed = newestAt(view, address);
+    const member = listed?.kind === "unstarted" ? undefined : listed;
     if (member === undefined || (member.kind === "voter" && !member.live)) {
       if (member === undefined) {
         say(

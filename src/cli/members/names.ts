@@ -1,9 +1,9 @@
 /**
- * Resolves the name of a member: its ReplicaId, its Paxos address, its client address, or `self` for the server that is asked. It must
- * never guess between two members.
+ * Resolves the name of a member: its ReplicaId, its Paxos address, its client address, its setting `name`, or `self` for the server that
+ * is asked. It must never guess between two members.
  */
 
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { badInput, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { parseAddress } from "../../base/address.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { describeMember, membersOf } from "../../operator/members.js";
@@ -19,7 +19,7 @@ export function findMember(view: StatusResponse, name: string, self: bigint): Me
   if (REPLICA_ID.test(name)) {
     return members.find(({ replicaId }) => replicaId === BigInt(name));
   }
-  const found = members.filter((member) => isAt(member, canonicalOf(name)));
+  const found = members.filter((member) => isAt(member, canonicalOf(name)) || (name !== "" && member.name === name));
   const [first, second] = found;
   if (first === undefined) {
     const list = members.map(describeMember).join(", ");
@@ -27,6 +27,9 @@ export function findMember(view: StatusResponse, name: string, self: bigint): Me
       exitCode: EXIT.invalidInput,
       hint: "synod member list; a removed member can be named by its id alone",
     });
+  }
+  if (second !== undefined && second.paxosAddress !== first.paxosAddress) {
+    throw badInput(`'${name}' is several members: ${found.map(describeMember).join(", ")}`, "the id of one of them");
   }
   if (second !== undefined) {
     throw new CliError(

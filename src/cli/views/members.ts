@@ -54,6 +54,15 @@ function row(view: StatusResponse, member: Member): string[] {
   ];
 }
 
-function memberJson({ replicaId, paxosAddress, clientAddress, kind, electable, live, lag }: Member) {
-  return { replicaId: Number(replicaId), paxosAddress, clientAddress, kind, electable, live, lag: lag === undefined ? null : Number(lag) };
+function memberJson({ replicaId, name, paxosAddress, clientAddress, kind, electable, live, lag }: Member) {
+  return {
+    replicaId: Number(replicaId),
+    name,
+    paxosAddress,
+    clientAddress,
+    kind,
+    electable,
+    live,
+    lag: lag === undefined ? null : Number(lag),
+  };
 }
