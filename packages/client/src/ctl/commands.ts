@@ -1,9 +1,10 @@
 /** The commands that `synodctl` and `synod` share, in the order of --help. They must work on etcd as well as on Synod. */
 import { auth, role, user } from "./etcdctl/auth.js";
-import { endpoint, missing } from "./etcdctl/cluster.js";
+import { endpoint } from "./etcdctl/cluster.js";
 import { compaction, del, get, put, txn } from "./etcdctl/kv.js";
 import { lease } from "./etcdctl/lease.js";
 import { elect, lock } from "./etcdctl/lock.js";
+import { moveLeader } from "./etcdctl/member.js";
 import { makeMirror } from "./etcdctl/mirror.js";
 import { snapshot } from "./etcdctl/snapshot.js";
 import { alarm, defrag } from "./etcdctl/upkeep.js";
@@ -32,13 +33,11 @@ const version: Command = {
   },
 };
 
-const MISSING = [missing("move-leader", "handover")];
-
 /** Each program puts these lists under its headings, beside commands of its own. */
 export const COMMANDS = {
   use: [get, put, del, watch, txn, lease, lock, elect],
   browse: [ls, tree, history, diff, revert, edit, exportKeys, importKeys],
-  operate: [endpoint, alarm, compaction, defrag, snapshot, makeMirror, auth, user, role, ...MISSING],
+  operate: [endpoint, moveLeader, alarm, compaction, defrag, snapshot, makeMirror, auth, user, role],
   test: [bench, check],
   setUp: [context, completion, complete, version],
 };

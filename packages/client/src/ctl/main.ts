@@ -4,7 +4,7 @@ import { StoreError } from "../error.js";
 import { COMMANDS } from "./commands.js";
 import { explainRequest } from "./connect/failures.js";
 import { CONNECTION_FLAGS, connectionOptions, settingLookup } from "./connect/options.js";
-import { member } from "./etcdctl/cluster.js";
+import { member } from "./etcdctl/member.js";
 import type { Program } from "./frame/command.js";
 import { runProgram } from "./frame/run.js";
 

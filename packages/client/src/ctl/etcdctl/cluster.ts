@@ -1,6 +1,6 @@
-/** `endpoint` and `member`, with etcdctl's output. A command that is not built must say so, and never pretend to succeed. */
+/** `endpoint`, with etcdctl's output. A command that is not built must say so, and never pretend to succeed. */
 import { hasCode, messageOf } from "../../checks.js";
-import { Cluster, KV, Maintenance, type Member, type StatusResponse } from "../../wire/etcd.js";
+import { Cluster, KV, Maintenance, type StatusResponse } from "../../wire/etcd.js";
 import type { Decoded } from "../../wire/protobuf.js";
 import type { Command, Group } from "../frame/command.js";
 import { CliError, EXIT } from "../frame/errors.js";
@@ -65,20 +65,6 @@ const status = storeCommand({
   },
 });
 
-const memberList = storeCommand({
-  name: "list",
-  summary: "list the members",
-  formats,
-  async run({ caller, show }) {
-    const { header, members } = await caller.read(Cluster.memberList, {});
-    await show({
-      ...rowsResult(["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"], members.map(memberRow)),
-      json: () => goMessage({ header, members }),
-      fields: () => [...headerLines(header), ...members.flatMap(memberFields)],
-    });
-  },
-});
-
 const hashkv = storeCommand({
   name: "hashkv",
   summary: "show a checksum of each server's data; all must have the same at one revision",
@@ -105,12 +91,6 @@ export const endpoint: Group = {
   name: "endpoint",
   summary: "show the health or status of each server",
   commands: [health, status, hashkv],
-};
-/** For `synodctl` only: `synod` has a `member` of its own. */
-export const member: Group = {
-  name: "member",
-  summary: "list the members",
-  commands: [memberList, ...["add", "remove", "promote"].map((name) => missing(name, `member ${name}`)), missing("update")],
 };
 
 /** A hidden command of etcdctl that fails with status 4. `instead` names the command of the program `synod` that does the job. */
@@ -154,7 +134,8 @@ export function orNote<T>(action: string, answer: Promise<T>): Promise<T | undef
   return answer.catch((error: unknown) => void note(`Failed to ${action} (${messageOf(error)})`));
 }
 
-function rowsResult(headings: readonly string[], rows: ReadonlyArray<readonly unknown[]>): Result {
+/** Rows as lines with commas, or as a table. */
+export function rowsResult(headings: readonly string[], rows: ReadonlyArray<readonly unknown[]>): Result {
   return { simple: () => rows.map((row) => row.join(", ")), table: () => framedTable(headings, rows) };
 }
 
@@ -168,20 +149,6 @@ function statusFields({ endpoint, header, version, dbSize, leader, isLearner, er
     ...headerLines(header, { Version: quote(version), DBSize: dbSize, Leader: leader, IsLearner: isLearner }),
     ...fieldLines({ Index: raft.raftIndex, Term: raft.raftTerm, AppliedIndex: raft.raftAppliedIndex }, "Raft"),
     ...fieldLines({ Errors: `[${errors.join(" ")}]`, Endpoint: quote(endpoint) }),
-    "",
-  ];
-}
-
-function memberRow({ id, name, peerUrls, clientUrls, isLearner }: Decoded<typeof Member>): readonly unknown[] {
-  return [id.toString(16), name === "" ? "unstarted" : "started", name, peerUrls.join(), clientUrls.join(), isLearner];
-}
-
-function memberFields({ id, name, peerUrls, clientUrls, isLearner }: Decoded<typeof Member>): readonly string[] {
-  return [
-    ...fieldLines({ ID: id, Name: quote(name) }),
-    ...peerUrls.flatMap((url) => fieldLines({ PeerURL: quote(url) })),
-    ...clientUrls.flatMap((url) => fieldLines({ ClientURL: quote(url) })),
-    ...fieldLines({ IsLearner: isLearner }),
     "",
   ];
 }

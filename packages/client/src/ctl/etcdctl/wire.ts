@@ -1,5 +1,5 @@
 /** The methods of etcd's API that only the command line calls: users, roles and upkeep. The library must never import this file. */
-import { Empty, header } from "../../wire/etcd.js";
+import { Empty, header, Member } from "../../wire/etcd.js";
 import { type Decoded, type Message, message, method } from "../../wire/protobuf.js";
 
 /** The names of `Permission.permType`, in the order of their numbers. */
@@ -71,4 +71,20 @@ export const Upkeep = {
     message({ header, hash: [2, "number"], compactRevision: [3, "number"] }),
   ),
   snapshot: method(`${MAINTENANCE}/Snapshot`, Empty, message({ blob: [3, "bytes"] })),
+};
+
+const MemberId = message({ id: [1, "uint64"] });
+const Members = message({ header, members: [2, Member, "repeated"] });
+
+/** Changes of the members, and of the leader. */
+export const Membership = {
+  add: method(
+    "/etcdserverpb.Cluster/MemberAdd",
+    message({ peerUrls: [1, "string", "repeated"], isLearner: [2, "bool"] }),
+    message({ header, member: [2, Member], members: [3, Member, "repeated"] }),
+  ),
+  remove: method("/etcdserverpb.Cluster/MemberRemove", MemberId, Members),
+  update: method("/etcdserverpb.Cluster/MemberUpdate", message({ ...MemberId.fields, peerUrls: [2, "string", "repeated"] }), Members),
+  promote: method("/etcdserverpb.Cluster/MemberPromote", MemberId, Members),
+  moveLeader: method("/etcdserverpb.Maintenance/MoveLeader", MemberId, Done),
 };
