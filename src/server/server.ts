@@ -99,6 +99,8 @@ export class Server {
   /** Slots and elections, moment by moment. */
   readonly recorder: Recorder;
   readonly happenings: Happenings;
+  /** When this server lost its coordinator, in microseconds; null while it has one. */
+  private coordinatorLostAt: number | null = Number.NEGATIVE_INFINITY;
 
   /** Only the applier may keep `store`, so that its memory is freed when a snapshot replaces it. */
   constructor({ store, ...given }: ServerOptions) {
@@ -302,6 +304,11 @@ export class Server {
     return clusterId === NO_CLUSTER ? null : { clusterId, lineage, replica, round: promised.round };
   }
 
+  /** For how long this server has known no coordinator: 0 while it knows one, and infinite until it knows its first. */
+  get withoutCoordinatorMs(): number {
+    return this.coordinatorLostAt === null ? 0 : (this.options.clock.nowMicros() - this.coordinatorLostAt) / 1000;
+  }
+
   /** The coordinator this server follows, its own address included. */
   get coordinator(): Address | null {
     return this.replicaStatus().coordinator;
@@ -336,7 +343,10 @@ export class Server {
     const who = active ? "this server" : (coordinator ?? "no server known to this one");
     const fields = { coordinator: coordinator ?? "", round: ballot.round, replica: ballot.replica };
     this.options.log.log("info", "coordination", `The coordinator is ${who}.`, fields);
-    if (coordinator !== null) {
+    if (coordinator === null) {
+      this.coordinatorLostAt ??= this.options.clock.nowMicros();
+    } else {
+      this.coordinatorLostAt = null;
       this.work.onCoordinator(ballot);
     }
     this.proposals.onCoordination(coordinator, active);

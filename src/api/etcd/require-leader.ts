@@ -5,14 +5,26 @@ import type { Server } from "../../server/server.js";
 import { fail } from "./calls.js";
 import { NO_LEADER } from "./errors.js";
 
+/** etcd's default election timeout. An etcd member goes on believing in a dead leader for at least this long. */
+export const ETCD_ELECTION_MS = 1000;
+
+/** Whether the call is marked so. */
 export function needsLeader(metadata: Metadata): boolean {
   return metadataGet(metadata, "hasleader") === "true";
 }
 
-/** The same handler, which refuses such calls at once while this server knows no coordinator: the client goes on elsewhere. */
-export function requiringLeader(server: Pick<Server, "coordinator">, handler: UnaryHandler): UnaryHandler {
+/**
+ * Whether to refuse a call for lack of a leader. A short election must not count: the watches of a dead coordinator move to the other
+ * servers just then, and Go's client gives up a watch that is refused.
+ */
+export function lacksLeader(server: Pick<Server, "withoutCoordinatorMs">, metadata: Metadata): boolean {
+  return server.withoutCoordinatorMs >= ETCD_ELECTION_MS && needsLeader(metadata);
+}
+
+/** The same handler, which refuses a call that lacks its leader: the client goes on elsewhere. */
+export function requiringLeader(server: Pick<Server, "withoutCoordinatorMs">, handler: UnaryHandler): UnaryHandler {
   return (message, responder, stream) => {
-    if (needsLeader(responder.metadata(stream)) && server.coordinator === null) {
+    if (lacksLeader(server, responder.metadata(stream))) {
       fail({ responder, stream }, NO_LEADER);
     } else {
       handler(message, responder, stream);

@@ -43,7 +43,7 @@ async function alarmsOf(cluster: TestCluster, action = wire.AlarmRequest_AlarmAc
   return "response" in ended ? ended.response.alarms : ended.status;
 }
 
-test("a call that wants a leader is refused at once where the server knows none", async () => {
+test("a call that wants a leader is refused once the server has known none for a second", async () => {
   const cluster = await TestCluster.started(3);
   const server = cluster.server(0);
   const { unary } = etcdServices({
@@ -60,6 +60,8 @@ test("a call that wants a leader is refused at once where the server knows none"
   cluster.kill(1);
   cluster.kill(2);
   await cluster.until(() => server.coordinator === null);
+  ok("response" in (await list("true")), "an election may be under way");
+  await cluster.run(1000);
   deepEqual(await list("true"), { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: no leader", trailers: [] });
   ok("response" in (await list("false")));
 });

@@ -15,7 +15,7 @@ import { hashService } from "./maintenance/hash-service.js";
 import { maintenanceService } from "./maintenance/maintenance-service.js";
 import { snapshotService } from "./maintenance/snapshot-service.js";
 import { reflectionService } from "./reflection-service.js";
-import { requiringLeader } from "./require-leader.js";
+import { ETCD_ELECTION_MS, requiringLeader } from "./require-leader.js";
 import { StreamGuard } from "./stream-guard.js";
 import { Turns } from "./turns.js";
 import { watchService } from "./watch/watch-service.js";
@@ -27,16 +27,11 @@ export type EtcdOptions = {
   readonly backups: BackupStreams;
 };
 
-/**
- * etcd's default election timeout, with which streams survive three seconds without a leader.
- * Ours may be shorter, but reopening streams costs a client more than waiting for an election.
- */
-const ELECTION_MS_MIN = 1000;
-
 /** One file of this folder makes the handlers of one service; this puts them together. */
 export function etcdServices(options: EtcdOptions): Handlers {
   const { server, config } = options;
-  const guard = new StreamGuard(server, Math.max(ELECTION_MS_MIN, config.grantMs));
+  // Our election timeout may be shorter than etcd's, but reopening streams costs a client more than waiting for an election.
+  const guard = new StreamGuard(server, Math.max(ETCD_ELECTION_MS, config.grantMs));
   const turns = new Turns();
   const parts: readonly Handlers[] = [
     kvService(options),

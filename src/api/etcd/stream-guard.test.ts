@@ -2,14 +2,12 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import type { ServerStream } from "../../grpc/service.js";
-import { type Address, address } from "../../paxos/terms/ids.js";
 import { StreamGuard } from "./stream-guard.js";
 
 const PATH = "/etcdserverpb.Lease/LeaseKeepAlive";
-const COORDINATOR = address("127.0.0.1:1");
 
 /** Opens a stream at `server`; `ended` is what the client is told, `isTaken` whether the service ever saw the stream. */
-function open(server: { coordinator: Address | null; takesStreams: boolean }, hasLeader?: string) {
+function open(server: { withoutCoordinatorMs: number; takesStreams: boolean }, hasLeader?: string) {
   let isTaken = false;
   const ended = new Promise<string>((resolve) => {
     const stream = {
@@ -32,12 +30,12 @@ function open(server: { coordinator: Address | null; takesStreams: boolean }, ha
 test("a stream ends where its server stops, is cut off, or never had the leader that it wants", async () => {
   const keepsEventLoopAlive = setInterval(() => {}, 1000);
   const heard: (readonly [boolean, string])[] = [];
-  const stopping = { coordinator: COORDINATOR as Address | null, takesStreams: true };
+  const stopping = { withoutCoordinatorMs: 0, takesStreams: true };
   const first = open(stopping);
   stopping.takesStreams = false;
-  const cutOff = { coordinator: COORDINATOR as Address | null, takesStreams: true };
+  const cutOff = { withoutCoordinatorMs: 0, takesStreams: true };
   const [plain, wants] = [open(cutOff), open(cutOff, "true")];
-  cutOff.coordinator = null;
+  cutOff.withoutCoordinatorMs = 1000;
   for (const { ended, isTaken } of [first, plain, wants, open(cutOff, "true"), open(cutOff, "false")]) {
     heard.push([isTaken, await ended]);
   }
@@ -49,4 +47,8 @@ test("a stream ends where its server stops, is cut off, or never had the leader 
     [false, "etcdserver: no leader"],
     [true, "etcdserver: request timed out, possibly due to connection lost"],
   ]);
+});
+
+test("a stream that wants a leader is taken during a short election", () => {
+  deepEqual(open({ withoutCoordinatorMs: 300, takesStreams: true }, "true").isTaken, true);
 });

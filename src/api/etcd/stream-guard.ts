@@ -6,7 +6,7 @@ import type { Handlers, ServerStream, StreamHandler } from "../../grpc/service.j
 import type { Server } from "../../server/server.js";
 import type { Failure } from "../calls.js";
 import { CUT_OFF, NO_LEADER, stopped } from "./errors.js";
-import { needsLeader } from "./require-leader.js";
+import { lacksLeader, needsLeader } from "./require-leader.js";
 
 /** As in etcd, a stream survives this many election timeouts without a leader. */
 const ELECTIONS_MAX = 3;
@@ -15,20 +15,20 @@ const ELECTIONS_MAX = 3;
 type Guarded = { readonly stream: ServerStream; readonly end: (why: Failure) => void; misses: number };
 
 export class StreamGuard {
-  private readonly server: Pick<Server, "coordinator" | "takesStreams">;
+  private readonly server: Pick<Server, "withoutCoordinatorMs" | "takesStreams">;
   private readonly electionMs: number;
   private guarded: Guarded[] = [];
   private timer: NodeJS.Timeout | undefined;
 
   /** `electionMs`: how long an election takes to begin. */
-  constructor(server: Pick<Server, "coordinator" | "takesStreams">, electionMs: number) {
+  constructor(server: Pick<Server, "withoutCoordinatorMs" | "takesStreams">, electionMs: number) {
     this.server = server;
     this.electionMs = electionMs;
   }
 
   /** Calls `end` when `stream` has to end: at once where it wants a server with a leader and this one has none. Returns whether it goes on. */
   admit(stream: ServerStream, end: (why: Failure) => void): boolean {
-    if (needsLeader(stream.metadata) && this.server.coordinator === null) {
+    if (lacksLeader(this.server, stream.metadata)) {
       end(NO_LEADER);
       return false;
     }
@@ -50,10 +50,10 @@ export class StreamGuard {
   }
 
   private check(): void {
-    const { coordinator, takesStreams } = this.server;
+    const { withoutCoordinatorMs, takesStreams } = this.server;
     this.guarded = this.guarded.filter(({ stream }) => !stream.closed);
     for (const call of this.guarded) {
-      call.misses = coordinator === null ? call.misses + 1 : 0;
+      call.misses = withoutCoordinatorMs > 0 ? call.misses + 1 : 0;
       if (!takesStreams) {
         call.end(stopped("This server takes no requests any more."));
       } else if (call.misses >= ELECTIONS_MAX) {

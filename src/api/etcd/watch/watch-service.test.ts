@@ -11,7 +11,6 @@ import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../
 import { GrpcServer } from "../../../grpc/server.js";
 import type { ServerStream } from "../../../grpc/service.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
-import { type Address, address } from "../../../paxos/terms/ids.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import { WatchHub } from "../../../server/watch/watch-hub.js";
 import type { WatchClient } from "../../../server/watch/watcher.js";
@@ -33,7 +32,7 @@ const FRAGMENT_BYTES = MAX_REQUEST_BYTES + 512 * 1024;
 
 /** One server: a state machine of its own behind a port. */
 class World extends StoreBackend {
-  coordinator: Address | null = address("127.0.0.1:1");
+  withoutCoordinatorMs = 0;
   takesStreams = true;
   readonly watches = new WatchHub({
     applier: { store: this.store },
@@ -321,7 +320,7 @@ test("without a leader a call that wants one is refused, and an open one ends af
   const world = await World.start(context);
   const [wants, plain] = [world.watch({ hasleader: "true" }).begin("a"), world.watch().begin("a")];
   await Promise.all([wants.hear(1), plain.hear(1)]);
-  world.coordinator = null;
+  world.withoutCoordinatorMs = 1000;
   const refused = world.watch({ hasleader: "true" });
   const statuses = await Promise.all([refused, wants, plain].map(({ status }) => status));
   deepEqual(
