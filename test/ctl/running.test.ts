@@ -82,3 +82,14 @@ test("make-mirror copies, then follows, also a revision that is larger than a tr
   equal((await other.db.entry("dst/new"))?.version, 3);
   equal(await other.db.count(), 1);
 });
+
+test("make-mirror within one cluster refuses to copy its own copies", async () => {
+  const mirror = `make-mirror ${user.cluster.endpoints.join().replace("127.0.0.1", "localhost")} --prefix own/`;
+  const revision = await db.put("own/a", "1");
+  for (const words of [mirror, `${mirror} --dest-prefix own/copy/`]) {
+    match((await user.run(words)).stderr, /^Error: the destination is this cluster/);
+  }
+  equal((await db.entry("own/a"))?.revision, revision);
+  using _beside = user.start(`${mirror} --dest-prefix beside/`);
+  await until("the copy", async () => (await db.get("beside/a")) === "1" || null);
+});

@@ -2,7 +2,7 @@
 import { splitAddress } from "../../../../../src/base/address.js";
 import { Caller } from "../../calls/caller.js";
 import { readPages } from "../../store/reads.js";
-import { EVENT_TYPE, type Event, type KeyValue } from "../../wire/etcd.js";
+import { EVENT_TYPE, type Event, type KeyValue, Lease } from "../../wire/etcd.js";
 import { prefixSpan } from "../../wire/keys.js";
 import { readPairs, writeInBatches } from "../changes.js";
 import { connectionOptions, flagLookup, type Lookup } from "../connect/options.js";
@@ -15,6 +15,7 @@ import { bytesOf, textOf } from "../output/text.js";
 
 /** How often the number of written keys is printed, as in etcdctl. Milliseconds. */
 const REPORT_MS = 30_000;
+const PROBE_TTL_SECONDS = 60;
 
 /** Ends only by a signal or an error. */
 export const makeMirror = storeCommand({
@@ -48,6 +49,12 @@ export const makeMirror = storeCommand({
       return await showDryRun(Array.from((await readPairs(caller, span)).values(), copyOf));
     }
     await using destination = await destinationOf(job);
+    if (newPrefix.startsWith(prefix) && (await isSameCluster(caller, destination))) {
+      throw badArgument(
+        "the destination is this cluster, so every copy would be copied again",
+        "another destination, or a --dest-prefix outside of --prefix",
+      );
+    }
     let written = 0;
     const count = (batch: readonly Change[]): void => {
       written += batch.length;
@@ -82,6 +89,14 @@ async function destinationOf({ args: [text = ""], flags, caller, connection: { t
   const lookup: Lookup = (name) => (name === "endpoints" ? { text, where: "the destination" } : flagLookup(flags, "dest-")(name));
   const options = await connectionOptions(lookup, splitAddress(caller.endpoint).port);
   return new Caller(options.endpoints, { ...options, timeoutMs, dialTimeoutMs });
+}
+
+/** Looks for a new lease of the destination at the source. Cluster ids prove nothing: etcd clusters with equal flags have equal ids. */
+async function isSameCluster(source: Caller, destination: Caller): Promise<boolean> {
+  const { id } = await destination.write(Lease.grant, { ttl: PROBE_TTL_SECONDS });
+  const { grantedTtl } = await source.read(Lease.timeToLive, { id });
+  await destination.write(Lease.revoke, { id });
+  return grantedTtl > 0;
 }
 
 function byRevision(events: readonly Event[]): ReadonlyArray<readonly Event[]> {
