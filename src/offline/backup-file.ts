@@ -2,6 +2,7 @@
  * A backup file has the format of a snapshot file (docs/STORAGE.md §3). It is written under a temporary name, synced, renamed and read
  * back. It is verified by loading its whole state, and restored as the start of a new cluster.
  */
+import { compareBytes } from "../base/bytes.js";
 import { chainHash, type Hash64, ZERO_HASH } from "../base/hash64.js";
 import type { KvStats, KvStore } from "../kv/kv-store.js";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
@@ -9,7 +10,7 @@ import { Store } from "../kv/store.js";
 import { genesisConfiguration } from "../paxos/terms/configuration.js";
 import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
-import type { FileSystem } from "../ports/file.js";
+import type { File, FileSystem } from "../ports/file.js";
 import type { SnapshotBase } from "../ports/snapshot-store.js";
 import { removeIfThere } from "../storage/directory/layout.js";
 import { createDirectory, refuseOccupied } from "../storage/directory/new-directory.js";
@@ -37,6 +38,11 @@ export class BackupBroken extends Error {
 const REMEDY_BACKUP = "Use another backup; a damaged one cannot be restored.";
 const REMEDY_PATH = "Check the path.";
 const REMEDY_RIGHTS = "Check the path, and whether this user may use it.";
+const REMEDY_ETCD = "Restore it into a temporary etcd, and copy the keys from there with make-mirror: see docs/MIGRATING.md.";
+
+/** A snapshot of etcd is a bbolt database, which has these bytes after the header of its first page. */
+const BBOLT_MAGIC = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
+const BBOLT_MAGIC_AT = 16;
 
 /** Texts for the error codes that mean a wrong path rather than a bad disk: for the backup's file, and for its directory. */
 const NO_FILE: Readonly<Record<string, string>> = {
@@ -140,12 +146,19 @@ async function readMeta(fileSystem: FileSystem, path: string): Promise<SnapshotM
   try {
     return (await readContent(file, path)).meta;
   } catch (error) {
-    throw error instanceof StorageFailure && !(await isMarked(file))
-      ? new StorageFailure("foreign", "this is not a backup of Synod", { path, remedy: REMEDY_PATH, cause: error })
-      : error;
+    if (!(error instanceof StorageFailure) || (await isMarked(file))) {
+      throw error;
+    }
+    throw (await isOfEtcd(file))
+      ? new StorageFailure("foreign", "this is a snapshot of etcd, which Synod cannot read", { path, remedy: REMEDY_ETCD, cause: error })
+      : new StorageFailure("foreign", "this is not a backup of Synod", { path, remedy: REMEDY_PATH, cause: error });
   } finally {
     await file.close();
   }
+}
+
+async function isOfEtcd(file: File): Promise<boolean> {
+  return compareBytes(await file.read(BBOLT_MAGIC_AT, BBOLT_MAGIC.length), BBOLT_MAGIC) === 0;
 }
 
 async function stateOf(fileSystem: FileSystem, path: string): Promise<KvStore> {
