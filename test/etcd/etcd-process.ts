@@ -40,6 +40,11 @@ export class EtcdProcess {
     this.command = machines?.commandOn(index, command) ?? command;
   }
 
+  /** The id of the process, while it runs. */
+  get pid(): number | undefined {
+    return this.child?.exitCode === null && this.child.signalCode === null ? this.child.pid : undefined;
+  }
+
   /** Starts the process and does not wait for it. */
   start(): void {
     const [program = "", ...args] = this.command;

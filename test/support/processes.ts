@@ -3,7 +3,7 @@
  * not start, and leaves none behind: whatever still runs when the test process ends is killed by its pid.
  */
 import assert from "node:assert/strict";
-import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { type ChildProcess, type ChildProcessWithoutNullStreams, type SpawnOptions, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { createServer, type Server } from "node:net";
@@ -114,9 +114,13 @@ export type Elsewhere = (command: readonly string[]) => readonly string[];
 
 /** Starts `synod ARGS` in the background; what it prints is appended to `logPath`. */
 export function startSynod(args: readonly string[], logPath: string, elsewhere: Elsewhere = (command) => command): ChildProcess {
+  return startLogged(elsewhere([process.execPath, SYNOD, ...args]), logPath);
+}
+
+/** Starts a command line in the background; what it prints is appended to `logPath`. */
+export function startLogged([command = "", ...args]: readonly string[], logPath: string, options: SpawnOptions = {}): ChildProcess {
   const log = openSync(logPath, "a");
-  const [command = "", ...rest] = elsewhere([process.execPath, SYNOD, ...args]);
-  const child = tracked(spawn(command, rest, { stdio: ["ignore", log, log], env: environment() }));
+  const child = tracked(spawn(command, args, { stdio: ["ignore", log, log], env: environment(), ...options }));
   closeSync(log);
   return child;
 }

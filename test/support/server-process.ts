@@ -52,6 +52,11 @@ export class ServerProcess {
     return this.child !== null && this.child.exitCode === null && this.child.signalCode === null;
   }
 
+  /** The id of the process, while it runs. */
+  get pid(): number | undefined {
+    return this.running ? this.child?.pid : undefined;
+  }
+
   /** How it ended, if it did and nobody asked it to. */
   get crash(): string | null {
     if (this.child === null || this.running || this.expected) {
