@@ -69,7 +69,7 @@ test("a history has at most so many operations", () => {
   assert.throws(() => reader.add(JSON.stringify(GOOD)), /^HistoryError: line 4: more than 2 operations/);
 });
 
-test("an encoded command is read back", () => {
+test("a formatted history is read back", () => {
   const shape = { clients: 5, operations: 400, keys: 3, values: 0, unknown: 0.2, untold: 0.2, failed: 0.1, spanMax: 30 };
   const history = makeHistory(seedPrng(3), shape);
   const again = readHistory(history.map(formatOperation).join("\n"));
