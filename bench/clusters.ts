@@ -1,6 +1,7 @@
 /** Starts a cluster of Synod, from any checkout, or of etcd in a temporary folder. Both have the same interface. */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
@@ -58,15 +59,33 @@ export class Cluster {
   private readonly status: (port: number) => Promise<Status>;
   private readonly folder: string;
   private readonly ports: readonly number[];
-  private readonly children: ReadonlyArray<ReturnType<typeof start>>;
+  private readonly commands: Parts["commands"];
+  private children: ReadonlyArray<ReturnType<typeof start>>;
 
   constructor({ protocol, status, folder, ports, commands }: Parts) {
     this.protocol = protocol;
     this.status = status;
     this.folder = folder;
     this.ports = ports;
-    this.children = commands.map(([command, args], i) => start(command, args, join(folder, `server-${i}.log`)));
+    this.commands = commands;
+    this.children = this.startAll();
     running.add(this);
+  }
+
+  private startAll(): Cluster["children"] {
+    return this.commands.map(([command, args], i) => start(command, args, join(this.folder, `server-${i}.log`)));
+  }
+
+  /** Kills all servers, and starts them again on their data. It does not wait until they serve. */
+  async restart(): Promise<void> {
+    await Promise.all(this.children.map((child) => child.kill("SIGKILL") && once(child, "exit")));
+    this.children = this.startAll();
+  }
+
+  /** The size of all servers' files. */
+  diskBytes(): number {
+    const names = readdirSync(this.folder, { recursive: true, encoding: "utf8" });
+    return names.reduce((sum, name) => sum + (statSync(join(this.folder, name), { throwIfNoEntry: false })?.size ?? 0), 0);
   }
 
   /** Waits until one server coordinates. With `missing` servers dead, their revisions do not count. */
@@ -101,7 +120,7 @@ export class Cluster {
 }
 
 /** One unary call on a connection of its own. */
-async function ask(port: number, path: string): Promise<Uint8Array> {
+export async function ask(port: number, path: string, request: Uint8Array = new Uint8Array(0), timeoutMs = STATUS_MS): Promise<Uint8Array> {
   let lost: (error: Error) => void = () => {};
   const end = new Promise<never>((_, reject) => {
     lost = reject;
@@ -111,7 +130,7 @@ async function ask(port: number, path: string): Promise<Uint8Array> {
     { onConnected: () => {}, onRefused: () => lost(new Error("refused")), onClosed: (reason) => lost(new Error(reason)) },
   );
   try {
-    const { message, status, statusMessage } = await Promise.race([channel.unary(path, new Uint8Array(0), { timeoutMs: STATUS_MS }), end]);
+    const { message, status, statusMessage } = await Promise.race([channel.unary(path, request, { timeoutMs }), end]);
     if (message === undefined) {
       throw new Error(`${path}: status ${status} ${statusMessage}`);
     }

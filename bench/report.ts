@@ -29,7 +29,8 @@ export function ratiosOf({ judged }: Row, figures: ReadonlyArray<readonly Figure
   return pairRatios(first, second, judged.better);
 }
 
-function numberText(value: number): string {
+/** A figure with three significant digits, or two below 1. */
+export function numberText(value: number): string {
   return value >= 1000 ? Number(value.toPrecision(3)).toLocaleString("en-US") : String(Number(value.toPrecision(value < 1 ? 2 : 3)));
 }
 
@@ -102,18 +103,22 @@ function chart({ systems, results }: Run): string {
   return drawChart(`${first} against ${second}`, { worse: `${systems[1]?.name} is better`, better: `${systems[0]?.name} is better` }, bars);
 }
 
+const machine = {
+  cpu: cpus()[0]?.model ?? "",
+  cores: cpus().length,
+  memoryGiB: Math.round(totalmem() / 2 ** 30),
+  kernel: /^[\d.]+/.exec(release())?.[0],
+};
+
+/** Names this machine at the top of a page of results. */
+export const MACHINE_TEXT = `${machine.cpu}, ${machine.cores} cores, ${machine.memoryGiB} GiB, Linux ${machine.kernel}, Node ${process.version}.`;
+
 /** Writes `<name>.md`, `.json` and, for two systems, `.svg`; with `isWhole` also `latest.svg`, which the README shows. */
 export function writeRun(run: Run, folder: string, name: string, isWhole: boolean): void {
   const { systems, pace, remarks, results } = run;
-  const machine = {
-    cpu: cpus()[0]?.model ?? "",
-    cores: cpus().length,
-    memoryGiB: Math.round(totalmem() / 2 ** 30),
-    kernel: /^[\d.]+/.exec(release())?.[0],
-  };
   const page = [
     `# ${systems.map(fullName).join(" against ")}`,
-    `${machine.cpu}, ${machine.cores} cores, ${machine.memoryGiB} GiB, Linux ${machine.kernel}, Node ${process.version}.`,
+    MACHINE_TEXT,
     `${pace.rounds} rounds of ${pace.measureMs / 1000} s for each system and row. [METHOD.md](../METHOD.md) says how to read this.`,
     ...(systems.length === 2 ? [`![Ratios](${name}.svg)`] : []),
     table(run),

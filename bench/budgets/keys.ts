@@ -1,0 +1,88 @@
+/** Writes, reads and deletes numbered keys at one server through etcd's API. It must never take a wrong answer for a success. */
+import { equal } from "node:assert/strict";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import * as wire from "../../src/gen/etcd/rpc_pb.js";
+import { connect } from "../../src/grpc/client.js";
+import { ask } from "../clusters.js";
+
+/** Keys are written in transactions of this many puts. */
+const PUTS_PER_CALL = 100;
+const CALLS_IN_FLIGHT = 8;
+const TIMEOUT_MS = 120_000;
+const VALUE = Buffer.alloc(256, "v");
+/** A prime: its multiples visit every key once, in scattered order. */
+const STRIDE = 982_451_653;
+
+/** Sixteen bytes. */
+const nameOf = (number: number): string => `key/${String(number).padStart(12, "0")}`;
+const keyOf = (number: number): Buffer => Buffer.from(nameOf(number));
+
+/** A transaction whose keys are overwritten for each call, because encoding it would cost more than the server's work. */
+const PUT = { request: { case: "requestPut", value: { key: keyOf(0), value: VALUE } } } as const;
+const TXN = Buffer.from(toBinary(wire.TxnRequestSchema, create(wire.TxnRequestSchema, { success: Array(PUTS_PER_CALL).fill(PUT) })));
+const KEY_AT = TXN.indexOf(keyOf(0));
+
+/** The keys 0 to `count` - 1 of the server at `port`. */
+export class Keys {
+  private readonly port: number;
+  private readonly count: number;
+  private next = 0;
+
+  constructor(port: number, count: number) {
+    this.port = port;
+    this.count = count;
+  }
+
+  /** Puts the next `puts` keys as fast as the server takes them. After the last key it begins again. */
+  async write(puts: number): Promise<void> {
+    const ignore = (): void => {}; // a lost connection fails its calls
+    const channel = connect({ host: "127.0.0.1", port: this.port }, { onConnected: ignore, onRefused: ignore, onClosed: ignore });
+    let calls = puts / PUTS_PER_CALL;
+    const work = async (): Promise<void> => {
+      while (calls-- > 0) {
+        const { status, statusMessage } = await channel.unary("/etcdserverpb.KV/Txn", this.nextTxn(), { timeoutMs: TIMEOUT_MS });
+        equal(status, 0, statusMessage);
+      }
+    };
+    await Promise.all(Array.from({ length: CALLS_IN_FLIGHT }, work)).finally(() => channel.close());
+  }
+
+  /** A linearizable read of the last key; returns the store's revision. */
+  async readLast(): Promise<bigint> {
+    const request = toBinary(wire.RangeRequestSchema, create(wire.RangeRequestSchema, { key: keyOf(this.count - 1) }));
+    const { kvs, header } = fromBinary(wire.RangeResponseSchema, await this.call("Range", request));
+    equal(VALUE.compare(kvs[0]?.value ?? new Uint8Array()), 0, "the last key has its value");
+    return header?.revision ?? 0n;
+  }
+
+  /** Deletes the keys `from` to `end` - 1 in one call. */
+  async delete(from: number, end: number): Promise<void> {
+    const request = create(wire.DeleteRangeRequestSchema, { key: keyOf(from), rangeEnd: keyOf(end) });
+    const reply = await this.call("DeleteRange", toBinary(wire.DeleteRangeRequestSchema, request));
+    equal(Number(fromBinary(wire.DeleteRangeResponseSchema, reply).deleted), end - from);
+  }
+
+  /** Writes once more, and compacts all history before that write. */
+  async compact(): Promise<void> {
+    await this.write(PUTS_PER_CALL);
+    const request = create(wire.CompactionRequestSchema, { revision: await this.readLast() });
+    await this.call("Compact", toBinary(wire.CompactionRequestSchema, request)).catch((error: Error) => {
+      if (!error.message.includes("has been compacted")) {
+        throw error; // otherwise Synod's own compaction came first
+      }
+    });
+  }
+
+  private call(method: string, request: Uint8Array): Promise<Uint8Array> {
+    return ask(this.port, `/etcdserverpb.KV/${method}`, request, TIMEOUT_MS);
+  }
+
+  private nextTxn(): Buffer {
+    const txn = Buffer.from(TXN);
+    for (let at = KEY_AT; at < txn.length; at += txn.length / PUTS_PER_CALL) {
+      txn.write(nameOf(this.next), at, "latin1");
+      this.next = (this.next + STRIDE) % this.count;
+    }
+    return txn;
+  }
+}

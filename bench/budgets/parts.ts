@@ -1,0 +1,99 @@
+/** The measurements of `npm run bench:budgets`, each on fresh server processes. They must never change a setting of the servers. */
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fromBinary } from "@bufbuild/protobuf";
+import { StatusResponseSchema } from "../../src/gen/admin_pb.js";
+import { ask, type Cluster, type Server, type System } from "../clusters.js";
+import { cpuMicros, residentBytes, until } from "../processes.js";
+import { Keys } from "./keys.js";
+
+/** One row of the table. Less is better, and `budget` is the most that Synod may take. */
+export type Figure = { readonly name: string; readonly value: number; readonly budget?: number };
+
+const MB = 1e6;
+/** The time that a server gets to tidy up before it counts as at rest. */
+const REST_MS = 20_000;
+const IDLE_MS = 10_000;
+const PATIENCE_MS = 120_000;
+const TURN_MS_MAX = 10;
+
+async function firstOf(cluster: Cluster): Promise<Server> {
+  return (await cluster.view()).servers[0] as Server;
+}
+
+async function* restart(cluster: Cluster, keys: Keys, when: string): AsyncGenerator<Figure> {
+  await cluster.restart();
+  const from = performance.now();
+  await until("the first read", PATIENCE_MS, () => keys.readLast());
+  yield { name: `restart ${when}, s`, value: (performance.now() - from) / 1000, budget: 2 };
+  yield { name: `restart ${when}, s of CPU`, value: cpuMicros((await firstOf(cluster)).pid) / 1e6 };
+}
+
+/** Memory, disk and restart of one server with `count` keys, and what it gives back when nine tenths are deleted. */
+export async function* measureSpace(system: System, count: number): AsyncGenerator<Figure> {
+  const cluster = await system.start(1);
+  const keys = new Keys((await firstOf(cluster)).port, count);
+  const memory = async (): Promise<number> => residentBytes((await firstOf(cluster)).pid);
+  const empty = await memory();
+  await keys.write(count);
+  yield { name: "memory as the load ends, B a key", value: ((await memory()) - empty) / count, budget: 450 };
+  await sleep(REST_MS);
+  yield { name: "memory at rest, B a key", value: ((await memory()) - empty) / count, budget: 450 };
+  yield { name: "memory at rest, MB", value: (await memory()) / MB };
+  yield { name: "disk at rest, MB", value: cluster.diskBytes() / MB };
+  yield* restart(cluster, keys, "at rest");
+  await keys.write(count / 5);
+  yield* restart(cluster, keys, "amid writes");
+  for (let tenth = 0; tenth < 9; tenth++) {
+    await keys.delete((tenth * count) / 10, ((tenth + 1) * count) / 10);
+  }
+  await keys.compact();
+  await sleep(REST_MS);
+  yield { name: "memory after deleting 90 %, MB", value: (await memory()) / MB };
+  yield { name: "disk after deleting 90 %, MB", value: cluster.diskBytes() / MB };
+  cluster.discard();
+}
+
+/** Synod's event loop at `count` keys: a fifth is deleted and compacted, then writes go on until a whole snapshot is written. */
+export async function* measureTurns(synod: System, count: number): AsyncGenerator<Figure> {
+  const folder = mkdtempSync(join(tmpdir(), "synod-turns-"));
+  process.on("exit", () => rmSync(folder, { recursive: true }));
+  const file = join(folder, "turns.json");
+  const { env } = process;
+  process.env = { ...env, NODE_OPTIONS: `--import=${new URL(`turn-probe.js?to=${encodeURIComponent(file)}`, import.meta.url)}` };
+  const cluster = await synod.start(1);
+  process.env = env;
+  const { port, pid } = await firstOf(cluster);
+  const status = async () => fromBinary(StatusResponseSchema, await ask(port, "/synod.Admin/Status"));
+  const keys = new Keys(port, count);
+  await keys.write(count);
+  process.kill(pid, "SIGUSR2");
+  await keys.delete(0, count / 5);
+  await keys.compact();
+  const { appliedSlot } = await status();
+  while ((await status()).snapshotSlot < appliedSlot) {
+    await Promise.all([keys.write(5000), sleep(250)]);
+  }
+  process.kill(pid, "SIGUSR2");
+  const turns = await until("the probe's times", PATIENCE_MS, async (): Promise<number[]> => JSON.parse(readFileSync(file, "utf8")));
+  cluster.discard();
+  turns.sort((a, b) => b - a);
+  yield { name: "longest turn, ms of CPU", value: turns[0] as number, budget: TURN_MS_MAX };
+  yield { name: "p99 of the turns, ms of CPU", value: turns[Math.floor(turns.length / 100)] as number };
+  yield { name: `turns over ${TURN_MS_MAX} ms, %`, value: (100 * turns.filter((millis) => millis > TURN_MS_MAX).length) / turns.length };
+}
+
+/** The mean server of an empty cluster of five. */
+export async function* measureIdle(system: System): AsyncGenerator<Figure> {
+  const cluster = await system.start(5);
+  const { servers } = await cluster.view();
+  const mean = (read: (pid: number) => number): number => servers.reduce((sum, { pid }) => sum + read(pid), 0) / servers.length;
+  await sleep(REST_MS);
+  const before = mean(cpuMicros);
+  await sleep(IDLE_MS);
+  yield { name: "idle server, % of a core", value: (100 * (mean(cpuMicros) - before)) / (IDLE_MS * 1000), budget: 0.8 };
+  yield { name: "idle server, MB", value: mean(residentBytes) / MB, budget: 70 };
+  cluster.discard();
+}
