@@ -321,6 +321,16 @@ export class ByteReader {
     return value === 1;
   }
 
+  /** Skips `count` bytes, and returns where they begin in the input. */
+  take(count: number): number {
+    const from = this.at;
+    if (count > this.remaining) {
+      throw new MalformedBytes(`needs ${count} bytes at ${from}, has ${this.remaining}`);
+    }
+    this.at = from + count;
+    return from;
+  }
+
   raw(length: number): Uint8Array {
     const from = this.take(length);
     return this.input.subarray(from, from + length);
@@ -356,14 +366,5 @@ export class ByteReader {
     scratch.setInt32(0, this.word(), true);
     scratch.setInt32(4, this.word(), true);
     return scratch;
-  }
-
-  private take(count: number): number {
-    const from = this.at;
-    if (count > this.remaining) {
-      throw new MalformedBytes(`needs ${count} bytes at ${from}, has ${this.remaining}`);
-    }
-    this.at = from + count;
-    return from;
   }
 }

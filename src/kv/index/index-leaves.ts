@@ -159,6 +159,13 @@ export class IndexLeaves {
     words[base + COUNT] = count + 1;
   }
 
+  /** Gives an empty leaf its keys, which ascend. */
+  fill(leaf: Leaf, rows: readonly Row[]): void {
+    this.wordsOf(leaf).set(rows, this.baseOf(leaf) + ROWS);
+    this.set(leaf, COUNT, rows.length);
+    this.computePrefix(leaf);
+  }
+
   /** Takes a key out. The leaf may be empty afterwards. */
   remove(leaf: Leaf, slot: number): void {
     const words = this.wordsOf(leaf);

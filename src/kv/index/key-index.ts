@@ -13,6 +13,9 @@ const INNER_CHILDREN_MAX = 128;
 const MERGE_BELOW = LEAF_KEYS_MAX / 4;
 const MERGED_MAX = (LEAF_KEYS_MAX * 3) / 4;
 
+/** An index of more keys does not fit the processor's caches, and a write takes up to five times as long. */
+const CACHED_KEYS_MAX = 250_000;
+
 /** Separator i is above all keys of child i and not above any key of child i + 1. Children are leaves at the lowest level. */
 class Inner {
   readonly separators: Uint8Array[] = [];
@@ -99,9 +102,10 @@ export class KeyIndex {
   readonly leaves: IndexLeaves;
   private readonly versions: Versions;
   private root: Inner;
-  /** The way from the root to `leaf`: nodes, and the child taken in each. */
+  /** The way from the root to `leaf`: nodes, and the child taken in each, up to `pathLast`. */
   private readonly pathNodes: Inner[] = [];
   private readonly pathChildren: number[] = [];
+  private pathLast = 0;
   private keys = 0;
 
   constructor(versions: Versions) {
@@ -115,6 +119,11 @@ export class KeyIndex {
   /** Keys in the index, including those whose newest version is a tombstone. */
   get size(): number {
     return this.keys;
+  }
+
+  /** The cost of finding and writing a key, in units of work. */
+  get writeUnits(): number {
+    return this.keys > CACHED_KEYS_MAX ? 10 : 2;
   }
 
   get memoryBytes(): number {
@@ -131,8 +140,7 @@ export class KeyIndex {
       this.pathChildren[depth] = child;
       depth++;
       if (node.lowest) {
-        this.pathNodes.length = depth;
-        this.pathChildren.length = depth;
+        this.pathLast = depth - 1;
         this.leaf = node.leaves[child] as Leaf;
         const found = this.leaves.search(this.leaf, this.probe);
         this.slot = this.leaves.slot;
@@ -195,12 +203,26 @@ export class KeyIndex {
     this.addChild(this.separator(this.leaf, right), right);
   }
 
+  /** Adds a whole leaf at once: at most LEAF_KEYS_MAX versions whose keys ascend and lie above all keys of the index. */
+  appendLeaf(rows: readonly Row[]): void {
+    const { versions, leaves } = this;
+    versions.open(rows[0] as Row);
+    this.setProbe(versions.bytes, versions.keyFrom, versions.keyFrom + versions.keyLength);
+    assert(!this.locate() && !this.settle(), "appended keys lie above all others");
+    const leaf = this.keys === 0 ? this.leaf : leaves.split(this.leaf, this.slot);
+    leaves.fill(leaf, rows);
+    if (leaf !== this.leaf) {
+      this.addChild(this.separator(this.leaf, leaf), leaf);
+    }
+    this.keys += rows.length;
+  }
+
   /** Removes the key at the place where `locate` just found it. */
   remove(): void {
     this.keys--;
     this.leaves.remove(this.leaf, this.slot);
-    const parent = this.pathNodes[this.pathNodes.length - 1] as Inner;
-    const child = this.pathChildren[this.pathChildren.length - 1] as number;
+    const parent = this.pathNodes[this.pathLast] as Inner;
+    const child = this.pathChildren[this.pathLast] as number;
     if (this.leaves.count(this.leaf) === 0) {
       this.dropEmptyLeaf();
     } else if (this.leaves.count(this.leaf) < MERGE_BELOW) {
@@ -227,7 +249,7 @@ export class KeyIndex {
 
   /** Removes an empty leaf from its parent, along with any ancestors that this leaves empty. The last leaf stays. */
   private dropEmptyLeaf(): void {
-    let depth = this.pathNodes.length - 1;
+    let depth = this.pathLast;
     while (depth > 0 && (this.pathNodes[depth] as Inner).size === 1) {
       depth--;
     }
@@ -264,7 +286,7 @@ export class KeyIndex {
   private addChild(separator: Uint8Array, leaf: Leaf): void {
     let carriedSeparator = separator;
     let carried: Inner | undefined;
-    for (let depth = this.pathNodes.length - 1; depth >= 0; depth--) {
+    for (let depth = this.pathLast; depth >= 0; depth--) {
       const node = this.pathNodes[depth] as Inner;
       const child = this.pathChildren[depth] as number;
       node.separators.splice(child, 0, carriedSeparator);

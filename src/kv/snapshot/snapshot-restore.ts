@@ -4,6 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { ByteReader, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
+import { LEAF_KEYS_MAX } from "../index/index-leaves.js";
 import type { KvStore, Restore } from "../kv-store.js";
 import { leaseId, sessionId } from "../model.js";
 import { readSecret } from "../operations/command.js";
@@ -102,10 +103,11 @@ export class SnapshotRestore implements Restore {
   private pieces: Uint8Array[] = [];
   private versions = 0;
   private ended = false;
-  /** The versions of the key under way, newest first; those from `linkedFrom` on are linked. */
-  private rows: Row[] = [];
-  private linkedFrom = 0;
-  private keySource: Uint8Array = NO_BYTES;
+  /** The versions of the key under way have the rows from `newestRow` on; those from `linkedFrom` on are linked. */
+  private newestRow: Row = NO_ROW;
+  private linkedFrom: Row = NO_ROW;
+  /** The newest versions of the keys that are not in the index yet. */
+  private leafRows: Row[] = [];
 
   constructor(limits: SessionLimits, makeStore: (state: RestoredState) => KvStore) {
     this.sessions = new SessionTable(limits);
@@ -143,7 +145,7 @@ export class SnapshotRestore implements Restore {
         if (left <= 0) {
           return false;
         }
-        left -= this.needsLinks() ? this.linkSome(left) : this.readRecord();
+        left -= this.needsLinks() ? this.linkNext() : this.readRecord();
       }
       return true;
     } catch (error) {
@@ -188,13 +190,14 @@ export class SnapshotRestore implements Restore {
       case RECORD_TAG.lease:
         return this.readLease(reader);
       case RECORD_TAG.newest:
-        this.keySource = reader.bytes();
+        this.readKey(reader);
         return this.readVersion(reader, true);
       case RECORD_TAG.older:
         return this.readVersion(reader, false);
       case RECORD_TAG.events:
         return this.readEvents(reader);
       case RECORD_TAG.end:
+        this.endLeaf();
         this.ended = true;
         return 1;
       default:
@@ -246,75 +249,80 @@ export class SnapshotRestore implements Restore {
     return 0.5;
   }
 
+  /** The key stays in the draft for all its versions. */
+  private readKey(reader: ByteReader): void {
+    const { mvcc, chunk, newestRow } = this;
+    const { index } = mvcc;
+    const length = reader.varint();
+    const from = reader.take(length);
+    index.setProbe(chunk, from, from + length);
+    if (length === 0 || (newestRow !== NO_ROW && index.leaves.compareKey(newestRow, index.probe, 0) >= 0)) {
+      throw new MalformedBytes("keys out of order");
+    }
+    mvcc.draftKey(chunk, from, length);
+  }
+
   private readVersion(reader: ByteReader, newest: boolean): number {
     const { mvcc } = this;
     const { draft } = mvcc.versions;
     const flags = reader.u8();
-    if (flags > VERSION_FLAGS_KNOWN || (!newest && this.rows.length === 0)) {
+    if (flags > VERSION_FLAGS_KNOWN || (!newest && this.versions === 0)) {
       throw new MalformedBytes(`version with flags ${flags} out of order`);
     }
     const tombstone = (flags & VERSION_FLAG.tombstone) !== 0;
     draft.revision = reader.varint();
     draft.createRevision = tombstone ? 0 : reader.varint();
     draft.version = tombstone ? 0 : reader.varint();
-    const lease = (flags & VERSION_FLAG.lease) !== 0 ? reader.big64() : 0n;
-    mvcc.draftLease(Number(BigInt.asUintN(32, lease)), Number(BigInt.asUintN(32, lease >> 32n)));
-    const value = tombstone ? NO_BYTES : reader.bytes();
-    mvcc.draftKey(this.keySource, 0, this.keySource.length);
-    mvcc.draftValue(value, 0, value.length);
+    const hasLease = (flags & VERSION_FLAG.lease) !== 0;
+    mvcc.draftLease(hasLease ? reader.u32() : 0, hasLease ? reader.u32() : 0);
+    const valueLength = tombstone ? 0 : reader.varint();
+    mvcc.draftValue(this.chunk, reader.take(valueLength), valueLength);
     draft.previous = NO_ROW;
     this.addRow(newest, tombstone);
-    return 1.5 + value.length / 2048;
+    return 1.5 + valueLength / 2048;
   }
 
+  /** Rows are given out in the order of the records, so the row of the version read last is `this.versions`. */
   private addRow(newest: boolean, tombstone: boolean): void {
     const { mvcc } = this;
-    const { versions, index, retained } = mvcc;
+    const { versions, retained } = mvcc;
     const at = versions.draft.revision;
-    if (newest) {
-      if (mvcc.locateDraft() || index.settle()) {
-        throw new MalformedBytes("keys out of order");
-      }
-      mvcc.keys += tombstone ? 0 : 1;
-      this.rows.length = 0;
-    }
-    const header = this.header as Header;
-    const above = this.rows.length === 0 ? header.revision : versions.revisionOf(this.rows[this.rows.length - 1] as Row);
-    if (at > above || at === 0 || this.keySource.length === 0) {
+    const above = newest ? mvcc.visibleRevision : versions.revisionOf(this.versions);
+    if (at > above || at === 0) {
       throw new MalformedBytes(`version at revision ${at} above ${above}`);
     }
     const row = versions.add();
-    if (row !== this.versions + 1) {
-      throw new MalformedBytes("rows out of order");
-    }
-    if (newest) {
-      index.insert(row);
-      mvcc.leases.attach(row);
-    }
+    assert(row === this.versions + 1, "a new store gives out its rows in order");
+    this.versions = row;
+    this.linkedFrom = row;
     retained.add(versions.hashHighOf(row), versions.hashLowOf(row), versions.weightOf(row));
-    this.rows.push(row);
-    this.linkedFrom = this.rows.length;
-    this.versions++;
+    if (newest) {
+      this.newestRow = row;
+      mvcc.keys += tombstone ? 0 : 1;
+      mvcc.leases.attach(row);
+      if (this.leafRows.push(row) === LEAF_KEYS_MAX) {
+        this.endLeaf();
+      }
+    }
+  }
+
+  private endLeaf(): void {
+    if (this.leafRows.length > 0) {
+      this.mvcc.index.appendLeaf(this.leafRows);
+      this.leafRows = [];
+    }
   }
 
   /** Whether the versions read last must be linked before the next record is read: when that one is not an older version. */
   private needsLinks(): boolean {
-    if (this.linkedFrom <= 1 || this.rows.length <= 1) {
-      return false;
-    }
-    return this.chunk[this.reader.position] !== RECORD_TAG.older;
+    return this.linkedFrom > this.newestRow && this.chunk[this.reader.position] !== RECORD_TAG.older;
   }
 
-  /** Links versions from the oldest up; returns the work done. */
-  private linkSome(units: number): number {
-    const { versions } = this.mvcc;
-    const most = Math.max(1, Math.floor(units * 10));
-    let done = 0;
-    for (; done < most && this.linkedFrom > 1; done++) {
-      this.linkedFrom--;
-      versions.link(this.rows[this.linkedFrom - 1] as Row, this.rows[this.linkedFrom] as Row);
-    }
-    return done / 10;
+  /** Links the oldest version that is not linked yet; returns the work done. */
+  private linkNext(): number {
+    this.linkedFrom--;
+    this.mvcc.versions.link(this.linkedFrom, this.linkedFrom + 1);
+    return 0.1;
   }
 
   private readEvents(reader: ByteReader): number {

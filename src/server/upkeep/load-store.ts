@@ -5,12 +5,22 @@ import type { SnapshotStore } from "../../ports/snapshot-store.js";
 
 /** Fills `restore` with all chunks of the snapshot. Throws what the storage or the state machine finds wrong. */
 export async function loadStore(snapshots: SnapshotStore, meta: SnapshotMeta, restore: Restore): Promise<KvStore> {
-  for await (const chunk of snapshots.chunks(meta.index)) {
-    restore.write(chunk);
-    let done = restore.step(Number.MAX_SAFE_INTEGER);
-    while (!done) {
-      done = restore.step(Number.MAX_SAFE_INTEGER);
+  const chunks = snapshots.chunks(meta.index)[Symbol.asyncIterator]();
+  try {
+    let next = await chunks.next();
+    while (next.done !== true) {
+      [next] = await Promise.all([chunks.next(), consume(restore, next.value)]); // the disk reads ahead meanwhile
     }
+  } finally {
+    await chunks.return?.();
   }
   return restore.finish();
+}
+
+/** Asynchronous only so that its failure is awaited together with that of the read. */
+async function consume(restore: Restore, chunk: Uint8Array): Promise<void> {
+  restore.write(chunk);
+  while (!restore.step(Number.MAX_SAFE_INTEGER)) {
+    // A slice of this size ends only with the chunk.
+  }
 }
