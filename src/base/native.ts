@@ -17,6 +17,17 @@ export function uncleared(length: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
 }
 
+/** V8 begins an incremental collection when arrays have grown by 64 MiB since the last one. */
+const COLLECTION_BYTES = 65 * 1024 * 1024;
+
+/**
+ * Has the runtime collect garbage soon, in small steps. An idle process would otherwise keep dropped arrays indefinitely.
+ * The array that prompts it is never touched, so it takes no memory.
+ */
+export function promptCollection(): void {
+  uncleared(COLLECTION_BYTES);
+}
+
 const POLYNOMIAL = 0xedb88320;
 
 const table = Int32Array.from({ length: 256 }, (_, byte) => {

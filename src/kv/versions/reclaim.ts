@@ -65,20 +65,20 @@ export class Reclaimer {
     return 1 + size / 4096;
   }
 
-  /** The page with the least living bytes, if enough is free for the work to pay. */
+  /** The page with the smallest share of living bytes, if enough is free for the work to pay. */
   private chooseVictim(): Victim | undefined {
     const { slab } = this.mvcc.versions;
-    const free = slab.pageBytes - slab.liveBytes;
-    if (free < FREE_BYTES_MIN || free < slab.pageBytes * FREE_SHARE_MAX) {
+    const free = slab.wastedBytes;
+    if (free < FREE_BYTES_MIN || free < (free + slab.liveBytes) * FREE_SHARE_MAX) {
       return undefined;
     }
     let best: Victim | undefined;
-    let bestLive = PAGE_BYTES * VICTIM_LIVE_MAX;
+    let bestShare = VICTIM_LIVE_MAX;
     for (let index = 0; index < slab.pageCount; index++) {
       const page = slab.pageAt(index);
-      if (page.bytes.length === PAGE_BYTES && page.live < bestLive && !slab.isCurrent(index)) {
+      if (page.live < page.bytes.length * bestShare && !slab.isCurrent(index)) {
         best = { index, page, epoch: page.epoch, offset: 0 };
-        bestLive = page.live;
+        bestShare = page.live / page.bytes.length;
       }
     }
     return best;

@@ -4,6 +4,7 @@
  * state: nothing here may influence a reply.
  */
 import { assert } from "../../base/assert.js";
+import { uncleared } from "../../base/native.js";
 
 /** A page. Its records are found through their owners, or by walking it from the start. */
 export type Page = {
@@ -22,6 +23,11 @@ export const PAGE_BYTES = 1 << 20;
 export const OWN_PAGE_BYTES = PAGE_BYTES / 4;
 /** The first page of a slab: a small store needs no more. */
 export const FIRST_PAGE_BYTES = PAGE_BYTES / 16;
+/**
+ * The pages of a slab that holds this much already. From this size on, glibc maps a block by itself, and so returns it to the system when
+ * it is freed; smaller blocks stay with the process.
+ */
+export const LARGE_PAGE_BYTES = 32 * PAGE_BYTES;
 /** Empty pages kept for reuse; more go back to the runtime. */
 const SPARE_PAGES_MAX = 4;
 
@@ -47,14 +53,16 @@ export class Slab {
   private allocated = 0;
   private liveTotal = 0;
 
-  /** Bytes of all pages, spares included. */
+  /** Bytes of all pages, spares included. The unused rest of the current page does not count: it takes no memory until it is written. */
   get memoryBytes(): number {
-    return this.allocated + this.spares.length * PAGE_BYTES;
+    const { bytes, used } = this.currentPage;
+    return this.allocated + this.spares.length * PAGE_BYTES - (bytes.length - used);
   }
 
-  /** Bytes of the pages in use. */
-  get pageBytes(): number {
-    return this.allocated;
+  /** Bytes that moving records can win: the free ones of all pages but the current one. */
+  get wastedBytes(): number {
+    const { bytes, live } = this.currentPage;
+    return this.allocated - this.liveTotal - (bytes.length - live);
   }
 
   /** Bytes of records that were not freed. */
@@ -82,11 +90,11 @@ export class Slab {
       this.page = this.addPage(newPage(size));
       this.offset = 0;
     } else {
-      if (this.current < 0 || this.pageAt(this.current).used + size > this.pageAt(this.current).bytes.length) {
-        this.turnPage(this.pages.length === 0 && size <= FIRST_PAGE_BYTES ? FIRST_PAGE_BYTES : PAGE_BYTES);
+      if (this.currentPage.used + size > this.currentPage.bytes.length) {
+        this.turnPage(this.nextPageBytes(size));
       }
       this.page = this.current;
-      this.offset = this.pageAt(this.current).used;
+      this.offset = this.currentPage.used;
     }
     const page = this.pageAt(this.page);
     page.used = this.offset + size;
@@ -103,6 +111,17 @@ export class Slab {
     if (page.live === 0 && index !== this.current) {
       this.drop(index);
     }
+  }
+
+  private get currentPage(): Page {
+    return this.current < 0 ? NO_PAGE : this.pageAt(this.current);
+  }
+
+  private nextPageBytes(size: number): number {
+    if (this.pages.length === 0 && size <= FIRST_PAGE_BYTES) {
+      return FIRST_PAGE_BYTES;
+    }
+    return this.liveTotal < LARGE_PAGE_BYTES ? PAGE_BYTES : LARGE_PAGE_BYTES;
   }
 
   private turnPage(bytes: number): void {
@@ -134,6 +153,6 @@ export class Slab {
 }
 
 function newPage(size: number): Page {
-  const buffer = new ArrayBuffer(size);
-  return { bytes: new Uint8Array(buffer), words: new Int32Array(buffer), used: 0, live: 0, epoch: 0 };
+  const bytes = uncleared(size);
+  return { bytes, words: new Int32Array(bytes.buffer), used: 0, live: 0, epoch: 0 };
 }

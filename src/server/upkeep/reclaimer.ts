@@ -1,4 +1,5 @@
 /** Reclaims compacted history and idle memory in small slices, so that no request waits for it. Changes nothing that a client can see. */
+import { promptCollection } from "../../base/native.js";
 import type { TimerHandle } from "../../ports/clock.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Applier } from "../loop/applier.js";
@@ -6,13 +7,17 @@ import type { Applier } from "../loop/applier.js";
 /** The work of one slice, in the state machine's units of about a microsecond. */
 const SLICE_UNITS = 1000;
 /** The pause between slices, with and without work to do. Milliseconds. */
-const BUSY_MS = 3;
+const BUSY_MS = 1;
 const IDLE_MS = 250;
+/** When the store has let go of this much memory, the runtime is prompted to return it to the system. */
+const RETURN_BYTES = 32 * 1024 * 1024;
 
 export class Reclaimer {
   private readonly life: Lifecycle;
   private readonly applier: Applier;
   private timer: TimerHandle;
+  /** The most memory that the store had since that was last done. */
+  private peakBytes = 0;
 
   constructor(life: Lifecycle, applier: Applier) {
     this.life = life;
@@ -30,7 +35,13 @@ export class Reclaimer {
 
   private slice(): void {
     const { store } = this.applier;
-    const done = store.busy || store.maintain(SLICE_UNITS);
-    this.timer = this.arm(done && !store.busy ? IDLE_MS : BUSY_MS);
+    const done = !store.busy && store.maintain(SLICE_UNITS);
+    const { memoryBytes } = store.stats();
+    this.peakBytes = Math.max(this.peakBytes, memoryBytes);
+    if (done && this.peakBytes - memoryBytes >= RETURN_BYTES) {
+      this.peakBytes = memoryBytes;
+      promptCollection();
+    }
+    this.timer = this.arm(done ? IDLE_MS : BUSY_MS);
   }
 }
