@@ -134,6 +134,8 @@ export interface KvStore {
    */
   startBatch(slot: number, payload: Uint8Array, sink: ReplySink): void;
   continueBatch(units: number): boolean;
+  /** The work that the last `continueBatch` did. */
+  readonly spentUnits: number;
   /** Call after either method threw MalformedBytes. Ends the batch at the unreadable command, which is the same on every replica. */
   abandonBatch(slot: number): void;
   /** Whether a batch is under way. */
@@ -182,6 +184,8 @@ export interface KvStore {
 
   /** The lowest revision to compact to so that at most `historyBytes` remain. */
   revisionLeaving(historyBytes: number): number;
+  /** Whether compacted history is being freed. A read view would halt that. */
+  readonly isReclaiming: boolean;
   /** Reclaims history that was compacted and memory that lies idle, for about `units` microseconds; true when nothing is left to do. */
   maintain(units: number): boolean;
   /** The hash of the whole replicated state; equal states have equal hashes. Not while a batch is under way. */

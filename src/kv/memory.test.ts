@@ -12,7 +12,7 @@ import { BatchBuilder } from "./operations/batch.js";
 import { encodeCommand, encodePlainPut } from "./operations/command.js";
 import { Store } from "./store.js";
 import { bytes, chunksOf, DEAF, payloadOf, put, restoreFrom, run } from "./testing/kit.js";
-import { FIRST_PAGE_BYTES, PAGE_BYTES } from "./versions/slab.js";
+import { FIRST_PAGE_BYTES, LARGE_PAGE_BYTES, PAGE_BYTES } from "./versions/slab.js";
 
 const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };
 const keyOf = (index: number): Uint8Array => bytes(`key/${String((index * 7919) % 1_000_003).padStart(12, "0")}`);
@@ -84,6 +84,45 @@ test("overwriting the same keys for ever, compacting as one goes, takes bounded 
   }
   assert.ok(most < 20e6, `${most} bytes for 2000 keys of at most 416`);
   assert.equal(restoreFrom(chunksOf(store.openReadView())).stateHash(), store.stateHash());
+});
+
+test("transactions of many puts reclaim as much as they write, without maintain", () => {
+  const store = Store.empty();
+  const success = Array.from({ length: 100 }, (_, i) => ({ kind: "put", key: keyOf(i), value: new Uint8Array(4000) }) as const);
+  for (let round = 0; round < 50; round++) {
+    run(store, { kind: "txn", compares: [], success, failure: [] });
+    run(store, { kind: "compact", revision: store.revision });
+  }
+  assert.ok(store.stats().memoryBytes < 5e6, `${store.stats().memoryBytes} bytes after 20 MB of writes`);
+});
+
+test("large pages are emptied and given up while values grow and shrink", () => {
+  const store = Store.empty();
+  const prng = seedPrng(6);
+  fill(store, 3000, 30_000);
+  for (const most of [100, 60_000, 100, 100]) {
+    for (let i = 0; i < 3000; i++) {
+      run(store, { kind: "put", key: keyOf(nextInt(prng, 0, 3000)), value: new Uint8Array(nextInt(prng, 0, most)) });
+    }
+    run(store, { kind: "compact", revision: store.revision });
+    reclaimAll(store);
+    const { memoryBytes, liveBytes } = store.stats();
+    assert.ok(memoryBytes < 1.5 * liveBytes + LARGE_PAGE_BYTES, `${memoryBytes} bytes for ${liveBytes}`);
+  }
+  assert.equal(restoreFrom(chunksOf(store.openReadView())).stateHash(), store.stateHash());
+});
+
+test("a snapshot passes in slices over keys that it leaves out: newer ones, and deleted ones", () => {
+  const store = Store.empty();
+  const early = store.openReadView();
+  fill(store, 10_000, 10);
+  run(store, { kind: "deleteRange", ...ALL });
+  run(store, { kind: "compact", revision: store.revision });
+  for (const view of [early, store.openReadView()]) {
+    let slices = 0;
+    assert.equal(restoreFrom(chunksOf(view, 100, () => slices++)).stats().keys, 0);
+    assert.ok(slices > 10, `${slices} slices`);
+  }
 });
 
 test("deleting 100,000 keys runs in slices, reads seeing all or nothing", () => {

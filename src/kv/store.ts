@@ -24,7 +24,7 @@ import { type KvError, kvError } from "./error.js";
 import type { HistoryReader, KeyVersion, KeyWalk, KvStats, KvStore, LeaseKeys, Leases, RangeScan, ReadView, Restore } from "./kv-store.js";
 import { LeaseKeyScan } from "./leases/lease-keys.js";
 import type { Lease } from "./leases/lease-table.js";
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "./limits.js";
+import { KEY_BYTES_MAX, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "./limits.js";
 import {
   type Found,
   NO_SESSION,
@@ -59,9 +59,8 @@ import { Reclaimer } from "./versions/reclaim.js";
 import { HASH_SEED, hashText, ItemHasher } from "./versions/state-hash.js";
 import { NO_ROW } from "./versions/versions.js";
 
-/** The minimum cost of a command, and the reclaiming done per command, in units of work. */
-const COMMAND_UNITS = 2;
-const RECLAIM_UNITS_PER_COMMAND = 4;
+/** The reclaiming done for each write, in units of work: twice what it leaves behind, so that no load can outrun it. */
+const RECLAIM_UNITS_PER_WRITE = 4;
 
 /** The error for each way in which a session refuses a request. */
 const REFUSED_AS = { stale: "stale-sequence", "too-many": "too-many-outstanding", expired: "session-expired" } as const;
@@ -70,6 +69,7 @@ const REFUSED_AS = { stale: "stale-sequence", "too-many": "too-many-outstanding"
 type Batch = { readonly slot: number; readonly cursor: BatchCursor; readonly sink: ReplySink };
 
 export class Store implements KvStore {
+  spentUnits = 0;
   private readonly context: ApplyContext;
   private readonly mvcc: Mvcc;
   private readonly sessions: SessionTable;
@@ -84,6 +84,8 @@ export class Store implements KvStore {
   private session: Session | undefined;
   /** The command under way, where it does not end at once. */
   private work: Sliced<Reply> | undefined;
+  /** The position of its first event. */
+  private workFrom = 0;
 
   private constructor(state: RestoredState) {
     const { mvcc, sessions, slot, quota } = state;
@@ -147,7 +149,7 @@ export class Store implements KvStore {
         }
       } else if (batch.cursor.nextCommand()) {
         commands++;
-        budget.left -= COMMAND_UNITS;
+        budget.left -= this.mvcc.index.writeUnits;
         this.startCommand(batch);
       } else if (!this.nextGroup(batch)) {
         this.batch = undefined;
@@ -155,7 +157,8 @@ export class Store implements KvStore {
         break;
       }
     }
-    this.reclaimer.step(1 + commands * RECLAIM_UNITS_PER_COMMAND);
+    this.reclaimer.step(1 + commands * RECLAIM_UNITS_PER_WRITE);
+    this.spentUnits = units - budget.left;
     return !this.busy;
   }
 
@@ -235,6 +238,10 @@ export class Store implements KvStore {
 
   revisionLeaving(historyBytes: number): number {
     return this.mvcc.revisionLeaving(historyBytes);
+  }
+
+  get isReclaiming(): boolean {
+    return this.mvcc.holds === 0 && this.mvcc.hasCompactedEvents;
   }
 
   maintain(units: number): boolean {
@@ -321,6 +328,7 @@ export class Store implements KvStore {
       this.work = applyCommand(this.context, decodeCommand(payload.subarray(commandFrom, commandEnd)));
       // Hold the rows: one freed now could be reused at this command's revision, and stale links to it would look valid.
       this.mvcc.holds++;
+      this.workFrom = this.mvcc.log.end;
     }
   }
 
@@ -339,6 +347,7 @@ export class Store implements KvStore {
       this.sessions.keep(session, batch.cursor.seq, this.kept);
     }
     batch.sink.onReply(batch.cursor.session as SessionId, batch.cursor.seq, reply);
+    this.reclaimer.step(Math.min(this.mvcc.log.end - this.workFrom, TXN_OPERATIONS_MAX) * RECLAIM_UNITS_PER_WRITE);
     return true;
   }
 

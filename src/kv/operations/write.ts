@@ -68,7 +68,7 @@ export class WriteSet {
   put(put: PutRequest): PutResult | KvError {
     const { mvcc } = this;
     const { versions } = mvcc;
-    this.budget.left -= 2 + put.value.length / 4096;
+    this.budget.left -= mvcc.index.writeUnits + put.value.length / 4096;
     mvcc.draftKey(put.key, 0, put.key.length);
     const found = mvcc.locateDraft();
     const before = found ? mvcc.existingAt(mvcc.index.row(), this.revision) : NO_ROW;
@@ -122,7 +122,7 @@ export class WriteSet {
         last = mvcc.addTombstone(newest, this.revision);
         mvcc.index.leaves.setRow(cursor.leaf, cursor.slot, last);
         deleted++;
-        budget.left -= 1;
+        budget.left -= 2;
       }
       if (budget.left <= 0) {
         cursor.park(mvcc.versions.keyOf(last));
@@ -139,7 +139,7 @@ export class WriteSet {
     const tombstone = mvcc.addTombstone(row, this.revision);
     mvcc.locateRow(tombstone);
     mvcc.index.setRow(tombstone);
-    this.budget.left -= 2;
+    this.budget.left -= mvcc.index.writeUnits;
   }
 
   /** Counts a pair of the reply; a refusal once the reply grows too large. */

@@ -141,17 +141,17 @@ export class SnapshotView implements ReadView {
     const cursor = new IndexCursor(mvcc.index, FIRST_KEY, OPEN_END);
     cursor.resume();
     for (let newest = cursor.next(); newest !== NO_ROW; newest = cursor.next()) {
-      this.budget.left -= 0.1;
+      this.budget.left -= 0.5;
       const row = mvcc.versions.revisionOf(newest) <= this.revision ? newest : mvcc.versions.atRevision(newest, this.revision);
-      if (row === NO_ROW) {
-        continue;
-      }
-      // The cursor may be parked inside the loop: the key is remembered first.
-      if (this.mustPause(row)) {
+      const isShown = row !== NO_ROW && this.isRetained(row);
+      if (this.budget.left <= 0 || (isShown && this.mustPause(row))) {
         cursor.park(mvcc.versions.keyOf(newest));
         yield* this.writeVersions(row);
+        if (this.budget.left <= 0) {
+          yield undefined; // a million keys in a row may have nothing to write
+        }
         cursor.resume();
-      } else {
+      } else if (isShown) {
         this.writeVersion(RECORD_TAG.newest, row);
       }
     }
@@ -164,7 +164,7 @@ export class SnapshotView implements ReadView {
   private mustPause(row: Row): boolean {
     const { versions } = this.source.mvcc;
     const single = versions.revisionOf(row) <= this.compactedRevision || versions.previousOf(row) === NO_ROW;
-    return !single || this.budget.left <= 2 || this.writer.length + this.sizeBound(row) > SNAPSHOT_CHUNK_BYTES || !this.isRetained(row);
+    return !single || this.writer.length + this.sizeBound(row) > SNAPSHOT_CHUNK_BYTES;
   }
 
   /** The versions of a key, newest first, down to the newest at or below the compacted revision. */

@@ -125,7 +125,8 @@ export class Applier {
     assert(this.kv.appliedSlot === slot, "a batch that was applied is the state machine's newest");
     this.from++;
     this.appliedSlot = slot;
-    return BATCH_UNITS + Math.ceil(batch.payload.length / 256) + this.options.onApplied(slot, batch.payload.length);
+    const spent = Math.max(batch.kind === "commands" ? this.kv.spentUnits : 0, batch.payload.length / 256);
+    return BATCH_UNITS + Math.ceil(spent) + this.options.onApplied(slot, batch.payload.length);
   }
 
   /**
