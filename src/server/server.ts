@@ -253,7 +253,7 @@ export class Server {
     if (slot % CHECKPOINT_SLOTS === 0 && !this.store.busy) {
       this.driver.deliver({ kind: "checkpoint", slot, stateHash: this.store.stateHash() });
     }
-    this.snapshots.onApplied(slot, bytes);
+    this.snapshots.onApplied(bytes);
     return units;
   }
 
@@ -437,6 +437,9 @@ export class Server {
     this.quota.tick(now);
     this.memberNews.tick();
     this.housekeeping.tick(now);
+    if (this.serves) {
+      this.snapshots.takeIfDue();
+    }
     this.meter.mark(this.writes.waiting);
     this.work.look(now, this.applier, this.driver.replica.peers);
   }

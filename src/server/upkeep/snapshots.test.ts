@@ -151,3 +151,13 @@ for (const stage of STAGES) {
     deepEqual(cluster.exits, []);
   });
 }
+
+test("the disk follows a state that has shrunk, without further writes", async () => {
+  const cluster = await TestCluster.started(1, { snapshotEveryBytes: 100_000, historyMaxBytes: 0 });
+  const snapshotBytes = (): number => cluster.server(0).replicaState.durable.snapshot?.bytes ?? 0;
+  await cluster.outcomeOf(cluster.put(0, "k", "v".repeat(100_000)));
+  await cluster.until(() => snapshotBytes() > 100_000);
+  await cluster.outcomeOf(cluster.put(0, "k", "small"));
+  await cluster.outcomeOf(cluster.put(0, "newest", "is never compacted"));
+  await cluster.until(() => snapshotBytes() < 1000);
+});

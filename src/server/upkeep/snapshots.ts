@@ -26,6 +26,8 @@ import type { WriteQueue } from "../requests/write-queue.js";
 /** Work on a snapshot in one turn, in the state machine's units of about a microsecond, and the pause after it. */
 const SLICE_UNITS = 1500;
 const PAUSE_MS = 1;
+/** A snapshot is replaced early only to free at least this share of snapshotEveryBytes. */
+const SHRINK_SHARE_MIN = 1 / 8;
 
 export type SnapshotsOptions = {
   readonly config: Pick<ServerConfig, "snapshotEverySlots" | "snapshotEveryBytes">;
@@ -55,6 +57,8 @@ export class Snapshots {
   private bytesSince = 0;
   private begunAt: Micros = 0;
   private lastSlot: Slot;
+  /** The size of the state at `lastSlot`. */
+  private lastBytes: number;
   private receiver: SnapshotReceiver | null = null;
   /** The receiver takes one call at a time: each waits for the one before. */
   private receiverCalls: Promise<void> = Promise.resolve();
@@ -62,18 +66,30 @@ export class Snapshots {
   constructor(options: SnapshotsOptions) {
     this.options = options;
     this.lastSlot = options.applier.applied;
+    this.lastBytes = options.applier.store.stats().dataBytes;
   }
 
   /** A batch of `bytes` was applied and the state machine is between two batches. */
-  onApplied(slot: Slot, bytes: number): void {
+  onApplied(bytes: number): void {
     this.bytesSince += bytes;
-    const due = slot - this.lastSlot >= this.options.config.snapshotEverySlots || this.bytesSince >= this.options.config.snapshotEveryBytes;
-    if (due && !this.writing && !this.loading && !this.stopped) {
-      this.begin();
+    this.takeIfDue();
+  }
+
+  /**
+   * Takes a snapshot when the log has grown, or when the state has shrunk to less than half, so that the disk follows a large delete.
+   * Reclaiming goes first: snapshots that follow each other closely would otherwise halt it for good.
+   */
+  takeIfDue(): void {
+    const { applier, config } = this.options;
+    const { dataBytes } = applier.store.stats();
+    const hasGrown = applier.applied - this.lastSlot >= config.snapshotEverySlots || this.bytesSince >= config.snapshotEveryBytes;
+    const hasShrunk = this.lastBytes - dataBytes > Math.max(dataBytes, config.snapshotEveryBytes * SHRINK_SHARE_MIN);
+    if ((hasGrown || hasShrunk) && !applier.store.isReclaiming) {
+      this.takeNow();
     }
   }
 
-  /** Takes a snapshot for a joining server, unless one is in progress or nothing was applied since the last. */
+  /** Takes a snapshot, unless one is in progress or nothing was applied since the last. */
   takeNow(): void {
     const { applier } = this.options;
     if (applier.applied > this.lastSlot && !applier.store.busy && !this.writing && !this.loading && !this.stopped) {
@@ -109,6 +125,7 @@ export class Snapshots {
     const index = slotOf(view.slot);
     assert(index === applier.applied, "a view shows what was applied");
     this.lastSlot = index;
+    this.lastBytes = applier.store.stats().dataBytes;
     this.bytesSince = 0;
     this.taking = view;
     this.writing = true;
@@ -266,6 +283,7 @@ export class Snapshots {
       return;
     }
     this.lastSlot = meta.index;
+    this.lastBytes = store.stats().dataBytes;
     this.bytesSince = 0;
     // This must come first: slots after the snapshot are applied at once, and their replies depend on knowing about the gap.
     writes.onGap();
