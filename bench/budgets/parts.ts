@@ -68,7 +68,9 @@ export async function* measureTurns(synod: System, count: number): AsyncGenerato
   const { port, pid } = await firstOf(cluster);
   const status = async () => fromBinary(StatusResponseSchema, await ask(port, "/synod.Admin/Status"));
   const keys = new Keys(port, count);
+  const empty = residentBytes(pid);
   await keys.write(count);
+  yield { name: "memory with the keys of the turns, B a key", value: (residentBytes(pid) - empty) / count };
   process.kill(pid, "SIGUSR2");
   await keys.delete(0, count / 5);
   await keys.compact();
