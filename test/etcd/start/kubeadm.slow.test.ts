@@ -56,6 +56,7 @@ test("two members with TLS", { skip: LACKS_ETCDCTL, timeout: 240_000 }, async (c
   });
   await context.test("a further URL with http on loopback, as many installers add it, needs no certificate", async () => {
     await succeeds(words(`etcdctl --endpoints ${plain[0]} get city`), /Paris/);
+    await succeeds(words(`etcdctl --endpoints ${plain[0]} member list`), new RegExp(`cp0, https://${peer[0]}, https://${client[0]},`));
   });
   await context.test("the port for metrics answers the kubelet's probes, and gives no data", async () => {
     for (const path of ["/livez", "/readyz", "/health?exclude=NOSPACE&serializable=true", "/metrics"]) {

@@ -29,7 +29,8 @@ export function memberFields(member: Member, config: MemberConfig, caller: Calle
   // Servers always use TLS, but scripts search for the URL that they configured: that has https if there are peer certificates.
   const peerScheme = config.peerCertificate === null ? "http" : "https";
   // Every client address accepts TLS, with or without plain text, so the caller can keep its scheme.
-  const clientScheme = caller.isEncrypted ? "https" : "http";
+  // The addresses of plain_listen are not advertised, so their callers need TLS at the listed ones.
+  const clientScheme = caller.isEncrypted || caller.isExempt === true ? "https" : "http";
   return {
     ID: member.id,
     name: member.kind === "unstarted" ? "" : member.name || member.address,
