@@ -2,7 +2,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ending, ROOT, type RunOptions, runProgram, spawnProgram } from "../../support/processes.js";
-import { until, within } from "../../support/wait.js";
+import { pause, until, within } from "../../support/wait.js";
+
+/** Each attempt starts a process, which takes CPU from the servers. */
+const RETRY_MS = 250;
 
 /** The command as it is installed: the shell runs it first. */
 export const LAUNCHER = join(ROOT, "bin", "synod");
@@ -42,6 +45,9 @@ export class Service {
 export function succeeds([command = "", ...args]: readonly string[], pattern: RegExp, options: RunOptions = {}): Promise<string> {
   return until(args.join(" "), async () => {
     const { status, stdout, stderr } = await runProgram(command, args, options);
+    if (status !== 0 || !pattern.test(stdout)) {
+      await pause(RETRY_MS);
+    }
     assert.equal(status, 0, stderr);
     assert.match(stdout, pattern);
     return stdout;
