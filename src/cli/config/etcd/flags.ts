@@ -117,7 +117,11 @@ export const ETCD_FLAGS: readonly EtcdFlag[] = TABLE.flatMap(([names, rule]) =>
   names.split(/\s+/).map((name) => ({ name: name.replace("?", ""), isSwitch: name.endsWith("?"), rule })),
 );
 
-/** The names that a flag goes by. etcd 3.6 dropped the prefix from many of them. */
+/** Beginnings of the names that have had the prefix `experimental-` in some version of etcd. */
+const ONCE_EXPERIMENTAL = `backend-bbolt bootstrap compact corrupt distributed downgrade enable-distributed enable-lease enable-v2v3
+  initial-corrupt max-learners memory peer-skip snapshot-catchup stop txn warning watch`.split(/\s+/);
+
+/** The names that a flag goes by. */
 export function spellingsOf({ name }: EtcdFlag): readonly string[] {
-  return [name, `experimental-${name}`];
+  return ONCE_EXPERIMENTAL.some((start) => name.startsWith(start)) ? [name, `experimental-${name}`] : [name];
 }
