@@ -159,6 +159,8 @@ async function useOtherTools(book: Runbook): Promise<void> {
   const post = async (path: string, body: string) =>
     (await fetch(book.fill(`CLIENT_a/v3/${path}`), { method: "POST", body: book.fill(body) })).text();
   const own = async (words: string) => (await synod(book.fill(`${words} --endpoints=CLIENT_a`).split(" "))).stdout;
+  const { header } = JSON.parse(await post("kv/put", '{"key":"YQ=="}'));
+  equal(BigInt(header.member_id).toString(16), book.fill("ID_a"), "the header that is encoded by hand has the same id");
   const { member } = JSON.parse(await post("cluster/member/add", '{"peerURLs":["PEER_d"]}'));
   deepEqual(member, { ID: member.ID, peerURLs: [book.fill("PEER_d")] });
   match(await own("member list -w simple"), /^6, .*, unstarted, no, -, its server has not joined yet/m);
