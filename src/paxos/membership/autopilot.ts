@@ -102,6 +102,8 @@ function watchObservers(state: ReplicaState): void {
     if (!isVoter(configuration, entry.replica)) {
       const peer = peerOf(state, entry.replica);
       const watched = watchedOf(state, entry.replica);
+      watched.absentSince = null;
+      watched.unfitSince = null;
       watched.fitSince = peer !== undefined && isCaughtUp(state, peer) ? (watched.fitSince ?? state.now) : null;
     }
   }
