@@ -52,7 +52,7 @@ async function bundle(entryPoints, outdir) {
   await build({ ...COMMON, entryPoints, outdir, bundle: true, splitting: true, packages: "external", plugins: [FEW_FILES_AT_START] });
 }
 
-/** Shrinks a bundle for its package. Functions and classes keep their names and are not inlined, so stack traces stay readable. */
+/** Shrinks a bundle for its package. Classes, methods and handlers such as `onPrepare` keep their names, for stack traces. */
 async function shrink(outdir) {
   const { minify } = await import("terser"); // esbuild can keep names only at a cost at run time
   const folder = join(root, outdir);
@@ -61,8 +61,9 @@ async function shrink(outdir) {
     // Line breaks replace semicolons, because Node prints the whole source line of an uncaught error.
     const format = { semicolons: false, ecma: 2020 };
     const reserved = compact.code.match(/\w+(?= = class\b)/g) ?? []; // a bundled class takes its name from its variable
-    const mangle = { keep_fnames: true, keep_classnames: true, reserved };
-    const { code } = await minify(compact.code, { module: true, compress: false, mangle, format });
+    const mangle = { keep_fnames: /^on[A-Z]/, keep_classnames: true, reserved };
+    const compress = { ecma: 2020, keep_fnames: true, keep_classnames: true, inline: false, reduce_funcs: false };
+    const { code } = await minify(compact.code, { module: true, compress, mangle, format });
     writeFileSync(join(folder, name), code);
   }
 }
@@ -105,7 +106,10 @@ export async function buildConsole() {
 }
 
 /** Stores the page's script and styles with Brotli, which packs them a seventh smaller than npm's gzip. A server unpacks them on demand. */
-function shrinkConsole() {
+async function shrinkConsole() {
+  const { minify } = await import("terser");
+  const script = join(root, "dist/console/main.js");
+  writeFileSync(script, (await minify(readFileSync(script, "utf8"), { module: true })).code);
   for (const name of ["main.js", "main.css"]) {
     const path = join(root, "dist/console", name);
     writeFileSync(`${path}.br`, brotliCompressSync(readFileSync(path)));
@@ -163,6 +167,6 @@ if (isProgram && argv[2] === "client") {
   cpSync(join(root, "LICENSE"), join(root, CLIENT_DIST, "LICENSE"));
 } else if (isProgram) {
   await Promise.all([buildCommand(), buildConsole()]);
-  shrinkConsole();
+  await shrinkConsole();
   await Promise.all([shrink("dist/synod"), ...Object.entries(MODULES).map(([name, entry]) => declare(entry, `dist/synod/${name}`))]);
 }
