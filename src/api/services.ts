@@ -32,7 +32,7 @@ const ETCD = "/etcdserverpb.";
 /** Synod's alternatives to etcd calls that it does not serve, per call or per service. */
 const REMEDIES: ReadonlyMap<string, string> = new Map([
   [`${ETCD}Maintenance/Downgrade`, "Synod has no cluster version to lower"],
-  [`${ETCD}Auth`, "there are no users, but the setting `client_ca` asks clients for certificates"],
+  [`${ETCD}Auth`, "there are no users yet. To restrict access, set `client_ca`"],
 ]);
 
 /** Requests up to this many bytes above `max_request_bytes` reach their handler, which refuses them in the words of its API. */
