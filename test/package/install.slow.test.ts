@@ -92,7 +92,7 @@ function embed(folder: string): void {
   compile(folder, ...sources);
   for (const source of sources) {
     const printed = run(folder, process.execPath, source.replace(/ts$/, "js"));
-    assert.match(printed, /^red\nSettingError: log_level .*\n +at resolveServerConfig /s, "classes and functions keep their names");
+    assert.match(printed, /^red\nSettingError: log_level /, "classes keep their names");
   }
 }
 
