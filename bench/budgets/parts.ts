@@ -14,8 +14,10 @@ export type Figure = { readonly name: string; readonly value: number; readonly b
 
 const MB = 1e6;
 /** The time that a server gets to tidy up before it counts as at rest. */
-const REST_MS = 20_000;
-const IDLE_MS = 10_000;
+const REST_MS = 12_000;
+/** A new server compiles its code and shrinks its heap for about this long. */
+const YOUNG_MS = 25_000;
+const IDLE_MS = 8000;
 const PATIENCE_MS = 120_000;
 const TURN_MS_MAX = 10;
 
@@ -92,7 +94,7 @@ export async function* measureIdle(system: System): AsyncGenerator<Figure> {
   const cluster = await system.start(5);
   const { servers } = await cluster.view();
   const mean = (read: (pid: number) => number): number => servers.reduce((sum, { pid }) => sum + read(pid), 0) / servers.length;
-  await sleep(REST_MS);
+  await sleep(YOUNG_MS);
   const before = mean(cpuMicros);
   await sleep(IDLE_MS);
   yield { name: "idle server, % of a core", value: (100 * (mean(cpuMicros) - before)) / (IDLE_MS * 1000), budget: 0.8 };
