@@ -9,6 +9,7 @@ import type { Caller } from "../../grpc/caller.js";
 import type { Metadata } from "../../grpc/metadata.js";
 import type { CancelReason, ServerStream } from "../../grpc/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/status.js";
+import type { Failure } from "../calls.js";
 import { ANSWER_BYTES_MAX, httpStatusOf, OK, TOO_LONG } from "./answers.js";
 import { jsonOfBytes } from "./json.js";
 
@@ -85,6 +86,14 @@ export class StreamCall implements ServerStream {
     }
   }
 
+  /** Ends the call without its handler's doing. The handler is told afterwards, because it may be in the middle of `send`. */
+  abort({ status, text }: Failure): void {
+    if (!this.closed) {
+      this.end(status, text);
+      queueMicrotask(() => this.cancelTo("cancelled"));
+    }
+  }
+
   private deliver(tell: () => void): void {
     if (this.isPaused) {
       this.held.push(tell);
@@ -113,7 +122,7 @@ export class StreamCall implements ServerStream {
     }
     const whole = rest === undefined ? message : concatBytes([message, rest]);
     if (whole.length > ANSWER_BYTES_MAX) {
-      this.end(TOO_LONG.status, TOO_LONG.text);
+      this.abort(TOO_LONG);
       return false;
     }
     this.open(OK);

@@ -92,8 +92,10 @@ test("a handler hears that its client is gone; noise and messages that are too l
   ] as const) {
     const { client, stream } = await watch(t, serving);
     const over = once(client, "close");
+    const told = new Promise((resolve) => stream.onCancel(resolve));
     client.send(sent);
     equal((await over)[0], code);
+    await told; // or it would keep its watchers
     equal(stream.closed, true);
   }
   const { client, stream } = await watch(t, serving);

@@ -80,7 +80,7 @@ function converse(client: WebSocket, socket: Duplex, { method, handler, connecti
     if (message instanceof Uint8Array) {
       call.take(message);
     } else {
-      call.end(message.status, message.text);
+      call.abort(message);
     }
   });
   handler(call);
