@@ -33,17 +33,18 @@ export function unaryHandlers({ server, config }: CallOptions): (serve: Serve) =
   };
 }
 
-/** Makes a handler of calls with one request and many answers. */
+/**
+ * Makes a handler of calls with one request and many answers. Further requests are dropped: if the stream were ended here, `serve` would
+ * never hear of it, and would keep what it holds.
+ */
 export function serverStream(serve: (message: Uint8Array, stream: ServerStream) => void): StreamHandler {
   return (stream) => {
     let isServed = false;
     stream.onMessage((message) => {
-      if (isServed) {
-        stream.end(GRPC_STATUS.INTERNAL, "The call takes exactly one message.");
-        return;
+      if (!isServed) {
+        isServed = true;
+        answering(stream, () => serve(message, stream));
       }
-      isServed = true;
-      answering(stream, () => serve(message, stream));
     });
   };
 }

@@ -1,6 +1,6 @@
 /**
  * etcd's Election service: a lock among clients whose holder, the leader, publishes a value. It has nothing to do with the coordinator.
- * A waiting call must never keep its request, whose value may be large.
+ * A waiting call must never keep a value, which may be large.
  */
 import { Election, type LeaderKey, LeaderRequestSchema, LeaderResponseSchema } from "../../../gen/etcd/election_pb.js";
 import { pathOf } from "../../../grpc/path.js";
@@ -13,7 +13,7 @@ import { headerOf } from "../header.js";
 import { asyncHandler, LocalClient } from "../local-client.js";
 import { decode, encode } from "../messages.js";
 import type { StreamGuard } from "../stream-guard.js";
-import { applied, LockQueue, lockRefusal, type Place } from "./lock-queue.js";
+import { applied, type Holder, LockQueue, lockRefusal, type Place, type Seen } from "./lock-queue.js";
 import { type LockOptions, leaseOrNew } from "./lock-service.js";
 
 type ElectionOptions = LockOptions & { readonly guard: StreamGuard };
@@ -81,14 +81,21 @@ function observe(options: ElectionOptions, message: Uint8Array, stream: ServerSt
     stream.end(status, text, trailers);
     client.cancel();
   };
-  const follow = async (): Promise<never> => {
-    for (let holder = await queue.holder(); ; holder = await queue.holderAfter(holder)) {
-      if (holder.pair !== undefined) {
-        const response = encode(LeaderResponseSchema, { header: headerOf(options.server, holder.revision), kv: keyValueOf(holder.pair) });
-        while (!stream.send(response)) {
-          await client.wait<void>((resolve) => stream.onDrain(resolve));
-        }
+  const report = async ({ pair, revision }: Holder): Promise<Seen> => {
+    if (pair !== undefined) {
+      const response = encode(LeaderResponseSchema, { header: headerOf(options.server, revision), kv: keyValueOf(pair) });
+      while (!stream.send(response)) {
+        await client.wait<void>((resolve) => stream.onDrain(resolve));
       }
+    }
+    return { key: pair?.key, revision };
+  };
+  // Each holder passes through a function of its own: a suspended function keeps its temporary values too.
+  const next = (seen?: Seen): Promise<Seen> => (seen === undefined ? queue.holder() : queue.holderAfter(seen)).then(report);
+  const follow = async (): Promise<never> => {
+    let seen: Seen | undefined;
+    for (;;) {
+      seen = await next(seen);
     }
   };
   if (options.guard.admit(stream, end)) {

@@ -17,6 +17,8 @@ import type { LocalClient } from "../local-client.js";
 export type Place = Pick<Pair, "key" | "lease" | "createRevision" | "modRevision">;
 /** The holder's pair as of `revision`; undefined if the queue is empty. */
 export type Holder = { readonly pair: Pair | undefined; readonly revision: Revision };
+/** A Holder without its value, which is too large to keep during a wait. */
+export type Seen = { readonly key: Uint8Array | undefined; readonly revision: Revision };
 
 const CHANGES = { puts: true, deletes: true, withPrevious: false };
 const DELETES = { ...CHANGES, puts: false };
@@ -106,8 +108,8 @@ export class LockQueue {
   }
 
   /** Waits until the holder writes its key or loses it, or until an empty queue gets a holder. */
-  async holderAfter({ pair, revision }: Holder): Promise<Holder> {
-    const event = await this.client.nextEvent([{ ...(pair === undefined ? this.keys : { key: pair.key }), ...CHANGES }], revision);
+  async holderAfter({ key, revision }: Seen): Promise<Holder> {
+    const event = await this.client.nextEvent([{ ...(key === undefined ? this.keys : { key }), ...CHANGES }], revision);
     return event?.kind === "put" ? { pair: event.pair, revision: event.pair.modRevision } : await this.holder();
   }
 }
