@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { EventEmitter, on } from "node:events";
 import { type TestContext, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { create, createFileRegistry, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
@@ -23,6 +24,7 @@ import { BackupStreams } from "../backup/backup-streams.js";
 import { authService } from "./auth-service.js";
 import { healthService } from "./health-service.js";
 import { maintenanceService } from "./maintenance/maintenance-service.js";
+import { snapshotService } from "./maintenance/snapshot-service.js";
 import { reflectionService } from "./reflection-service.js";
 import { etcdServices } from "./services.js";
 import { callUnary } from "./testing/store-backend.js";
@@ -132,6 +134,23 @@ async function open(t: TestContext, services: Handlers, path: string) {
   const next = async (): Promise<Uint8Array | number> => (await messages.next()).value[0];
   return { call, next };
 }
+
+test("a member that has none of the data yet gives no snapshot", async (t) => {
+  const cluster = new TestCluster(3);
+  await Promise.all([0, 1, 2].map((i) => cluster.start(i)));
+  const server = cluster.server(0);
+  await cluster.until(() => server.identity !== null);
+  cluster.kill(1);
+  cluster.kill(2);
+  const services = snapshotService({ server, config, backups: new BackupStreams(server) });
+  const { call, next } = await open(t, services, "/etcdserverpb.Maintenance/Snapshot");
+  call.send(new Uint8Array(0));
+  const answer = next();
+  while ((await Promise.race([answer, setImmediate()])) === undefined) {
+    await cluster.run(100);
+  }
+  equal(await answer, GRPC_STATUS.UNAVAILABLE);
+});
 
 test("health: of the process without a service, of what it can do with one", async (t) => {
   const server: { serves: boolean; coordinator: Address | null; nowMicros: () => number } = {
