@@ -70,4 +70,5 @@ test("a default port and a scheme are taken only where asked for", () => {
 test("wildcards and loopback", () => {
   assert.deepEqual(["0.0.0.0", "::", "127.0.0.1", "localhost"].map(isWildcard), [true, true, false, false]);
   assert.deepEqual(["0.0.0.0", "::", "127.9.0.1", "localhost", "10.0.0.1", "db"].map(isLoopback), [true, true, true, true, false, false]);
+  assert.equal(isLoopback("127.rack.example.org"), false);
 });

@@ -80,7 +80,7 @@ export function isWildcard(host: string): boolean {
 /** Whether `host` reaches only the machine itself; every wildcard counts, since it is dialled as loopback. */
 export function isLoopback(host: string): boolean {
   const canonical = canonicalHost(host);
-  return canonical === "::1" || canonical.startsWith("127.");
+  return canonical === "::1" || (canonical.startsWith("127.") && isIpv4(canonical));
 }
 
 /** `host:port`, IPv6 in brackets. */
