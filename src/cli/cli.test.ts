@@ -67,6 +67,12 @@ test("--version prints the package's version", async () => {
   assert.match(stdout, /^\d+\.\d+\.\d+\n$/);
 });
 
+test("server --version begins as etcd's does, and starts nothing", async () => {
+  const { code, stdout } = await synod(["server", "--version"]);
+  assert.equal(code, 0);
+  assert.match(stdout, /^etcd Version: 3\.\d+\.\d+\nSynod Version: \d+\.\d+\.\d+\n$/);
+});
+
 test("--help of every command succeeds", async () => {
   for (const command of ["server", "up", "down", "client", "get", "put", "del", "status", "config", "check-history"]) {
     const { code, stdout } = await synod([command, "--help"]);

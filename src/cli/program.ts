@@ -145,7 +145,7 @@ const server: Command = {
   name: "server",
   summary: "run one server",
   args: { "[config]": "the settings, in double quotes (see below)", "[more...]": "" },
-  flags: SETTING_FLAGS,
+  flags: { ...SETTING_FLAGS, "--version": "print the versions of etcd's API and of Synod" },
   takesOneDash: true,
   notes: SERVER_HELP,
   async run({ args, flags }) {

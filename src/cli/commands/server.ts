@@ -5,7 +5,7 @@
  */
 
 import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
-import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
+import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
 import { joinAddress } from "../../base/address.js";
 import { resolveServerConfig } from "../../main/config/server-config.js";
 import { readVersion } from "../../main/package.js";
@@ -19,6 +19,11 @@ const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 /** Runs until the server has ended; resolves to its exit status. */
 export async function runServerCommand(text: string | undefined, flags: Flags): Promise<number> {
+  if (isSet(flags, "version")) {
+    const { ETCD_VERSION } = await import("../../api/etcd/maintenance/maintenance-service.js");
+    process.stdout.write(`etcd Version: ${ETCD_VERSION}\nSynod Version: ${readVersion()}\n`); // scripts parse the first line
+    return 0;
+  }
   const sources = { ...readSources(text, flags), version: readVersion(), workingDir: process.cwd() };
   const { config } = resolveServerConfig(sources);
   const configFor = (owner: string | null) => resolveServerConfig({ ...sources, layers: sources.layersFor(owner) }).config;

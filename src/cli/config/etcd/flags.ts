@@ -41,7 +41,6 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["election-timeout", mapped("suspect_ms grant_ms")],
   ["quota-backend-bytes", mapped("quota_bytes", (text) => (/^-\d+$/.test(text) ? "1TiB" : unlessZero(text)))],
   ["max-request-bytes", mapped("max_request_bytes")],
-  ["snapshot-count", mapped("snapshot_every_slots", unlessZero)],
   ["snapshot-catchup-entries", mapped("keep_slots")],
   ["watch-progress-notify-interval", mapped("watch_progress_ms", unlessZero)],
   ["log-level", mapped("log_level", (text) => text.toLowerCase().replace(/^panic$/, "fatal"))],
@@ -58,7 +57,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   [
     `backend-batch-interval backend-batch-limit backend-bbolt-freelist-type bootstrap-defrag-threshold-megabytes compaction-batch-limit
     compaction-sleep-interval max-snapshots max-wals memory-mlock? stop-grpc-service-on-defrag? txn-mode-write-with-shared-buffer?
-    unsafe-no-fsync?
+    snapshot-count unsafe-no-fsync?
 
     compact-hash-check-enabled? compact-hash-check-time corrupt-check-time initial-corrupt-check?
 

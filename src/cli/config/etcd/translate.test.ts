@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Environment } from "../../../../packages/client/src/ctl/frame/flags.js";
 import { findCommand, parseWords } from "../../../../packages/client/src/ctl/frame/parse.js";
-import type { ServerConfig } from "../../../server/config.js";
+import { LIMITS, type ServerConfig } from "../../../server/config.js";
 import { SYNOD } from "../../program.js";
 import { readSources } from "../read-sources.js";
 import { refusal, resolve, THREE, temporaryFile } from "../testing/resolve.js";
@@ -29,7 +29,7 @@ function assertGives(line: string, expected: Partial<ServerConfig>, env: Environ
 const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
   "--name a": { dataDir: "/w/a.etcd", clientListen: at(2379, "127.0.0.1"), replicas: ["127.0.0.1:2380"], warnings: [] },
   "-data-dir=d -debug -heartbeat-interval 50": { name: "default", dataDir: "/w/d", pingMs: 50, warnings: [] },
-  "--election-timeout 2500 --snapshot-count 7": { suspectMs: 2500, grantMs: 2500, snapshotEverySlots: 7 },
+  "--election-timeout 2500 --snapshot-count 7": { suspectMs: 2500, grantMs: 2500, snapshotEverySlots: LIMITS.snapshotEverySlots.default },
   "--quota-backend-bytes 0": { quotaBytes: 2048 * MIB },
   "--quota-backend-bytes -1": { quotaBytes: MIB * MIB },
   "--max-request-bytes 33554432": { maxRequestBytes: 32 * MIB, windowBytes: 32 * MIB, segmentBytes: 64 * MIB },
