@@ -137,34 +137,44 @@ export class SnapshotView implements ReadView {
       yield* this.writeSession(this.source.sessions.imageOf(this.image, id));
     }
     yield* this.writeLeases();
-    const { mvcc } = this.source;
-    const cursor = new IndexCursor(mvcc.index, FIRST_KEY, OPEN_END);
-    cursor.resume();
-    for (let newest = cursor.next(); newest !== NO_ROW; newest = cursor.next()) {
-      this.budget.left -= 0.5;
-      const row = mvcc.versions.revisionOf(newest) <= this.revision ? newest : mvcc.versions.atRevision(newest, this.revision);
-      const isShown = row !== NO_ROW && this.isRetained(row);
-      if (this.budget.left <= 0 || (isShown && this.mustPause(row))) {
-        cursor.park(mvcc.versions.keyOf(newest));
-        yield* this.writeVersions(row);
-        if (this.budget.left <= 0) {
-          yield undefined; // a million keys in a row may have nothing to write
-        }
-        cursor.resume();
-      } else if (isShown) {
-        this.writeVersion(RECORD_TAG.newest, row);
-      }
-    }
+    yield* this.writeKeys();
     yield* this.writeEvents();
     yield* this.makeRoom(1);
     this.writer.u8(RECORD_TAG.end);
   }
 
+  /** The cursor is parked only for a real pause, because resuming it is a search. */
+  private *writeKeys(): Chunks {
+    const { versions, index } = this.source.mvcc;
+    const cursor = new IndexCursor(index, FIRST_KEY, OPEN_END);
+    function* pauseAfter(row: Row, chunk?: Uint8Array): Chunks {
+      cursor.park(versions.keyOf(row));
+      yield chunk;
+      cursor.resume();
+    }
+    cursor.resume();
+    for (let newest = cursor.next(); newest !== NO_ROW; newest = cursor.next()) {
+      this.budget.left -= 0.5;
+      const row = versions.atRevision(newest, this.revision);
+      if (row === NO_ROW || !this.isRetained(row)) {
+        if (this.budget.left <= 0) {
+          yield* pauseAfter(newest); // a million keys in a row may have nothing to write
+        }
+      } else if (this.mayPause(row)) {
+        for (const chunk of this.writeVersions(row)) {
+          yield* pauseAfter(row, chunk);
+        }
+      } else {
+        this.writeVersion(RECORD_TAG.newest, row);
+      }
+    }
+  }
+
   /** Whether writing all versions of a key, `row` being the newest, may yield. */
-  private mustPause(row: Row): boolean {
+  private mayPause(row: Row): boolean {
     const { versions } = this.source.mvcc;
     const single = versions.revisionOf(row) <= this.compactedRevision || versions.previousOf(row) === NO_ROW;
-    return !single || this.writer.length + this.sizeBound(row) > SNAPSHOT_CHUNK_BYTES;
+    return !single || this.budget.left <= 0 || this.writer.length + this.sizeBound(row) > SNAPSHOT_CHUNK_BYTES;
   }
 
   /** The versions of a key, newest first, down to the newest at or below the compacted revision. */
@@ -233,7 +243,7 @@ export class SnapshotView implements ReadView {
       for (let position = from; position < end; position++) {
         this.writer.u32(this.ordinals.of(log.at(position)));
       }
-      this.budget.left -= (end - from) / 20;
+      this.budget.left -= (end - from) / 4;
       if (this.budget.left <= 0) {
         yield undefined;
       }
