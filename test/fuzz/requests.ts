@@ -1,12 +1,18 @@
-/** Random requests of every method in proto/: mostly of the right form, with the values that programs forget. */
+/** Random requests of the methods in proto/: mostly of the right form, with the values that programs forget. */
 import { type DescField, type DescMessage, type DescMethod, ScalarType } from "@bufbuild/protobuf";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { nextChance, nextInt, nextU32, type Prng } from "../../src/base/prng.js";
 import { randomBytes } from "../../src/base/testing/mutation.js";
 import { Admin } from "../../src/gen/admin_pb.js";
+import { Election } from "../../src/gen/etcd/election_pb.js";
+import { Lock } from "../../src/gen/etcd/lock_pb.js";
+import { Auth, Cluster, Maintenance } from "../../src/gen/etcd/rpc_pb.js";
 import { KeyValueStore, MultiPaxos } from "../../src/gen/keyvaluestore_pb.js";
 
-export const METHODS: readonly DescMethod[] = [KeyValueStore, MultiPaxos, Admin].flatMap(({ methods }) => methods);
+/** Strangers are on loopback, where MemberAdd may succeed. The other changes of members need an id that they cannot guess. */
+export const METHODS: readonly DescMethod[] = [KeyValueStore, MultiPaxos, Admin, Lock, Election, Auth, Cluster, Maintenance]
+  .flatMap(({ methods }): readonly DescMethod[] => methods)
+  .filter((method) => method !== Cluster.method.memberAdd);
 
 const NUMBERS = [0n, 1n, 2n, 3n, 127n, 128n, 4096n, 2n ** 31n, 2n ** 32n, 2n ** 53n - 1n, 2n ** 53n, 2n ** 63n, 2n ** 64n - 1n];
 /** Strangers keep to names that no other client uses. */
