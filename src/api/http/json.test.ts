@@ -36,6 +36,10 @@ test("unknown fields are ignored at every depth; an unknown name of a value is n
   throws(() => compare('"NOTEQUAL"'), /NOTEQUAL/);
 });
 
+test("plain text with a space is not taken for base64", () => {
+  throws(() => read(wire.PutRequestSchema, '{"key":"my lock"}'), /key has a space, so it is not base64/);
+});
+
 test("an empty body is a request without fields; a body that is not JSON, or of another form, is refused with the reason", () => {
   equal(read(wire.RangeRequestSchema, "").limit, 0n);
   for (const text of ["{", "[]", "7", '{"key":7}', '{"key":"a', `${"[".repeat(100_000)}`, '{"limit":"9223372036854775808"}']) {

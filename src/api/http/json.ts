@@ -11,6 +11,7 @@ import {
   type JsonObject,
   type JsonValue,
   type Message,
+  ScalarType,
   toBinary,
 } from "@bufbuild/protobuf";
 
@@ -56,6 +57,9 @@ function knownPart(schema: DescMessage, json: JsonValue): JsonValue {
   for (const [name, value] of Object.entries(json)) {
     const field = schema.fields.find((one) => one.name === name || one.jsonName === name);
     if (field !== undefined) {
+      if (field.scalar === ScalarType.BYTES && typeof value === "string" && /[ \t]/.test(value)) {
+        throw new Error(`${name} has a space, so it is not base64`); // protobuf-es would skip it
+      }
       const { message } = field;
       const part = (one: JsonValue): JsonValue => (message === undefined ? one : knownPart(message, one));
       known[name] = Array.isArray(value) ? value.map(part) : part(value);
