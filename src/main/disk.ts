@@ -1,6 +1,7 @@
 /** Opens the data directory of a server and finds out which server it belongs to. It must never start anything. */
 import { NodeClock } from "../adapters/node-clock.js";
 import { NodeRandom } from "../adapters/node-random.js";
+import type { Configuration } from "../paxos/terms/configuration.js";
 import type { Durable } from "../paxos/terms/record.js";
 import type { FileSystem } from "../ports/file.js";
 import type { ServerConfig } from "../server/config.js";
@@ -55,20 +56,37 @@ async function refuseEtcdData(dataDir: string, fileSystem: FileSystem): Promise<
   }
 }
 
-/** Throws a StorageFailure if the directory belongs to another server: two servers must never share one identity. */
-export function checkOwner({ owner }: Disk, { paxosAddress, dataDir }: ServerConfig): void {
+/** Throws a StorageFailure if the directory belongs to another server, or cannot belong to the cluster that the settings describe. */
+export function checkOwner({ owner, storage }: Disk, { paxosAddress, dataDir, replicas, join }: ServerConfig): void {
   if (owner !== null && owner !== paxosAddress) {
     throw new StorageFailure("foreign", `this directory belongs to the server ${owner}, not to ${paxosAddress}`, {
       path: dataDir,
       remedy: `Start it with my_paxos '${owner}', or give this server a data_dir of its own.`,
     });
   }
+  // etcd's operators restore a backup on every member. Here each copy would be a cluster of its own, and accept writes.
+  if (owner !== null && replicas.length + join.length > 1 && wasAlwaysAlone(storage.durable)) {
+    throw new StorageFailure("foreign", "this directory holds a cluster of one server, but the settings list other servers", {
+      path: dataDir,
+      remedy:
+        "List only this server in replica (or --initial-cluster) until another has joined. Unlike with etcd, restore a backup on one server only. Start the others empty, with join (or --initial-cluster-state existing).",
+    });
+  }
 }
 
 /** Searches every configuration on the disk, since a server that joined or was recovered is not in the first. An id never changes its address. */
-function ownerOf({ replica, trimmedConfiguration, snapshot, learned, accepted }: Durable): string | null {
+function ownerOf(durable: Durable): string | null {
+  const members = configurationsOf(durable).flatMap(({ roster }) => roster);
+  return members.find((member) => member.replica === durable.replica)?.address ?? null;
+}
+
+/** Whether the cluster was founded or restored with one member, and has never had another. */
+function wasAlwaysAlone(durable: Durable): boolean {
+  return configurationsOf(durable).every(({ prevEpoch, roster }) => prevEpoch === 0 && roster.length === 1);
+}
+
+function configurationsOf({ trimmedConfiguration, snapshot, learned, accepted }: Durable): readonly Configuration[] {
   const batches = [...learned.values(), ...[...accepted.values()].map(({ batch }) => batch)];
   const logged = batches.flatMap((batch) => (batch.kind === "configuration" ? [batch.configuration] : []));
-  const members = [trimmedConfiguration, snapshot?.configuration, ...logged].flatMap((configuration) => configuration?.roster ?? []);
-  return members.find((member) => member.replica === replica)?.address ?? null;
+  return [trimmedConfiguration, snapshot?.configuration, ...logged].flatMap((configuration) => configuration ?? []);
 }

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
-import { synod } from "../support/processes.js";
+import { startSynod, synod } from "../support/processes.js";
 import { until } from "../support/wait.js";
 import { Etcdctl, LACKS_ETCDCTL, Synodctl } from "./etcdctl.js";
 
@@ -58,8 +58,13 @@ test("etcd's Maintenance service", { skip: LACKS_ETCDCTL }, async (t) => {
       assert.match(await new Synodctl(first.clientAddress).run({ words: `snapshot save ${file} --command-timeout 200ms` }), /Error: /);
       assert.ok(readFileSync(file).equals(saved) && !existsSync(`${file}.part`), "a failed save keeps the previous file");
 
-      assert.equal((await synod(["restore", file, "--to", to, "--address", first.paxosAddress])).stderr, "");
-      first.start({ data_dir: to });
+      assert.equal((await synod(["restore", file, "--to", to, "--address", `http://${first.paxosAddress}`])).stderr, "");
+      for (const peers of [[], [cluster.server(1).paxosAddress]]) {
+        const { stderr } = await synod(["server", first.argument({ data_dir: to }, peers)]);
+        assert.match(stderr, /holds a cluster of one server.*restore a backup on one server only/s);
+      }
+      const alone = startSynod(["server", first.argument({ data_dir: to }), "--replica", first.paxosAddress], `${to}.log`);
+      t.after(() => alone.kill("SIGKILL"));
       assert.equal(await until("the restored value", () => cluster.clientOf(0).get("key-4")), VALUES[4]);
     });
   });

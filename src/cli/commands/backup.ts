@@ -40,6 +40,7 @@ ${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId
   1. Start it, with a my_addr of your choice, and itself alone as replica:
      synod server "my_addr:'${clientAddressBeside(address, 0)}' my_paxos:'${address}' data_dir:'${to}' replica:'${address}'"
   2. Start other servers with empty data directories and --join ${address}: they join by themselves.
+     Do not restore the file on them. With etcd's flags, use --initial-cluster-state existing instead of --join.
 `),
   );
   return EXIT.ok;

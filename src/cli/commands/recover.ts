@@ -86,7 +86,7 @@ function required(flags: Flags, name: string, what: string, example: string): st
 }
 
 function paxosAddress(text: string): string {
-  const address = parseAddress(text);
+  const address = parseAddress(text.replace(/^https?:\/\//, "")); // etcd's operators have it as a URL
   if ("problem" in address) {
     throw badArgument(`--address '${text}' ${address.problem}; expected ${address.allowed}`, "--address 127.0.0.1:9000");
   }
