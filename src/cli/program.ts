@@ -38,13 +38,13 @@ Each setting can be given in four places. The first one that has it wins:
   2. the argument             my_addr:'127.0.0.1:8000'
   3. an environment variable  SYNOD_MY_ADDR=127.0.0.1:8000
   4. a file                   --config FILE
-To see each value and where it comes from: synod config show
+To see each value, defaults included, and where it comes from: synod config show
 
-In place of my_addr, my_paxos, replica and join, you can use etcd's flags and ETCD_* variables:
+etcd's flags and ETCD_* variables work too, but not together with my_addr, my_paxos, replica or join:
   synod server --name one --listen-client-urls http://127.0.0.1:2379
 etcd's defaults then apply: ports 2379 and 2380, a cluster of one. See docs/ETCD-FLAGS.md.
 
-Writes are grouped into batches. Each batch fills one slot (position) of the replicated log.
+Below, a batch is a group of writes, and a slot is the log entry that holds one batch.
 
 Settings:
 ${SETTINGS.map((setting) => `  ${setting.name.padEnd(22)} ${setting.summary}${setting.isRequired ? " (required)" : ""}`).join("\n")}

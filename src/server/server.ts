@@ -340,7 +340,7 @@ export class Server {
   }
 
   private onCoordination({ coordinator, ballot, active }: Extract<ServerEffect, { kind: "coordination" }>): void {
-    const who = active ? "this server" : (coordinator ?? "no server known to this one");
+    const who = active ? "this server" : (coordinator ?? "unknown");
     const fields = { coordinator: coordinator ?? "", round: ballot.round, replica: ballot.replica };
     this.options.log.log("info", "coordination", `The coordinator is ${who}.`, fields);
     if (coordinator === null) {

@@ -25,7 +25,7 @@ export function findMember(view: StatusResponse, name: string, self: bigint): Me
     const list = members.map(describeMember).join(", ");
     throw new CliError(`'${name}' is not a member; the members are ${list}`, {
       exitCode: EXIT.invalidInput,
-      hint: "synod member list; a removed member can be named by its id alone",
+      hint: "synod member list; its short ids differ from etcdctl's. A removed member can be named by its id alone",
     });
   }
   if (second !== undefined && second.paxosAddress !== first.paxosAddress) {

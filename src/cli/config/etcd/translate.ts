@@ -51,7 +51,7 @@ function untranslated(to: Translation, address: string | undefined): Translated 
   if (flag !== undefined) {
     throw new SettingError(
       `${flag.origin.where} is a flag of etcd, and cannot be combined with ${address}`,
-      "etcd's flags for all addresses, or only Synod's settings; docs/ETCD-FLAGS.md lists the pairs",
+      "etcd's flags for all addresses (join is --initial-cluster-state existing), or only Synod's settings; docs/ETCD-FLAGS.md lists the pairs",
     );
   }
   to.ignore(foreign, `because ${address} is set`);

@@ -95,7 +95,7 @@ export const endpoint: Group = {
 
 /** A hidden command of etcdctl that fails with status 4. `instead` names the command of the program `synod` that does the job. */
 export function missing(name: string, instead?: string): Command {
-  const hint = `etcdctl, if the servers are etcd${instead === undefined ? "" : `\nSynod's server package has the command '${instead}' for this`}`;
+  const hint = `etcdctl, if the servers are etcd${instead === undefined ? "" : `\nfor Synod, run the program 'synod' with: ${instead}`}`;
   const run = () => Promise.reject(new CliError(`etcdctl's command '${name}' is not supported`, { exitCode: EXIT.serverError, hint }));
   return { name, summary: "", isRaw: true, run };
 }
