@@ -71,7 +71,7 @@ test("two members with TLS", { skip: LACKS_ETCDCTL, timeout: 240_000 }, async (c
     const watcher = new Service(["curl", "-sN", "--noproxy", "*", `http://${plain[0]}/v3/watch`, "-d", body]);
     await watcher.prints(/"created":true.*\n.*"result"/).finally(() => watcher.child.kill());
   });
-  await servers[0]?.prints(/"etcd-flags".*: --experimental-initial-corrupt-check, --feature-gates\./);
+  await servers[0]?.prints(/"etcd-flags".*: --snapshot-count, --experimental-initial-corrupt-check, --feature-gates\./);
 });
 
 test("a directory with etcd's data is refused, and not even locked", async () => {
