@@ -124,6 +124,7 @@ test("without a quorum writes and reads fail, and what Patroni relies on goes on
       const { status, text } = await askHttp(address, path, "", { method: "GET" });
       return [status, text];
     };
+    await cluster.clientOf(0).get("warm-up"); // the first read of new servers may take longer than the short timeout
     deepEqual(await probe("/readyz"), [200, "ok\n"]);
     const checks = ["data_corruption", "serializable_read", "linearizable_read", "non_learner"].map((check) => `[+]${check} ok\n`);
     deepEqual(await probe("/readyz?verbose"), [200, `${checks.join("")}ok\n`]);

@@ -16,7 +16,11 @@ export function testCases(title: string, cases: Record<string, (db: Store<string
   testOnBoth(title, {}, async (servers, t) => {
     for (const [index, [name, body]] of Object.entries(cases).entries()) {
       const events: ClientEvent[] = [];
-      await using client = connect(servers.endpoints, { timeoutMs: PATIENCE_MS, observe: (event) => events.push(event) });
+      await using client = connect(servers.endpoints, {
+        timeoutMs: PATIENCE_MS,
+        dialTimeoutMs: PATIENCE_MS,
+        observe: (event) => events.push(event),
+      });
       const compact = async (): Promise<unknown> => servers.ask(0, "kv/compaction", { revision: await client.put("compacted", "") });
       await t.test(name, { timeout: PATIENCE_MS }, () => body(client.namespace(`${index}/`), { client, servers, events, compact }));
     }
