@@ -3,7 +3,9 @@ import type { Member, StatusResponse } from "../gen/admin_pb.js";
 
 /** The members of the cluster, without servers that are merely known, in order of their ids. */
 export function membersOf(view: StatusResponse): readonly Member[] {
-  return view.members.filter(({ kind }) => kind !== "other").sort((a, b) => Number(a.replicaId - b.replicaId));
+  return view.members
+    .filter(({ kind }) => ["voter", "observer", "unstarted"].includes(kind))
+    .sort((a, b) => Number(a.replicaId - b.replicaId));
 }
 
 /** `3 (10.0.0.3:9000)`. */

@@ -20,12 +20,12 @@ const WRONG: ReadonlyArray<readonly [what: string, input: Input, message: string
   [
     "no replica",
     { text: ADDRESSES },
-    `replica is missing: my_paxos of every server of a new cluster, including this one (required unless join is set) | ${START_HINT}\nto add this server to a running cluster, give join in place of replica`,
+    `replica is missing: servers of a new cluster, this one too, each by its my_paxos (required unless join is set) | ${START_HINT}\nto add this server to a running cluster, give join in place of replica`,
   ],
   [
     "an empty list",
     { text: `${ADDRESSES} replica:[]` },
-    `replica is missing: my_paxos of every server of a new cluster, including this one (required unless join is set) | ${START_HINT}\nto add this server to a running cluster, give join in place of replica`,
+    `replica is missing: servers of a new cluster, this one too, each by its my_paxos (required unless join is set) | ${START_HINT}\nto add this server to a running cluster, give join in place of replica`,
   ],
   [
     "my_paxos not among the replicas",
