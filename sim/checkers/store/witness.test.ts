@@ -184,10 +184,10 @@ test("something happened although it was said not to", () => {
 
 test("a refusal for want of space is a failure, and never an acknowledgement", () => {
   const story = written().decide(25, [{ session: 0, seq: 0, command: { kind: "setQuota", bytes: 10 } }]);
-  story.ask(30, putOf("longer")).write(35, put("k0", "longer"));
-  breaks("25", /refused, revision 2/, () => story.ok(30, 40, putOf("longer"), { revision: 2 }));
+  story.ask(30, putOf("b"), "k1").write(35, put("k1", "b"));
+  breaks("25", /refused, revision 2/, () => story.ok(30, 40, putOf("b"), { revision: 2 }, "k1"));
   const refused = written().decide(25, [{ session: 0, seq: 0, command: { kind: "setQuota", bytes: 10 } }]);
-  refused.ask(30, putOf("longer")).write(35, put("k0", "longer")).ends(30, "fail", putOf("longer")).finish();
+  refused.ask(30, putOf("b"), "k1").write(35, put("k1", "b")).ends(30, "fail", putOf("b"), "k1").finish();
 });
 
 test("a read of a value that was not there", () => {
