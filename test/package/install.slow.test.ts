@@ -16,7 +16,8 @@ import { npmOnline, type Packed, run } from "./npm.js";
 const SERVERS = 3;
 const PACKAGE_BYTES_MAX = 400_000;
 /** Every file that the package may hold. */
-const SHIPPED = /^(LICENSE|README\.md|package\.json|bin\/synod|proto\/\w+\.proto|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
+const SHIPPED =
+  /^(LICENSE|README\.md|package\.json|bin\/(synod|notify-socket\.pl)|proto\/\w+\.proto|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
 /** Names from the simulator, its planted bugs and the tests, and the mark of a source map. */
 const NOT_THE_PRODUCT = /runScenario|drawScenario|live-quorum|node:test|fast-check|sourceMappingURL/;
 
