@@ -38,7 +38,7 @@ import { type Observer, Violation } from "../../observer.js";
 import { casesOfMessage, casesOfStep, changesBetween, isDecidedByTie } from "../cases.js";
 import { checkGone, checkGrant, checkIdentity, checkNomination, checkPong } from "./conduct.js";
 import { Hearing } from "./hearing.js";
-import { checkRecovered, type DiskPast } from "./recovered.js";
+import { checkRecovered, type DiskPast, hasGoneBack } from "./recovered.js";
 import { WrongDisks } from "./wrong-disks.js";
 
 /** The checker's record of a server's current life. */
@@ -89,8 +89,8 @@ export class ProtocolChecker implements Observer {
   /** Called before the first step of a server's life. `durable` is the state that its recovery returned. */
   begin(server: number, state: Readonly<ReplicaState>, { durable, past }: { readonly durable: Durable; readonly past: DiskPast }): void {
     const { promised } = durable;
-    this.wrongDisks.begin(server, past);
     const told = this.disks.get(server);
+    this.wrongDisks.begin(server, past, told !== undefined && hasGoneBack({ told, found: durable }));
     if (told !== undefined) {
       checkRecovered(server, { told, found: durable }, past);
     }

@@ -3,7 +3,7 @@
  * snapshot and its decided slot, but never a promise or an accepted value.
  */
 import { compareBallots, formatBallot } from "../../../src/paxos/terms/ballot.js";
-import { type Durable, durableDecided } from "../../../src/paxos/terms/record.js";
+import { type Durable, durableDecided, highestHeld } from "../../../src/paxos/terms/record.js";
 import { Violation } from "../../observer.js";
 
 /** The faults that a disk has suffered. */
@@ -12,6 +12,11 @@ export type DiskPast = {
   readonly restored: boolean /** Something on it was damaged. */;
   readonly forgetful: boolean;
 };
+
+/** Whether recovery found an earlier life, a lower promise or fewer slots than were synced. A copy of an idle disk may lack none. */
+export function hasGoneBack({ told, found }: { readonly told: Durable; readonly found: Durable }): boolean {
+  return found.boot <= told.boot || compareBallots(found.promised, told.promised) < 0 || highestHeld(found) < highestHeld(told);
+}
 
 /** Compares the synced state of a disk with the state that recovery found. */
 export function checkRecovered(server: number, { told, found }: { readonly told: Durable; readonly found: Durable }, past: DiskPast): void {

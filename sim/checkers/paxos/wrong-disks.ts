@@ -23,6 +23,8 @@ type Life = {
 /** Called by ProtocolChecker, which knows each disk's past. */
 export class WrongDisks {
   private readonly lives = new Map<number, Life>();
+  /** The servers whose restored disk lacks something. */
+  private readonly goneBack = new Set<number>();
   private readonly tally: Tally;
   /** Some life began on a disk that was damaged or put back. */
   private sawWrongDisk = false;
@@ -31,7 +33,12 @@ export class WrongDisks {
     this.tally = tally;
   }
 
-  begin(server: number, past: DiskPast): void {
+  begin(server: number, past: DiskPast, hasGoneBack: boolean): void {
+    if (!past.restored) {
+      this.goneBack.delete(server);
+    } else if (hasGoneBack) {
+      this.goneBack.add(server);
+    }
     this.lives.set(server, { past, accepted: new Set(), quarantinedAt: null });
     this.sawWrongDisk ||= past.restored || past.forgetful;
   }
@@ -69,7 +76,7 @@ export class WrongDisks {
   /** `server` says that it accepted batches for `slots`. */
   noteAccepted(server: number, slots: readonly Slot[]): void {
     const life = this.lives.get(server);
-    if (life?.past.restored === true) {
+    if (life !== undefined && this.goneBack.has(server)) {
       for (const slot of slots) {
         life.accepted.add(slot);
       }
