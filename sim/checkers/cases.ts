@@ -40,7 +40,7 @@ function isTie(configuration: Configuration, acceptors: ReadonlySet<number>): bo
   );
 }
 
-/** The autopilot's actions in this step, and requests that wait for an unsettled change. */
+/** The autopilot's actions in this step, reads of the log, and requests that wait for an unsettled change. */
 export function casesOfStep(state: Readonly<ReplicaState>, event: Event, effects: readonly Effect[]): readonly string[] {
   const { membership, coordinator, now, options } = state;
   const cases: string[] = [];
@@ -48,6 +48,9 @@ export function casesOfStep(state: Readonly<ReplicaState>, event: Event, effects
     cases.push("change waits for the one before");
   }
   for (const effect of effects) {
+    if (effect.kind === "sendEvicted") {
+      cases.push("catch-up from the disk");
+    }
     if (effect.kind !== "notice" || effect.code !== "autopilot") {
       continue;
     }

@@ -77,6 +77,7 @@ const CONDUCT: readonly string[] = [
   "nack behind",
   "nack failing",
   "catchUpReply",
+  "catch-up from the disk",
   "readIndexReply",
   "snapshot taken",
   "snapshot installed",

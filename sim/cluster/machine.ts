@@ -223,6 +223,7 @@ export class Machine {
         ...storage,
         wal: {
           diskBytes: () => storage.wal.diskBytes(),
+          read: (from, digests) => storage.wal.read(from, digests),
           commit: (records, done) =>
             storage.wal.commit(records, () => {
               monitor.synced(index, records);

@@ -17,7 +17,7 @@ import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfi
 import { forgetStrangers } from "./membership/strangers.js";
 import { answerNewServer, resendGenesis } from "./membership/welcome.js";
 import { remindPeers } from "./safety/disk-memory.js";
-import { recoverLog } from "./safety/log.js";
+import { evictBatches, recoverLog } from "./safety/log.js";
 import { allPeers, hasIdentity } from "./safety/peers.js";
 import { canPropose, propose } from "./safety/proposer.js";
 import { tellQuarantine } from "./safety/quarantine.js";
@@ -152,6 +152,7 @@ function onPersisted(state: ReplicaState, out: Outbox, lsn: number): void {
   }
   while (state.unsynced[0] !== undefined && state.unsynced[0].lsn <= lsn) {
     state.unsyncedBytes -= state.unsynced[0].bytes;
+    evictBatches(state, state.unsynced[0].hint);
     state.unsynced.shift();
   }
   if (state.founding.identityLsn !== null && state.founding.identityLsn <= lsn) {

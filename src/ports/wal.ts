@@ -1,4 +1,7 @@
 /** The log of one replica. Either a commit is on disk when its callback runs, or the server ends. */
+import type { Hash64 } from "../base/hash64.js";
+import type { Batch } from "../paxos/terms/batch.js";
+import type { Slot } from "../paxos/terms/ids.js";
 import type { WalRecord } from "../paxos/terms/record.js";
 
 export interface Wal {
@@ -8,6 +11,11 @@ export interface Wal {
    * tried again, and the caller must send nothing more. A `trim` record frees what lies at or below its slot.
    */
   commit(records: readonly WalRecord[], done: () => void): void;
+  /**
+   * Reads back the batches of the slots from `from` on, one for each digest; their commits have ended. Resolves with null if they were
+   * trimmed meanwhile. Rejects with a StorageFailure if the disk has lost one.
+   */
+  read(from: Slot, digests: readonly Hash64[]): Promise<readonly Batch[] | null>;
   /** The size of the log on disk, including spare segments, in bytes. */
   diskBytes(): number;
 }

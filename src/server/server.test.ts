@@ -170,6 +170,20 @@ test("a server that was away catches up by a snapshot when the log was trimmed, 
   deepEqual(cluster.exits, []);
 });
 
+test("old batches leave memory, and a server that was away gets them from the disks of the others", async () => {
+  const cluster = await TestCluster.started(3, { windowSlots: 4 });
+  const at = present(cluster.coordinator(), "there is a coordinator");
+  const away = at === 0 ? 1 : 0;
+  cluster.kill(away);
+  for (let k = 0; k < 50; k++) {
+    equal(await cluster.outcomeOf(cluster.put(at, `k${k}`, `v${k}`)), "ok");
+  }
+  ok(cluster.server(at).replicaState.durable.accepted.size < 10);
+  await cluster.start(away);
+  equal(await cluster.outcomeOf(cluster.get(away, "k0")), "v0");
+  equal(cluster.server(away).replicaStatus().snapshotSlot, 0);
+});
+
 test("fail_rate 0.3 on five servers fails no client's write", async () => {
   const cluster = await TestCluster.started(5, { failRate: 0.3 });
   for (let k = 0; k < 100; k++) {

@@ -52,6 +52,7 @@ import type { ServerCounts, ServerStatus } from "./status.js";
 import { Backup } from "./upkeep/backup.js";
 import { DiskWatch } from "./upkeep/disk-watch.js";
 import { Housekeeping } from "./upkeep/housekeeping.js";
+import { LogSender } from "./upkeep/log-sender.js";
 import { MemberNews } from "./upkeep/member-news.js";
 import { Notices } from "./upkeep/notices.js";
 import { QuotaWatch } from "./upkeep/quota-watch.js";
@@ -88,6 +89,7 @@ export class Server {
   private readonly changes: Changes;
   private readonly intake: Intake;
   private readonly snapshots: Snapshots;
+  private readonly logSender: LogSender;
   private readonly housekeeping: Housekeeping;
   private readonly reclaimer: Reclaimer;
   private readonly disk: DiskWatch;
@@ -146,6 +148,7 @@ export class Server {
     const failRate = new FailRate(config.failRate, seedPrng(drawSeed(random)));
     this.intake = new Intake({ ...parts, leases: this.leases, notices: this.notices, failRate });
     this.snapshots = new Snapshots(parts);
+    this.logSender = new LogSender(parts);
     this.housekeeping = new Housekeeping(parts);
     this.reclaimer = new Reclaimer(this.life, this.applier);
     this.disk = new DiskWatch(parts);
@@ -218,6 +221,8 @@ export class Server {
         return this.options.network.dial(effect.address);
       case "forget":
         return this.options.network.forget(effect.address);
+      case "sendEvicted":
+        return this.logSender.send(effect);
       case "takeSnapshot":
         return this.snapshots.takeNow();
       case "sendChunk":
@@ -306,7 +311,7 @@ export class Server {
 
   /** For how long this server has known no coordinator: 0 while it knows one, and infinite until it knows its first. */
   get withoutCoordinatorMs(): number {
-    return this.coordinatorLostAt === null ? 0 : (this.options.clock.nowMicros() - this.coordinatorLostAt) / 1000;
+    return this.coordinatorLostAt === null ? 0 : (this.options.clock.nowMicros() - this.coordinatorLostAt) / MICROS_A_MILLI;
   }
 
   /** The coordinator this server follows, its own address included. */

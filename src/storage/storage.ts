@@ -1,13 +1,13 @@
 /**
  * Opens a data directory: locks it, checks its format, recovers the log and the newest snapshot, raises the boot count,
- * and copies the live entries into a fresh segment. It returns only after that is synced, so every pledge rests on synced
+ * and begins a fresh segment. It returns only after that is synced, so every pledge rests on synced
  * bytes (PROTOCOL §1.8). Must never repair or guess.
  */
 import { assert } from "../base/assert.js";
 import { toHex } from "../base/bytes.js";
 import { diskId } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
-import { applyRecord, copyDurable, type Durable, emptyDurable, type WalRecord } from "../paxos/terms/record.js";
+import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../paxos/terms/record.js";
 import type { Clock } from "../ports/clock.js";
 import type { DirectoryLock, FileSystem } from "../ports/file.js";
 import type { Random } from "../ports/random.js";
@@ -27,10 +27,10 @@ import { DiskSnapshotStore } from "./snapshots/disk-snapshot-store.js";
 import { chooseSnapshot } from "./snapshots/snapshot-choice.js";
 import { codeOf, failureOf, failureOfPlace, isForbidden, REMEDY_CORRUPT, StorageFailure } from "./storage-failure.js";
 import { BATCH_HEADER_BYTES } from "./wal/batch-header.js";
-import { inBatches, liveTail } from "./wal/live-tail.js";
+import { inBatches, isCopyDue, liveTail } from "./wal/live-tail.js";
 import { type RecoveredLog, recoverLog } from "./wal/recovery.js";
 import { SegmentPool } from "./wal/segment-pool.js";
-import { drawSalt, SegmentedWal } from "./wal/segmented-wal.js";
+import { drawSalt, type FirstBatches, SegmentedWal } from "./wal/segmented-wal.js";
 
 export type StorageOptions = {
   readonly fileSystem: FileSystem;
@@ -137,14 +137,14 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
     {
       ...settings,
       pool,
-      state: copyDurable(found.state),
+      state: found.state,
       onFailure: parts.fail,
       onSnapshotNamed: (meta) => snapshots.onNamed(meta),
     },
     found.log ?? { generation: 0, lastLsn: 0, newest: null, oldestLive: 0, live: [] },
   );
   parts.stopWith(() => wal.stop());
-  await wal.begin(inBatches([first, ...liveTail(found.state)], Math.min(TAIL_BATCH_BYTES, settings.segmentBytes / 4)), start);
+  await wal.begin({ ...firstBatches(settings, found, first, space), salt: start });
   if (inventory.kind === "empty") {
     await writeFormat(fileSystem, directory);
   }
@@ -167,6 +167,18 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
       await lock.release();
     },
   };
+}
+
+/** The boot record, and the live entries if the old segments are to go. They must go if they name a snapshot that proved damaged. */
+function firstBatches(
+  { segmentBytes }: Settings,
+  { log, state }: Beginning,
+  boot: WalRecord,
+  space: SpaceKeeper,
+): Omit<FirstBatches, "salt"> {
+  const isComplete = log === null || state.snapshot?.index !== log.durable.snapshot?.index || isCopyDue(log, segmentBytes, space.low);
+  const records = isComplete ? [boot, ...liveTail(state)] : [boot];
+  return { batches: inBatches(records, Math.min(TAIL_BATCH_BYTES, segmentBytes / 4)), isComplete };
 }
 
 /** Clears a directory whose creation was interrupted before the format file, if it is not empty. No message ever relied on its content. */

@@ -1,15 +1,14 @@
 /**
- * Fetches slots that peers know to be decided (PROTOCOL §1.7): as log entries, which any replica serves from memory, or as
+ * Fetches slots that peers know to be decided (PROTOCOL §1.7): as log entries, which any replica serves, or as
  * a snapshot if the log was trimmed. The chain is checked before the decided slot advances. Only one request is open at a
  * time, so that catching up never starves the quorum.
  */
 import { present } from "../../base/assert.js";
 import { crc32c } from "../../base/crc32c.js";
 import { installSnapshot, learnEntries } from "../safety/learner.js";
-import { chainAt, isLoading, needsSnapshot, trimLog, valueAt } from "../safety/log.js";
+import { bytesFrom, chainAt, decidedDigest, isLoading, needsSnapshot, trimLog, valueAt } from "../safety/log.js";
 import { isKin } from "../safety/peers.js";
 import { isHeard } from "../safety/suspicion.js";
-import type { Batch } from "../terms/batch.js";
 import { slot as asSlot, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
 import type { CatchUp, CatchUpReply, SnapshotChunk, SnapshotMeta, SnapshotOffer, SnapshotRequest } from "../terms/message.js";
 import { headerOf, notice, type Outbox, persist, send } from "../terms/outbox.js";
@@ -154,7 +153,7 @@ function dropOvertaken(state: ReplicaState): void {
   }
 }
 
-/** Serves decided entries from memory; below the trim point offers the snapshot. */
+/** Serves decided entries from memory or from the disk. Below the trim point, it offers the snapshot. */
 export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, maxBytes }: CatchUp): void {
   const { durable } = state;
   if (from <= durable.trimmed) {
@@ -166,26 +165,29 @@ export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, 
     }
     return;
   }
-  const entries: Batch[] = [];
-  let bytes = 0;
-  for (let next = from; next <= state.decided && entries.length < CATCH_UP_ENTRIES; next = slotAfter(next)) {
-    const batch = valueAt(state, next);
-    if (batch === undefined || (entries.length > 0 && bytes + batch.payload.length > maxBytes)) {
+  const slots = slotsOfReply(state, from, maxBytes);
+  const { decided, highestRound } = state;
+  const reply = { kind: "catchUpReply", from, decided, chain: chainAt(state, slots.at(-1) ?? decided), highestRound } as const;
+  if (from <= state.evicted) {
+    const digests = slots.map((slot) => present(decidedDigest(state, slot), "a decided slot has a digest until it is trimmed"));
+    out.push({ kind: "sendEvicted", to: peer.address, header: headerOf(state), reply, digests });
+  } else {
+    const entries = slots.map((slot) => present(valueAt(state, slot), "a decided batch is in memory until it is evicted"));
+    send(state, out, [peer.address], { ...reply, entries });
+  }
+}
+
+/** The decided slots from `from` on that fit one reply. Either all of them are evicted, or none. */
+function slotsOfReply(state: ReplicaState, from: Slot, maxBytes: number): readonly Slot[] {
+  const last = from <= state.evicted ? state.evicted : state.decided;
+  const slots: Slot[] = [];
+  for (let next = from; next <= last && slots.length < CATCH_UP_ENTRIES; next = slotAfter(next)) {
+    if (next > from && bytesFrom(state, from) - bytesFrom(state, slotAfter(next)) > Math.min(maxBytes, CATCH_UP_BYTES)) {
       break;
     }
-    entries.push(batch);
-    bytes += batch.payload.length;
+    slots.push(next);
   }
-  const last = asSlot(Math.min(from + entries.length - 1, state.decided));
-  const chain = chainAt(state, last);
-  send(state, out, [peer.address], {
-    kind: "catchUpReply",
-    from,
-    entries,
-    decided: state.decided,
-    chain,
-    highestRound: state.highestRound,
-  });
+  return slots;
 }
 
 /** Learns the entries of a reply, and asks for more while peers are still ahead. */

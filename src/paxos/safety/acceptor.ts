@@ -21,7 +21,7 @@ import type { NackReason, Prepare, PromiseEntry, PromiseReply, Propose } from ".
 import { type Outbox, persist, send } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 import { onInform } from "./learner.js";
-import { differsAt, knownEntries, valueAt } from "./log.js";
+import { decidedDigest, differsAt, knownEntries } from "./log.js";
 import { stepDownIfBelow } from "./proposer.js";
 import { refuse } from "./refusals.js";
 
@@ -117,8 +117,8 @@ function isOverruled(state: ReplicaState, { slot, batch, inform }: Propose): boo
   if (differsAt(state, inform.decided, inform.chain)) {
     return true;
   }
-  const held = slot <= state.decided ? valueAt(state, slot) : undefined;
-  return held !== undefined && held.digest !== batch.digest;
+  const decided = decidedDigest(state, slot);
+  return decided !== undefined && decided !== batch.digest;
 }
 
 /**

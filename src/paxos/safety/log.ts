@@ -2,7 +2,8 @@
  * This replica's view of the log: the values, the decided prefix, the configuration of each slot, and trimming.
  * It never decides a slot itself: callers pass in slots that are already decided.
  *
- * Trimming drops old entries that a snapshot covers. The header of acceptor.ts defines "decided slot", "chain" and the other terms.
+ * Trimming drops old entries that a snapshot covers. Eviction drops decided batches from memory only.
+ * The header of acceptor.ts defines "decided slot", "chain" and the other terms.
  */
 import { assert, present } from "../../base/assert.js";
 import { chainHash, type Hash64 } from "../../base/hash64.js";
@@ -11,17 +12,30 @@ import { type Configuration, FOUNDING_EPOCH } from "../terms/configuration.js";
 import { type Slot, slotAfter } from "../terms/ids.js";
 import type { InformPart, PromiseEntry, SnapshotMeta } from "../terms/message.js";
 import { type Outbox, persist } from "../terms/outbox.js";
-import { durableDecided } from "../terms/record.js";
+import { durableDecided, evict } from "../terms/record.js";
 import type { ReplicaState } from "../terms/state.js";
 
-/** The value held for a slot: the learned one if there is one, otherwise the accepted one. */
+/** The most payload bytes of decided batches that stay in memory once they are on disk. */
+const RECENT_BYTES_MAX = 1024 * 1024;
+
+/** The value in memory for a slot: the learned one if there is one, otherwise the accepted one. */
 export function valueAt(state: ReplicaState, slot: Slot): Batch | undefined {
   return state.durable.learned.get(slot) ?? state.durable.accepted.get(slot)?.batch;
 }
 
+/** The digest of a slot's decided batch, evicted or not. Undefined if the slot is trimmed or not yet decided here. */
+export function decidedDigest(state: ReplicaState, slot: Slot): Hash64 | undefined {
+  return state.prefix.get(slot)?.digest;
+}
+
+/** The payload bytes of the decided slots from `slot` on, for trimmed < slot. */
+export function bytesFrom({ prefix, decidedBytes }: ReplicaState, slot: Slot): number {
+  return decidedBytes - (prefix.get(slot)?.bytesBefore ?? decidedBytes);
+}
+
 /** The hash chain up to `slot`, for trimmed <= slot <= decided. */
 export function chainAt(state: ReplicaState, slot: Slot): Hash64 {
-  return slot === state.durable.trimmed ? state.durable.trimmedChain : present(state.chains.get(slot), `chain(${slot}) is held`);
+  return slot === state.durable.trimmed ? state.durable.trimmedChain : present(state.prefix.get(slot), `chain(${slot}) is held`).chain;
 }
 
 /** Whether a log with this chain at `slot` has diverged from ours. False if the slot is trimmed or not yet decided here. */
@@ -62,8 +76,8 @@ function extend(state: ReplicaState, batch: Batch): Slot {
   assert(valueAt(state, slot)?.digest === batch.digest, "invariant 12: the decided value of a slot is held before D covers it");
   state.decided = slot;
   state.chain = chainHash(state.chain, batch.digest);
-  state.chains.set(slot, state.chain);
-  state.heldBytes += batch.payload.length;
+  state.prefix.set(slot, { digest: batch.digest, chain: state.chain, bytesBefore: state.decidedBytes });
+  state.decidedBytes += batch.payload.length;
   if (batch.kind === "configuration") {
     adoptConfiguration(state, slot, batch.configuration);
   }
@@ -106,10 +120,22 @@ export function resetLog(state: ReplicaState): void {
   const { durable } = state;
   state.decided = durable.trimmed;
   state.chain = durable.trimmedChain;
-  state.chains.clear();
-  state.heldBytes = 0;
+  state.prefix.clear();
+  state.evicted = durable.trimmed;
   state.configurations =
     durable.trimmedConfiguration === null ? [] : [{ from: slotAfter(durable.trimmed), configuration: durable.trimmedConfiguration }];
+}
+
+/** Evicts batches up to `synced`, a decided slot that is on disk. The newest window stays, for a replica that missed a few Proposes. */
+export function evictBatches(state: ReplicaState, synced: Slot): void {
+  for (let next = slotAfter(state.evicted); next <= synced; next = slotAfter(next)) {
+    const isRecent = state.decided - next < state.options.windowSlots && bytesFrom(state, next) <= RECENT_BYTES_MAX;
+    if (isRecent && next > state.durable.trimmed) {
+      return;
+    }
+    evict(state.durable, next);
+    state.evicted = next;
+  }
 }
 
 /**
@@ -120,19 +146,17 @@ export function trimLog(state: ReplicaState, out: Outbox): void {
   const { durable, options } = state;
   const index = durable.snapshot?.index ?? durable.trimmed;
   let last = durable.trimmed;
-  while (last < index && (state.decided - last > options.keepSlots || state.heldBytes > options.keepBytes)) {
+  while (last < index && (state.decided - last > options.keepSlots || bytesFrom(state, slotAfter(last)) > options.keepBytes)) {
     last = slotAfter(last);
-    state.heldBytes -= present(valueAt(state, last), "a decided slot is held until it is trimmed").payload.length;
   }
   if (last === durable.trimmed) {
     return;
   }
   const base = snapshotBase(state, last);
-  for (let dropped = slotAfter(durable.trimmed); dropped < last; dropped = slotAfter(dropped)) {
-    state.chains.delete(dropped);
+  for (let dropped = slotAfter(durable.trimmed); dropped <= last; dropped = slotAfter(dropped)) {
+    state.prefix.delete(dropped);
   }
   persist(state, out, [{ kind: "trim", slot: last, ...base }], []);
-  state.chains.delete(last);
   const governing = state.configurations.findLastIndex((entry) => entry.from <= last + 1);
   state.configurations.splice(0, governing);
   out.push({ kind: "trim", slot: last });

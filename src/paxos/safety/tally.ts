@@ -9,7 +9,7 @@ import type { Accepted } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
 import { type Coordinator, type Peer, type Proposal, type ReplicaState, smoothed } from "../terms/state.js";
 import { remember } from "./disk-memory.js";
-import { advance, valueAt } from "./log.js";
+import { advance, decidedDigest } from "./log.js";
 import { pumpAdopted, stepDown } from "./proposer.js";
 import { isUnresponsive } from "./suspicion.js";
 
@@ -99,7 +99,7 @@ function adoptLearned(state: ReplicaState, out: Outbox): void {
     if (proposal.slot > state.decided) {
       break;
     }
-    if (valueAt(state, proposal.slot)?.digest !== proposal.batch.digest) {
+    if (decidedDigest(state, proposal.slot) !== proposal.batch.digest) {
       stepDown(state, out, "a slot was decided with another batch than this coordinator's");
       return;
     }

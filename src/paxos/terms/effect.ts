@@ -2,10 +2,11 @@
  * The inputs and outputs of a replica. `step(state, event)` returns effects as plain values, and the caller must run them in order.
  * The types enforce the rule of durability: a pledge outside `thenSend` does not compile.
  */
+import type { Hash64 } from "../../base/hash64.js";
 import type { Ballot } from "./ballot.js";
 import type { Batch } from "./batch.js";
 import type { Address, Micros, Slot } from "./ids.js";
-import type { Header, MembershipChange, Message, Notice, Pledge, SnapshotMeta } from "./message.js";
+import type { CatchUpReply, Header, MembershipChange, Message, Notice, Pledge, SnapshotMeta } from "./message.js";
 import type { Durable, WalRecord } from "./record.js";
 
 /** Where a message goes: the address a replica is listed under, so that a new server can be reached as well. */
@@ -80,6 +81,14 @@ export type Effect =
   | { readonly kind: "dial"; readonly address: Address }
   /** Close the stream to a long-silent server that is not a member, and stop dialling it. */
   | { readonly kind: "forget"; readonly address: Address }
+  /** Read the batches with these digests from the log, from slot `reply.from` on, and send them to `to` as the entries of `reply`. */
+  | {
+      readonly kind: "sendEvicted";
+      readonly to: Destination;
+      readonly header: Header;
+      readonly reply: Omit<CatchUpReply, "entries">;
+      readonly digests: readonly Hash64[];
+    }
   /** A server that joins needs a snapshot, and this one has none yet: take one now. */
   | { readonly kind: "takeSnapshot" }
   /** Send chunk `chunk` of our snapshot at `index` to `to` as a SnapshotChunk with this header. */

@@ -52,7 +52,7 @@ export function persist(
   const thenSend: PledgeSend[] = pledges.filter(({ to }) => to.length > 0).map(({ to, message }) => ({ to, header, message }));
   state.lsn++;
   const bytes = payloadBytes(records);
-  state.unsynced.push({ lsn: state.lsn, at: state.now, bytes });
+  state.unsynced.push({ lsn: state.lsn, at: state.now, bytes, hint: state.durable.hint });
   state.unsyncedBytes += bytes;
   out.push({ kind: "persist", lsn: state.lsn, records: all, thenSend });
   return state.lsn;

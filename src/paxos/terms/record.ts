@@ -1,7 +1,7 @@
 /**
  * The records of a replica's log, and the one function that changes durable state.
  * A running replica applies each record when it hands it to the disk, and recovery applies the records that it reads back.
- * Both use `applyRecord`, so a restart reaches the same state. Nothing else may write to `Durable`.
+ * Both use `applyRecord`, so a restart reaches the same state. Besides it, only `evict` may write to `Durable`.
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { type Hash64, ZERO_HASH } from "../../base/hash64.js";
@@ -54,7 +54,7 @@ export type QuarantineCause = "state" | "log" | "past";
 /** The proposal that an acceptor has accepted for a slot. */
 export type AcceptedEntry = { readonly ballot: Ballot; readonly batch: Batch };
 
-/** Everything that survives a crash (PROTOCOL §1.2). Read it anywhere; change it through `applyRecord` alone. */
+/** Everything that survives a crash (PROTOCOL §1.2). Read it anywhere; change it only through this file. */
 export type Durable = {
   diskId: DiskId;
   boot: number;
@@ -114,7 +114,7 @@ export function durableDecided(durable: Durable): Slot {
   return durable.hint > snapshot ? durable.hint : snapshot;
 }
 
-/** The highest slot that the disk holds a value for, or held one before it was trimmed. It never falls. */
+/** The highest slot that a recovered disk holds a value for, or held one before it was trimmed. It never falls. */
 export function highestHeld({ trimmed, accepted, learned }: Durable): Slot {
   let highest = trimmed;
   for (const held of [accepted, learned]) {
@@ -213,6 +213,12 @@ function dropUpTo(durable: Durable, last: Slot, chain: Hash64, configuration: Co
   durable.trimmed = last;
   durable.trimmedChain = chain;
   durable.trimmedConfiguration = configuration;
+}
+
+/** Drops the batches of `slot` from memory. The disk keeps them, so a restart has them again. */
+export function evict({ accepted, learned }: Durable, slot: Slot): void {
+  accepted.delete(slot);
+  learned.delete(slot);
 }
 
 /** Copies the state. The batches are immutable, and are shared. */

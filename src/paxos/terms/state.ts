@@ -264,8 +264,8 @@ export type ReplicaState = {
   /** The last lsn handed out, and the last one known to be synced. */
   lsn: number;
   persistedLsn: number;
-  /** When each persist that is not yet synced was handed out, oldest first. */
-  readonly unsynced: { readonly lsn: number; readonly at: Micros; readonly bytes: number }[];
+  /** When each persist that is not yet synced was handed out, oldest first. `hint`: the decided slot on disk once it is synced. */
+  readonly unsynced: { readonly lsn: number; readonly at: Micros; readonly bytes: number; readonly hint: Slot }[];
   /** Payload bytes in them: bounds what a hung disk may pile up in memory. */
   unsyncedBytes: number;
   /** How long a sync takes lately: candidates on slow disks are given time for theirs. */
@@ -277,12 +277,14 @@ export type ReplicaState = {
   /** D: everything up to here is decided, and was handed out for applying. */
   decided: Slot;
   chain: Hash64;
-  /** chain(x) for trimmed < x <= decided. */
-  readonly chains: Map<Slot, Hash64>;
+  /** The facts of each slot x with trimmed < x <= decided. `bytesBefore` is `decidedBytes` without this slot and later ones. */
+  readonly prefix: Map<Slot, { readonly digest: Hash64; readonly chain: Hash64; readonly bytesBefore: number }>;
+  /** The batches up to this slot are not in memory. The disk holds those above the trim point. */
+  evicted: Slot;
   /** Ascending; the last one that begins at or below a slot governs it. */
   configurations: { readonly from: Slot; readonly configuration: Configuration }[];
-  /** Payload bytes of the decided entries that are held. */
-  heldBytes: number;
+  /** Payload bytes of the slots that were added to `prefix` in this life. */
+  decidedBytes: number;
 
   readonly peers: Map<Address, Peer>;
   highestRound: number;
@@ -422,9 +424,10 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     isEager: false,
     decided: SLOT_ZERO,
     chain: ZERO_HASH,
-    chains: new Map(),
+    prefix: new Map(),
+    evicted: SLOT_ZERO,
     configurations: [],
-    heldBytes: 0,
+    decidedBytes: 0,
     peers,
     highestRound: 0,
     pingSeq: 0,

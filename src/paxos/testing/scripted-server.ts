@@ -198,6 +198,9 @@ export class ScriptedServer {
       case "readReady":
         assert(effect.index <= this.machine.index, "a read is answered from a state that has applied its slot");
         break;
+      case "sendEvicted":
+        this.sendEvicted(effect);
+        break;
       case "sendChunk":
         this.sendChunk(effect);
         break;
@@ -325,6 +328,17 @@ export class ScriptedServer {
       const file = present(this.disk.snapshots.get(index), "the file of a durable snapshot is there");
       this.machine = machineOf(file);
     }
+  }
+
+  private sendEvicted({ to, header, reply, digests }: Extract<Effect, { kind: "sendEvicted" }>): void {
+    const { learned, accepted } = this.disk.durable;
+    const entries = digests.map((digest, i) => {
+      const slot = (reply.from + i) as Slot;
+      const batch = learned.get(slot) ?? accepted.get(slot)?.batch;
+      assert(batch?.digest === digest, `the evicted batch of slot ${slot} is on disk`);
+      return batch;
+    });
+    this.hooks.send(this, [to], header, { ...reply, entries });
   }
 
   private sendChunk({ to, header, index, chunk }: Extract<Effect, { kind: "sendChunk" }>): void {

@@ -106,6 +106,8 @@ export function describeEffect(effect: Effect, naming: Naming): string {
       return `dials ${naming.address(effect.address)}`;
     case "forget":
       return `forgets ${naming.address(effect.address)}`;
+    case "sendEvicted":
+      return `sends slots ${effect.reply.from} to ${effect.reply.from + effect.digests.length - 1} from its disk to ${naming.address(effect.to)}`;
     case "takeSnapshot":
       return "needs a snapshot";
     case "sendChunk":

@@ -30,7 +30,7 @@ export type ReplicaDriverOptions = {
   readonly trace: Trace | null;
   readonly recorder: Trace;
   readonly network: Pick<PeerNetwork, "send">;
-  readonly wal: Wal;
+  readonly wal: Pick<Wal, "commit">;
   readonly onEffect: (effect: ServerEffect) => void;
   /** The turn of the event loop ends: cut batches, begin reads. `diskIdle`: no commit of the log is in flight. True: another turn must follow. */
   readonly onTurnEnd: (diskIdle: boolean) => boolean;

@@ -21,11 +21,11 @@ function harness() {
 test("a commit of the log is timed from its beginning until it is on disk", () => {
   const { clock, meter } = harness();
   const done: string[] = [];
-  const wal = meter.timed({ commit: (_, synced) => void clock.after(3, synced), diskBytes: () => 7 });
+  const wal = meter.timed({ commit: (_, synced) => void clock.after(3, synced) });
   wal.commit([], () => done.push("synced"));
   equal(meter.commits.longestUs, 0);
   clock.advance(10);
-  deepEqual([done, meter.commits.longestUs, wal.diskBytes()], [["synced"], 3000, 7]);
+  deepEqual([done, meter.commits.longestUs], [["synced"], 3000]);
 });
 
 test("a coordinator counts once, however often it is told", () => {

@@ -44,7 +44,7 @@ export class WorkMeter implements WorkCounts {
   }
 
   /** The same log, with each commit timed. */
-  timed(wal: Wal): Wal {
+  timed(wal: Pick<Wal, "commit">): Pick<Wal, "commit"> {
     return {
       commit: (records, done) => {
         const begun = this.clock.nowMicros();
@@ -53,7 +53,6 @@ export class WorkMeter implements WorkCounts {
           done();
         });
       },
-      diskBytes: () => wal.diskBytes(),
     };
   }
 

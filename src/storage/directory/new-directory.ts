@@ -14,7 +14,7 @@ import { DiskSnapshotWriter } from "../snapshots/snapshot-writing.js";
 import { codeOf, failureOf, failureOfPlace, StorageFailure } from "../storage-failure.js";
 import { inBatches } from "../wal/live-tail.js";
 import { SegmentPool } from "../wal/segment-pool.js";
-import { SegmentedWal } from "../wal/segmented-wal.js";
+import { drawSalt, SegmentedWal } from "../wal/segmented-wal.js";
 import { listContent, placeFormat, SNAPSHOT_WRITE_TEMP, snapshotName, UNFINISHED_FILE, writeFormatAs } from "./layout.js";
 import { SpaceKeeper } from "./space.js";
 
@@ -114,7 +114,8 @@ async function writeLog(options: NewDirectoryOptions, id: DiskId, records: reado
     { generation: 0, lastLsn: 0, newest: null, oldestLive: 0, live: [] },
   );
   try {
-    await wal.begin(inBatches(records, Math.min(TAIL_BATCH_BYTES, settings.segmentBytes / 4)));
+    const batches = inBatches(records, Math.min(TAIL_BATCH_BYTES, settings.segmentBytes / 4));
+    await wal.begin({ batches, isComplete: true, salt: drawSalt(options.random) });
     wal.ready();
   } finally {
     // Closing seals the log, which marks its end as complete.

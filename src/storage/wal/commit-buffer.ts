@@ -10,6 +10,7 @@ import type { WalRecord } from "../../paxos/terms/record.js";
 import { COMMIT_BUFFER_KEPT } from "../limits.js";
 import { BATCH_HEADER_BYTES, type BatchHeader, encodeBatchHeader } from "./batch-header.js";
 import { alignUp } from "./block.js";
+import type { ValuePlace } from "./live-segment.js";
 import { type BatchSummary, emptySummary, summarize } from "./live-tail.js";
 
 const INITIAL_BYTES = 64 * 1024;
@@ -36,17 +37,12 @@ export class CommitBuffer {
       this.writer = new ByteWriter(INITIAL_BYTES);
     }
     this.writer.rewind().zeros(BATCH_HEADER_BYTES);
-    this.records = 0;
+    this.records = records.length;
     this.summary = emptySummary();
-    this.append(records);
-  }
-
-  append(records: readonly WalRecord[]): void {
     for (const record of records) {
       writeRecord(this.writer, record);
       summarize(this.summary, record);
     }
-    this.records += records.length;
   }
 
   /** Bytes of header and body, without padding. */
@@ -59,9 +55,10 @@ export class CommitBuffer {
     return alignUp(this.writer.length);
   }
 
-  /** The greatest slot accepted or learned in the batch; 0 where there is none. */
-  get lastSlot(): number {
-    return this.summary.last;
+  /** The place of the batch's values if it is written at `position`. Call it before `finish`. */
+  placeAt(position: number): ValuePlace {
+    const { first, last } = this.summary;
+    return { position, bodyBytes: this.writer.length - BATCH_HEADER_BYTES, first, last };
   }
 
   /** The bytes to write, padded to whole blocks: a view of the buffer, good until the next start. */

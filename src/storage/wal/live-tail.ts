@@ -1,7 +1,21 @@
-/** The entries that a log still needs, as records: what a start and an install copy into a new segment before the old ones go. */
+/** The entries that a log still needs, as records: a start may copy them into a new segment, so that the old ones can go. */
 import { BALLOT_ZERO, type Ballot, compareBallots } from "../../paxos/terms/ballot.js";
 import { SLOT_ZERO, type Slot } from "../../paxos/terms/ids.js";
 import type { Durable, WalRecord } from "../../paxos/terms/record.js";
+import { BATCH_HEADER_BYTES } from "./batch-header.js";
+import { alignUp } from "./block.js";
+import type { RecoveredLog } from "./recovery.js";
+
+/**
+ * Whether a start should copy the live entries. Each start begins a segment, so without a copy now and then restarts would fill the disk.
+ * It is due when half of the log's space is unused. Where space is low, it is due if it fits the one segment that a start needs anyway.
+ */
+export function isCopyDue({ live, durable }: RecoveredLog, segmentBytes: number, isSpaceLow: boolean): boolean {
+  const sum = (sizes: readonly number[]): number => sizes.reduce((total, size) => total + size, 0);
+  const bodies = live.flatMap(({ places }) => places.filter(({ last }) => last > durable.trimmed).map(({ bodyBytes }) => bodyBytes));
+  const usedBytes = sum(bodies.map((bytes) => alignUp(BATCH_HEADER_BYTES + bytes)));
+  return 2 * usedBytes <= sum(live.map(({ bytes }) => bytes)) || (isSpaceLow && sum(bodies) < segmentBytes);
+}
 
 /** Every accepted and learned entry of `durable`, in the order of the slots. */
 export function liveTail(durable: Durable): readonly WalRecord[] {

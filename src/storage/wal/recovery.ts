@@ -11,16 +11,14 @@ import type { File, FileSystem } from "../../ports/file.js";
 import { newerFormat, pathIn, segmentName } from "../directory/layout.js";
 import { SEGMENT_HEADER_MAX } from "../limits.js";
 import { type DamagedRange, failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
+import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.js";
 import { decodeSegmentHeader, type SegmentHeader } from "./segment-header.js";
 import { greatestGeneration, type ScannedBatch, type SegmentScan, scanSegment } from "./segment-scan.js";
 
-/** A file of the log on disk, whatever it holds. */
-export type SegmentFile = { readonly path: string; readonly number: number; readonly bytes: number };
-
 export type RecoveredLog = {
   readonly durable: Durable;
-  /** Segments that hold what `durable` was made from, in order, with their generations. */
-  readonly live: ReadonlyArray<SegmentFile & { readonly generation: number }>;
+  /** Segments that hold what `durable` was made from, in order. */
+  readonly live: readonly LiveSegment[];
   /** Files that hold nothing needed: to be used again or removed. */
   readonly dead: readonly SegmentFile[];
   readonly generation: number;
@@ -85,10 +83,8 @@ async function recoverFrom(opened: readonly Opened[], directory: string): Promis
     throw corrupt(newest.at.path, `goes on in a segment of generation ${newest.header.generation + 1}, which is gone or damaged`);
   }
   const chain = chainOf(segments, newestScan.oldestLive, directory);
-  const durable = await replayChain(chain, newestScan);
   return {
-    durable,
-    live: chain.map(({ at, header }) => ({ ...at, generation: header.generation })),
+    ...(await replayChain(chain, newestScan)),
     dead: opened.filter((one) => !chain.some((live) => live === one)).map(({ at }) => at),
     generation: newest.header.generation,
     lastLsn: newestScan.lastLsn,
@@ -161,7 +157,8 @@ function chainOf(segments: readonly OpenedSegment[], oldestLive: number, directo
   return chain;
 }
 
-async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentScan): Promise<Durable> {
+async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentScan): Promise<Pick<RecoveredLog, "durable" | "live">> {
+  const live: LiveSegment[] = [];
   let durable: Durable | null = null;
   for (const [i, segment] of chain.entries()) {
     refuseShort(segment);
@@ -173,14 +170,18 @@ async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentS
     refuseDamage(segment, scan);
     durable ??= segment.header.base;
     refuseContradiction(segment, durable);
+    const replayed: LiveSegment = { ...segment.at, generation: segment.header.generation, places: [], maxSlot: 0 };
     for (const batch of scan.batches) {
+      const { bodyBytes, first, last } = batch.header;
       replayBatch(durable, batch, segment.at.path);
+      notePlace(replayed, { position: batch.position, bodyBytes, first, last });
     }
+    live.push(replayed);
   }
   if (durable === null) {
     throw new Error("a chain has at least one segment");
   }
-  return durable;
+  return { durable, live };
 }
 
 /** The header of a segment repeats what the segments before add up to. */

@@ -8,7 +8,7 @@ import { pathIn, segmentName } from "../directory/layout.js";
 import type { SpaceKeeper } from "../directory/space.js";
 import { PREFILL_PAUSE_MS, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "../limits.js";
 import { failureOf, REMEDY_FULL, StorageFailure } from "../storage-failure.js";
-import type { SegmentFile } from "./recovery.js";
+import type { SegmentFile } from "./live-segment.js";
 
 export type SegmentPoolOptions = {
   readonly fileSystem: FileSystem;

@@ -53,7 +53,7 @@ export class WindowReader {
     this.file = file;
   }
 
-  /** A view of `length` bytes from `position`, valid until the next call; shorter where the file ends. */
+  /** A view of `length` bytes from `position`; shorter where the file ends. */
   async view(position: number, length: number): Promise<Uint8Array> {
     const offset = position - this.from;
     if (offset < 0 || offset + length > this.window.length) {

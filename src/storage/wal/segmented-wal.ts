@@ -4,8 +4,11 @@
  * Must never write a batch before the previous one is on disk, never report a commit early, and never do anything after a failure.
  */
 import { assert, present } from "../../base/assert.js";
+import type { Hash64 } from "../../base/hash64.js";
+import type { Batch } from "../../paxos/terms/batch.js";
+import type { Slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import { applyRecord, type Durable, type WalRecord } from "../../paxos/terms/record.js";
+import { applyRecord, type Durable, evict, type WalRecord } from "../../paxos/terms/record.js";
 import type { Clock, TimerHandle } from "../../ports/clock.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import type { Random } from "../../ports/random.js";
@@ -15,8 +18,9 @@ import { BLOCK_BYTES, COMMIT_BYTES_MAX, SEAL_IDLE_MS } from "../limits.js";
 import { failureOf, type StorageFailure } from "../storage-failure.js";
 import { alignUp, viewOf } from "./block.js";
 import { CommitBuffer } from "./commit-buffer.js";
-import { liveTail } from "./live-tail.js";
-import type { SegmentEnd, SegmentFile } from "./recovery.js";
+import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.js";
+import { readBack } from "./read-back.js";
+import type { SegmentEnd } from "./recovery.js";
 import { encodeSegmentHeader } from "./segment-header.js";
 import type { SegmentPool } from "./segment-pool.js";
 
@@ -28,7 +32,7 @@ export type SegmentedWalOptions = {
   readonly clock: Clock;
   readonly random: Random;
   readonly pool: SegmentPool;
-  /** The state as of the last record on disk; the log takes ownership of it. */
+  /** The state as of the last record on disk. */
   readonly state: Durable;
   readonly onFailure: (failure: StorageFailure) => void;
   /** The record that names this snapshot is on disk. Called before the commit's own callback. */
@@ -41,11 +45,11 @@ export type WalPosition = {
   readonly lastLsn: number;
   readonly newest: SegmentEnd | null;
   readonly oldestLive: number;
-  readonly live: ReadonlyArray<SegmentFile & { readonly generation: number }>;
+  readonly live: readonly LiveSegment[];
 };
 
-/** A segment that recovery would need. `maxSlot`: the greatest slot accepted or learned in it. */
-type LiveSegment = SegmentFile & { readonly generation: number; maxSlot: number };
+/** The first batches of a life. `isComplete`: they hold every entry that is still needed. `salt` is that of their segment. */
+export type FirstBatches = { readonly batches: ReadonlyArray<readonly WalRecord[]>; readonly isComplete: boolean; readonly salt: number };
 
 /** The segment being written: the next batch begins at `position`, the item before it ended at `previousEnd`. */
 type CurrentSegment = LiveSegment & { readonly file: File; readonly salt: number; position: number; previousEnd: number };
@@ -58,7 +62,8 @@ export function drawSalt(random: Random): number {
 }
 
 export class SegmentedWal implements Wal {
-  private readonly options: SegmentedWalOptions;
+  private readonly options: Omit<SegmentedWalOptions, "state">;
+  /** The state that segment headers repeat, so it is without entries. */
   private readonly state: Durable;
   private readonly live: LiveSegment[];
   /** Needed no more, but the log on disk does not say so yet. */
@@ -81,23 +86,23 @@ export class SegmentedWal implements Wal {
   private closed = false;
   private onIdle: (() => void) | null = null;
 
-  constructor(options: SegmentedWalOptions, position: WalPosition) {
+  constructor({ state, ...options }: SegmentedWalOptions, position: WalPosition) {
     this.options = options;
-    this.state = options.state;
+    this.state = { ...state, accepted: new Map(), learned: new Map() };
     this.generation = position.generation;
     this.lsn = position.lastLsn + 1;
     this.recovered = position.newest;
     this.statedOldest = position.oldestLive;
-    this.live = position.live.map((segment) => ({ ...segment, maxSlot: Number.POSITIVE_INFINITY }));
+    this.live = [...position.live];
   }
 
   /**
-   * Begins the first segment of this life and copies `batches` into it: everything that is still needed.
-   * Only the last of them, once on disk, makes the earlier segments superfluous. `salt` is that segment's. Rejects with the disk's error.
+   * Begins the first segment of this life and writes `batches` into it.
+   * If they are complete, the last of them, once on disk, makes the earlier segments superfluous. Rejects with the disk's error.
    */
-  async begin(batches: ReadonlyArray<readonly WalRecord[]>, salt = drawSalt(this.options.random)): Promise<void> {
+  async begin({ batches, isComplete, salt }: FirstBatches): Promise<void> {
     assert(batches.length > 0, "a life begins with its boot record");
-    const before = this.live.length;
+    const before = isComplete ? this.live.length : 0;
     await this.beginSegment({ ...this.state }, 0, salt);
     for (const [i, records] of batches.entries()) {
       this.buffer.start(records);
@@ -129,6 +134,17 @@ export class SegmentedWal implements Wal {
     this.flying = { records, done };
     if (!this.writing) {
       this.start();
+    }
+  }
+
+  async read(from: Slot, digests: readonly Hash64[]): Promise<readonly Batch[] | null> {
+    try {
+      return await readBack(this.options.fileSystem, [...this.live], { from, digests });
+    } catch (error) {
+      if (from <= this.state.trimmed) {
+        return null; // a segment may have been removed or reused during the read
+      }
+      throw error;
     }
   }
 
@@ -171,9 +187,8 @@ export class SegmentedWal implements Wal {
     const { records } = present(this.flying, "there is a commit to start");
     this.writing = true;
     this.buffer.start(records);
-    const installs = records.some((record) => record.kind === "snapshotInstalled");
-    if (installs || !this.fits()) {
-      this.rollAndWrite(records, installs).catch((error: unknown) => this.fail(error, "begin a segment"));
+    if (!this.fits()) {
+      this.rollAndWrite(records).catch((error: unknown) => this.fail(error, "begin a segment"));
       return;
     }
     this.write((error) => this.onWritten(error, records));
@@ -181,17 +196,11 @@ export class SegmentedWal implements Wal {
     this.apply(records);
   }
 
-  /** The commit goes to a new segment. An install takes the live tail along in one batch, after which no older segment counts. */
-  private async rollAndWrite(records: readonly WalRecord[], installs: boolean): Promise<void> {
+  /** The commit goes to a new segment. */
+  private async rollAndWrite(records: readonly WalRecord[]): Promise<void> {
     const base = { ...this.state };
     this.apply(records);
-    if (installs) {
-      this.buffer.append(liveTail(this.state));
-    }
     await this.beginSegment(base, this.buffer.paddedBytes);
-    if (installs) {
-      this.dying.push(...this.live.splice(0, this.live.length - 1));
-    }
     if (!this.failed) {
       this.write((error) => this.onWritten(error, records));
     }
@@ -215,7 +224,7 @@ export class SegmentedWal implements Wal {
     this.generation = fields.generation;
     this.statedOldest = fields.oldestLive;
     const place = { generation: fields.generation, salt: fields.salt, position: headerBytes, previousEnd: headerBytes };
-    this.current = { ...taken, ...place, file, maxSlot: 0 };
+    this.current = { ...taken, ...place, file, places: [], maxSlot: 0 };
     this.live.push(this.current);
     this.options.pool.prepare();
   }
@@ -258,14 +267,14 @@ export class SegmentedWal implements Wal {
     const oldestLive = present(this.live[0], "the current segment is live").generation;
     assert(buffer.contentBytes <= COMMIT_BYTES_MAX, "a commit stays below COMMIT_BYTES_MAX");
     const end = position + buffer.contentBytes;
-    const { lastSlot } = buffer;
+    const place = buffer.placeAt(position);
     const bytes = buffer.finish({ salt, generation, lsn, previousEnd, promised, hardMs, oldestLive, continued: false });
     assert(position + bytes.length <= segment.bytes, "a batch ends inside its segment");
     segment.file.write(position, bytes, (error) => {
       if (error === null) {
         segment.previousEnd = end;
         segment.position = alignUp(end);
-        segment.maxSlot = lastSlot > segment.maxSlot ? lastSlot : segment.maxSlot;
+        notePlace(segment, place);
         this.statedOldest = oldestLive;
         this.lsn = lsn + 1;
       }
@@ -276,6 +285,9 @@ export class SegmentedWal implements Wal {
   private apply(records: readonly WalRecord[]): void {
     for (const record of records) {
       applyRecord(this.state, record);
+      if (record.kind === "accept" || record.kind === "learn") {
+        evict(this.state, record.slot);
+      }
     }
   }
 
