@@ -50,6 +50,15 @@ export async function buildClient() {
 async function bundle(entryPoints, outdir) {
   rmSync(join(root, outdir), { recursive: true, force: true });
   await build({ ...COMMON, entryPoints, outdir, bundle: true, splitting: true, packages: "external", plugins: [FEW_FILES_AT_START] });
+  restoreConstants(outdir);
+}
+
+/** esbuild declares a bundle's constants with `var`, which V8 must load and check at each use. With `const` it folds them into the code. */
+function restoreConstants(outdir) {
+  for (const name of readdirSync(join(root, outdir)).filter((one) => one.endsWith(".js"))) {
+    const path = join(root, outdir, name);
+    writeFileSync(path, readFileSync(path, "utf8").replace(/^var (?=[A-Z][A-Z\d_]* = )/gm, "const "));
+  }
 }
 
 /** Shrinks a bundle for its package. Classes, methods and handlers such as `onPrepare` keep their names, for stack traces. */
@@ -120,6 +129,7 @@ async function shrinkConsole() {
 /** Makes dist/simulator, the program behind `npm run sim`. It is one file, so a long run survives the next build. */
 export async function buildSimulator() {
   await build({ ...COMMON, entryPoints: ["sim/cli/main.ts"], outdir: "dist/simulator", bundle: true, packages: "external" });
+  restoreConstants("dist/simulator");
 }
 
 /** Makes every source, test and benchmark a file of its own at the same place below dist/. */
