@@ -67,6 +67,7 @@ function withSecret(host: string, port: number, secrets: readonly Secret[]): Soc
   const socket = tls().connect({
     host,
     port,
+    ca: [], // otherwise Node parses all public authorities
     ciphers: SECRET_CIPHER,
     minVersion: "TLSv1.2",
     maxVersion: "TLSv1.2",

@@ -52,7 +52,7 @@ export class TlsServer {
       // Programs for gRPC offer HTTP/2 alone. Those that offer HTTP/1 as well want the JSON gateway, which speaks nothing else.
       ALPNCallback: ({ protocols }) => ["http/1.1", "h2"].find((protocol) => protocols.includes(protocol)),
       handshakeTimeout: handshakeMsMax,
-      ...certificate,
+      ...(certificate ?? { ca: [] }), // otherwise Node parses all public authorities, which only complete a certificate's chain
       ...(callerCa === undefined ? {} : { ca: callerCa, requestCert: true, rejectUnauthorized: false }),
       pskIdentityHint: hintOf(secrets),
       pskCallback: (socket: TLSSocket, identity: string) => this.keyOf(socket, identity),

@@ -3,9 +3,10 @@
  * Pages use them for watches, of which a browser allows only six by HTTP. Access is checked before a connection comes here.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
+import { createRequire } from "node:module";
 import type { Duplex } from "node:stream";
 import type { DescMethod } from "@bufbuild/protobuf";
-import { type WebSocket, WebSocketServer } from "ws";
+import type { WebSocket, WebSocketServer } from "ws";
 import type { StreamHandler } from "../../grpc/service.js";
 import type { HttpConnection } from "./http-connection.js";
 import { messageOfJson } from "./json-call.js";
@@ -21,17 +22,22 @@ export type WebSocketCall = {
   readonly options: Omit<StreamCallOptions, "output" | "onAnswer">;
 };
 
+/** Loaded on demand: most servers never see a WebSocket, and the library would delay each start. */
+const ws = (): typeof import("ws") => createRequire(import.meta.url)("ws");
+
 export class WebSockets {
-  private readonly server: WebSocketServer;
+  private readonly messageBytesMax: number;
+  private server: WebSocketServer | undefined;
 
   /** `messageBytesMax` bounds one message of a client. */
   constructor(messageBytesMax: number) {
-    this.server = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload: messageBytesMax });
+    this.messageBytesMax = messageBytesMax;
   }
 
   /** Makes the call that `incoming`, whose first bytes behind the headers are `head`, asks for. */
   begin(incoming: IncomingMessage, head: Buffer, call: WebSocketCall): void {
     call.connection.takeOver();
+    this.server ??= new (ws().WebSocketServer)({ noServer: true, clientTracking: false, maxPayload: this.messageBytesMax });
     this.server.handleUpgrade(incoming, incoming.socket, head, (client) => converse(client, incoming.socket, call));
   }
 }
