@@ -133,8 +133,11 @@ export type Compare = { readonly result: CompareResult; readonly key: Uint8Array
   | { readonly target: "value"; readonly operand: Uint8Array }
 );
 
+/** A put as a command, or as an operation of a transaction. */
+export type PutOperation = { readonly kind: "put" } & PutRequest;
+
 export type Operation =
-  | ({ readonly kind: "put" } & PutRequest)
+  | PutOperation
   | ({ readonly kind: "deleteRange" } & DeleteRangeRequest)
   | ({ readonly kind: "range" } & RangeRequest)
   | ({ readonly kind: "txn" } & TxnRequest);

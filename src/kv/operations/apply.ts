@@ -60,12 +60,12 @@ function* applyPut(context: ApplyContext, put: PutRequest): Sliced<Reply> {
   }
   const writes = new WriteSet(mvcc, context.budget);
   const result = writes.put(put);
-  if ("kind" in result) {
+  if (result.kind !== "put") {
     yield* writes.rollBack();
     return refusal(mvcc, result);
   }
   writes.commit();
-  return { kind: "put", ...result };
+  return result;
 }
 
 function* applyDeleteRange(context: ApplyContext, request: DeleteRangeRequest): Sliced<Reply> {

@@ -171,7 +171,7 @@ function readBody(tag: number, reader: ByteReader): Command {
       return { kind: "put", key, value: reader.raw(reader.remaining) };
     }
     case COMMAND_TAG.put:
-      return { kind: "put", ...readPut(reader) };
+      return readPut(reader);
     case COMMAND_TAG.deleteRange:
       return { kind: "deleteRange", ...readDeleteRange(reader) };
     case COMMAND_TAG.txn:

@@ -11,6 +11,7 @@ import type {
   CompareResult,
   DeleteRangeRequest,
   Operation,
+  PutOperation,
   PutRequest,
   RangeRequest,
   SortOrder,
@@ -54,7 +55,7 @@ export function writePut(writer: ByteWriter, put: PutRequest): void {
 }
 
 /** Key and value are views into the input. */
-export function readPut(reader: ByteReader): PutRequest {
+export function readPut(reader: ByteReader): PutOperation {
   const flags = reader.u8();
   if (flags > PUT_FLAGS_KNOWN) {
     throw new MalformedBytes(`put flags ${flags}`);
@@ -62,6 +63,7 @@ export function readPut(reader: ByteReader): PutRequest {
   const key = reader.bytes();
   const value = reader.bytes();
   return {
+    kind: "put",
     key,
     value,
     prevKv: (flags & PUT_FLAG.prevKv) !== 0,
@@ -187,7 +189,7 @@ function readOperation(reader: ByteReader, depth: number): Operation {
   const tag = reader.u8();
   switch (tag) {
     case OPERATION_TAG.put:
-      return { kind: "put", ...readPut(reader) };
+      return readPut(reader);
     case OPERATION_TAG.deleteRange:
       return { kind: "deleteRange", ...readDeleteRange(reader) };
     case OPERATION_TAG.range:

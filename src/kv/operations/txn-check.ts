@@ -2,7 +2,8 @@
  * The checks of a request that need no state: empty keys, sizes, too many operations, and a key that one transaction would put twice.
  * The rules and their order are etcd's (server/etcdserver/api/v3rpc/key.go). Never touches the store.
  */
-import { compareBytes } from "../../base/bytes.js";
+import { byteString, compareBytes } from "../../base/bytes.js";
+import { crc32c } from "../../base/crc32c.js";
 import { type KvError, type KvErrorKind, kvError } from "../error.js";
 import { KEY_BYTES_MAX, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX } from "../limits.js";
 import { type DeleteRangeRequest, isOpenEnd, NO_LEASE, type Operation, type PutRequest, type TxnRequest } from "../model.js";
@@ -80,15 +81,6 @@ type Puts = ReadonlyMap<string, Uint8Array>;
 /** The writes of one branch. */
 type Writes = { readonly puts: Puts; readonly deletes: readonly DeleteRangeRequest[] };
 
-/** A string with one code unit per byte, so that only equal keys have equal names. */
-function nameOf(key: Uint8Array): string {
-  let name = "";
-  for (const byte of key) {
-    name += String.fromCharCode(byte);
-  }
-  return name;
-}
-
 /** Ranges without an end cover nothing here: etcd lets a transaction delete from a key on and put above it, in their order. */
 function covers({ key: from, rangeEnd }: DeleteRangeRequest, key: Uint8Array): boolean {
   const order = compareBytes(key, from);
@@ -96,12 +88,20 @@ function covers({ key: from, rangeEnd }: DeleteRangeRequest, key: Uint8Array): b
 }
 
 function checkBranches({ success, failure }: TxnRequest): KvError | undefined {
-  return [success, failure].every((branch) => isAlone(branch) || new BranchWrites().collect(branch)) ? undefined : kvError("duplicate-key");
+  return [success, failure].every((branch) => isAlone(branch) || putsDistinctKeys(branch) || new BranchWrites().collect(branch))
+    ? undefined
+    : kvError("duplicate-key");
 }
 
 /** Whether a branch has at most one plain operation, so that no writes can conflict. This is the common case. */
 function isAlone([first, second]: readonly Operation[]): boolean {
   return second === undefined && first?.kind !== "txn";
+}
+
+/** Whether a branch only puts, and no two of its keys have the same checksum. This is the common case of a bulk load. */
+function putsDistinctKeys(branch: readonly Operation[]): boolean {
+  const sums = new Set<number>();
+  return branch.every((operation, i) => operation.kind === "put" && sums.add(crc32c(operation.key) | 0).size > i);
 }
 
 /** Gathers the writes of one branch, refusing a key put twice, or put and deleted. */
@@ -121,7 +121,7 @@ class BranchWrites implements Writes {
         return false;
       }
     }
-    return operations.every((operation) => operation.kind !== "put" || this.addPut(nameOf(operation.key), operation.key));
+    return operations.every((operation) => operation.kind !== "put" || this.addPut(byteString(operation.key), operation.key));
   }
 
   /** Only one side of a nested transaction runs, so both may put the same key. */

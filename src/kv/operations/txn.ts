@@ -8,6 +8,7 @@ import type { KvError } from "../error.js";
 import {
   type Operation,
   type OperationResult,
+  type PutOperation,
   type PutRequest,
   type Revision,
   revision,
@@ -84,12 +85,8 @@ function checkSteps(mvcc: Mvcc, steps: readonly Step[], quota: Quota): KvError |
   return quota.admitPuts(puts);
 }
 
-function* runOperation(writes: WriteSet, operation: SimpleOperation): Sliced<OperationResult | KvError> {
+function* runSliced(writes: WriteSet, operation: Exclude<SimpleOperation, PutOperation>): Sliced<OperationResult | KvError> {
   switch (operation.kind) {
-    case "put": {
-      const result = writes.put(operation);
-      return "kind" in result ? result : { kind: "put", ...result };
-    }
     case "deleteRange": {
       const result = yield* writes.deleteRange(operation);
       return "kind" in result ? result : { kind: "deleteRange", ...result };
@@ -129,7 +126,8 @@ export function* runTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota, budget: Budge
       step.results.push(step.nested);
       continue;
     }
-    const result = yield* runOperation(writes, step.operation);
+    const { operation } = step;
+    const result = operation.kind === "put" ? writes.put(operation) : yield* runSliced(writes, operation);
     if (isError(result)) {
       yield* writes.rollBack();
       return result;

@@ -65,7 +65,7 @@ export class WriteSet {
   /**
    * Runs a put that `checkExisting` has checked against the state before the command. The command itself may have deleted the key since.
    */
-  put(put: PutRequest): PutResult | KvError {
+  put(put: PutRequest): (PutResult & { readonly kind: "put" }) | KvError {
     const { mvcc } = this;
     const { versions } = mvcc;
     this.budget.left -= mvcc.index.writeUnits + put.value.length / 4096;
@@ -97,7 +97,7 @@ export class WriteSet {
       return refused;
     }
     const at = revision(this.revision);
-    return previous === undefined ? { revision: at } : { revision: at, previous };
+    return previous === undefined ? { kind: "put", revision: at } : { kind: "put", revision: at, previous };
   }
 
   /** Deletes every key of the range that exists, earlier writes of this command included. */
@@ -122,7 +122,7 @@ export class WriteSet {
         last = mvcc.addTombstone(newest, this.revision);
         mvcc.index.leaves.setRow(cursor.leaf, cursor.slot, last);
         deleted++;
-        budget.left -= 2;
+        budget.left -= mvcc.index.writeUnits;
       }
       if (budget.left <= 0) {
         cursor.park(mvcc.versions.keyOf(last));

@@ -64,7 +64,7 @@ const COPY_LOOP_BYTES = 24;
 function copyBytes(source: Uint8Array, from: number, length: number, target: { readonly into: Uint8Array; readonly at: number }): void {
   const { into, at } = target;
   if (length > COPY_LOOP_BYTES) {
-    into.set(source.subarray(from, from + length), at);
+    into.set(length === source.length ? source : source.subarray(from, from + length), at);
     return;
   }
   for (let i = 0; i < length; i++) {

@@ -12,7 +12,7 @@ import {
   type LeaseId,
   NO_LEASE,
   type Operation,
-  type PutRequest,
+  type PutOperation,
   type RangeRequest,
   type SortOrder,
   type SortTarget,
@@ -72,8 +72,8 @@ type Writable<T> = { -readonly [K in keyof T]: T[K] };
 /** A range request. `isStale`: local state may answer it. `isSortable`: its sort options are valid. */
 export type RangeRead = RangeRequest & { readonly isStale: boolean; readonly isSortable: boolean };
 
-export function readPut(fields: FieldReader): PutRequest {
-  const put: Writable<PutRequest> = { key: EMPTY_BYTES, value: EMPTY_BYTES, lease: NO_LEASE };
+export function readPut(fields: FieldReader): PutOperation {
+  const put: Writable<PutOperation> = { kind: "put", key: EMPTY_BYTES, value: EMPTY_BYTES, lease: NO_LEASE };
   while (fields.next()) {
     switch (fields.tag) {
       case PUT.key:
@@ -228,7 +228,7 @@ function readOperation(fields: FieldReader): Operation {
         break;
       }
       case REQUEST_OP.put:
-        operation = { kind: "put", ...fields.message(readPut) };
+        operation = fields.message(readPut);
         break;
       case REQUEST_OP.deleteRange:
         operation = { kind: "deleteRange", ...fields.message(readDeleteRange) };

@@ -111,7 +111,7 @@ class KvService {
   put(message: Uint8Array, call: CallOf): void {
     const put = readPut(fields.begin(message));
     check(checkPut(put));
-    this.submit({ kind: "put", ...put }, call);
+    this.submit(put, call);
   }
 
   deleteRange(message: Uint8Array, call: CallOf): void {
