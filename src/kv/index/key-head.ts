@@ -21,6 +21,15 @@ export function headOf(bytes: Uint8Array, from: number, end: number): number {
   return head >>> 0;
 }
 
+/** `headOf` for a key in the form of `byteString`. */
+export function headOfText(key: string, from: number): number {
+  let head = 0;
+  for (let at = from; at < from + 4; at++) {
+    head = (head << 8) | (at < key.length ? key.charCodeAt(at) : 0);
+  }
+  return head >>> 0;
+}
+
 /** The first index in `heads[from, end)` whose head is not below `head`, or `end`. */
 export function lowerBound(heads: Uint32Array, from: number, end: number, head: number): number {
   let low = from;

@@ -4,9 +4,10 @@
  * copied as a whole, so the index grows without stalls. A position stays valid until the next insertion or removal.
  */
 import { assert } from "../../base/assert.js";
+import { byteString } from "../../base/bytes.js";
 import { NO_BYTES, type Row, type Versions } from "../versions/versions.js";
 import { IndexLeaves, LEAF_KEYS_MAX, type Leaf, NO_LEAF, type Probe } from "./index-leaves.js";
-import { headOf, lowerBound, sharedLength, upperBound } from "./key-head.js";
+import { headOf, headOfText, lowerBound, sharedLength, upperBound } from "./key-head.js";
 
 const INNER_CHILDREN_MAX = 128;
 /** Neighbouring leaves are joined when one has fewer keys than this and both together leave room to grow. */
@@ -18,7 +19,8 @@ const CACHED_KEYS_MAX = 250_000;
 
 /** Separator i is above all keys of child i and not above any key of child i + 1. Children are leaves at the lowest level. */
 class Inner {
-  readonly separators: Uint8Array[] = [];
+  /** As `byteString` makes them: with millions of keys, arrays would make up a third of the heap and lengthen each collection. */
+  readonly separators: string[] = [];
   readonly heads = new Uint32Array(INNER_CHILDREN_MAX);
   prefixLength = 0;
   readonly leaves: Leaf[] = [];
@@ -39,7 +41,7 @@ class Inner {
     if (count === 0) {
       return 0;
     }
-    const first = this.separators[0] as Uint8Array;
+    const first = this.separators[0] as string;
     const order = comparePrefix(probe, first, this.prefixLength);
     if (order !== 0) {
       return order < 0 ? 0 : count;
@@ -49,7 +51,7 @@ class Inner {
     let high = low < count && this.heads[low] === head ? upperBound(this.heads, low, count, head) : low;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (compareProbe(probe, this.separators[middle] as Uint8Array) >= 0) {
+      if (compareProbe(probe, this.separators[middle] as string) >= 0) {
         low = middle + 1;
       } else {
         high = middle;
@@ -65,22 +67,25 @@ class Inner {
     if (count === 0) {
       return;
     }
-    const first = separators[0] as Uint8Array;
-    const last = separators[count - 1] as Uint8Array;
-    this.prefixLength = sharedLength(first, 0, last, { bFrom: 0, max: Math.min(first.length, last.length) });
+    const first = separators[0] as string;
+    const last = separators[count - 1] as string;
+    let shared = 0;
+    while (shared < first.length && first[shared] === last[shared]) {
+      shared++;
+    }
+    this.prefixLength = shared;
     for (let i = 0; i < count; i++) {
-      const separator = separators[i] as Uint8Array;
-      heads[i] = headOf(separator, this.prefixLength, separator.length);
+      heads[i] = headOfText(separators[i] as string, shared);
     }
   }
 }
 
 /** Negative or positive as the probe sorts before or after everything that begins like `key` does for `length` bytes; else 0. */
-function comparePrefix(probe: Probe, key: Uint8Array, length: number): number {
+function comparePrefix(probe: Probe, key: string, length: number): number {
   const has = probe.end - probe.from;
   const shared = Math.min(has, length);
   for (let i = 0; i < shared; i++) {
-    const difference = (probe.bytes[probe.from + i] as number) - (key[i] as number);
+    const difference = (probe.bytes[probe.from + i] as number) - key.charCodeAt(i);
     if (difference !== 0) {
       return difference;
     }
@@ -88,7 +93,7 @@ function comparePrefix(probe: Probe, key: Uint8Array, length: number): number {
   return has < length ? -1 : 0;
 }
 
-function compareProbe(probe: Probe, key: Uint8Array): number {
+function compareProbe(probe: Probe, key: string): number {
   const order = comparePrefix(probe, key, key.length);
   return order !== 0 ? order : probe.end - probe.from - key.length;
 }
@@ -272,18 +277,18 @@ export class KeyIndex {
   }
 
   /** The shortest key that is above all of `left` and not above any of `right`. */
-  private separator(left: Leaf, right: Leaf): Uint8Array {
+  private separator(left: Leaf, right: Leaf): string {
     this.versions.open(this.leaves.rowAt(left, this.leaves.count(left) - 1));
     const { bytes, keyFrom, keyLength } = this.versions;
     this.versions.open(this.leaves.rowAt(right, 0));
     const { bytes: above, keyFrom: aboveFrom, keyLength: aboveLength } = this.versions;
     const shared = sharedLength(bytes, keyFrom, above, { bFrom: aboveFrom, max: Math.min(keyLength, aboveLength) });
     assert(shared < aboveLength, "keys of neighbouring leaves differ");
-    return above.slice(aboveFrom, aboveFrom + shared + 1);
+    return byteString(above.subarray(aboveFrom, aboveFrom + shared + 1));
   }
 
   /** Inserts a new leaf after the one that was split, splitting full nodes on the way up. */
-  private addChild(separator: Uint8Array, leaf: Leaf): void {
+  private addChild(separator: string, leaf: Leaf): void {
     let carriedSeparator = separator;
     let carried: Inner | undefined;
     for (let depth = this.pathLast; depth >= 0; depth--) {
@@ -300,7 +305,7 @@ export class KeyIndex {
         return;
       }
       const at = child + 2 === node.size ? node.size - 1 : node.size >>> 1;
-      carriedSeparator = node.separators[at - 1] as Uint8Array;
+      carriedSeparator = node.separators[at - 1] as string;
       carried = splitInner(node, at);
     }
     const root = new Inner(false);
