@@ -59,3 +59,37 @@ test("a value that was trimmed is not an error, and one that was damaged is", as
   assert.equal(await read(storage, 1, [1, 2]), undefined);
   assert.deepEqual(await read(storage, 31, [31]), [31]);
 });
+
+test("a deleted segment gives no values, and is not a failure of the disk", async () => {
+  const disk = new TestDisk();
+  const storage = await filled(disk);
+  await disk.fileSystem().remove(`${DIRECTORY}/${segmentName(1)}`);
+  assert.equal(await read(storage, 1, [1]), undefined);
+});
+
+for (const [freeSegments, copies] of [
+  [2, false],
+  [8, true],
+  [100, false],
+] as const) {
+  test(`with room for ${freeSegments} more segments, a start ${copies ? "copies" : "does not copy"} a log of five`, async () => {
+    const disk = new TestDisk();
+    const first = await filled(disk);
+    await first.close();
+    const fileSystem = Object.assign(disk.fileSystem(), { freeBytes: async () => freeSegments * OPTIONS.segmentBytes });
+    const { storage } = await openWorld(disk, 2, { ...OPTIONS, fileSystem });
+    assert.equal(storage.wal.diskBytes() > first.wal.diskBytes() + OPTIONS.segmentBytes, copies);
+  });
+}
+
+test("the last batch reaches the disk even if the system's cache drops it after recovery has read it", async () => {
+  const disk = new TestDisk();
+  await filled(disk);
+  disk.kill();
+  const fileSystem = disk.fileSystem();
+  const open = fileSystem.open.bind(fileSystem);
+  const zeros = { read: async (_position: number, length: number) => new Uint8Array(length) };
+  fileSystem.open = async (path, options) => Object.assign(await open(path, options), options.mode === "update" ? zeros : {});
+  const { storage } = await openWorld(disk, 2, { ...OPTIONS, fileSystem });
+  assert.deepEqual(await read(storage, SLOTS, [SLOTS]), [SLOTS]);
+});

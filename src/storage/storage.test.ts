@@ -433,7 +433,7 @@ test("an interrupted creation is begun anew, but a lone log that lived is not ta
   assert.equal((await openWorld(fresh, 3)).storage.isNew, true);
 });
 
-test("large batches of commands share no memory with what was read", async () => {
+test("the values of a mostly empty segment share no memory with what was read", async () => {
   const disk = new TestDisk();
   const { storage } = await openWorld(disk, 1);
   const bytes = payload(seedPrng(5), 500);

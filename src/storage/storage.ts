@@ -26,7 +26,6 @@ import {
 import { DiskSnapshotStore } from "./snapshots/disk-snapshot-store.js";
 import { chooseSnapshot } from "./snapshots/snapshot-choice.js";
 import { codeOf, failureOf, failureOfPlace, isForbidden, REMEDY_CORRUPT, StorageFailure } from "./storage-failure.js";
-import { BATCH_HEADER_BYTES } from "./wal/batch-header.js";
 import { inBatches, isCopyDue, liveTail } from "./wal/live-tail.js";
 import { type RecoveredLog, recoverLog } from "./wal/recovery.js";
 import { SegmentPool } from "./wal/segment-pool.js";
@@ -171,12 +170,13 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
 
 /** The boot record, and the live entries if the old segments are to go. They must go if they name a snapshot that proved damaged. */
 function firstBatches(
-  { segmentBytes }: Settings,
+  { segmentBytes, ballastBytes }: Settings,
   { log, state }: Beginning,
   boot: WalRecord,
   space: SpaceKeeper,
 ): Omit<FirstBatches, "salt"> {
-  const isComplete = log === null || state.snapshot?.index !== log.durable.snapshot?.index || isCopyDue(log, segmentBytes, space.low);
+  const room = { segmentBytes, freeBytes: space.freeBytes + ballastBytes };
+  const isComplete = log === null || state.snapshot?.index !== log.durable.snapshot?.index || isCopyDue(log, room);
   const records = isComplete ? [boot, ...liveTail(state)] : [boot];
   return { batches: inBatches(records, Math.min(TAIL_BATCH_BYTES, segmentBytes / 4)), isComplete };
 }
@@ -215,14 +215,12 @@ async function recover(settings: Settings, inventory: Extract<Inventory, { kind:
 
 /**
  * Rewrites the log's last item unchanged, so that it is on disk before a new segment says so.
- * All earlier items were synced, but this one may have been read from the system's cache.
+ * All earlier items were synced, but this one may have been read from the system's cache, which may have dropped it since.
  */
 async function confirmLastItem(fileSystem: FileSystem, { lastItem }: RecoveredLog): Promise<void> {
   const file = await fileSystem.open(lastItem.path, { mode: "update", durable: true });
   try {
-    const bytes = await file.read(lastItem.position, lastItem.bytes);
-    assert(bytes.length >= BATCH_HEADER_BYTES, "the last item was read before");
-    await writeAt(file, lastItem.position, bytes);
+    await writeAt(file, lastItem.position, lastItem.bytes);
   } finally {
     await file.close();
   }

@@ -21,7 +21,7 @@ export class LogSender {
     this.options = options;
   }
 
-  /** Sends nothing if a read for this peer is under way, or if the slots were trimmed meanwhile. The peer then asks again. */
+  /** Sends nothing if a read for this peer is under way, or if the log has no answer. The peer then asks again. */
   send({ to, header, reply, digests }: Extract<ServerEffect, { kind: "sendEvicted" }>): void {
     const { life, network, storage } = this.options;
     if (this.readingFor.has(to)) {

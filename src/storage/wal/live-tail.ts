@@ -6,15 +6,21 @@ import { BATCH_HEADER_BYTES } from "./batch-header.js";
 import { alignUp } from "./block.js";
 import type { RecoveredLog } from "./recovery.js";
 
+/** `freeBytes` includes the ballast. */
+type Room = { readonly segmentBytes: number; readonly freeBytes: number };
+
 /**
  * Whether a start should copy the live entries. Each start begins a segment, so without a copy now and then restarts would fill the disk.
- * It is due when half of the log's space is unused. Where space is low, it is due if it fits the one segment that a start needs anyway.
+ * It is due when half of the log's space is unused, or when a later start may lack the room for it. It is never due if it cannot fit.
  */
-export function isCopyDue({ live, durable }: RecoveredLog, segmentBytes: number, isSpaceLow: boolean): boolean {
+export function isCopyDue({ live, dead, durable }: RecoveredLog, { segmentBytes, freeBytes }: Room): boolean {
   const sum = (sizes: readonly number[]): number => sizes.reduce((total, size) => total + size, 0);
   const bodies = live.flatMap(({ places }) => places.filter(({ last }) => last > durable.trimmed).map(({ bodyBytes }) => bodyBytes));
-  const usedBytes = sum(bodies.map((bytes) => alignUp(BATCH_HEADER_BYTES + bytes)));
-  return 2 * usedBytes <= sum(live.map(({ bytes }) => bytes)) || (isSpaceLow && sum(bodies) < segmentBytes);
+  const isSparse = 2 * sum(bodies.map((bytes) => alignUp(BATCH_HEADER_BYTES + bytes))) <= sum(live.map(({ bytes }) => bytes));
+  const copyBytes = sum(bodies);
+  const roomBytes = freeBytes + sum(dead.map(({ bytes }) => bytes));
+  const isTight = roomBytes < 2 * (copyBytes + 2 * segmentBytes); // large values may leave half of each segment empty
+  return copyBytes <= roomBytes && (isSparse || isTight);
 }
 
 /** Every accepted and learned entry of `durable`, in the order of the slots. */

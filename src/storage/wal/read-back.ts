@@ -7,7 +7,7 @@ import type { Hash64 } from "../../base/hash64.js";
 import { readRecord } from "../../paxos/codec/record-codec.js";
 import type { Batch } from "../../paxos/terms/batch.js";
 import type { FileSystem } from "../../ports/file.js";
-import { failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
+import { codeOf, failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
 import { BATCH_HEADER_BYTES } from "./batch-header.js";
 import type { LiveSegment, ValuePlace } from "./live-segment.js";
 import { WindowReader } from "./segment-scan.js";
@@ -17,17 +17,25 @@ export type Wanted = { readonly from: number; readonly digests: readonly Hash64[
 
 type Search = Wanted & { readonly found: Map<number, Batch> };
 
-/** The wanted values in the order of their slots. Rejects with a StorageFailure unless `segments` hold them all. */
-export async function readBack(fileSystem: FileSystem, segments: readonly LiveSegment[], wanted: Wanted): Promise<readonly Batch[]> {
+/** A deleted directory or a lack of descriptors says nothing against the disk, and must not end the server (STORAGE §6). */
+const UNOPENED: readonly unknown[] = ["ENOENT", "EMFILE", "ENFILE"];
+
+/** The wanted values in slot order, or null if a file cannot be opened. Rejects with a StorageFailure unless `segments` hold them all. */
+export async function readBack(fileSystem: FileSystem, segments: readonly LiveSegment[], wanted: Wanted): Promise<readonly Batch[] | null> {
   const { from, digests } = wanted;
   const search: Search = { ...wanted, found: new Map() };
   const overlaps = ({ first, last }: ValuePlace): boolean => last >= from && first < from + digests.length;
   for (const { path, places, maxSlot } of segments) {
     const relevant = maxSlot >= from && search.found.size < digests.length ? places.filter(overlaps) : [];
-    if (relevant.length > 0) {
-      await searchFile(fileSystem, path, relevant, search).catch((error: unknown) => {
-        throw error instanceof MalformedBytes ? damaged(path, error.message) : failureOf(error, path, "read the log");
-      });
+    try {
+      if (relevant.length > 0) {
+        await searchFile(fileSystem, path, relevant, search);
+      }
+    } catch (error) {
+      if (UNOPENED.includes(codeOf(error))) {
+        return null;
+      }
+      throw error instanceof MalformedBytes ? damaged(path, error.message) : failureOf(error, path, "read the log");
     }
   }
   return digests.map((_, i) => {

@@ -26,8 +26,8 @@ export type RecoveredLog = {
   /** The newest segment: where the next one goes on. */
   readonly newest: SegmentEnd;
   readonly oldestLive: number;
-  /** The last thing written, the only one whose sync may not have returned. */
-  readonly lastItem: { readonly path: string; readonly position: number; readonly bytes: number };
+  /** The last thing written, the only one whose sync may not have returned, with the very bytes that were checked. */
+  readonly lastItem: { readonly path: string; readonly position: number; readonly bytes: Uint8Array };
 };
 
 /** Where a segment's content ends, and what an item behind it must carry. `previousEnd` is `position` without padding. */
@@ -40,7 +40,7 @@ export type SegmentEnd = {
   readonly previousEnd: number;
 };
 
-type Opened = { readonly file: File; readonly at: SegmentFile; readonly header: SegmentHeader | null };
+type Opened = { readonly file: File; readonly at: SegmentFile; readonly head: Uint8Array; readonly header: SegmentHeader | null };
 type OpenedSegment = Opened & { readonly header: SegmentHeader };
 
 /** Recovers the log of `directory` from the segment files with these numbers; null where none of them is a segment and none ever was. */
@@ -61,12 +61,13 @@ export async function recoverLog(fileSystem: FileSystem, directory: string, numb
 async function openSegment(fileSystem: FileSystem, path: string, number: number): Promise<Opened> {
   const file = await fileSystem.open(path, { mode: "read", durable: false });
   const at = { path, number, bytes: await file.size() };
-  const header = decodeSegmentHeader(await file.read(0, SEGMENT_HEADER_MAX));
+  const head = await file.read(0, SEGMENT_HEADER_MAX);
+  const header = decodeSegmentHeader(head);
   if (header !== null && "newerVersion" in header) {
     await file.close();
     throw newerFormat(path, header.newerVersion);
   }
-  return { file, at, header };
+  return { file, at, head: head.slice(0, header?.bytes ?? 0), header };
 }
 
 async function recoverFrom(opened: readonly Opened[], directory: string): Promise<RecoveredLog | null> {
@@ -97,7 +98,7 @@ async function recoverFrom(opened: readonly Opened[], directory: string): Promis
       previousEnd: newestScan.previousEnd,
     },
     oldestLive: newestScan.oldestLive,
-    lastItem: { path: newest.at.path, position: newestScan.lastItem, bytes: newestScan.end - newestScan.lastItem },
+    lastItem: { path: newest.at.path, ...(newestScan.lastItem ?? { position: 0, bytes: newest.head }) },
   };
 }
 

@@ -4,6 +4,7 @@
  * Must never return a batch that follows a bad one, and never change the file.
  */
 
+import { concatBytes } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
 import { crc32 } from "../../base/native.js";
 import type { File } from "../../ports/file.js";
@@ -15,7 +16,7 @@ import type { SegmentHeader } from "./segment-header.js";
 /** Bodies of earlier formats have a CRC-32C. */
 const CRC32_VERSION = 3;
 
-/** A batch whose checksums hold. The body is a copy of its own, so that it pins no more than itself. */
+/** A batch whose checksums hold. */
 export type ScannedBatch = { readonly position: number; readonly header: BatchHeader; readonly body: Uint8Array };
 
 /** A damaged position. `header` is the batch's header if only its body is bad, and null if the content is unknown. */
@@ -34,8 +35,8 @@ export type SegmentScan = {
   readonly previousEnd: number;
   /** The newest segment only: it ends with the mark of a later segment. */
   readonly continued: boolean;
-  /** Where the last batch, seal or the segment header begins: the only part whose sync may not have returned. */
-  readonly lastItem: number;
+  /** The last batch or seal, without padding; null where there is none. */
+  readonly lastItem: { readonly position: number; readonly bytes: Uint8Array } | null;
   /** The damaged positions that valid data follows; normally empty. */
   readonly damage: readonly Damage[];
 };
@@ -46,10 +47,12 @@ export type KnownEnd = { readonly end: number; readonly lastLsn: number };
 /** Reads a file front to back in windows, so that a small batch costs no read of its own. */
 export class WindowReader {
   private readonly file: File;
+  private readonly windowBytes: number;
   private window: Uint8Array = new Uint8Array(0);
   private from = 0;
 
-  constructor(file: File) {
+  constructor(file: File, windowBytes = READ_WINDOW_BYTES) {
+    this.windowBytes = windowBytes;
     this.file = file;
   }
 
@@ -57,7 +60,7 @@ export class WindowReader {
   async view(position: number, length: number): Promise<Uint8Array> {
     const offset = position - this.from;
     if (offset < 0 || offset + length > this.window.length) {
-      this.window = await this.file.read(position, Math.max(length, READ_WINDOW_BYTES));
+      this.window = await this.file.read(position, Math.max(length, this.windowBytes));
       this.from = position;
       return this.window.subarray(0, length);
     }
@@ -65,11 +68,11 @@ export class WindowReader {
   }
 }
 
-type Cursor = { position: number; previousEnd: number; lsn: number; oldestLive: number; lastItem: number };
+type Cursor = { position: number; previousEnd: number; lsn: number; oldestLive: number };
 
 /** Scans the segment of `file`, whose header was read before. */
 export async function scanSegment(file: File, segment: SegmentHeader, known: KnownEnd | null): Promise<SegmentScan> {
-  const reader = new WindowReader(file);
+  const reader = new WindowReader(file, known?.end);
   const batches: ScannedBatch[] = [];
   const damage: Damage[] = [];
   const cursor: Cursor = {
@@ -77,11 +80,12 @@ export async function scanSegment(file: File, segment: SegmentHeader, known: Kno
     previousEnd: segment.bytes,
     lsn: segment.firstLsn,
     oldestLive: segment.oldestLive,
-    lastItem: 0,
   };
   let continued = false;
+  let last: { readonly position: number; readonly parts: readonly Uint8Array[] } | null = null;
   while (known === null || cursor.position < known.end) {
-    const header = decodeBatchHeader(await reader.view(cursor.position, BATCH_HEADER_BYTES));
+    const head = await reader.view(cursor.position, BATCH_HEADER_BYTES);
+    const header = decodeBatchHeader(head);
     if (header === null || !follows(header, segment, cursor)) {
       if (known !== null || (await hasLaterData(reader, segment, cursor.position, cursor.lsn))) {
         damage.push({ position: cursor.position, header: null });
@@ -101,13 +105,21 @@ export async function scanSegment(file: File, segment: SegmentHeader, known: Kno
     } else if (damage.length === 0 && header.bodyBytes > 0) {
       batches.push({ position: cursor.position, header, body });
     }
+    last = body && { position: cursor.position, parts: [head, body] };
     step(cursor, header);
   }
   if (known !== null && damage.length === 0 && (cursor.position !== known.end || cursor.lsn !== known.lastLsn + 1)) {
     damage.push({ position: cursor.position, header: null });
   }
-  const { position, previousEnd, lsn, oldestLive, lastItem } = cursor;
-  return { batches, end: position, previousEnd, lastLsn: lsn - 1, oldestLive, lastItem, continued, damage };
+  const { position, previousEnd, lsn, oldestLive } = cursor;
+  const lastItem = last && { position: last.position, bytes: concatBytes(last.parts) };
+  return { batches: packed(batches, position), end: position, previousEnd, lastLsn: lsn - 1, oldestLive, lastItem, continued, damage };
+}
+
+/** The bodies are views of what was read. They are copied if they would keep more than twice their size in memory. */
+function packed(batches: readonly ScannedBatch[], readBytes: number): readonly ScannedBatch[] {
+  const bodyBytes = batches.reduce((sum, { body }) => sum + body.length, 0);
+  return 2 * bodyBytes >= readBytes ? batches : batches.map((batch) => ({ ...batch, body: batch.body.slice() }));
 }
 
 /** The greatest generation that any intact batch header in `file` names; 0 where there is none. For a file whose own header says nothing. */
@@ -123,7 +135,6 @@ export async function greatestGeneration(file: File, size: number): Promise<numb
 
 function step(cursor: Cursor, header: BatchHeader): void {
   const end = cursor.position + BATCH_HEADER_BYTES + header.bodyBytes;
-  cursor.lastItem = cursor.position;
   cursor.previousEnd = end;
   cursor.position = alignUp(end);
   cursor.lsn = header.lsn + 1;
@@ -138,7 +149,7 @@ function isOf(header: BatchHeader, segment: SegmentHeader): boolean {
   return header.generation === segment.generation && header.salt === segment.salt && header.bodyBytes <= COMMIT_BYTES_MAX;
 }
 
-/** A copy of the body, or null where it is cut off or its checksum does not hold. */
+/** The body, or null where it is cut off or its checksum does not hold. */
 async function readBody(
   reader: WindowReader,
   position: number,
@@ -147,7 +158,7 @@ async function readBody(
 ): Promise<Uint8Array | null> {
   const checksum = version < CRC32_VERSION ? crc32c : crc32;
   const body = await reader.view(position + BATCH_HEADER_BYTES, header.bodyBytes);
-  return body.length === header.bodyBytes && checksum(body) === header.bodyCrc ? body.slice() : null;
+  return body.length === header.bodyBytes && checksum(body) === header.bodyCrc ? body : null;
 }
 
 /**
