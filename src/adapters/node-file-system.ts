@@ -6,6 +6,7 @@ import * as fs from "node:fs";
 import * as fsPromises from "node:fs/promises";
 import { dirname } from "node:path";
 import { performance } from "node:perf_hooks";
+import { uncleared } from "../base/native.js";
 import type { DirectoryLock, File, FileSystem, OpenOptions } from "../ports/file.js";
 import { FlushPace } from "./flush-pace.js";
 import { lockDirectory } from "./node-directory-lock.js";
@@ -104,17 +105,16 @@ class NodeFile implements File {
     });
   }
 
-  async read(position: number, length: number): Promise<Uint8Array> {
-    const bytes = new Uint8Array(length);
+  async read(position: number, length: number, room: Uint8Array = uncleared(length)): Promise<Uint8Array> {
     let filled = 0;
     while (filled < length) {
-      const count = await read(this.descriptor, bytes.subarray(filled), position + filled);
+      const count = await read(this.descriptor, room.subarray(filled, length), position + filled);
       if (count === 0) {
         break;
       }
       filled += count;
     }
-    return bytes.subarray(0, filled);
+    return room.subarray(0, filled);
   }
 
   sync(): Promise<void> {

@@ -64,8 +64,8 @@ class SlowFile implements File {
     this.inner.write(position, bytes, isSlow ? (error) => void setTimeout(done, delayMs, error) : done);
   }
 
-  read(position: number, length: number): Promise<Uint8Array> {
-    return this.inner.read(position, length);
+  read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
+    return this.inner.read(position, length, room);
   }
 
   async sync(): Promise<void> {

@@ -24,7 +24,7 @@ export interface ReadView {
   readonly slot: number;
   readonly revision: Revision;
   readonly stateHash: Hash64;
-  /** Works for about `units` microseconds; a chunk of at most SNAPSHOT_CHUNK_BYTES when one is full, else undefined. */
+  /** Works for about `units` microseconds. Returns a chunk of at most SNAPSHOT_CHUNK_BYTES if one is full; the next call overwrites it. */
   next(units: number): Uint8Array | undefined;
   /** The last chunk was handed out. */
   readonly done: boolean;
@@ -37,6 +37,8 @@ export interface Restore {
   write(chunk: Uint8Array): void;
   /** Works for about `units` microseconds; true when the chunk was consumed. */
   step(units: number): boolean;
+  /** Gives the store a whole array of LARGE_PAGE_BYTES, which the caller must not touch again. */
+  donate(page: Uint8Array): void;
   /** After the last chunk: verifies counts and state hash and hands out the store. */
   finish(): KvStore;
 }

@@ -37,7 +37,7 @@ function partsOf(of: Store): readonly BackupParts[] {
   const base = { index: slot(view.slot), chain: hashBytes(utf8Encode("chain")), stateHash: view.stateHash, configuration: CONFIGURATION };
   const chunks: Uint8Array[] = [];
   while (!view.done) {
-    const chunk = view.next(100_000);
+    const chunk = view.next(100_000)?.slice();
     if (chunk !== undefined) {
       chunks.push(chunk);
     }

@@ -27,8 +27,11 @@ export interface File {
    * must not change until then. After an error, the content of the range is unknown.
    */
   write(position: number, bytes: Uint8Array, done: (error: Error | null) => void): void;
-  /** Up to `length` bytes from byte `position`: fewer only where the file ends. The array is the caller's own. */
-  read(position: number, length: number): Promise<Uint8Array>;
+  /**
+   * Up to `length` bytes from byte `position`: fewer only where the file ends. The array is the caller's own.
+   * It may be a view of `room`, which must have at least `length` bytes.
+   */
+  read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array>;
   /** Resolves when all written data is on disk. After a rejection the file's content is unknown. */
   sync(): Promise<void>;
   /** Bytes. */

@@ -39,8 +39,11 @@ export interface SnapshotStore {
   create(base: SnapshotBase): Promise<SnapshotWriter>;
   /** Begins to receive; a reception under way is aborted first. */
   receive(meta: SnapshotMeta): Promise<SnapshotReceiver>;
-  /** All chunks in order, each checked, the whole checked at the end: a load that ends without an error read what was written. */
-  chunks(index: SnapshotMeta["index"]): AsyncIterable<Uint8Array>;
+  /**
+   * All chunks in order, each checked, the whole checked at the end: a load that ends without an error read what was written.
+   * `roomFor` supplies the memory that a chunk may be read into.
+   */
+  chunks(index: SnapshotMeta["index"], roomFor?: (bytes: number) => Uint8Array): AsyncIterable<Uint8Array>;
   /** One chunk, checked, to be sent to a peer; a snapshot that is being read this way is not deleted for a while. Null where there is no such snapshot or chunk any more. */
   readChunk(index: SnapshotMeta["index"], chunk: number): Promise<Uint8Array | null>;
   /** The size of the snapshots on disk, in bytes. */

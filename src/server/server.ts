@@ -443,7 +443,7 @@ export class Server {
     this.memberNews.tick();
     this.housekeeping.tick(now);
     if (this.serves) {
-      this.snapshots.takeIfDue();
+      this.snapshots.tick(now);
     }
     this.meter.mark(this.writes.waiting);
     this.work.look(now, this.applier, this.driver.replica.peers);

@@ -3,7 +3,7 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /** The version in every file this layer writes. A reader refuses a higher one and reads every lower one; a change of any format raises it. */
-export const FORMAT_VERSION = 6;
+export const FORMAT_VERSION = 7;
 
 /** The alignment of the log (format): a modern disk's sector, so that a write never touches a sector of the previous batch. */
 export const BLOCK_BYTES = 4 * KIB;
@@ -37,7 +37,7 @@ export const SPARE_SEGMENTS_LOW = 2;
 export const PREFILL_SLICE_BYTES = 256 * KIB;
 export const PREFILL_PAUSE_MS = 1;
 
-/** Recovery reads segments in windows of this size. */
+/** A segment is read in windows of this size, unless all of it is needed and its end is known. */
 export const READ_WINDOW_BYTES = MIB;
 
 /** Largest chunk of a snapshot: one peer message. */

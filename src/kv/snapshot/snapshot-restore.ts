@@ -3,7 +3,7 @@
  * header. Anything else throws SnapshotFailure, and the caller drops the attempt.
  */
 import { assert } from "../../base/assert.js";
-import { ByteReader, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
+import { ByteReader, ByteWriter, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { LEAF_KEYS_MAX } from "../index/index-leaves.js";
 import type { KvStore, Restore } from "../kv-store.js";
 import { leaseId, sessionId } from "../model.js";
@@ -108,6 +108,8 @@ export class SnapshotRestore implements Restore {
   private linkedFrom: Row = NO_ROW;
   /** The newest versions of the keys that are not in the index yet. */
   private leafRows: Row[] = [];
+  /** A byte for each version: 1 for a tombstone or an older version. It spares most events a visit to their row, far away in memory. */
+  private readonly historic = new ByteWriter();
 
   constructor(limits: SessionLimits, makeStore: (state: RestoredState) => KvStore) {
     this.sessions = new SessionTable(limits);
@@ -131,6 +133,10 @@ export class SnapshotRestore implements Restore {
       default:
         throw new SnapshotFailure(`chunk of kind ${chunk[0]}`);
     }
+  }
+
+  donate(page: Uint8Array): void {
+    this.mvcc.versions.slab.donated = page;
   }
 
   private read(records: Uint8Array): void {
@@ -166,6 +172,10 @@ export class SnapshotRestore implements Restore {
     expectEqual("versions", this.versions, header.versions);
     expectEqual("bytes of versions", mvcc.retained.bytes, header.versionBytes);
     expectEqual("events", mvcc.log.end, header.events);
+    // The store must not keep the memory that the chunks were read into.
+    mvcc.versions.slab.donated = undefined;
+    mvcc.draftPair(NO_BYTES, 0, 0, 0);
+    mvcc.index.setProbe(NO_BYTES, 0, 0);
     const quota = new Quota(mvcc);
     quota.set(header.quotaBytes, header.quotaCountsHistory);
     quota.wantedBytes = header.wantedBytes;
@@ -193,6 +203,7 @@ export class SnapshotRestore implements Restore {
         this.readKey(reader);
         return this.readVersion(reader, true);
       case RECORD_TAG.older:
+        this.repeatKey();
         return this.readVersion(reader, false);
       case RECORD_TAG.events:
         return this.readEvents(reader);
@@ -249,7 +260,6 @@ export class SnapshotRestore implements Restore {
     return 0.5;
   }
 
-  /** The key stays in the draft for all its versions. */
   private readKey(reader: ByteReader): void {
     const { mvcc, chunk, newestRow } = this;
     const { index } = mvcc;
@@ -262,12 +272,22 @@ export class SnapshotRestore implements Restore {
     mvcc.draftKey(chunk, from, length);
   }
 
+  /** An older version takes its key from the newest one, because the chunk that held the key may be overwritten by now. */
+  private repeatKey(): void {
+    if (this.newestRow === NO_ROW) {
+      throw new MalformedBytes("an older version without a key");
+    }
+    const { versions } = this.mvcc;
+    versions.open(this.newestRow);
+    this.mvcc.draftKey(versions.bytes, versions.keyFrom, versions.keyLength);
+  }
+
   private readVersion(reader: ByteReader, newest: boolean): number {
     const { mvcc } = this;
     const { draft } = mvcc.versions;
     const flags = reader.u8();
-    if (flags > VERSION_FLAGS_KNOWN || (!newest && this.versions === 0)) {
-      throw new MalformedBytes(`version with flags ${flags} out of order`);
+    if (flags > VERSION_FLAGS_KNOWN) {
+      throw new MalformedBytes(`version with flags ${flags}`);
     }
     const tombstone = (flags & VERSION_FLAG.tombstone) !== 0;
     draft.revision = reader.varint();
@@ -295,6 +315,7 @@ export class SnapshotRestore implements Restore {
     assert(row === this.versions + 1, "a new store gives out its rows in order");
     this.versions = row;
     this.linkedFrom = row;
+    this.historic.boolean(tombstone || !newest);
     retained.add(versions.hashHighOf(row), versions.hashLowOf(row), versions.weightOf(row));
     if (newest) {
       this.newestRow = row;
@@ -328,13 +349,17 @@ export class SnapshotRestore implements Restore {
   private readEvents(reader: ByteReader): number {
     const { mvcc } = this;
     const count = reader.varint();
+    const historic = this.historic.finish();
     for (let i = 0; i < count; i++) {
       const row = reader.u32() + 1;
       if (row > this.versions) {
         throw new MalformedBytes(`event of version ${row}, there are ${this.versions}`);
       }
       mvcc.log.append(row, mvcc.freed);
-      addFreed(mvcc.versions, row, mvcc.freed);
+      // An event frees only its own version, or the one that it replaced, which is the next.
+      if (historic[row - 1] === 1 || historic[row] === 1) {
+        addFreed(mvcc.versions, row, mvcc.freed);
+      }
     }
     return count / 5;
   }

@@ -38,7 +38,7 @@ export type ViewSource = {
 /** A chunk that is ready, or undefined where the budget was used up. */
 type Chunks = Generator<Uint8Array | undefined, undefined, undefined>;
 
-/** The buffer of the first chunk grows from this: most chunks are full, but a small state is one small chunk. */
+/** The one buffer of all chunks grows from this, because a small state is one small chunk. */
 const FIRST_CHUNK_CAPACITY = 4096;
 const ORDINAL_BITS = 12;
 const ORDINAL_MASK = (1 << ORDINAL_BITS) - 1;
@@ -155,6 +155,9 @@ export class SnapshotView implements ReadView {
     cursor.resume();
     for (let newest = cursor.next(); newest !== NO_ROW; newest = cursor.next()) {
       this.budget.left -= 0.5;
+      if (cursor.slot === 0) {
+        index.leaves.prefetch(cursor.leaf);
+      }
       const row = versions.atRevision(newest, this.revision);
       if (row === NO_ROW || !this.isRetained(row)) {
         if (this.budget.left <= 0) {
@@ -309,10 +312,8 @@ export class SnapshotView implements ReadView {
   }
 
   private *flush(): Chunks {
-    const chunk = this.writer.finish();
-    this.writer = new ByteWriter(SNAPSHOT_CHUNK_BYTES);
-    this.writer.u8(CHUNK_KIND.records);
-    yield chunk;
+    yield this.writer.finish();
+    this.writer.rewind().u8(CHUNK_KIND.records);
   }
 
   /** Writes a record that no chunk holds, in pieces. */

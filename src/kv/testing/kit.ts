@@ -83,7 +83,7 @@ export function chunksOf(view: ReadView, units = 1e9, between: () => void = () =
   while (!view.done) {
     const chunk = view.next(units);
     if (chunk !== undefined) {
-      chunks.push(chunk);
+      chunks.push(chunk.slice());
     }
     between();
   }

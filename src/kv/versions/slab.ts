@@ -46,6 +46,8 @@ export class Slab {
   /** Place of the record that `allocate` made last. */
   page = 0;
   offset = 0;
+  /** An array that becomes the next large page, instead of a new one. */
+  donated: Uint8Array | undefined;
   private readonly pages: Page[] = [];
   private readonly freeIndexes: number[] = [];
   private readonly spares: Page[] = [];
@@ -87,7 +89,7 @@ export class Slab {
   /** Room for a record of `size` bytes (a multiple of 4), at `page` and `offset`. The memory is not cleared, so write all of it. */
   allocate(size: number): void {
     if (size > OWN_PAGE_BYTES) {
-      this.page = this.addPage(newPage(size));
+      this.page = this.addPage(pageOf(uncleared(size)));
       this.offset = 0;
     } else {
       if (this.currentPage.used + size > this.currentPage.bytes.length) {
@@ -126,10 +128,19 @@ export class Slab {
 
   private turnPage(bytes: number): void {
     const before = this.current;
-    this.current = this.addPage(this.spares.pop() ?? newPage(bytes));
+    this.current = this.addPage(this.spares.pop() ?? this.newPage(bytes));
     if (before >= 0 && this.pageAt(before).live === 0) {
       this.drop(before);
     }
+  }
+
+  private newPage(bytes: number): Page {
+    const { donated } = this;
+    if (donated?.length !== bytes) {
+      return pageOf(uncleared(bytes));
+    }
+    this.donated = undefined;
+    return pageOf(donated);
   }
 
   private addPage(page: Page): number {
@@ -152,7 +163,6 @@ export class Slab {
   }
 }
 
-function newPage(size: number): Page {
-  const bytes = uncleared(size);
+function pageOf(bytes: Uint8Array): Page {
   return { bytes, words: new Int32Array(bytes.buffer), used: 0, live: 0, epoch: 0 };
 }

@@ -6,14 +6,7 @@ import type { Revision } from "../../kv/model.js";
 import { type ReplicaState, snapshotBase } from "../../paxos/replica.js";
 import { type ClusterId, type Lineage, slot } from "../../paxos/terms/ids.js";
 import type { SnapshotBase } from "../../ports/snapshot-store.js";
-import {
-  type ChunkPlace,
-  encodeEnd,
-  encodeHead,
-  hashChunk,
-  hashChunks,
-  SNAPSHOT_HEAD_BYTES,
-} from "../../storage/snapshots/snapshot-file.js";
+import { type ChunkPlace, encodeEnd, encodeHead, hashChunks, placeOf, SNAPSHOT_HEAD_BYTES } from "../../storage/snapshots/snapshot-file.js";
 
 export class Backup {
   readonly base: SnapshotBase;
@@ -40,9 +33,9 @@ export class Backup {
 
   /** Works for about `units` microseconds; the next chunk when one is full, else undefined. */
   next(units: number): Uint8Array | undefined {
-    const chunk = this.view.next(units);
+    const chunk = this.view.next(units)?.slice();
     if (chunk !== undefined) {
-      this.chunks.push({ offset: SNAPSHOT_HEAD_BYTES + this.bytes, bytes: chunk.length, hash: hashChunk(chunk) });
+      this.chunks.push(placeOf(chunk, SNAPSHOT_HEAD_BYTES + this.bytes));
       this.bytes += chunk.length;
     }
     return chunk;

@@ -1,14 +1,19 @@
 /** Loads the state machine from a snapshot at start-up. No requests wait yet, so it does not work in slices. */
+import { EMPTY_BYTES } from "../../base/bytes.js";
+import { uncleared } from "../../base/native.js";
 import type { KvStore, Restore } from "../../kv/kv-store.js";
+import { LARGE_PAGE_BYTES } from "../../kv/versions/slab.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { SnapshotStore } from "../../ports/snapshot-store.js";
 
 /** Fills `restore` with all chunks of the snapshot. Throws what the storage or the state machine finds wrong. */
 export async function loadStore(snapshots: SnapshotStore, meta: SnapshotMeta, restore: Restore): Promise<KvStore> {
-  const chunks = snapshots.chunks(meta.index)[Symbol.asyncIterator]();
+  const pages = meta.bytes > LARGE_PAGE_BYTES ? new ReadPages() : undefined;
+  const chunks = snapshots.chunks(meta.index, pages?.roomFor)[Symbol.asyncIterator]();
   try {
     let next = await chunks.next();
     while (next.done !== true) {
+      pages?.donateTo(restore);
       [next] = await Promise.all([chunks.next(), consume(restore, next.value)]); // the disk reads ahead meanwhile
     }
   } finally {
@@ -22,5 +27,33 @@ async function consume(restore: Restore, chunk: Uint8Array): Promise<void> {
   restore.write(chunk);
   while (!restore.step(Number.MAX_SAFE_INTEGER)) {
     // A slice of this size ends only with the chunk.
+  }
+}
+
+/**
+ * The memory that the chunks of a large snapshot are read into, and that then becomes the store's.
+ * The first touch of new memory costs several times as much as filling it, and this way the disk's thread pays for it.
+ */
+class ReadPages {
+  private current: Uint8Array = EMPTY_BYTES;
+  private used = 0;
+  private full: Uint8Array = EMPTY_BYTES;
+
+  readonly roomFor = (bytes: number): Uint8Array => {
+    if (this.used + bytes > this.current.length) {
+      this.full = this.current;
+      this.current = uncleared(LARGE_PAGE_BYTES);
+      this.used = 0;
+    }
+    this.used += bytes;
+    return this.current.subarray(this.used - bytes, this.used);
+  };
+
+  /** Gives away the page that is full. All chunks but the newest must have been consumed. */
+  donateTo(restore: Restore): void {
+    if (this.full.length > 0) {
+      restore.donate(this.full);
+      this.full = EMPTY_BYTES;
+    }
   }
 }

@@ -17,11 +17,12 @@ export class Reclaimer {
   private readonly applier: Applier;
   private timer: TimerHandle;
   /** The most memory that the store had since that was last done. */
-  private peakBytes = 0;
+  private peakBytes: number;
 
   constructor(life: Lifecycle, applier: Applier) {
     this.life = life;
     this.applier = applier;
+    this.peakBytes = 2 * applier.store.stats().memoryBytes; // a start leaves behind what it read from the disk
     this.timer = this.arm(IDLE_MS);
   }
 
@@ -38,7 +39,7 @@ export class Reclaimer {
     const done = !store.busy && store.maintain(SLICE_UNITS);
     const { memoryBytes } = store.stats();
     this.peakBytes = Math.max(this.peakBytes, memoryBytes);
-    if (done && this.peakBytes - memoryBytes >= RETURN_BYTES) {
+    if (done && this.applier.backlog === 0 && this.peakBytes - memoryBytes >= RETURN_BYTES) {
       this.peakBytes = memoryBytes;
       promptCollection();
     }

@@ -75,7 +75,7 @@ async function load(meta: SnapshotMeta): Promise<readonly string[]> {
     log: SILENT_LOGGER,
     driver: { replica, deliver: (event) => seen.push(event.kind === "snapshotLoaded" ? `${event.kind} ${event.ok}` : event.kind) },
     applier,
-    restore: () => ({ write: () => {}, step: () => true, finish: () => received }),
+    restore: () => ({ write: () => {}, donate: () => {}, step: () => true, finish: () => received }),
     writes: { onGap: () => seen.push("gap") },
   });
   snapshots.onEffect({ kind: "receiveSnapshot", meta });
@@ -161,3 +161,29 @@ test("the disk follows a state that has shrunk, without further writes", async (
   await cluster.outcomeOf(cluster.put(0, "newest", "is never compacted"));
   await cluster.until(() => snapshotBytes() < 1000);
 });
+
+test("a burst of writes is followed by a snapshot, but the next burst is not", async () => {
+  const cluster = await TestCluster.started(1, { snapshotEveryBytes: 1_000_000 });
+  const server = cluster.server(0);
+  for (const key of ["first", "second"]) {
+    await cluster.outcomeOf(cluster.put(0, key, "v".repeat(100_000)));
+    const rested = server.nowMicros() + 4_000_000;
+    await cluster.until(() => server.nowMicros() > rested);
+    equal(Math.round((server.replicaState.durable.snapshot?.bytes ?? 0) / 100_000), 1);
+  }
+});
+
+for (const isAway of [false, true]) {
+  test(`below a snapshot, the log keeps ${isAway ? "keep_bytes for a server that is away" : "only a window if nobody lags"}`, async () => {
+    const cluster = await TestCluster.started(3, { snapshotEveryBytes: 100_000, windowBytes: 2000 });
+    const at = present(cluster.coordinator(), "there is a coordinator");
+    if (isAway) {
+      cluster.kill(at === 0 ? 1 : 0);
+    }
+    for (let k = 0; k < 10; k++) {
+      await cluster.outcomeOf(cluster.put(at, `k${k}`, "v".repeat(1000)));
+    }
+    await cluster.until(() => cluster.server(at).replicaStatus().snapshotSlot > 0);
+    equal(cluster.server(at).replicaStatus().trimmed === 0, isAway);
+  });
+}

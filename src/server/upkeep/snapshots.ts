@@ -9,28 +9,26 @@ import { crc32c } from "../../base/crc32c.js";
 import type { KvStore, ReadView, Restore } from "../../kv/kv-store.js";
 import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
 import { snapshotBase } from "../../paxos/replica.js";
-import { type Micros, type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
+import { type Micros, slot as slotOf } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { Clock } from "../../ports/clock.js";
 import type { PeerNetwork } from "../../ports/peer-network.js";
 import type { SnapshotBase, SnapshotReceiver, SnapshotStore, SnapshotWriter } from "../../ports/snapshot-store.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
-import type { ServerConfig } from "../config.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Logger } from "../logger.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.js";
 import { sizeText, timeText } from "../recording/quantities.js";
 import type { WriteQueue } from "../requests/write-queue.js";
+import { type ScheduleConfig, SnapshotSchedule } from "./snapshot-schedule.js";
 
 /** Work on a snapshot in one turn, in the state machine's units of about a microsecond, and the pause after it. */
 const SLICE_UNITS = 1500;
 const PAUSE_MS = 1;
-/** A snapshot is replaced early only to free at least this share of snapshotEveryBytes. */
-const SHRINK_SHARE_MIN = 1 / 8;
 
 export type SnapshotsOptions = {
-  readonly config: Pick<ServerConfig, "snapshotEverySlots" | "snapshotEveryBytes">;
+  readonly config: ScheduleConfig;
   readonly clock: Clock;
   readonly life: Pick<Lifecycle, "guard" | "fatal">;
   readonly log: Logger;
@@ -54,47 +52,45 @@ export class Snapshots {
   private writing = false;
   private loading = false;
   private stopped = false;
-  private bytesSince = 0;
   private begunAt: Micros = 0;
-  private lastSlot: Slot;
-  /** The size of the state at `lastSlot`. */
-  private lastBytes: number;
+  private readonly schedule: SnapshotSchedule;
   private receiver: SnapshotReceiver | null = null;
   /** The receiver takes one call at a time: each waits for the one before. */
   private receiverCalls: Promise<void> = Promise.resolve();
 
   constructor(options: SnapshotsOptions) {
     this.options = options;
-    this.lastSlot = options.applier.applied;
-    this.lastBytes = options.applier.store.stats().dataBytes;
+    this.schedule = new SnapshotSchedule(options.config, options.applier.store);
   }
 
   /** A batch of `bytes` was applied and the state machine is between two batches. */
   onApplied(bytes: number): void {
-    this.bytesSince += bytes;
-    this.takeIfDue();
+    this.schedule.add(bytes);
+    this.takeIf((store) => this.schedule.isDue(store));
   }
 
-  /**
-   * Takes a snapshot when the log has grown, or when the state has shrunk to less than half, so that the disk follows a large delete.
-   * Reclaiming goes first: snapshots that follow each other closely would otherwise halt it for good.
-   */
-  takeIfDue(): void {
-    const { applier, config } = this.options;
-    const { dataBytes } = applier.store.stats();
-    const hasGrown = applier.applied - this.lastSlot >= config.snapshotEverySlots || this.bytesSince >= config.snapshotEveryBytes;
-    const hasShrunk = this.lastBytes - dataBytes > Math.max(dataBytes, config.snapshotEveryBytes * SHRINK_SHARE_MIN);
-    if ((hasGrown || hasShrunk) && !applier.store.isReclaiming) {
-      this.takeNow();
-    }
+  tick(now: Micros): void {
+    this.takeIf((store) => this.schedule.isDue(store) || this.schedule.checkEarly(store, now));
   }
 
   /** Takes a snapshot, unless one is in progress or nothing was applied since the last. */
   takeNow(): void {
-    const { applier } = this.options;
-    if (applier.applied > this.lastSlot && !applier.store.busy && !this.writing && !this.loading && !this.stopped) {
+    if (this.canBegin) {
       this.begin();
     }
+  }
+
+  /** Reclaiming goes first: snapshots that follow each other closely would otherwise halt it for good. */
+  private takeIf(isWanted: (store: KvStore) => boolean): void {
+    const { store } = this.options.applier;
+    if (this.canBegin && !store.isReclaiming && isWanted(store)) {
+      this.begin();
+    }
+  }
+
+  private get canBegin(): boolean {
+    const { applier } = this.options;
+    return applier.applied > this.schedule.lastSlot && !applier.store.busy && !this.writing && !this.loading && !this.stopped;
   }
 
   onEffect(effect: SnapshotEffect): void {
@@ -124,9 +120,7 @@ export class Snapshots {
     const view = applier.store.openReadView();
     const index = slotOf(view.slot);
     assert(index === applier.applied, "a view shows what was applied");
-    this.lastSlot = index;
-    this.lastBytes = applier.store.stats().dataBytes;
-    this.bytesSince = 0;
+    this.schedule.reset(applier.store);
     this.taking = view;
     this.writing = true;
     this.begunAt = this.options.clock.nowMicros();
@@ -166,10 +160,10 @@ export class Snapshots {
   private async writeDown(view: ReadView, writer: SnapshotWriter): Promise<SnapshotMeta | null> {
     while (this.taking === view && !view.done) {
       const chunk = view.next(SLICE_UNITS);
-      if (chunk !== undefined) {
+      await this.pause(); // hashing a chunk is a slice of its own
+      if (chunk !== undefined && this.taking === view) {
         await writer.push(chunk);
       }
-      await this.pause();
     }
     if (this.taking !== view) {
       return null;
@@ -282,9 +276,7 @@ export class Snapshots {
       driver.deliver({ kind: "snapshotLoaded", meta, ok: false });
       return;
     }
-    this.lastSlot = meta.index;
-    this.lastBytes = store.stats().dataBytes;
-    this.bytesSince = 0;
+    this.schedule.reset(store);
     // This must come first: slots after the snapshot are applied at once, and their replies depend on knowing about the gap.
     writes.onGap();
     applier.replaceStore(store);

@@ -85,7 +85,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     return receiver;
   }
 
-  async *chunks(index: Slot): AsyncIterable<Uint8Array> {
+  async *chunks(index: Slot, roomFor?: (bytes: number) => Uint8Array): AsyncIterable<Uint8Array> {
     const placed = this.placed.get(index);
     const path = pathIn(this.options.directory, snapshotName(index));
     if (placed === undefined) {
@@ -95,7 +95,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     try {
       const { file, content } = await guard(path, "read a snapshot", () => this.opened(placed));
       for (const place of content.chunks) {
-        yield await guard(path, "read a snapshot", () => readPlace(file, path, place));
+        yield await guard(path, "read a snapshot", () => readPlace(file, path, place, roomFor?.(place.bytes)));
       }
     } finally {
       await this.endRead(placed);

@@ -1,5 +1,5 @@
 /**
- * Chooses the snapshot to start from: the newest one that passes its hash check and that the log continues (STORAGE §4). It only reads.
+ * Chooses the snapshot to start from: the newest one that passes its checks and that the log continues (STORAGE §4). It only reads.
  * A snapshot that the log does not name is a half-made one and never chosen.
  */
 import { ByteWriter, equalBytes } from "../../base/bytes.js";

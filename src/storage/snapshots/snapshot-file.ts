@@ -2,9 +2,11 @@
  * The format of a snapshot file: a short head, the chunks as they came, a footer with the facts and the place and hash of each chunk, and a
  * tail of fixed size that finds the footer. A file without a good tail is not a snapshot. Layout in docs/STORAGE.md.
  */
+import { present } from "../../base/assert.js";
 import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
 import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../base/hash64.js";
+import { crc32 } from "../../base/native.js";
 import { readHash, readSnapshotMeta, writeHash, writeSnapshotMeta } from "../../paxos/codec/message-fields.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { File } from "../../ports/file.js";
@@ -13,8 +15,8 @@ import { FORMAT_VERSION, SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX } from "../limi
 import { REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
 import { setU64, viewOf } from "../wal/block.js";
 
-/** Where a chunk lies in the file, and its hash. */
-export type ChunkPlace = { readonly offset: number; readonly bytes: number; readonly hash: Hash64 };
+/** Where a chunk lies in the file. `hash` identifies it; `crc` is much faster to check, and null in earlier formats. */
+export type ChunkPlace = { readonly offset: number; readonly bytes: number; readonly hash: Hash64; readonly crc: number | null };
 
 export type SnapshotContent = { readonly meta: SnapshotMeta; readonly chunks: readonly ChunkPlace[] };
 
@@ -25,6 +27,8 @@ const TAIL_BYTES = 32;
 /** The SHA-256 that follows the tail in a backup that a client of etcd saved. */
 const CHECKSUM_BYTES = 32;
 const CHUNK_SEED = 2;
+/** The first format whose chunks have a CRC-32. */
+const CRC_VERSION = 7;
 
 /** Bytes before the first chunk (format): magic, version, zeros. */
 export const SNAPSHOT_HEAD_BYTES = 16;
@@ -32,6 +36,11 @@ export const SNAPSHOT_HEAD_BYTES = 16;
 /** The hash of one chunk. */
 export function hashChunk(chunk: Uint8Array): Hash64 {
   return hashBytes(chunk, CHUNK_SEED);
+}
+
+/** The place of `chunk` if it is written at byte `offset`. */
+export function placeOf(chunk: Uint8Array, offset: number): ChunkPlace {
+  return { offset, bytes: chunk.length, hash: hashChunk(chunk), crc: crc32(chunk) };
 }
 
 /** `SnapshotMeta.hash`: the chain of the hashes of all chunks in order, from ZERO_HASH on. */
@@ -65,9 +74,10 @@ export function encodeEnd(content: SnapshotContent, offset: number): Uint8Array 
   const writer = new ByteWriter();
   writeSnapshotMeta(writer, content.meta);
   writer.varint(content.chunks.length);
-  for (const { offset: at, bytes, hash } of content.chunks) {
+  for (const { offset: at, bytes, hash, crc } of content.chunks) {
     writer.varint(at).varint(bytes);
     writeHash(writer, hash);
+    writer.u32(present(crc, "a chunk that was just written has a checksum"));
   }
   const footer = writer.finish().slice();
   const end = new Uint8Array(footer.length + TAIL_BYTES);
@@ -109,7 +119,7 @@ export async function readContent(file: File, path: string): Promise<SnapshotCon
   if (footer.length !== footerBytes || crc32c(footer) !== footerCrc) {
     throw damaged(path, `the footer is damaged (at byte ${footerAt})`);
   }
-  return decodeFooter(footer, path);
+  return decodeFooter(footer, path, version);
 }
 
 /** The tail, and the size of the file up to the tail's end. A checksum after it is skipped: the chunks and the footer have their own. */
@@ -128,10 +138,11 @@ function isTail(bytes: Uint8Array): boolean {
   return view.getUint32(24, true) === crc32c(bytes, 0, 24) && view.getUint32(28, true) === MAGIC;
 }
 
-/** One chunk, its hash checked. */
-export async function readPlace(file: File, path: string, place: ChunkPlace): Promise<Uint8Array> {
-  const chunk = await file.read(place.offset, place.bytes);
-  if (chunk.length !== place.bytes || hashChunk(chunk) !== place.hash) {
+/** One chunk, checked. It may be a view of `room`. */
+export async function readPlace(file: File, path: string, place: ChunkPlace, room?: Uint8Array): Promise<Uint8Array> {
+  const chunk = await file.read(place.offset, place.bytes, room);
+  const isIntact = place.crc === null ? hashChunk(chunk) === place.hash : crc32(chunk) === place.crc;
+  if (chunk.length !== place.bytes || !isIntact) {
     throw damaged(path, `the chunk at byte ${place.offset} is damaged`);
   }
   return chunk;
@@ -148,7 +159,7 @@ export function damaged(path: string, message: string): StorageFailure {
   return new StorageFailure("corrupt", message, { path, remedy: REMEDY_CORRUPT });
 }
 
-function decodeFooter(footer: Uint8Array, path: string): SnapshotContent {
+function decodeFooter(footer: Uint8Array, path: string, version: number): SnapshotContent {
   try {
     const reader = new ByteReader(footer);
     const meta = readSnapshotMeta(reader);
@@ -158,7 +169,12 @@ function decodeFooter(footer: Uint8Array, path: string): SnapshotContent {
     }
     const chunks: ChunkPlace[] = [];
     for (let i = 0; i < count; i++) {
-      chunks.push({ offset: reader.varint(), bytes: reader.varint(), hash: readHash(reader) });
+      chunks.push({
+        offset: reader.varint(),
+        bytes: reader.varint(),
+        hash: readHash(reader),
+        crc: version < CRC_VERSION ? null : reader.u32(),
+      });
     }
     reader.end();
     const content = { meta, chunks };

@@ -16,9 +16,9 @@ import {
   damaged,
   encodeEnd,
   encodeHead,
-  hashChunk,
   hashChunks,
   isWhole,
+  placeOf,
   readContent,
   readPlace,
   SNAPSHOT_HEAD_BYTES,
@@ -73,7 +73,7 @@ class TemporarySnapshot {
   append(chunk: Uint8Array, syncAfter: number): Promise<ChunkPlace> {
     return this.alone("write a snapshot", async () => {
       assert(!this.ended, "a snapshot takes chunks until it is finished or given up");
-      const place = { offset: this.end, bytes: chunk.length, hash: hashChunk(chunk) };
+      const place = placeOf(chunk, this.end);
       await writeAt(this.file, place.offset, chunk);
       this.end += chunk.length;
       this.unsynced += chunk.length;
@@ -135,8 +135,9 @@ export async function verifySnapshot(fileSystem: FileSystem, path: string, meta:
     if (content.meta.index !== meta.index || content.meta.hash !== meta.hash || content.meta.chain !== meta.chain) {
       throw damaged(path, "does not hold the snapshot that its name and the log state");
     }
+    const room = new Uint8Array(Math.min(content.meta.bytes, SNAPSHOT_CHUNK_MAX));
     for (const place of content.chunks) {
-      await readPlace(file, path, place);
+      await readPlace(file, path, place, room);
     }
   } finally {
     await file.close();

@@ -40,6 +40,7 @@ export function fileSystemConformance(name: string, make: () => Promise<Place>):
       await file.sync();
       assert.deepEqual(await file.read(0, 100), bytesOf(1, 2, 9, 4, 0, 0, 7, 8));
       assert.deepEqual(await file.read(5, 2), bytesOf(0, 7));
+      assert.deepEqual(await file.read(5, 2, new Uint8Array(9).fill(1)), bytesOf(0, 7));
       assert.deepEqual(await file.read(8, 10), bytesOf());
       assert.deepEqual(await file.read(100, 10), bytesOf());
       assert.equal(await file.size(), 8);

@@ -1,0 +1,33 @@
+/** A snapshot of several large pages is loaded from a real disk, into memory that the store then takes over and overwrites. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { TestDisk } from "../../sim/testing/test-disk.js";
+import { NodeFileSystem } from "../../src/adapters/node-file-system.js";
+import { Store } from "../../src/kv/store.js";
+import { bytes, chunksOf, run } from "../../src/kv/testing/kit.js";
+import { loadStore } from "../../src/server/upkeep/load-store.js";
+import { openWorld, snapshotBase } from "../../src/storage/testing/storage-world.js";
+
+test("the history of one key may span pages whose memory is used twice", async (t) => {
+  const store = Store.empty();
+  for (let i = 0; i < 1100; i++) {
+    run(store, { kind: "put", key: bytes("the only key"), value: new Uint8Array(100_000).fill(i) });
+  }
+  const directory = mkdtempSync(join(tmpdir(), "synod-large-"));
+  const { storage } = await openWorld(new TestDisk(), 1, { fileSystem: new NodeFileSystem(), directory });
+  t.after(() => storage.close().then(() => rmSync(directory, { recursive: true })));
+  const chunks = chunksOf(store.openReadView());
+  const writer = await storage.snapshots.create(snapshotBase(store.appliedSlot));
+  for (const chunk of chunks) {
+    await writer.push(chunk);
+  }
+
+  const restore = Store.restore();
+  const donate = t.mock.method(restore, "donate");
+  const loaded = await loadStore(storage.snapshots, await writer.finish(), restore);
+  assert.equal(donate.mock.callCount(), 3);
+  assert.ok(Buffer.concat(chunksOf(loaded.openReadView())).equals(Buffer.concat(chunks)));
+});
