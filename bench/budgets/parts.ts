@@ -7,6 +7,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { StatusResponseSchema } from "../../src/gen/admin_pb.js";
 import { ask, type Cluster, type Server, type System } from "../clusters.js";
 import { cpuMicros, residentBytes, until } from "../processes.js";
+import { spread } from "../statistics.js";
 import { Keys } from "./keys.js";
 
 /** One row of the table. Less is better, and `budget` is the most that Synod may take. */
@@ -14,11 +15,13 @@ export type Figure = { readonly name: string; readonly value: number; readonly b
 
 const MB = 1e6;
 /** The time that a server gets to tidy up before it counts as at rest. */
-const REST_MS = 12_000;
+const REST_MS = 15_000;
 /** A new server compiles its code and shrinks its heap for about this long. */
 const YOUNG_MS = 25_000;
 const IDLE_MS = 8000;
 const PATIENCE_MS = 120_000;
+/** The median of this many restarts counts, because the cost of fresh memory varies widely on a virtual machine. */
+const RESTARTS = 5;
 const TURN_MS_MAX = 10;
 
 async function firstOf(cluster: Cluster): Promise<Server> {
@@ -26,11 +29,18 @@ async function firstOf(cluster: Cluster): Promise<Server> {
 }
 
 async function* restart(cluster: Cluster, keys: Keys, when: string): AsyncGenerator<Figure> {
-  await cluster.restart();
-  const from = performance.now();
-  await until("the first read", PATIENCE_MS, () => keys.readLast());
-  yield { name: `restart ${when}, s`, value: (performance.now() - from) / 1000, budget: 2 };
-  yield { name: `restart ${when}, s of CPU`, value: cpuMicros((await firstOf(cluster)).pid) / 1e6 };
+  const seconds: number[] = [];
+  const cpuSeconds: number[] = [];
+  while (seconds.length < RESTARTS) {
+    await cluster.restart();
+    const from = performance.now();
+    await until("the first read", PATIENCE_MS, () => keys.readLast());
+    seconds.push((performance.now() - from) / 1000);
+    cpuSeconds.push(cpuMicros((await firstOf(cluster)).pid) / 1e6);
+  }
+  yield { name: `restart ${when}, s`, value: spread(seconds).median, budget: 2 };
+  yield { name: `restart ${when}, slowest, s`, value: Math.max(...seconds) };
+  yield { name: `restart ${when}, s of CPU`, value: spread(cpuSeconds).median };
 }
 
 /** Memory, disk and restart of one server with `count` keys, and what it gives back when nine tenths are deleted. */
@@ -46,6 +56,8 @@ export async function* measureSpace(system: System, count: number): AsyncGenerat
   yield { name: "memory at rest, MB", value: (await memory()) / MB };
   yield { name: "disk at rest, MB", value: cluster.diskBytes() / MB };
   yield* restart(cluster, keys, "at rest");
+  await sleep(REST_MS / 5);
+  yield { name: "memory after a restart, B a key", value: ((await memory()) - empty) / count, budget: 450 };
   await keys.write(count / 5);
   yield* restart(cluster, keys, "amid writes");
   for (let tenth = 0; tenth < 9; tenth++) {
@@ -86,7 +98,8 @@ export async function* measureTurns(synod: System, count: number): AsyncGenerato
   turns.sort((a, b) => b - a);
   yield { name: "longest turn, ms of CPU", value: turns[0] as number, budget: TURN_MS_MAX };
   yield { name: "p99 of the turns, ms of CPU", value: turns[Math.floor(turns.length / 100)] as number };
-  yield { name: `turns over ${TURN_MS_MAX} ms, %`, value: (100 * turns.filter((millis) => millis > TURN_MS_MAX).length) / turns.length };
+  yield { name: "turns", value: turns.length };
+  yield { name: `turns over ${TURN_MS_MAX} ms`, value: turns.filter((millis) => millis > TURN_MS_MAX).length };
 }
 
 /** The mean server of an empty cluster of five. */
