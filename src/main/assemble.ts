@@ -25,7 +25,7 @@ import { Server } from "../server/server.js";
 import { loadStore } from "../server/upkeep/load-store.js";
 import type { Storage } from "../storage/storage.js";
 import { type Credentials, exposureOf, type Ports } from "./credentials.js";
-import { checkOwner, type Disk } from "./disk.js";
+import { checkDirectory, type Disk } from "./disk.js";
 import { WEB_FOLDER } from "./package.js";
 import type { Supervisor } from "./supervisor.js";
 
@@ -153,9 +153,6 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
   }
   log.log("info", "stopping", "The server hands over, ends its requests, and stops.");
   try {
-    // Calls that wait for a lock end with their watchers. They get one turn to leave their queues while writes are still taken.
-    server.endWatches("This server is stopping.");
-    await new Promise((resolve) => setImmediate(resolve));
     await Promise.all([ports.client.drain(config.drainMs), server.stop()]);
   } catch (cause) {
     const failure = new Error(`The server did not stop cleanly: ${String(cause)}`, { cause });
@@ -232,7 +229,7 @@ async function recoverStore({ config, disk, log }: Parts): Promise<KvStore> {
   const { storage } = disk;
   const { snapshot } = storage.durable;
   try {
-    checkOwner(disk, config);
+    checkDirectory(disk, config);
     logStart(config, storage, log);
     return snapshot === null ? Store.empty() : await loadStore(storage.snapshots, snapshot, Store.restore());
   } catch (error) {

@@ -57,7 +57,7 @@ async function refuseEtcdData(dataDir: string, fileSystem: FileSystem): Promise<
 }
 
 /** Throws a StorageFailure if the directory belongs to another server, or cannot belong to the cluster that the settings describe. */
-export function checkOwner({ owner, storage }: Disk, { paxosAddress, dataDir, replicas, join }: ServerConfig): void {
+export function checkDirectory({ owner, storage }: Disk, { paxosAddress, dataDir, replicas, join }: ServerConfig): void {
   if (owner !== null && owner !== paxosAddress) {
     throw new StorageFailure("foreign", `this directory belongs to the server ${owner}, not to ${paxosAddress}`, {
       path: dataDir,

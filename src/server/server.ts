@@ -153,7 +153,7 @@ export class Server {
     this.reclaimer = new Reclaimer(this.life, this.applier);
     this.disk = new DiskWatch(parts);
     this.quota = new QuotaWatch(parts);
-    this.departure = new Departure({ ...parts, changes: this.changes });
+    this.departure = new Departure({ ...parts, changes: this.changes, endWatches: (why) => this.endWatches(why) });
     this.pulse = new Pulse({ ...parts, pingMs: config.pingMs, onTick: () => this.onTick() });
   }
 
@@ -450,9 +450,8 @@ export class Server {
   }
 
   /** Hands over, lets running requests end, syncs, closes. */
-  async stop(): Promise<void> {
-    this.endWatches("This server is stopping.");
-    await this.departure.stop();
+  stop(): Promise<void> {
+    return this.departure.stop();
   }
 
   /** Ends at once: nothing is handed over or waited for. */
@@ -483,7 +482,7 @@ export class Server {
   }
 
   /** Watchers go on at another server, from where they are. */
-  endWatches(why: string): void {
+  private endWatches(why: string): void {
     this.watches.endAll(new StoreError("unavailable", "not-applied", why));
   }
 

@@ -17,6 +17,7 @@ import { until } from "./waiting.js";
 const HANDOVER_MS = 1500;
 /** How long it waits until another server breaks ties. */
 const TIE_BREAK_MS = 1000;
+const STOPPING = "This server is stopping.";
 
 export type DepartureOptions = {
   readonly config: Pick<ServerConfig, "drainMs">;
@@ -26,6 +27,7 @@ export type DepartureOptions = {
   readonly proposals: Proposals;
   readonly reads: Reads;
   readonly changes: Changes;
+  readonly endWatches: (why: string) => void;
 };
 
 export class Departure {
@@ -38,8 +40,14 @@ export class Departure {
 
   /** Hands over, lets running requests end, syncs, closes. A second call does nothing. */
   async stop(): Promise<void> {
-    const { life, driver, proposals } = this.options;
+    const { clock, life, driver, proposals, endWatches } = this.options;
     if (!life.advance("stopping")) {
+      return;
+    }
+    // Calls that wait for a lock end with their watchers. They get one turn to leave their queues while writes are still taken.
+    endWatches(STOPPING);
+    await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+    if (life.phase === "ended") {
       return;
     }
     await this.yieldTieBreak();
@@ -49,7 +57,7 @@ export class Departure {
       await this.until(() => this.isHandedOver || !proposals.coordinates, HANDOVER_MS);
     }
     await this.drain();
-    await life.end("This server is stopping.");
+    await life.end(STOPPING);
   }
 
   onHandoverDone(): void {
