@@ -65,8 +65,10 @@ function restoreConstants(outdir) {
 async function shrink(outdir) {
   const { minify } = await import("terser"); // esbuild can keep names only at a cost at run time
   const folder = join(root, outdir);
+  const aliases = new Map();
   for (const name of readdirSync(folder).filter((one) => one.endsWith(".js"))) {
-    const compact = await transform(readFileSync(join(folder, name), "utf8"), { minifySyntax: true, target: COMMON.target });
+    const source = shortenSharedNames(name, readFileSync(join(folder, name), "utf8"), aliases);
+    const compact = await transform(source, { minifySyntax: true, target: COMMON.target });
     // Line breaks replace semicolons, because Node prints the whole source line of an uncaught error.
     const format = { semicolons: false, ecma: 2020 };
     const reserved = compact.code.match(/\w+(?= = class\b)/g) ?? []; // a bundled class takes its name from its variable
@@ -75,6 +77,17 @@ async function shrink(outdir) {
     const { code } = await minify(compact.code, { module: true, compress, mangle, format });
     writeFileSync(join(folder, name), code);
   }
+}
+
+/** Shortens the names under which a bundle's shared files export things. A minifier sees one file at a time, and must keep them. */
+function shortenSharedNames(fileName, source, aliases) {
+  const aliasOf = (name) => aliases.get(name) ?? aliases.set(name, `$${aliases.size.toString(36)}`).get(name);
+  const each = (list, rewrite) => list.replace(/([\w$]+)(?: as ([\w$]+))?/g, (_, first, second = first) => rewrite(first, second));
+  const imports = /(?<=^import \{)[^}]*(?=\} from "\.\/chunk-)/gm;
+  const shortened = source.replace(imports, (list) => each(list, (shared, local) => `${aliasOf(shared)} as ${local}`));
+  return fileName.startsWith("chunk-")
+    ? shortened.replace(/(?<=^export \{)[^}]*/m, (list) => each(list, (local, shared) => `${local} as ${aliasOf(shared)}`))
+    : shortened;
 }
 
 /**
