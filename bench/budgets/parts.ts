@@ -60,6 +60,8 @@ export async function* measureSpace(system: System, count: number): AsyncGenerat
   yield { name: "memory after a restart, B a key", value: ((await memory()) - empty) / count, budget: 450 };
   await keys.write(count / 5);
   yield* restart(cluster, keys, "amid writes");
+  await keys.write(count / 4);
+  yield* restart(cluster, keys, "with a full log");
   for (let tenth = 0; tenth < 9; tenth++) {
     await keys.delete((tenth * count) / 10, ((tenth + 1) * count) / 10);
   }
