@@ -132,7 +132,7 @@ export function startProgram(command: string, args: readonly string[], env?: Run
 
 /** Listens on a port of the loopback interface; null where another does. */
 async function listenOn(port: number): Promise<Server | null> {
-  const server = createServer().unref();
+  const server = createServer((socket) => socket.destroy()).unref(); // a caller that resets an open socket would end the test
   return new Promise((resolve) => {
     server.once("error", () => resolve(null));
     server.listen(port, "127.0.0.1", () => resolve(server));
