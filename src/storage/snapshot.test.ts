@@ -110,7 +110,7 @@ test("a superseded snapshot stays while a peer reads it", async () => {
   assert.equal(await storage.snapshots.readChunk(slot(5), 0), null);
 });
 
-test("received in any order, installed with the live tail in one new segment", async () => {
+test("received in any order, and installed without losing the entries above it", async () => {
   const disk = new TestDisk();
   const { storage, clock } = await openWorld(disk, 1);
   await commit(storage, [IDENTITY]);

@@ -5,7 +5,7 @@
 import type { Effect, PledgeSend } from "./effect.js";
 import type { Address } from "./ids.js";
 import type { Header, Notice, Pledge } from "./message.js";
-import { applyRecord, type WalRecord } from "./record.js";
+import { applyRecord, payloadBytes, type WalRecord } from "./record.js";
 import type { ReplicaState } from "./state.js";
 
 export type Outbox = Effect[];
@@ -51,19 +51,11 @@ export function persist(
   const header = headerOf(state);
   const thenSend: PledgeSend[] = pledges.filter(({ to }) => to.length > 0).map(({ to, message }) => ({ to, header, message }));
   state.lsn++;
-  const bytes = payloadBytes(records);
+  const bytes = records.reduce((sum, record) => sum + payloadBytes(record), 0);
   state.unsynced.push({ lsn: state.lsn, at: state.now, bytes, hint: state.durable.hint });
   state.unsyncedBytes += bytes;
   out.push({ kind: "persist", lsn: state.lsn, records: all, thenSend });
   return state.lsn;
-}
-
-function payloadBytes(records: readonly WalRecord[]): number {
-  let bytes = 0;
-  for (const record of records) {
-    bytes += record.kind === "accept" || record.kind === "learn" ? record.batch.payload.length : 0;
-  }
-  return bytes;
 }
 
 /** Emits a log line for the operator, once per code and text. */

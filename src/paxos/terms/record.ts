@@ -84,6 +84,11 @@ export type Durable = {
   quarantineCause: QuarantineCause;
 };
 
+/** The size of the batch that a record carries; 0 if it has none. */
+export function payloadBytes(record: WalRecord): number {
+  return record.kind === "accept" || record.kind === "learn" ? record.batch.payload.length : 0;
+}
+
 /** The state of an empty disk. */
 export function emptyDurable(diskId: DiskId): Durable {
   return {

@@ -1,7 +1,7 @@
 /** The entries that a log still needs, as records: a start may copy them into a new segment, so that the old ones can go. */
 import { BALLOT_ZERO, type Ballot, compareBallots } from "../../paxos/terms/ballot.js";
 import { SLOT_ZERO, type Slot } from "../../paxos/terms/ids.js";
-import type { Durable, WalRecord } from "../../paxos/terms/record.js";
+import { type Durable, payloadBytes, type WalRecord } from "../../paxos/terms/record.js";
 import { BATCH_HEADER_BYTES } from "./batch-header.js";
 import { alignUp } from "./block.js";
 import type { RecoveredLog } from "./recovery.js";
@@ -17,7 +17,7 @@ export function isCopyDue({ live, dead, durable }: RecoveredLog, { segmentBytes,
   const sum = (sizes: readonly number[]): number => sizes.reduce((total, size) => total + size, 0);
   const bodies = live.flatMap(({ places }) => places.filter(({ last }) => last > durable.trimmed).map(({ bodyBytes }) => bodyBytes));
   const isSparse = 2 * sum(bodies.map((bytes) => alignUp(BATCH_HEADER_BYTES + bytes))) <= sum(live.map(({ bytes }) => bytes));
-  const copyBytes = sum(bodies);
+  const copyBytes = sum(liveTail(durable).map(payloadBytes)); // the bodies also hold what an interrupted copy wrote
   const roomBytes = freeBytes + sum(dead.map(({ bytes }) => bytes));
   const isTight = roomBytes < 2 * (copyBytes + 2 * segmentBytes); // large values may leave half of each segment empty
   return copyBytes <= roomBytes && (isSparse || isTight);
@@ -41,7 +41,7 @@ export function inBatches(records: readonly WalRecord[], batchBytes: number): Re
   const batches = [batch];
   let bytes = 0;
   for (const record of records) {
-    const size = record.kind === "accept" || record.kind === "learn" ? record.batch.payload.length : 0;
+    const size = payloadBytes(record);
     if (batch.length > 0 && bytes + size > batchBytes) {
       batch = [];
       batches.push(batch);
