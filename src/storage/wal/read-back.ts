@@ -7,9 +7,10 @@ import type { Hash64 } from "../../base/hash64.js";
 import { readRecord } from "../../paxos/codec/record-codec.js";
 import type { Batch } from "../../paxos/terms/batch.js";
 import type { FileSystem } from "../../ports/file.js";
-import { codeOf, failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
+import { codeOf, failureOf } from "../storage-failure.js";
 import { BATCH_HEADER_BYTES } from "./batch-header.js";
 import type { LiveSegment, ValuePlace } from "./live-segment.js";
+import { corrupt } from "./recovery.js";
 import { WindowReader } from "./segment-scan.js";
 
 /** The values that are looked for: one digest for each slot from `from` on. */
@@ -19,6 +20,7 @@ type Search = Wanted & { readonly found: Map<number, Batch> };
 
 /** A deleted directory or a lack of descriptors says nothing against the disk, and must not end the server (STORAGE §6). */
 const UNOPENED: readonly unknown[] = ["ENOENT", "EMFILE", "ENFILE"];
+const DAMAGED = "damaged since it was written";
 
 /** The wanted values in slot order, or null if a file cannot be opened. Rejects with a StorageFailure unless `segments` hold them all. */
 export async function readBack(fileSystem: FileSystem, segments: readonly LiveSegment[], wanted: Wanted): Promise<readonly Batch[] | null> {
@@ -35,7 +37,7 @@ export async function readBack(fileSystem: FileSystem, segments: readonly LiveSe
       if (UNOPENED.includes(codeOf(error))) {
         return null;
       }
-      throw error instanceof MalformedBytes ? damaged(path, error.message) : failureOf(error, path, "read the log");
+      throw error instanceof MalformedBytes ? corrupt(path, `${DAMAGED}: ${error.message}`) : failureOf(error, path, "read the log");
     }
   }
   return digests.map((_, i) => {
@@ -43,7 +45,7 @@ export async function readBack(fileSystem: FileSystem, segments: readonly LiveSe
     const batch = search.found.get(slot);
     if (batch === undefined) {
       const holder = segments.findLast(({ places }) => places.some(({ first, last }) => first <= slot && slot <= last));
-      throw damaged(holder?.path ?? "the log", `the value of slot ${slot} is lost`);
+      throw corrupt(holder?.path ?? "the log", `${DAMAGED}: the value of slot ${slot} is lost`);
     }
     return batch;
   });
@@ -65,8 +67,4 @@ async function searchFile(fileSystem: FileSystem, path: string, places: readonly
   } finally {
     await file.close();
   }
-}
-
-function damaged(path: string, finding: string): StorageFailure {
-  return new StorageFailure("corrupt", `damaged since it was written: ${finding}`, { path, remedy: REMEDY_CORRUPT });
 }

@@ -141,7 +141,8 @@ function refuseDamage({ at }: OpenedSegment, scan: SegmentScan): void {
   throw corrupt(at.path, `damaged at byte ${first.position}, before later valid data: ${what}`, lost);
 }
 
-function corrupt(path: string, message: string, damaged: readonly DamagedRange[] = []): StorageFailure {
+/** The failure of a log that differs from what was written. */
+export function corrupt(path: string, message: string, damaged: readonly DamagedRange[] = []): StorageFailure {
   return new StorageFailure("corrupt", message, { path, remedy: REMEDY_CORRUPT, damaged });
 }
 
