@@ -19,7 +19,7 @@ const CACHED_KEYS_MAX = 250_000;
 
 /** Separator i is above all keys of child i and not above any key of child i + 1. Children are leaves at the lowest level. */
 class Inner {
-  /** As `byteString` makes them: with millions of keys, arrays would make up a third of the heap and lengthen each collection. */
+  /** Separators are byte strings (`byteString`). With millions of keys, arrays would lengthen each garbage collection. */
   readonly separators: string[] = [];
   readonly heads = new Uint32Array(INNER_CHILDREN_MAX);
   prefixLength = 0;

@@ -8,7 +8,7 @@ import type { ServerConfig } from "../config.js";
 const CHECK_MS = 1000;
 /** An early snapshot must free, or spare a restart, at least this share of snapshotEveryBytes. */
 const GAIN_SHARE_MIN = 1 / 32;
-/** Writes have calmed down when less than this share of the log came since the last check. A steady load needs an hour for that. */
+/** Writes have calmed down when less than this share of the log came since the last check. */
 const CALM_SHARE = 1 / 3600;
 /** Calm is a reason for a snapshot at most this often, so that repeated bursts do not wear the disk. */
 const CALM_EVERY_MS = 600_000;

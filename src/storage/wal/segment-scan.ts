@@ -35,7 +35,7 @@ export type SegmentScan = {
   readonly previousEnd: number;
   /** The newest segment only: it ends with the mark of a later segment. */
   readonly continued: boolean;
-  /** The last batch or seal, without padding; null where there is none. */
+  /** The last batch or seal, without padding. It is null if the segment holds only its header. */
   readonly lastItem: { readonly position: number; readonly bytes: Uint8Array } | null;
   /** The damaged positions that valid data follows; normally empty. */
   readonly damage: readonly Damage[];
