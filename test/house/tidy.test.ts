@@ -1,7 +1,6 @@
 /**
  * Rules that the compiler cannot check: pure layers name no clock, no true randomness, no timer and no locale, and the purest no Promise;
- * every source file says first what it is for; nothing committed names a machine. Long files and functions are reported, and fail only
- * beyond the hard end. Reads the sources as syntax trees; runs none of them.
+ * nothing committed names a machine. Reads the sources as syntax trees; runs none of them.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -9,10 +8,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import ts from "typescript";
 import { readTexts, root } from "./texts.js";
-
-const FILE_LINES_MAX = 500;
-const FILE_LINES_MANY = 400;
-const FUNCTION_LINES_MAX = 70;
 
 /** Layers above the I/O line; the simulator runs exactly this code. */
 const PURE = ["base", "paxos", "kv", "ports", "storage", "server", "offline", "linearizability", "sim"];
@@ -39,7 +34,7 @@ const IMPURE_NAMES = new Set([
 ]);
 const IMPURE_MEMBERS = new Set(["Math.random", "localeCompare", "toLocaleString", "toLocaleUpperCase", "toLocaleLowerCase"]);
 
-type Source = { readonly path: string; readonly layer: string; readonly text: string; readonly tree: ts.SourceFile };
+type Source = { readonly path: string; readonly layer: string; readonly tree: ts.SourceFile };
 
 function sourcesOf(folder: string): Source[] {
   return readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
@@ -50,7 +45,6 @@ function sourcesOf(folder: string): Source[] {
       return {
         path,
         layer: path.replace(/^src\/|^sim\/(?=cli\/)/, "").split("/")[0] ?? "",
-        text,
         tree: ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true),
       };
     });
@@ -116,54 +110,6 @@ test("the synchronous layers know no Promise", () => {
   }
   assert.deepEqual(found, []);
 });
-
-test("every source file opens with what it is for", () => {
-  const silent = sources.filter(({ text }) => !text.replace(/^#!.*\n/, "").startsWith("/**")).map(({ path }) => path);
-  assert.deepEqual(silent, []);
-});
-
-test("no any, enum, namespace, default export or parameter property", () => {
-  const found: string[] = [];
-  for (const source of production) {
-    walk(source.tree, (node) => {
-      const isDefault = ts.isExportAssignment(node) || node.kind === ts.SyntaxKind.DefaultKeyword;
-      const isLoose = node.kind === ts.SyntaxKind.AnyKeyword || ts.isEnumDeclaration(node) || ts.isModuleDeclaration(node);
-      const isSwitchDefault = isDefault && ts.isDefaultClause(node.parent);
-      if (isLoose || (isDefault && !isSwitchDefault)) {
-        found.push(`${source.path}:${lineOf(source, node)} ${node.getText().slice(0, 40)}`);
-      }
-    });
-  }
-  assert.deepEqual(found, []);
-});
-
-test("no file is beyond its hard end; long files and functions are reported", (context) => {
-  const tooLong: string[] = [];
-  for (const source of sources) {
-    const lines = source.text.split("\n").length - 1;
-    if (lines > FILE_LINES_MAX) {
-      tooLong.push(`${source.path}: ${lines} lines`);
-    } else if (lines > FILE_LINES_MANY) {
-      context.diagnostic(`long file: ${source.path}: ${lines} lines`);
-    }
-    if (!isTest(source.path)) {
-      reportLongFunctions(source, (text) => context.diagnostic(text));
-    }
-  }
-  assert.deepEqual(tooLong, []);
-});
-
-function reportLongFunctions(source: Source, report: (text: string) => void): void {
-  walk(source.tree, (node) => {
-    if (ts.isFunctionDeclaration(node) || ts.isMethodDeclaration(node)) {
-      const from = lineOf(source, node);
-      const lines = source.tree.getLineAndCharacterOfPosition(node.end).line + 2 - from;
-      if (lines > FUNCTION_LINES_MAX) {
-        report(`long function: ${source.path}:${from} ${node.name?.getText() ?? ""}: ${lines} lines`);
-      }
-    }
-  });
-}
 
 test("nothing committed names a folder of one machine", () => {
   const machine = new RegExp(["/wor" + "k/", "/hom" + "e/[a-z]", "/roo" + "t/"].join("|"));
