@@ -1,14 +1,11 @@
 /**
  * Builds with esbuild, in about a second; types are checked apart from it (`npm run types`).
- * `node scripts/build.js` makes the contents of the package: the command, its two modules with their types, and the web page.
- * `node scripts/build.js client` makes the contents of the package synod-client.
+ * scripts/prepare.js chooses what to build. The packages hold the same files that the tests run.
  */
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
-import { argv } from "node:process";
-import { fileURLToPath, pathToFileURL } from "node:url";
-import { brotliCompressSync } from "node:zlib";
-import { build, transform } from "esbuild";
+import { fileURLToPath } from "node:url";
+import { build } from "esbuild";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 /** For every bundle and every file that is built. */
@@ -45,12 +42,24 @@ export async function buildCommand() {
 /** Makes packages/client/dist: the library, and the program behind `synodctl`. */
 export async function buildClient() {
   await bundle({ index: MODULES.client, ctl: "packages/client/src/ctl/main.ts" }, CLIENT_DIST);
+  cpSync(join(root, "LICENSE"), join(root, CLIENT_DIST, "LICENSE"));
 }
 
+/** Libraries are bundled too, since Node loads one file much faster than a package of many. */
 async function bundle(entryPoints, outdir) {
   rmSync(join(root, outdir), { recursive: true, force: true });
-  await build({ ...COMMON, entryPoints, outdir, bundle: true, splitting: true, packages: "external", plugins: [FEW_FILES_AT_START] });
+  const { metafile } = await build({
+    ...COMMON,
+    entryPoints,
+    outdir,
+    bundle: true,
+    splitting: true,
+    metafile: true,
+    alias: { yaml: "./node_modules/yaml/browser/index.js" }, // its ES module: the build for Node calls `require`
+    plugins: [FEW_FILES_AT_START],
+  });
   restoreConstants(outdir);
+  writeFileSync(join(root, outdir, "LICENSES.txt"), licencesOf(metafile));
 }
 
 /** esbuild declares a bundle's constants with `var`, which V8 must load and check at each use. With `const` it folds them into the code. */
@@ -61,33 +70,14 @@ function restoreConstants(outdir) {
   }
 }
 
-/** Shrinks a bundle for its package. Classes, methods and handlers such as `onPrepare` keep their names, for stack traces. */
-async function shrink(outdir) {
-  const { minify } = await import("terser"); // esbuild can keep names only at a cost at run time
-  const folder = join(root, outdir);
-  const aliases = new Map();
-  for (const name of readdirSync(folder).filter((one) => one.endsWith(".js"))) {
-    const source = shortenSharedNames(name, readFileSync(join(folder, name), "utf8"), aliases);
-    const compact = await transform(source, { minifySyntax: true, target: COMMON.target });
-    // Line breaks replace semicolons, because Node prints the whole source line of an uncaught error.
-    const format = { semicolons: false, ecma: 2020 };
-    const reserved = compact.code.match(/\w+(?= = class\b)/g) ?? []; // a bundled class takes its name from its variable
-    const mangle = { keep_fnames: /^on[A-Z]/, keep_classnames: true, reserved };
-    const compress = { ecma: 2020, keep_fnames: true, keep_classnames: true, inline: false, reduce_funcs: false };
-    const { code } = await minify(compact.code, { module: true, compress, mangle, format });
-    writeFileSync(join(folder, name), code);
-  }
+/** Adds the types of `synod` and `synod/client` to dist/synod. */
+export async function declareModules() {
+  await Promise.all(Object.entries(MODULES).map(([name, entry]) => declare(entry, `dist/synod/${name}`)));
 }
 
-/** Shortens the names under which a bundle's shared files export things. A minifier sees one file at a time, and must keep them. */
-function shortenSharedNames(fileName, source, aliases) {
-  const aliasOf = (name) => aliases.get(name) ?? aliases.set(name, `$${aliases.size.toString(36)}`).get(name);
-  const each = (list, rewrite) => list.replace(/([\w$]+)(?: as ([\w$]+))?/g, (_, first, second = first) => rewrite(first, second));
-  const imports = /(?<=^import \{)[^}]*(?=\} from "\.\/chunk-)/gm;
-  const shortened = source.replace(imports, (list) => each(list, (shared, local) => `${aliasOf(shared)} as ${local}`));
-  return fileName.startsWith("chunk-")
-    ? shortened.replace(/(?<=^export \{)[^}]*/m, (list) => each(list, (local, shared) => `${local} as ${aliasOf(shared)}`))
-    : shortened;
+/** Adds the types of the library to packages/client/dist. */
+export async function declareClient() {
+  await declare(MODULES.client, `${CLIENT_DIST}/index`);
 }
 
 /**
@@ -127,18 +117,6 @@ export async function buildConsole() {
   writeFileSync(join(root, outdir, "LICENSES.txt"), licencesOf(metafile));
 }
 
-/** Stores the page's script and styles with Brotli, which packs them a seventh smaller than npm's gzip. A server unpacks them on demand. */
-async function shrinkConsole() {
-  const { minify } = await import("terser");
-  const script = join(root, "dist/console/main.js");
-  writeFileSync(script, (await minify(readFileSync(script, "utf8"), { module: true })).code);
-  for (const name of ["main.js", "main.css"]) {
-    const path = join(root, "dist/console", name);
-    writeFileSync(`${path}.br`, brotliCompressSync(readFileSync(path)));
-    rmSync(path);
-  }
-}
-
 /** Makes dist/simulator, the program behind `npm run sim`. It is one file, so a long run survives the next build. */
 export async function buildSimulator() {
   await build({ ...COMMON, entryPoints: ["sim/cli/main.ts"], outdir: "dist/simulator", bundle: true, packages: "external" });
@@ -172,24 +150,24 @@ async function transpileConsole() {
 
 /** The licence texts of all packages in a bundle, which those licences require to be shipped with it. */
 function licencesOf({ inputs }) {
-  const packages = new Set(Object.keys(inputs).flatMap((path) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
+  const files = Object.keys(inputs);
+  const packages = new Set(files.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+\//.exec(path) ?? []));
+  const read = (...path) => readFileSync(join(root, ...path), "utf8");
   return [...packages]
     .sort()
-    .map((path) => {
-      const { name, version, license } = JSON.parse(readFileSync(join(root, path, "package.json"), "utf8"));
-      const file = readdirSync(join(root, path)).find((entry) => /^licen[cs]e/i.test(entry));
-      return `${name} ${version} (${license})\n\n${file === undefined ? "" : readFileSync(join(root, path, file), "utf8").trim()}\n`;
+    .map((folder) => {
+      const { name, version, license } = JSON.parse(read(folder, "package.json"));
+      const file = readdirSync(join(root, folder)).find((entry) => /^licen[cs]e/i.test(entry));
+      // A package without such a file has its notices at the top of its sources.
+      const noticesOf = (path) => (path.startsWith(folder) && /^\/\/ Copyright.*\n(?:\/\/.*\n)*/.exec(read(path))) || [];
+      const texts = file === undefined ? [...new Set(files.flatMap(noticesOf))] : [read(folder, file)];
+      if (texts.length === 0) {
+        throw new Error(`${name} is bundled, but has no licence text`);
+      }
+      return `${name} ${version} (${license})\n\n${texts
+        .join("\n")
+        .replace(/^\/\/ ?/gm, "")
+        .trim()}\n`;
     })
     .join(`\n${"-".repeat(80)}\n\n`);
-}
-
-const isProgram = argv[1] !== undefined && pathToFileURL(argv[1]).href === import.meta.url;
-if (isProgram && argv[2] === "client") {
-  await buildClient();
-  await Promise.all([shrink(CLIENT_DIST), declare(MODULES.client, `${CLIENT_DIST}/index`)]);
-  cpSync(join(root, "LICENSE"), join(root, CLIENT_DIST, "LICENSE"));
-} else if (isProgram) {
-  await Promise.all([buildCommand(), buildConsole()]);
-  await shrinkConsole();
-  await Promise.all([shrink("dist/synod"), ...Object.entries(MODULES).map(([name, entry]) => declare(entry, `dist/synod/${name}`))]);
 }

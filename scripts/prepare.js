@@ -1,6 +1,9 @@
 /**
  * Makes a checkout ready to run: checks Node, installs the dependencies that package-lock.json names where they are missing or out of
- * date, and builds the command and the web page. With --all it builds every source, test and benchmark too. Runs before `npm start` and `npm test`.
+ * date, and builds the command and the web page. Runs before `npm start` and `npm test`.
+ *   --all      also builds every source, test and benchmark
+ *   --package  builds the contents of the package synod; npm runs this when it packs, or installs from git
+ *   --client   builds the contents of the package synod-client
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, statSync } from "node:fs";
@@ -15,8 +18,19 @@ function fail(message) {
   process.exit(1);
 }
 
+/** The flags override what an npm that runs this script was asked for, such as `npm install --global`. */
 function install() {
-  const words = ["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
+  const words = [
+    "ci",
+    "--include=dev",
+    "--global=false",
+    "--location=project",
+    "--dry-run=false",
+    "--ignore-scripts",
+    "--no-audit",
+    "--no-fund",
+    "--loglevel=error",
+  ];
   const result = spawnSync("npm", words, { cwd: root, stdio: ["ignore", 2, 2], shell: process.platform === "win32" });
   if (result.status !== 0) {
     fail(`the dependencies could not be installed (npm ${words.join(" ")}: ${result.error?.message ?? `exit status ${result.status}`})`);
@@ -31,13 +45,28 @@ const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
 if (major < MINIMUM[0] || (major === MINIMUM[0] && minor < MINIMUM[1])) {
   fail(`Synod needs Node ${MINIMUM.join(".")} or newer; this is ${process.versions.node}.`);
 }
-if (isOlder(join(root, "node_modules", ".package-lock.json"), join(root, "package-lock.json"))) {
+if (process.platform === "win32" && /^pre(start|test)/.test(process.env.npm_lifecycle_event ?? "")) {
+  fail("Synod's servers run on Linux and macOS, not on Windows.\ntry: the same command in WSL, which `wsl --install` sets up");
+}
+const [mode] = process.argv.slice(2);
+// Whatever packs has installed the dependencies in its own way, if at all.
+const isPacking = mode === "--package" || mode === "--client";
+const modules = join(root, "node_modules");
+if (isPacking ? !existsSync(join(modules, "esbuild")) : isOlder(join(modules, ".package-lock.json"), join(root, "package-lock.json"))) {
   console.error("Installing the dependencies ...");
   install();
 }
 console.error("Building ...");
 const build = await import("./build.js"); // imported late, because it needs the dependencies
-await Promise.all([build.buildCommand(), build.buildConsole()]);
-if (process.argv.includes("--all")) {
+if (mode === "--client") {
+  await build.buildClient();
+  await build.declareClient();
+} else {
+  await Promise.all([build.buildCommand(), build.buildConsole()]);
+}
+if (mode === "--package") {
+  await build.declareModules();
+}
+if (mode === "--all") {
   await Promise.all([build.transpile(), build.buildClient(), build.buildSimulator()]);
 }

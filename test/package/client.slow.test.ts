@@ -10,7 +10,6 @@ import { withCluster } from "../support/cluster.js";
 import { ROOT } from "../support/processes.js";
 import { npmOnline, type Packed, run } from "./npm.js";
 
-const INSTALLED_BYTES_MAX = 300_000;
 const COMPILERS = ["5.6.2", "7.1.2"];
 const { SYNOD_OTHER_NODE } = process.env;
 
@@ -50,7 +49,7 @@ function pack(copy: string, destination: string): Packed {
   return JSON.parse(run(destination, "npm", "pack", "--json", "--silent", join(copy, "packages/client")))[0];
 }
 
-test("synod-client is small, and works in a project of its own", (t) =>
+test("synod-client works in a project of its own", (t) =>
   withCluster({ size: 1 }, async (cluster) => {
     const folder = join(cluster.folder, "project");
     const endpoint = cluster.server(0).clientAddress;
@@ -64,7 +63,6 @@ test("synod-client is small, and works in a project of its own", (t) =>
     run(folder, "npm", "install", "--offline", "--no-audit", `./${packed.filename}`);
 
     await t.test("it is one package, of the server's version", () => {
-      assert.ok(packed.unpackedSize <= INSTALLED_BYTES_MAX, `it takes ${packed.unpackedSize} bytes`);
       assert.deepEqual(readdirSync(join(folder, "node_modules")), [".bin", ".package-lock.json", "synod-client"]);
       assert.equal(packed.filename, `synod-client-${JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).version}.tgz`);
     });

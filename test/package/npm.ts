@@ -9,8 +9,6 @@ const OFFLINE = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT/;
 /** The report of `npm pack --json`. */
 export type Packed = {
   readonly filename: string;
-  readonly size: number;
-  readonly unpackedSize: number;
   readonly files: ReadonlyArray<{ readonly path: string }>;
 };
 

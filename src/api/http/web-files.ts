@@ -7,7 +7,7 @@ import { readFile, stat } from "node:fs/promises";
 import type { IncomingHttpHeaders } from "node:http";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { brotliDecompress, gzip } from "node:zlib";
+import { gzip } from "node:zlib";
 import { Admin } from "../../gen/admin_pb.js";
 import { NOT_FOUND, OK, sendStatus, sendText } from "./answers.js";
 import type { Page } from "./pages.js";
@@ -63,7 +63,7 @@ export class WebFiles {
   }
 
   private async show(name: string, type: string, { connection, caller, headers, response }: HttpRequest): Promise<void> {
-    const reading = this.reading.get(name) ?? this.find(name).finally(() => this.reading.delete(name));
+    const reading = this.reading.get(name) ?? this.read(name).finally(() => this.reading.delete(name));
     this.reading.set(name, reading);
     const file = await reading;
     if (file === undefined) {
@@ -96,11 +96,6 @@ export class WebFiles {
     response.end(body);
   }
 
-  /** The npm package stores its larger files with Brotli, as NAME.br. */
-  private async find(name: string): Promise<WebFile | undefined> {
-    return (await this.read(name)) ?? this.read(`${name}.br`);
-  }
-
   private async read(name: string): Promise<WebFile | undefined> {
     const path = join(this.folder, name);
     try {
@@ -109,8 +104,7 @@ export class WebFiles {
       if (known?.modifiedMs === modifiedMs) {
         return known;
       }
-      const stored = await readFile(path);
-      const plain = name.endsWith(".br") ? await promisify(brotliDecompress)(stored) : stored;
+      const plain = await readFile(path);
       const tag = `W/"${createHash("sha256").update(plain).digest("base64url")}"`;
       const file = { modifiedMs, tag, plain, packed: await promisify(gzip)(plain) };
       this.kept.set(name, file);
