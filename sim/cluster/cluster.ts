@@ -194,6 +194,7 @@ function configOf({ settings, servers }: Layout, addresses: readonly Address[], 
   };
   return {
     ...defaults,
+    quorum: "shrinking",
     ...settings,
     keepBytes: SEGMENTS_KEPT * settings.segmentBytes,
     join: [],

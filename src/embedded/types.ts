@@ -58,6 +58,7 @@ export type ClusterOptions = {
   readonly snapshotEveryBytes?: Size;
   readonly keepSlots?: number;
   readonly keepBytes?: Size;
+  readonly quorum?: "majority" | "shrinking";
   readonly removeAfterMs?: Duration;
   readonly stableMs?: Duration;
   readonly minVoters?: number;

@@ -27,6 +27,9 @@ export const LOG_FORMATS: readonly LogFormat[] = ["auto", "json", "pretty"];
 /** `auto`: plain text for clients only without a certificate for them. */
 export const PLAIN_TEXT = ["auto", "true", "false"] as const;
 
+/** The values of `quorum` (PROTOCOL §1.2). */
+export const QUORUM_POLICIES = ["majority", "shrinking"] as const;
+
 /** The most replicas that a list may name. A larger cluster is neither faster nor more reliable. */
 export const REPLICAS_MAX = 64;
 
@@ -169,6 +172,8 @@ export type ServerConfig = {
   /** See `keepSlots`. Bytes, 0 to 1 Ti, default 64 Mi. */
   readonly keepBytes: number;
 
+  /** `majority`: a dead voter keeps its vote, and every quorum is a majority. Default `shrinking`: the voters follow the live servers. */
+  readonly quorum: (typeof QUORUM_POLICIES)[number];
   /**
    * A voter that no quorum has heard, or whose disk does not answer, for this long loses its vote until it is back.
    * Milliseconds, 0 to an hour, default 5,000; 0: never, the operator decides.

@@ -71,6 +71,7 @@ test("defaults", () => {
     removeAfterMs: 5000,
     stableMs: 3000,
     minVoters: 1,
+    quorum: "shrinking",
     join: [],
     electable: true,
     maxConnections: 10_000,

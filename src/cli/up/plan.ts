@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
 import { type Flags, isSet, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
 import { isWildcard, joinAddress, parseAddress } from "../../base/address.js";
-import { REPLICAS_MAX } from "../../server/config.js";
+import { QUORUM_POLICIES, REPLICAS_MAX } from "../../server/config.js";
 import { quoteText } from "../config/text-format.js";
 import { DEFAULT_DATA_DIR, dataDirFlag } from "../local-cluster.js";
 import type { ClusterFile } from "./state.js";
@@ -18,6 +18,7 @@ export type UpPlan = {
   readonly dataDirShown: string;
   readonly host: string;
   readonly failRate: string | undefined;
+  readonly quorum: string | undefined;
   readonly servers: readonly PlannedServer[];
 };
 
@@ -62,6 +63,7 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
   checkRanges(count, port, paxosPort);
   checkSaved({ servers: count, host, port, paxosPort }, saved, shown);
   const failRate = readFailRate(textFlag(flags, "failRate"));
+  const quorum = readQuorum(flags, saved);
   const paxosHost = paxosHostOf(host);
   const numbers = Array.from({ length: count }, (_, index) => index);
   const replicas = numbers.map((index) => joinAddress(paxosHost, paxosPort + index));
@@ -75,6 +77,7 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
       ...replicas.map((replica) => `replica: ${quoteText(replica)}`),
       `data_dir: ${quoteText(join(serverDir, "data"))}`,
       ...(failRate === undefined ? [] : [`fail_rate: ${failRate}`]),
+      ...(quorum === undefined ? [] : [`quorum: ${quoteText(quorum)}`]),
     ];
     return {
       number: index + 1,
@@ -87,7 +90,7 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
       argument: settings.join(" "),
     };
   });
-  return { dataDir, dataDirShown: shown, host, failRate, servers };
+  return { dataDir, dataDirShown: shown, host, failRate, quorum, servers };
 }
 
 /** The Paxos addresses by client address, including servers that never answered. */
@@ -104,6 +107,7 @@ export function clusterFileOf(plan: UpPlan): ClusterFile {
     host: plan.host,
     port: portOf(plan.servers[0]?.clientListen),
     paxosPort: portOf(plan.servers[0]?.paxosAddress),
+    ...(plan.quorum === undefined ? {} : { quorum: plan.quorum }),
   };
 }
 
@@ -162,6 +166,16 @@ function readFailRate(text: string | undefined): string | undefined {
     throw badArgument(`--fail-rate is '${text}'; expected a number from 0 up to but not including 1`, "--fail-rate 0.3");
   }
   return String(rate);
+}
+
+/** The policy to give the servers; undefined leaves it to their default, or to the variables that they inherit. */
+function readQuorum(flags: Flags, saved: ClusterFile | undefined): string | undefined {
+  const given = textFlag(flags, "quorum");
+  if (given !== undefined && !QUORUM_POLICIES.some((policy) => policy === given)) {
+    throw badArgument(`--quorum is '${given}'; expected ${QUORUM_POLICIES.join(" or ")}`, "--quorum majority");
+  }
+  const isInherited = ["SYNOD_QUORUM", "SYNOD_MIN_VOTERS", "SYNOD_REMOVE_AFTER_MS"].some((name) => process.env[name]);
+  return given ?? (isInherited ? undefined : (saved?.quorum ?? (isSet(flags, "etcd") ? "majority" : undefined)));
 }
 
 function checkRanges(count: number, port: number, paxosPort: number): void {

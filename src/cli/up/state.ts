@@ -28,6 +28,8 @@ export type ClusterFile = {
   readonly host: string;
   readonly port: number;
   readonly paxosPort: number;
+  /** Absent if the servers use their default. */
+  readonly quorum?: string;
 };
 /** The content of up.json. */
 export type UpFile = { readonly up: ProcessRecord; readonly servers: ReadonlyArray<ProcessRecord & { readonly number: number }> };

@@ -5,7 +5,7 @@
 import { resolve } from "node:path";
 import { parseAddress } from "../../base/address.js";
 import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.js";
-import { type CertificateFiles, type LIMITS, NAME_BYTES_MAX, type PLAIN_TEXT, type ServerConfig } from "../../server/config.js";
+import { type CertificateFiles, LIMITS, NAME_BYTES_MAX, type PLAIN_TEXT, type ServerConfig } from "../../server/config.js";
 import { usualSecretFile } from "../secret-file.js";
 import { connectionsWithin } from "./open-files.js";
 import { merge, type Origin, type RawSettings, type RawValue, SettingError } from "./raw-settings.js";
@@ -41,7 +41,7 @@ const DEFAULT_ORIGIN: Origin = { layer: "default", where: "default" };
 const DATA_DIR_PARENT = "synod-data";
 
 /** The settings that are one number or one word. */
-type Scalars = Pick<ServerConfig, keyof typeof LIMITS | "logLevel" | "logFormat"> & {
+type Scalars = Pick<ServerConfig, keyof typeof LIMITS | "logLevel" | "logFormat" | "quorum"> & {
   readonly electable: "true" | "false";
   readonly plainText: (typeof PLAIN_TEXT)[number];
 };
@@ -188,6 +188,12 @@ function checkTogether(scalars: Scalars): readonly string[] {
   }
   if (grantMs < suspectMs) {
     warnings.push(`grant_ms ${grantMs} is less than suspect_ms ${suspectMs}: a working coordinator may be deposed`);
+  }
+  if (
+    scalars.quorum === "majority" &&
+    (scalars.minVoters !== LIMITS.minVoters.default || scalars.removeAfterMs !== LIMITS.removeAfterMs.default)
+  ) {
+    warnings.push("min_voters and remove_after_ms have no effect with quorum majority: a server that is down keeps its vote");
   }
   return warnings;
 }

@@ -2,7 +2,7 @@
  * The table of a server's settings, each with its kind, bounds and meaning. Flags, variables, the configuration file, the options of an
  * embedded server, the help and `synod config show` are all made from it. It must never read a value.
  */
-import { LIMITS, LOG_FORMATS, LOG_LEVELS, NAME_BYTES_MAX, type NumberLimit, PLAIN_TEXT } from "../../server/config.js";
+import { LIMITS, LOG_FORMATS, LOG_LEVELS, NAME_BYTES_MAX, type NumberLimit, PLAIN_TEXT, QUORUM_POLICIES } from "../../server/config.js";
 
 /**
  * How a value is written: an address; several addresses; a plain number; a duration (`100`, `"100ms"`), a size (`1048576`, `"1MiB"`);
@@ -179,9 +179,24 @@ export const SETTINGS: readonly Setting[] = [
   number("snapshot_every_bytes", "snapshotEveryBytes", "bytes", "log bytes between two snapshots"),
   number("keep_slots", "keepSlots", "count", "slots kept in the log for slow servers"),
   number("keep_bytes", "keepBytes", "bytes", "bytes kept in the log for slow servers"),
-  number("remove_after_ms", "removeAfterMs", "duration", "a server that is down loses its vote after this time; 0: never"),
+  {
+    name: "quorum",
+    key: "quorum",
+    kind: "choice",
+    choices: QUORUM_POLICIES,
+    default: "shrinking",
+    summary: "majority: any majority serves, as in etcd (default with etcd's flags); shrinking: dead servers lose their vote",
+    example: "'majority'",
+    isRequired: false,
+  },
+  number(
+    "remove_after_ms",
+    "removeAfterMs",
+    "duration",
+    "quorum shrinking: a server that is down loses its vote after this time; 0: never",
+  ),
   number("stable_ms", "stableMs", "duration", "a server that is back gets its vote after this time"),
-  number("min_voters", "minVoters", "count", "minimum number of voters that remove_after_ms leaves"),
+  number("min_voters", "minVoters", "count", "quorum shrinking: minimum number of voters that remove_after_ms leaves"),
   number("max_connections", "maxConnections", "count", "maximum number of client connections; the limit of open files may allow less"),
   number("idle_timeout_ms", "idleTimeoutMs", "duration", "idle timeout of client connections; 0: none until max_connections is reached"),
   number("watch_progress_ms", "watchProgressMs", "duration", "interval of progress notifications for idle watchers"),

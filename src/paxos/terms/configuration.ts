@@ -44,6 +44,13 @@ export type Configuration = {
   readonly nextReplicaId: ReplicaId;
 };
 
+/**
+ * Which quorums a server uses. Every majority is a quorum under both policies, so the servers of one cluster may differ (PROTOCOL §1.2).
+ * - `majority`: more than half of the voters, and a dead voter keeps its vote.
+ * - `shrinking`: also exactly half with the tie-break, and a dead voter loses its vote.
+ */
+export type QuorumPolicy = "majority" | "shrinking";
+
 /** Largest number of members a configuration may list; bounds what a decoder allocates. */
 export const MEMBERS_MAX = 64;
 

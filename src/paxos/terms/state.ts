@@ -7,7 +7,7 @@ import { type Hash64, ZERO_HASH } from "../../base/hash64.js";
 import { type Prng, seedPrng } from "../../base/prng.js";
 import { BALLOT_ZERO, type Ballot } from "./ballot.js";
 import type { Batch } from "./batch.js";
-import type { Configuration } from "./configuration.js";
+import type { Configuration, QuorumPolicy } from "./configuration.js";
 import {
   type Address,
   type ClusterId,
@@ -57,6 +57,7 @@ export type ReplicaOptions = {
   /** How much log is kept below the snapshot for replicas that lag. Defaults 10,000 slots and 64 MiB. */
   readonly keepSlots: number;
   readonly keepBytes: number;
+  readonly quorum: QuorumPolicy;
   /** T: a voter unheard or unfit for this long is made an observer; 0 leaves that to the operator. Default 5,000. */
   readonly removeAfterMs: number;
   /** An electable observer that was fit for this long is made a voter again; doubles with each time it lost its vote. Default 3,000. */

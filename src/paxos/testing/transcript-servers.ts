@@ -14,6 +14,7 @@ export type Limits = {
   readonly pingMs: number;
   /** How long a grant lasts, and a silent server is not suspected. */
   readonly grantMs: number;
+  readonly quorum: ReplicaOptions["quorum"];
   /** After how long the autopilot takes a vote and gives it back, ms; 0: it leaves the voters alone. */
   readonly removeAfterMs: number;
   readonly stableMs: number;
@@ -48,6 +49,7 @@ export function optionsOf(name: string, list: readonly string[], limits: Limits)
     windowBytes: limits.windowBytes,
     keepSlots: limits.keep,
     keepBytes: 64 * 1024 * 1024,
+    quorum: limits.quorum,
     removeAfterMs: limits.removeAfterMs,
     stableMs: limits.stableMs,
     minVoters: limits.minVoters,

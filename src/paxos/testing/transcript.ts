@@ -97,6 +97,7 @@ class Runner {
       keep: numberOf(words, "keep", DEFAULT_KEEP),
       pingMs: numberOf(words, "ping", DEFAULT_PING_MS),
       grantMs: numberOf(words, "grant", DEFAULT_GRANT_MS),
+      quorum: words.named.get("quorum") === "majority" ? "majority" : "shrinking",
       removeAfterMs: numberOf(words, "remove-after", 0),
       stableMs: numberOf(words, "stable", DEFAULT_STABLE_MS),
       minVoters: numberOf(words, "min-voters", 1),

@@ -18,6 +18,7 @@ export function replicaOptions(config: ServerConfig, seed: number): ReplicaOptio
     windowBytes: config.windowBytes,
     keepSlots: config.keepSlots,
     keepBytes: config.keepBytes,
+    quorum: config.quorum,
     removeAfterMs: config.removeAfterMs,
     stableMs: config.stableMs,
     minVoters: config.minVoters,
