@@ -235,6 +235,17 @@ test("unwise intervals are warned of", () => {
   ]);
 });
 
+test("settings that only shrinking reads are warned of under quorum majority", () => {
+  const warningsOf = (settings: string) => resolve({ text: `${THREE} ${settings}` }).config.warnings;
+  for (const tuned of ["min_voters:2", "remove_after_ms:0"]) {
+    assert.deepEqual(warningsOf(`quorum:'majority' ${tuned}`), [
+      "min_voters and remove_after_ms have no effect with quorum majority: a server that is down keeps its vote",
+    ]);
+    assert.deepEqual(warningsOf(tuned), []);
+  }
+  assert.deepEqual(warningsOf("quorum:'majority' stable_ms:10"), []);
+});
+
 test("a variable that is nearly a setting is warned of", () => {
   const { config } = resolve({ text: THREE, env: { SYNOD_FAILRATE: "1", SYNOD_ENDPOINTS: "a:1", OTHER: "x" } });
   assert.deepEqual(config.warnings, [

@@ -8,8 +8,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
 import { resolveServerConfig } from "../../main/config/server-config.js";
 import { fromText } from "../config/sources.js";
+import { resolve } from "../config/testing/resolve.js";
 import { describeFailedStart, describeReturn } from "./cluster.js";
 import { clusterFileOf, planUp } from "./plan.js";
 import { checkPortsFree } from "./ports.js";
@@ -63,8 +65,32 @@ test("the plan resumes what the data holds; client ports may change", () => {
   );
 });
 
+/** The policy of the plan's first server, which inherits the variables of this process. */
+function quorumOf(flags: Flags, saved?: ClusterFile): string {
+  return resolve({ text: planUp(undefined, flags, saved).servers[0]?.argument ?? "", env: process.env }).config.quorum;
+}
+
+test("the plan: the quorum shrinks, unless --etcd, --quorum or an earlier start says majority", () => {
+  assert.deepEqual(
+    [{}, { etcd: true }, { quorum: "majority" }, { etcd: true, quorum: "shrinking" }].map((flags) => quorumOf(flags)),
+    ["shrinking", "majority", "majority", "shrinking"],
+  );
+  const dataDir = folder();
+  writeClusterFile(dataDir, clusterFileOf(planUp(undefined, { quorum: "majority" }, undefined)));
+  const saved = readClusterFile(dataDir);
+  rmSync(dataDir, { recursive: true });
+  assert.deepEqual([quorumOf({}, saved), quorumOf({ quorum: "shrinking" }, saved)], ["majority", "shrinking"]);
+});
+
+test("the plan: a variable that tunes shrinking beats the default of --etcd, but not --quorum", (context) => {
+  process.env["SYNOD_MIN_VOTERS"] = "2";
+  context.after(() => delete process.env["SYNOD_MIN_VOTERS"]);
+  assert.deepEqual([quorumOf({ etcd: true }), quorumOf({ quorum: "majority" })], ["shrinking", "majority"]);
+});
+
 const WRONG: ReadonlyArray<readonly [count: string | undefined, flags: Record<string, string>, message: RegExp]> = [
   ["0", {}, /^the number of servers is '0'; expected a whole number from 1 to 64$/],
+  [undefined, { quorum: "2" }, /^--quorum is '2'; expected majority or shrinking$/],
   ["65", {}, /^the number of servers is '65'/],
   ["-1", {}, /^the number of servers is '-1'/],
   ["five", {}, /^the number of servers is 'five'/],

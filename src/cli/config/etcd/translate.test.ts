@@ -103,6 +103,17 @@ test("a flag beats a variable, which beats a file; each value names its origin",
   assert.match(sourcesOf(file, etcd).notes.join(), /beat the file, unlike in etcd: .*heartbeat-interval\.$/);
 });
 
+test("etcd's flags and variables mean quorum majority, unless shrinking is chosen or tuned", () => {
+  assertGives("--name a", { quorum: "majority" });
+  assertGives("", { quorum: "majority" }, { ETCD_NAME: "a" });
+  assertGives("--name a --quorum shrinking", { quorum: "shrinking" });
+  assertGives("--name a", { quorum: "shrinking" }, { SYNOD_QUORUM: "shrinking" });
+  assertGives("--name a --min-voters 2", { quorum: "shrinking", minVoters: 2, warnings: [] });
+  assertGives("--name a", { quorum: "shrinking", removeAfterMs: 0 }, { SYNOD_REMOVE_AFTER_MS: "0" });
+  assertGives(`--name a --config ${temporaryFile("synod.conf", "min_voters: 3")}`, { quorum: "shrinking", minVoters: 3 });
+  assertGives("--name a --min-voters 2 --quorum majority", { quorum: "majority" });
+});
+
 test("every ignored value is named for the log", () => {
   assert.deepEqual(
     sourcesOf("--pre-vote --cert-file c --peer-client-cert-auth", { ETCD_LOGGER: "zap", ETCD_CLIENT_CERT_AUTH: "1" }).notes,
