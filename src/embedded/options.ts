@@ -8,7 +8,7 @@ import { type RawSettings, type RawValue, SettingError } from "../main/config/ra
 import { resolveServerConfig } from "../main/config/server-config.js";
 import { allowedFor, optionOf, SETTINGS, type Setting } from "../main/config/settings.js";
 import { readVersion } from "../main/package.js";
-import { REPLICAS_MAX, type ServerConfig } from "../server/config.js";
+import { REPLICAS_MAX, type SETTING_TABLE, type ServerConfig } from "../server/config.js";
 import type { ServerOptions } from "./types.js";
 
 const VERSION = readVersion();
@@ -29,6 +29,21 @@ const OF_ONE_SERVER = [
   "electable",
   "name",
 ] as const;
+
+type Table = typeof SETTING_TABLE;
+type Switch<Word> = Word extends "true" ? true : Word extends "false" ? false : Word;
+type OptionOfKind = { ratio: number; count: number; duration: number | string; bytes: number | string; addresses: readonly string[] };
+type OptionsOfTable = {
+  readonly [Key in keyof Table]: Table[Key] extends { choices: readonly (infer Word)[] }
+    ? Switch<Word>
+    : Table[Key] extends { kind: infer Kind extends keyof OptionOfKind }
+      ? OptionOfKind[Kind]
+      : string;
+};
+type PublicOptions = Required<Omit<ServerOptions, "inMemory" | "onLog">>;
+type Within<Part extends Whole, Whole> = Part;
+/** types.ts is shipped alone, so it spells the options out. This compiles only while they are the table's settings, with their types. */
+export type OptionsMatchTable = [Within<PublicOptions, OptionsOfTable>, Within<OptionsOfTable, PublicOptions>];
 
 /** The addresses that a server gets if its options name none. */
 export type DefaultAddresses = Required<Pick<ServerOptions, "myAddr" | "myPaxos" | "replica">>;

@@ -1,12 +1,14 @@
 /**
- * The settings of one server, as a plain value, and every limit and default by its name.
- * The command line fills it in (src/cli: flag > argument > environment > file > default) and has checked it; the server only reads it.
- * It must never read the environment, a file or a clock, and never know where a value came from.
+ * The table of a server's settings, and its configuration as a plain value. Checks, flags, variables, the help and docs/SETTINGS.md
+ * all follow from the table. The server only reads the configuration: src/main/config fills it in and has checked it.
  */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;
+const MINUTE = 60_000;
+const HOUR = 60 * MINUTE;
+const DAY = 24 * HOUR;
 
 /** The address that a server listens on, as it is handed to the socket. `0.0.0.0` and `::` are every interface of the machine. */
 export type ListenAddress = {
@@ -15,17 +17,6 @@ export type ListenAddress = {
   /** 1 to 65535. */
   readonly port: number;
 };
-
-/** How much the log says; each level includes those before it. */
-export type LogLevel = "fatal" | "error" | "warn" | "info" | "debug" | "trace";
-export const LOG_LEVELS: readonly LogLevel[] = ["fatal", "error", "warn", "info", "debug", "trace"];
-
-/** `auto` is `pretty` on a terminal and `json` elsewhere. The log goes to stderr. */
-export type LogFormat = "auto" | "json" | "pretty";
-export const LOG_FORMATS: readonly LogFormat[] = ["auto", "json", "pretty"];
-
-/** `auto`: plain text for clients only without a certificate for them. */
-export const PLAIN_TEXT = ["auto", "true", "false"] as const;
 
 /** The values of `quorum` (PROTOCOL §1.2). */
 export const QUORUM_POLICIES = ["majority", "shrinking"] as const;
@@ -39,35 +30,120 @@ export const NAME_BYTES_MAX = 255;
 /** Inclusive bounds and the default of a number that an operator may set. */
 export type NumberLimit = { readonly min: number; readonly max: number; readonly default: number };
 
-/** The numbers of `ServerConfig`, each with its bounds: the one table that the checks, the help and the manual are made from. */
-export const LIMITS = {
-  failRate: { min: 0, max: 1, default: 0 },
-  pingMs: { min: 10, max: 60_000, default: 100 },
-  grantMs: { min: 50, max: 600_000, default: 600 },
-  suspectMs: { min: 50, max: 600_000, default: 600 },
-  requestTimeoutMs: { min: 10, max: 600_000, default: 5000 },
-  maxKeyBytes: { min: 1, max: 64 * KIB, default: 4 * KIB },
-  maxRequestBytes: { min: KIB, max: 64 * MIB, default: 1.5 * MIB },
-  batchMaxBytes: { min: KIB, max: 16 * MIB, default: MIB },
-  batchMaxCommands: { min: 1, max: 100_000, default: 1000 },
-  windowSlots: { min: 1, max: 4096, default: 64 },
-  windowBytes: { min: KIB, max: GIB, default: 8 * MIB },
-  quotaBytes: { min: 64 * KIB, max: 1024 * GIB, default: 2 * GIB },
-  historyMaxAgeMs: { min: 0, max: 365 * 24 * 3_600_000, default: 365 * 24 * 3_600_000 },
-  historyMaxBytes: { min: 0, max: 1024 * GIB, default: 256 * MIB },
-  segmentBytes: { min: 256 * KIB, max: GIB, default: 16 * MIB },
-  snapshotEverySlots: { min: 1, max: 1_000_000_000, default: 100_000 },
-  snapshotEveryBytes: { min: 64 * KIB, max: 1024 * GIB, default: 128 * MIB },
-  keepSlots: { min: 0, max: 1_000_000_000, default: 10_000 },
-  keepBytes: { min: 0, max: 1024 * GIB, default: 64 * MIB },
-  maxConnections: { min: 1, max: 1_000_000, default: 10_000 },
-  idleTimeoutMs: { min: 0, max: 7 * 24 * 3_600_000, default: 0 },
-  watchProgressMs: { min: 100, max: 24 * 3_600_000, default: 600_000 },
-  removeAfterMs: { min: 0, max: 3_600_000, default: 5000 },
-  stableMs: { min: 0, max: 3_600_000, default: 3000 },
-  minVoters: { min: 1, max: REPLICAS_MAX, default: 1 },
-  drainMs: { min: 0, max: 600_000, default: 5000 },
-} as const satisfies Readonly<Record<string, NumberLimit>>;
+type NumberKind = "ratio" | "duration" | "bytes" | "count";
+type TextKind = "address" | "addresses" | "path" | "name";
+
+/**
+ * How a value is written: a plain number, a duration (`100`, `"100ms"`), a size (`1048576`, `"1MiB"`); an address, several addresses,
+ * a path, a name; one of some words.
+ */
+export type SettingKind = NumberKind | TextKind | "choice";
+
+function number<Kind extends NumberKind>(kind: Kind, [min, usual, max]: readonly [number, number, number], summary: string) {
+  const limit: NumberLimit = { min, max, default: usual };
+  return { kind, summary, limit, default: usual, example: String(kind === "ratio" ? 0.3 : usual) };
+}
+
+/** The example is the first word that is not the default. */
+function choice<const Word extends string>(choices: readonly Word[], usual: NoInfer<Word>, summary: string) {
+  const other = choices.find((word) => word !== usual);
+  const example = other === "true" || other === "false" ? String(other) : `'${other}'`;
+  return { kind: "choice" as const, summary, choices, default: usual, example };
+}
+
+function text<Kind extends TextKind>(kind: Kind, example: string, summary: string) {
+  return { kind, summary, example: `'${example}'` };
+}
+
+/** Every setting, in the order in which people read them. `pingMs` is `ping_ms` for them. A number has [minimum, default, maximum]. */
+export const SETTING_TABLE = {
+  myAddr: { ...text("address", "127.0.0.1:8000", "address for clients; 0.0.0.0 listens on every interface"), isRequired: true },
+  myPaxos: { ...text("address", "127.0.0.1:9000", "address at which the other servers reach this one"), isRequired: true },
+  replica: text(
+    "addresses",
+    "127.0.0.1:9000",
+    "servers of a new cluster, this one too, each by its my_paxos (required unless join is set)",
+  ),
+  join: text("addresses", "127.0.0.1:9000", "to join a running cluster: my_paxos of some of its servers (needs an empty data_dir)"),
+  electable: choice(["true", "false"], "true", "if false, a new server is a learner until you run: synod member promote"),
+  name: text("name", "node1", "name of this server in lists of members; default: my_paxos"),
+  clientListen: text("addresses", "127.0.0.1:8000", "addresses to listen on for clients; my_addr is then only advertised"),
+  paxosListen: text("addresses", "127.0.0.1:9000", "addresses to listen on for servers; my_paxos is then only advertised"),
+  plainListen: text("addresses", "127.0.0.1:8200", "extra loopback addresses that stay open without TLS when cert is set"),
+  metricsListen: text("addresses", "127.0.0.1:8100", "addresses that serve only /metrics and health checks, without TLS"),
+  failRate: number("ratio", [0, 0, 1], "for tests: share of messages that this server refuses or ignores"),
+  dataDir: text("path", "./synod-data/one", "directory for the log and the snapshots"),
+  secretFile: text("path", "/etc/synod/secret", "file with the secret that all servers of the cluster share; made if it is missing"),
+  cert: text("path", "/etc/synod/cert.pem", "certificate of this server for clients, PEM: turns on TLS on my_addr (with key)"),
+  key: text("path", "/etc/synod/key.pem", "private key of cert, PEM"),
+  clientCa: text("path", "/etc/synod/client-ca.pem", "CA certificates, PEM; if set, clients need a certificate signed by one of them"),
+  plainText: choice(["auto", "true", "false"], "auto", "whether clients may connect without TLS; auto: only while cert is not set"),
+  peerCert: text(
+    "path",
+    "/etc/synod/peer-cert.pem",
+    "certificate shown to other servers, PEM; replaces the secret (set on all servers or none)",
+  ),
+  peerKey: text("path", "/etc/synod/peer-key.pem", "private key of peer_cert, PEM"),
+  peerCa: text(
+    "path",
+    "/etc/synod/peer-ca.pem",
+    "CA certificates that verify peer_cert, PEM; use these CAs for this cluster's servers only",
+  ),
+  logLevel: { ...choice(["fatal", "error", "warn", "info", "debug", "trace"], "info", "log level"), example: "'info'" },
+  logFormat: choice(["auto", "json", "pretty"], "auto", "log format; auto: pretty on a terminal, json elsewhere"),
+  pingMs: number("duration", [10, 100, MINUTE], "heartbeat interval"),
+  grantMs: number("duration", [50, 600, 10 * MINUTE], "coordinator lease: no other server takes over within this time after a heartbeat"),
+  suspectMs: number("duration", [50, 600, 10 * MINUTE], "heartbeat timeout: a silent server counts as down after this time"),
+  requestTimeoutMs: number("duration", [10, 5000, 10 * MINUTE], "timeout of requests that have none of their own"),
+  maxKeyBytes: number("bytes", [1, 4 * KIB, 64 * KIB], "maximum size of a key in the KeyValueStore service"),
+  maxRequestBytes: number("bytes", [KIB, 1.5 * MIB, 64 * MIB], "maximum size of a request"),
+  batchMaxBytes: number("bytes", [KIB, MIB, 16 * MIB], "maximum size of a batch"),
+  batchMaxCommands: number("count", [1, 1000, 100_000], "maximum number of commands in a batch"),
+  windowSlots: number("count", [1, 64, 4096], "maximum number of slots in flight"),
+  windowBytes: number("bytes", [KIB, 8 * MIB, GIB], "maximum number of bytes in flight"),
+  quotaBytes: number(
+    "bytes",
+    [64 * KIB, 2 * GIB, 1024 * GIB],
+    "maximum size of keys and values, without history (same value on every server)",
+  ),
+  historyMaxAgeMs: number("duration", [0, 365 * DAY, 365 * DAY], "maximum age of old versions"),
+  historyMaxBytes: number("bytes", [0, 256 * MIB, 1024 * GIB], "maximum size of old versions"),
+  segmentBytes: number("bytes", [256 * KIB, 16 * MIB, GIB], "size of one log file"),
+  snapshotEverySlots: number("count", [1, 100_000, 1_000_000_000], "slots between two snapshots"),
+  snapshotEveryBytes: number("bytes", [64 * KIB, 128 * MIB, 1024 * GIB], "log bytes between two snapshots"),
+  keepSlots: number("count", [0, 10_000, 1_000_000_000], "slots kept in the log for slow servers"),
+  keepBytes: number("bytes", [0, 64 * MIB, 1024 * GIB], "bytes kept in the log for slow servers"),
+  quorum: choice(
+    QUORUM_POLICIES,
+    "shrinking",
+    "majority: any majority serves, as in etcd (default with etcd's flags); shrinking: dead servers lose their vote",
+  ),
+  removeAfterMs: number("duration", [0, 5000, HOUR], "quorum shrinking: a server that is down loses its vote after this time; 0: never"),
+  stableMs: number("duration", [0, 3000, HOUR], "a server that is back gets its vote after this time"),
+  minVoters: number("count", [1, 1, REPLICAS_MAX], "quorum shrinking: minimum number of voters that remove_after_ms leaves"),
+  maxConnections: number("count", [1, 10_000, 1_000_000], "maximum number of client connections; the limit of open files may allow less"),
+  idleTimeoutMs: number("duration", [0, 0, 7 * DAY], "idle timeout of client connections; 0: none until max_connections is reached"),
+  watchProgressMs: number("duration", [100, 10 * MINUTE, DAY], "interval of progress notifications for idle watchers"),
+  drainMs: number("duration", [0, 5000, 10 * MINUTE], "time for running requests to finish when the server stops"),
+};
+
+type Table = typeof SETTING_TABLE;
+
+/** The settings that are one number or one word, with their values. */
+export type ScalarSettings = {
+  readonly [Key in keyof Table as Table[Key] extends { default: unknown } ? Key : never]: Table[Key] extends { default: infer Value }
+    ? Value
+    : never;
+};
+
+/** The bounds and the default of each number. */
+export const LIMITS = Object.fromEntries(
+  Object.entries(SETTING_TABLE).flatMap(([key, setting]) => ("limit" in setting ? [[key, setting.limit]] : [])),
+) as { readonly [Key in keyof Table as Table[Key] extends { limit: NumberLimit } ? Key : never]: NumberLimit };
+
+/** How much the log says; each level includes those before it in the table. */
+export type LogLevel = ScalarSettings["logLevel"];
+export type LogFormat = ScalarSettings["logFormat"];
 
 /** Files for TLS, in PEM form; absolute paths. */
 export type CertificateFiles = {
@@ -81,7 +157,7 @@ export type CertificateFiles = {
  * The configuration of one server. Addresses are normalised: `host:port`, the host in lower case, `localhost`, `0.0.0.0` and
  * no host at all written as `127.0.0.1`, `[::]` as `[::1]`; so two spellings of one server are one string.
  */
-export type ServerConfig = {
+export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   /** The version of the program, as `synod --version` prints it. */
   readonly version: string;
 
@@ -104,11 +180,12 @@ export type ServerConfig = {
   readonly paxosAddress: string;
   /** The Paxos addresses of all servers of the cluster, this one included: normalised, without repetition, in ascending order of code units. */
   readonly replicas: readonly string[];
+  /** Paxos addresses of members of the cluster to join if the data directory is empty. Without any, this server is a founder. */
+  readonly join: readonly string[];
+  /** Whether a joining server asks to vote once it has caught up. Default true. */
+  readonly electable: boolean;
   /** Doubts about the addresses, in sentences for people: logged as warnings at the start and shown in `status`. */
   readonly warnings: readonly string[];
-
-  /** The chance that this acceptor refuses or ignores a Prepare or Propose, as a test of the protocol. In [0, 1); default 0. */
-  readonly failRate: number;
 
   /** The folder that holds everything durable; absolute. Default `./synod-data/<Paxos address, file-name safe>`. */
   readonly dataDir: string;
@@ -122,84 +199,4 @@ export type ServerConfig = {
   readonly peerCertificate: CertificateFiles | null;
   /** Whether clients may connect without TLS. Default: unless there is a certificate for them. */
   readonly plainText: boolean;
-
-  /** Default `info`. */
-  readonly logLevel: LogLevel;
-  /** Default `auto`. */
-  readonly logFormat: LogFormat;
-
-  /** The interval of Pings between servers. Milliseconds, 10 to 60,000, default 100. */
-  readonly pingMs: number;
-  /**
-   * How long an acceptor that heard the coordinator refuses other replicas' Prepare. Milliseconds of its monotonic clock,
-   * 50 to 600,000, default 600; at least `suspectMs`, so that two lost Pings depose nobody.
-   */
-  readonly grantMs: number;
-  /** How long a server may be silent before it is suspected. Milliseconds, 50 to 600,000, default 600; at least 3 × `pingMs`. */
-  readonly suspectMs: number;
-  /** How long a request without a deadline of its own waits for a coordinator or a quorum. Milliseconds, 10 to 600,000, default 5,000. */
-  readonly requestTimeoutMs: number;
-
-  /** The longest key. Bytes, 1 to 64 Ki, default 4 Ki. */
-  readonly maxKeyBytes: number;
-  /** The largest request message. Bytes, 1 Ki to 64 Mi, default 1.5 Mi. */
-  readonly maxRequestBytes: number;
-
-  /** A batch (one slot of the log) is cut at this size; one larger command is a batch of its own. Bytes, 1 Ki to 16 Mi, default 1 Mi. */
-  readonly batchMaxBytes: number;
-  /** A batch is cut at this many commands. 1 to 100,000, default 1,000. */
-  readonly batchMaxCommands: number;
-  /** The most slots proposed and not yet decided. 1 to 4,096, default 64. */
-  readonly windowSlots: number;
-  /** The most bytes proposed and not yet decided. Bytes, 1 Ki to 1 Gi, default 8 Mi. */
-  readonly windowBytes: number;
-
-  /** The limit of current keys, values and leases; history does not count. Bytes, 64 Ki to 1 Ti, default 2 Gi; the same on every server. */
-  readonly quotaBytes: number;
-  /** History older than this is compacted. Milliseconds, 0 to a year, default a year: clients of etcd expect to find it until somebody compacts it. */
-  readonly historyMaxAgeMs: number;
-  /** History is compacted when it takes more than this, or than `quotaBytes`. Bytes, 0 to 1 Ti, default 256 Mi. */
-  readonly historyMaxBytes: number;
-
-  /** The size of a segment file of the log, filled with zeros ahead of use. Bytes, 256 Ki to 1 Gi, default 16 Mi; holds at least two of the largest batches. */
-  readonly segmentBytes: number;
-  /** A snapshot is written when this many slots were applied since the last. 1 to 10^9, default 100,000. */
-  readonly snapshotEverySlots: number;
-  /** A snapshot is written when the log has grown by this much since the last. Bytes, 64 Ki to 1 Ti, default 128 Mi. */
-  readonly snapshotEveryBytes: number;
-  /** Log entries kept below the newest snapshot for servers that lag, until either bound is met. 0 to 10^9 slots, default 10,000. */
-  readonly keepSlots: number;
-  /** See `keepSlots`. Bytes, 0 to 1 Ti, default 64 Mi. */
-  readonly keepBytes: number;
-
-  /** `majority`: a dead voter keeps its vote, and every quorum is a majority. Default `shrinking`: the voters follow the live servers. */
-  readonly quorum: (typeof QUORUM_POLICIES)[number];
-  /**
-   * A voter that no quorum has heard, or whose disk does not answer, for this long loses its vote until it is back.
-   * Milliseconds, 0 to an hour, default 5,000; 0: never, the operator decides.
-   */
-  readonly removeAfterMs: number;
-  /**
-   * A server that lost its vote gets it back when it kept up for this long, doubled with each time it lost it.
-   * Milliseconds, 0 to an hour, default 3,000.
-   */
-  readonly stableMs: number;
-  /** Voters are never removed automatically below this number. 1 to 64, default 1. */
-  readonly minVoters: number;
-  /** Paxos addresses of members of the cluster to join if the data directory is empty. Without any, this server is a founder. */
-  readonly join: readonly string[];
-  /** Whether a joining server asks to vote once it has caught up. Default true. */
-  readonly electable: boolean;
-
-  /**
-   * The most client connections at a time; a further one takes the place of the one that was idle longest. 1 to 10^6, default 10,000,
-   * and no more than the limit of open files has room for.
-   */
-  readonly maxConnections: number;
-  /** A client connection without a call for this long is closed. Milliseconds, 0 to a week, default 0: never. */
-  readonly idleTimeoutMs: number;
-  /** The interval of progress notifications for idle watchers that ask for them. Milliseconds, 100 to a day, default 10 minutes. */
-  readonly watchProgressMs: number;
-  /** How long a graceful stop waits for running requests. Milliseconds, 0 to 600,000, default 5,000. */
-  readonly drainMs: number;
 };

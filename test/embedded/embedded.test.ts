@@ -1,13 +1,12 @@
 /** Embedded servers in the process of this test, used through their ports: alone, as a cluster, on disk, with wrong options, failing. */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { connect } from "../../packages/client/src/index.js";
 import { type EmbeddedServer, type LogEntry, type ServerOptions, startCluster, startServer } from "../../src/embedded/index.js";
-import { optionOf, SETTINGS } from "../../src/main/config/settings.js";
-import { freePorts, ROOT, synod } from "../support/processes.js";
+import { freePorts, synod } from "../support/processes.js";
 import { PATIENCE_MS, within } from "../support/wait.js";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-embedded-"));
@@ -134,9 +133,4 @@ test("a wrong option is named before anything is written", async () => {
   await assert.rejects(startCluster(0, { dataDir }), /from 1 to 64/);
   await assert.rejects(startCluster(3, { dataDir, myAddr: "127.0.0.1:1" } as ServerOptions), /myAddr is for one server/);
   assert.equal(existsSync(dataDir), false);
-});
-
-test("the public types have every setting, and no other", () => {
-  const declared = readFileSync(join(ROOT, "src/embedded/types.ts"), "utf8").match(/\w+(?=\?:)/g) ?? [];
-  assert.deepEqual(declared.sort(), ["inMemory", "onLog", ...SETTINGS.map(optionOf)].sort());
 });

@@ -5,7 +5,7 @@
 import { resolve } from "node:path";
 import { parseAddress } from "../../base/address.js";
 import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.js";
-import { type CertificateFiles, LIMITS, NAME_BYTES_MAX, type PLAIN_TEXT, type ServerConfig } from "../../server/config.js";
+import { type CertificateFiles, LIMITS, NAME_BYTES_MAX, type ScalarSettings, type ServerConfig } from "../../server/config.js";
 import { usualSecretFile } from "../secret-file.js";
 import { connectionsWithin } from "./open-files.js";
 import { merge, type Origin, type RawSettings, type RawValue, SettingError } from "./raw-settings.js";
@@ -39,12 +39,6 @@ export type ShowOptions = Pick<ResolveOptions, "layers" | "workingDir" | "openFi
 
 const DEFAULT_ORIGIN: Origin = { layer: "default", where: "default" };
 const DATA_DIR_PARENT = "synod-data";
-
-/** The settings that are one number or one word. */
-type Scalars = Pick<ServerConfig, keyof typeof LIMITS | "logLevel" | "logFormat" | "quorum"> & {
-  readonly electable: "true" | "false";
-  readonly plainText: (typeof PLAIN_TEXT)[number];
-};
 
 /** Merges and checks `layers`. Throws `SettingError`. */
 export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
@@ -108,12 +102,12 @@ export function meaningOf(shown: ShownSetting): string {
   return shown.setting.kind === "duration" && shown.value >= 1000 ? formatDuration(shown.value) : "";
 }
 
-function checkScalars(merged: RawSettings, openFiles = Number.POSITIVE_INFINITY): Scalars {
+function checkScalars(merged: RawSettings, openFiles = Number.POSITIVE_INFINITY): ScalarSettings {
   const entries = SETTINGS.filter((setting) => setting.default !== undefined).map((setting) => {
     const raw = merged.get(setting.name)?.[0];
     return [setting.key, raw === undefined ? setting.default : checked(setting, raw)];
   });
-  const scalars = Object.fromEntries(entries) as Scalars;
+  const scalars = Object.fromEntries(entries) as ScalarSettings;
   return { ...scalars, maxConnections: Math.min(scalars.maxConnections, connectionsWithin(openFiles)) };
 }
 
@@ -161,7 +155,7 @@ function quoted(raw: RawValue): string {
 }
 
 /** Refuses values that conflict with each other. Returns warnings for combinations that are allowed but unwise. */
-function checkTogether(scalars: Scalars): readonly string[] {
+function checkTogether(scalars: ScalarSettings): readonly string[] {
   const { maxKeyBytes, maxRequestBytes, batchMaxBytes, segmentBytes, windowBytes, pingMs, suspectMs, grantMs } = scalars;
   if (maxKeyBytes > maxRequestBytes) {
     throw new SettingError(
@@ -199,7 +193,7 @@ function checkTogether(scalars: Scalars): readonly string[] {
 }
 
 /** Warns if max_connections was set above the limit of open files. The default is lowered without a warning. */
-function connectionWarnings(merged: RawSettings, { maxConnections }: Scalars): readonly string[] {
+function connectionWarnings(merged: RawSettings, { maxConnections }: ScalarSettings): readonly string[] {
   const raw = merged.get("max_connections")?.[0];
   return raw === undefined || Number(raw.value) <= maxConnections
     ? []
@@ -296,7 +290,7 @@ function certificateFiles(path: (name: string) => string | undefined, needed: re
   return { cert, key, ca: path(ca) ?? null };
 }
 
-function allowsPlainText({ plainText }: Scalars, certificate: CertificateFiles | null): boolean {
+function allowsPlainText({ plainText }: ScalarSettings, certificate: CertificateFiles | null): boolean {
   if (plainText === "true" && typeof certificate?.ca === "string") {
     throw new SettingError(
       "plain_text is true and client_ca is set: without TLS no client can show a certificate",
