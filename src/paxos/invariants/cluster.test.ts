@@ -154,6 +154,25 @@ test("13: the epoch rises by one, and one voter changes", () => {
   assert.deepEqual([stale.configurations.length, stale.staleEntries], [1, 1]);
 });
 
+test("13: two voters change at once only if the successor of a lost disk takes its vote", () => {
+  const handOver = (at: number, { isListed }: { isListed: boolean }) => {
+    const roster = [...CONFIGURATION.roster, { replica: replicaId(4), address: where(at), diskId: disk(4), electable: true }];
+    const joined = { ...CONFIGURATION, epoch: 2, prevEpoch: 1, roster, nextReplicaId: replicaId(5) };
+    const made = changed(joined);
+    const voters = [1, 2, 4].map(replicaId);
+    const next = { ...joined, epoch: 3, prevEpoch: 2, voters, roster: roster.filter(({ replica }) => isListed || replica !== 3) };
+    const batch = configurationBatch(next);
+    for (const n of [1, 2]) {
+      checkSynced(made, { address: where(n), replica: replicaId(n) }, { kind: "accept", ballot: b2, slot: slot(2), batch });
+    }
+    checkApply(made, slot(2), batch);
+    return made;
+  };
+  assert.equal(handOver(3, { isListed: false }).configurations.length, 3);
+  violates(13, () => handOver(3, { isListed: true }));
+  violates(13, () => handOver(4, { isListed: false }));
+});
+
 test("21: equal slots, equal voters, in replicas and in snapshots", () => {
   const made = changed(TWO);
   const chain = made.chains[1] ?? ZERO_HASH;

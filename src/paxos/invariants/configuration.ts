@@ -38,10 +38,24 @@ export function configurationFault(before: Configuration, after: Configuration, 
   if (after.epoch !== before.epoch + 1) {
     return { invariant: 13, text: `epoch ${after.epoch} follows ${before.epoch}` };
   }
-  if (steps.length > 1) {
+  if (steps.length > 1 && !isSuccession(before, after, steps)) {
     return { invariant: 13, text: `epoch ${after.epoch} changes ${steps.length} voters at once: ${steps.join(", ")}` };
   }
   return shapeFault(after) ?? rosterFault(before, after, disks);
+}
+
+/** The vote of a lost disk passes to a newer member at the same address, and the old id leaves the roster. */
+function isSuccession(before: Configuration, after: Configuration, steps: readonly ReplicaId[]): boolean {
+  const [old, successor] = steps.map((step) => before.roster.find(({ replica }) => replica === step));
+  return (
+    steps.length === 2 &&
+    old !== undefined &&
+    successor !== undefined &&
+    old.address === successor.address &&
+    old.replica < successor.replica &&
+    after.voters.includes(successor.replica) &&
+    !after.roster.some(({ replica }) => replica === old.replica)
+  );
 }
 
 function shapeFault({ epoch, voters, tieBreak, roster }: Configuration): Fault | null {
