@@ -7,11 +7,12 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import type { Cluster, System, View } from "./clusters.js";
+import type { Servers } from "../test/support/stores.js";
+import { cpuMicros, residentBytes } from "../test/support/usage.js";
 import type { Fault, Job, Outcome, Reply } from "./load/job.js";
-import { cpuMicros, residentBytes } from "./processes.js";
 import type { Row } from "./rows.js";
 import { turns } from "./statistics.js";
+import { type System, start, type View, viewOf } from "./systems.js";
 
 /** The number of rounds, and their durations in milliseconds. */
 export type Pace = {
@@ -39,6 +40,9 @@ export type Figures = {
   readonly followerMicros?: number;
   readonly clientMicros?: number;
 };
+
+/** The running servers of a system. */
+type Cluster = { readonly system: System; readonly servers: Servers };
 
 const ATTEMPTS_MAX = 3;
 const WARM_VALUE_BYTES = 256;
@@ -87,14 +91,14 @@ export class Contest {
     const clusters: Cluster[] = [];
     try {
       for (const system of systems) {
-        clusters.push(await system.start(row.servers));
+        clusters.push({ system, servers: await start(system, row.servers) });
       }
       for (const cluster of clusters) {
-        await this.again(`${row.name}: warming up ${cluster.protocol.api}`, () => this.warmUp(row, cluster));
+        await this.again(`${row.name}: warming up ${cluster.system.name}`, () => this.warmUp(row, cluster));
       }
       return await use(clusters);
     } finally {
-      await Promise.all(clusters.map((cluster) => cluster.stop()));
+      await Promise.all(clusters.map((cluster) => cluster.servers.close()));
     }
   }
 
@@ -102,7 +106,7 @@ export class Contest {
   private async warmUp(row: Row, cluster: Cluster): Promise<void> {
     const { keys, valueBytes, work } = row.load;
     const job = {
-      ...baseJob(row, cluster, await cluster.view()),
+      ...baseJob(cluster, await viewOf(cluster.servers)),
       connections: 16,
       streams: 16,
       keys,
@@ -117,14 +121,14 @@ export class Contest {
   }
 
   private async load(row: Row, cluster: Cluster): Promise<Figures> {
-    return await this.again(`${row.name}: ${cluster.protocol.api}`, async () => {
-      const before = await cluster.view();
+    return await this.again(`${row.name}: ${cluster.system.name}`, async () => {
+      const before = await viewOf(cluster.servers);
       const [coordinator, follower] = before.servers;
       const target = row.toFollower ? follower : coordinator;
       const { warmUpMs, measureMs } = this.pace;
       const ports = target === undefined ? [] : [target.port];
-      const outcome = await this.run({ ...baseJob(row, cluster, before), ...row.load, ports, warmUpMs, measureMs });
-      const after = await cluster.view();
+      const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports, warmUpMs, measureMs });
+      const after = await viewOf(cluster.servers);
       if (after.servers[0]?.pid !== coordinator?.pid) {
         throw new Error("the coordinator changed during the turn");
       }
@@ -136,15 +140,18 @@ export class Contest {
   }
 
   private async disturb(row: Row, signal: Fault, cluster: Cluster): Promise<Figures> {
-    const before = await cluster.view();
+    const before = await viewOf(cluster.servers);
+    const coordinator = await cluster.servers.leader();
+    cluster.servers.cluster.server(coordinator).mayEnd(true);
     const ports = before.servers.map((server) => server.port);
     const fault = { pid: before.servers[0]?.pid as number, signal };
     const measureMs = this.pace.faultMs;
-    const outcome = await this.run({ ...baseJob(row, cluster, before), ...row.load, ports, pids: [], warmUpMs: 1000, measureMs, fault });
-    const after = await cluster.view(1);
+    const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports, pids: [], warmUpMs: 1000, measureMs, fault });
+    await cluster.servers.kill(coordinator);
+    const after = await viewOf(cluster.servers);
     if (after.revision - before.revision < outcome.puts) {
       throw new Error(
-        `${cluster.protocol.api} lost writes: ${outcome.puts} acknowledged, the revision rose by ${after.revision - before.revision}`,
+        `${cluster.system.name} lost writes: ${outcome.puts} acknowledged, the revision rose by ${after.revision - before.revision}`,
       );
     }
     return { gapMs: outcome.gapMs };
@@ -153,7 +160,7 @@ export class Contest {
   /** All clusters at the same time: they hardly disturb each other. */
   private async idle(clusters: readonly Cluster[]): Promise<Figures[][]> {
     await sleep(SETTLE_MS);
-    const pids = await Promise.all(clusters.map(async (cluster) => (await cluster.view()).servers.map((server) => server.pid)));
+    const pids = await Promise.all(clusters.map(async (cluster) => (await viewOf(cluster.servers)).servers.map((server) => server.pid)));
     const figures: Figures[][] = clusters.map(() => []);
     for (let round = 0; round < this.pace.rounds; round++) {
       const from = performance.now();
@@ -196,11 +203,9 @@ export class Contest {
   }
 }
 
-function baseJob({ load }: Row, cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" | "ports" | "pids" | "warmUpMs"> {
-  const { api, isEncrypted } = cluster.protocol;
+function baseJob(cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" | "ports" | "pids" | "warmUpMs"> {
   return {
-    api: load.api ?? api,
-    isEncrypted,
+    ...cluster.system.protocol,
     ports: view.servers.slice(0, 1).map((server) => server.port),
     pids: view.servers.map((server) => server.pid),
     warmUpMs: 0,

@@ -3,9 +3,9 @@
  * starts a server, writes one key and stops it, again and again. It must never warm up anything before the first start.
  */
 import { execFileSync } from "node:child_process";
-import { loadavg } from "node:os";
 import { fileURLToPath } from "node:url";
 import { connect } from "../packages/client/src/index.js";
+import { MACHINE_TEXT, tableOf, writeFigures } from "../test/support/page.js";
 import { spread } from "./statistics.js";
 
 const ROUNDS = 11;
@@ -38,11 +38,14 @@ async function round(): Promise<readonly Timing[]> {
 function report(): void {
   const inNewProcess = (): Timing[] => JSON.parse(`${execFileSync(process.execPath, [fileURLToPath(import.meta.url), "--round"])}`);
   const timings = Array.from({ length: ROUNDS }, inNewProcess).flat();
-  console.log(`Node ${process.versions.node}, ${ROUNDS} processes, load ${loadavg()[0]?.toFixed(1)}\n`);
-  console.log("| step | median, ms | fastest | slowest |\n|---|---|---|---|");
-  for (const step of new Set(timings.map(([name]) => name))) {
+  const rows = [...new Set(timings.map(([name]) => name))].map((step) => {
     const { median, min, max } = spread(timings.flatMap(([name, millis]) => (name === step ? [millis] : [])));
-    console.log(`| ${step} | ${[median, min, max].map((millis) => millis.toFixed(1)).join(" | ")} |`);
+    return [step, ...[median, min, max].map((millis) => millis.toFixed(1))];
+  });
+  const text = `${ROUNDS} processes. ${MACHINE_TEXT}\n\n${tableOf(["step", "median, ms", "fastest", "slowest"], rows)}`;
+  console.log(text);
+  if (process.argv.includes("--write")) {
+    writeFigures("PERFORMANCE", "embedded", text);
   }
 }
 

@@ -1,7 +1,7 @@
 /** The results of a run, as a table for people and as files in bench/results/. */
 import { writeFileSync } from "node:fs";
-import { cpus, release, totalmem } from "node:os";
 import { join } from "node:path";
+import { MACHINE, MACHINE_TEXT, tableOf } from "../test/support/page.js";
 import { type Bar, drawChart, ratioText } from "./chart.js";
 import type { Figures, Pace } from "./contest.js";
 import type { Row } from "./rows.js";
@@ -88,11 +88,11 @@ export function table({ systems, results }: Run): string {
       ...more.map((name) => cell(figures, name)),
     ];
   });
-  return [heads, heads.map(() => "---"), ...lines].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+  return tableOf(heads, lines);
 }
 
 /** When two commits of Synod are compared, each is named by its commit. */
-const fullName = ({ name, version }: Run["systems"][number]): string => (name === version ? name : `${name} ${version}`);
+export const fullName = ({ name, version }: Run["systems"][number]): string => (name === version ? name : `${name} ${version}`);
 
 function chart({ systems, results }: Run): string {
   const [first, second] = systems.map(fullName);
@@ -103,40 +103,19 @@ function chart({ systems, results }: Run): string {
   return drawChart(`${first} against ${second}`, { worse: `${systems[1]?.name} is better`, better: `${systems[0]?.name} is better` }, bars);
 }
 
-const machine = {
-  cpu: cpus()[0]?.model ?? "",
-  cores: cpus().length,
-  memoryGiB: Math.round(totalmem() / 2 ** 30),
-  kernel: /^[\d.]+/.exec(release())?.[0],
-};
+/** The run as a passage of docs/PERFORMANCE.md. */
+export function passage(run: Run): string {
+  const { systems, pace, remarks } = run;
+  const setting = `${systems.map(fullName).join(" against ")}, ${pace.rounds} rounds of ${pace.measureMs / 1000} s. ${MACHINE_TEXT}`;
+  const repeated = ["Turns that were taken again, and rows that failed:", ...remarks.map((remark) => `- ${remark}`)].join("\n");
+  return [setting, table(run), ...(remarks.length === 0 ? [] : [repeated])].join("\n\n");
+}
 
-/** Names this machine at the top of a page of results. */
-export const MACHINE_TEXT = `${machine.cpu}, ${machine.cores} cores, ${machine.memoryGiB} GiB, Linux ${machine.kernel}, Node ${process.version}.`;
-
-/** Writes `<name>.md`, `.json` and, for two systems, `.svg`; with `isWhole` also `latest.svg`, which the README shows. */
-export function writeRun(run: Run, folder: string, name: string, isWhole: boolean): void {
-  const { systems, pace, remarks, results } = run;
-  const page = [
-    `# ${systems.map(fullName).join(" against ")}`,
-    MACHINE_TEXT,
-    `${pace.rounds} rounds of ${pace.measureMs / 1000} s for each system and row. [METHOD.md](../METHOD.md) says how to read this.`,
-    ...(systems.length === 2 ? [`![Ratios](${name}.svg)`] : []),
-    table(run),
-    ...(remarks.length === 0
-      ? []
-      : ["Turns that were taken again, and rows that failed:", remarks.map((remark) => `- ${remark}`).join("\n")]),
-  ];
-  writeFileSync(join(folder, `${name}.md`), `${page.join("\n\n")}\n`);
-  writeFileSync(
-    join(folder, `${name}.json`),
-    `${JSON.stringify({ systems, machine, node: process.version, pace, remarks, results }, rounded)}\n`,
-  );
-  if (systems.length === 2) {
-    const drawing = chart(run);
-    for (const file of isWhole ? [name, "latest"] : [name]) {
-      writeFileSync(join(folder, `${file}.svg`), drawing);
-    }
-  }
+/** Writes `latest.svg`, the chart that the README shows, and `latest.json` with the figures of every round. */
+export function writeLatest(run: Run, folder: string): void {
+  const systems = run.systems.map(({ name, version }) => ({ name, version }));
+  writeFileSync(join(folder, "latest.json"), `${JSON.stringify({ ...run, systems, machine: MACHINE, node: process.version }, rounded)}\n`);
+  writeFileSync(join(folder, "latest.svg"), chart(run));
 }
 
 const rounded = (_: string, value: unknown): unknown => (typeof value === "number" ? Number(value.toPrecision(5)) : value);

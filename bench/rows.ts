@@ -13,8 +13,7 @@ const LATENCY: Judged = { figure: "p50Ms", unit: " ms", better: "lower" };
 const GAP: Judged = { figure: "gapMs", unit: " ms", better: "lower" };
 const IDLE: Judged = { figure: "cpuPercent", unit: " % CPU", better: "lower" };
 
-/** Without `api`, each system is called through its own API. */
-type Load = Pick<Job, "connections" | "streams" | "keys" | "valueBytes" | "putShare" | "everyMs" | "work"> & Partial<Pick<Job, "api">>;
+type Load = Pick<Job, "connections" | "streams" | "keys" | "valueBytes" | "putShare" | "everyMs" | "work">;
 
 export type Row = {
   readonly name: string;
@@ -34,10 +33,8 @@ export type Row = {
 
 const PLAIN: Load = { connections: 16, streams: 16, keys: 1, valueBytes: 256, putShare: 1 };
 
-/** By etcd's API, which both systems speak. */
-const ETCD: Load = { ...PLAIN, api: "etcd" };
 /** Each key has a watcher, and a thousand puts a second go to any of them. */
-const WATCHED = { ...ETCD, work: "watches", everyMs: 1, judged: LATENCY } as const;
+const WATCHED = { work: "watches", everyMs: 1, judged: LATENCY } as const;
 
 type Details = Partial<Load> & Partial<Omit<Row, "name" | "load">>;
 
@@ -57,24 +54,19 @@ export const ROWS: readonly Row[] = [
   row("get 32x32", { putShare: 0, connections: 32, streams: 32 }),
   row("put 100k keys", { keys: 100_000 }),
   row("get 100k keys", { keys: 100_000, putShare: 0 }),
-  row("mixed 90/10", { keys: 100_000, putShare: 0.1 }),
   row("put 10 KB", { valueBytes: 10_000, connections: 4, streams: 4 }),
-  row("get 10 KB", { valueBytes: 10_000, connections: 4, streams: 4, putShare: 0 }),
   row("put 100 KB", { valueBytes: 100_000, connections: 4, streams: 4, isQuick: true }),
   row("get 100 KB", { valueBytes: 100_000, connections: 4, streams: 4, putShare: 0 }),
   row("put 1x1 at a follower", { toFollower: true, connections: 1, streams: 1 }),
   row("put 16x16 at a follower", { toFollower: true }),
   row("get 16x16 at a follower", { toFollower: true, putShare: 0 }),
   row("put 256x1", { connections: 256, streams: 1 }),
-  row("get 256x1", { connections: 256, streams: 1, putShare: 0 }),
   row("one put every 20 ms", { connections: 1, everyMs: 20, judged: LATENCY }),
-  row("put 16x16 by etcd's API", ETCD),
-  row("Kubernetes' txn put 16x16", { ...ETCD, work: "txn-puts", keys: 256, isQuick: true }),
-  row("range of 10k keys 4x1", { ...ETCD, work: "ranges", keys: 10_000, putShare: 0, connections: 4, streams: 1 }),
+  row("Kubernetes' txn put 16x16", { work: "txn-puts", keys: 256, isQuick: true }),
+  row("range of 10k keys 4x1", { work: "ranges", keys: 10_000, putShare: 0, connections: 4, streams: 1 }),
   row("event for 1 watcher", { ...WATCHED, keys: 1 }),
-  row("event for one of 100 watchers", { ...WATCHED, keys: 100 }),
   row("event for one of 10k watchers", { ...WATCHED, keys: 10_000 }),
-  row("keep-alive 16x16", { ...ETCD, work: "keep-alives" }),
+  row("keep-alive 16x16", { work: "keep-alives" }),
   row("idle with five servers", { kind: "idle", servers: 5, judged: IDLE }),
   row("coordinator killed", { kind: "SIGKILL", judged: GAP, connections: 3, everyMs: 10, isQuick: true }),
   row("coordinator hangs", { kind: "SIGSTOP", judged: GAP, connections: 3, everyMs: 10 }),
@@ -82,7 +74,7 @@ export const ROWS: readonly Row[] = [
 
 /** Whether the row can be measured by Synod's own API and by etcd's. */
 export function hasEitherApi({ kind, load }: Row): boolean {
-  return kind === "load" && load.api === undefined;
+  return kind === "load" && load.work === undefined;
 }
 
 /** The rows that `picked` names, separated by commas: whole names or parts of names. By default all rows, or those of `--quick`. */

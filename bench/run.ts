@@ -1,6 +1,6 @@
 /**
  * `npm run bench`: measures Synod against etcd, or with `--compare` against another commit of itself, row by row and in turns. Prints a table;
- * `--write` puts it into bench/results/, with a chart. METHOD.md says what the figures mean.
+ * `--write` puts it into docs/PERFORMANCE.md, which says what the figures mean.
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -8,26 +8,28 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { installedEtcd, type System, synodAt } from "./clusters.js";
+import { fail } from "../test/support/flags.js";
+import { MACHINE_TEXT, writeFigures } from "../test/support/page.js";
 import { Contest, type Pace } from "./contest.js";
 import { measureFloods } from "./floods/measure.js";
-import { type RowResult, type Run, ratiosOf, summary, table, writeRun } from "./report.js";
+import { fullName, passage, type RowResult, type Run, ratiosOf, summary, writeLatest } from "./report.js";
 import { hasEitherApi, pickRows, ROWS, type Row } from "./rows.js";
 import { bothWays } from "./statistics.js";
+import { etcdIfAny, type System, synodAt } from "./systems.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-const FULL: Pace = { rounds: 5, firstWarmUpMs: 2000, warmUpMs: 500, measureMs: 2500, idleMs: 10_000, faultMs: 4000 };
-const QUICK: Pace = { rounds: 3, firstWarmUpMs: 1500, warmUpMs: 300, measureMs: 2000, idleMs: 5000, faultMs: 3000 };
+const FULL: Pace = { rounds: 5, firstWarmUpMs: 1500, warmUpMs: 200, measureMs: 1000, idleMs: 4000, faultMs: 3000 };
+const QUICK: Pace = { ...FULL, rounds: 3 };
 
 const HELP = `Usage: npm run bench -- [options]
 
-  --quick         six rows, three rounds: about 3 minutes
+  --quick         six rows, three rounds: about 2 minutes
   --rows NAMES    only these rows, or parts of their names, parted by commas
   --compare REV   against another commit of Synod, in place of etcd
   --apis          Synod's etcd API against its own, in place of etcd
   --tls           clients with TLS against clients without, in place of etcd
-  --write         write the results to bench/results/
+  --write         write the table to docs/PERFORMANCE.md, and the chart to bench/results/
   --floods        in place of the rows: memory and latency under the floods of docs/SECURITY.md
 
 Rows: ${ROWS.map((row) => row.name).join(", ")}`;
@@ -56,18 +58,15 @@ function chooseSystems({ compare, tls = false, apis = false }: Choice): System[]
   }
   if (apis) {
     return [
-      { ...synodAt(root, { api: "etcd" }), name: "etcd's API" },
-      { ...synodAt(root), name: "own API" },
+      { ...synodAt(root), name: "etcd's API" },
+      { ...synodAt(root, { api: "synod" }), name: "own API" },
     ];
   }
   if (compare !== undefined) {
-    return [synodAt(root), synodAt(checkOut(compare))];
+    // With default settings, which every commit understands.
+    return [root, checkOut(compare)].map((at) => synodAt(at, { settings: {} })).map((system) => ({ ...system, name: system.version }));
   }
-  const etcd = installedEtcd();
-  if (etcd === null) {
-    console.error("WARNING: etcd is not installed, so there is nothing to compare with. Debian: apt install etcd-server");
-  }
-  return [{ ...synodAt(root), name: "Synod" }, ...(etcd === null ? [] : [etcd])];
+  return [synodAt(root), ...etcdIfAny()];
 }
 
 async function measureRow(contest: Contest, row: Row, systems: readonly System[], withNoChange: boolean): Promise<RowResult> {
@@ -118,23 +117,30 @@ async function main(): Promise<void> {
     console.log(HELP);
     return;
   }
+  const isPartial = values.quick || values.rows !== undefined;
+  if (values.write && (values.apis || values.compare !== undefined || (isPartial && !values.tls))) {
+    fail("--write is for the whole benchmark, for --tls and for --floods");
+  }
+  const systems = chooseSystems(values);
+  if (values.write && systems.length < 2) {
+    fail("--write needs etcd to compare with");
+  }
+  const publish = (name: string, text: string): void => {
+    console.log(`\n${text}`);
+    if (values.write) {
+      writeFigures("PERFORMANCE", name, text);
+    }
+  };
   if (values.floods) {
-    console.log(`\n${await measureFloods(chooseSystems({}))}`);
+    publish("floods", `${systems.map(fullName).join(" and ")}. ${MACHINE_TEXT}\n\n${await measureFloods(systems)}`);
     return;
   }
   const rows = pickRows(values.rows, values.quick).filter((row) => !values.apis || hasEitherApi(row));
-  const systems = chooseSystems(values);
   const run = await measureAll(rows, systems, values.quick ? QUICK : FULL, values.compare !== undefined);
-  console.log(`\n${table(run)}`);
-  if (values.write) {
-    const isWhole = systems[1]?.name === "etcd" && !values.quick && run.results.length === ROWS.length;
-    const against = values.tls ? "-tls" : values.apis ? "-apis" : values.compare === undefined ? "" : `-against-${systems[1]?.version}`;
-    const name = `${new Date().toISOString().slice(0, 10)}-${systems[0]?.version}${against}`;
-    writeRun(run, join(root, "bench", "results"), name, isWhole);
+  publish(values.tls ? "tls" : "benchmark", passage(run));
+  if (values.write && !values.tls) {
+    writeLatest(run, join(root, "bench", "results"));
   }
 }
 
-for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  process.once(signal, () => process.exit(1)); // otherwise the "exit" handlers would not clean up
-}
 await main();

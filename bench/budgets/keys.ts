@@ -1,9 +1,9 @@
 /** Writes, reads and deletes numbered keys at one server through etcd's API. It must never take a wrong answer for a success. */
 import { equal } from "node:assert/strict";
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { create, toBinary } from "@bufbuild/protobuf";
 import * as wire from "../../src/gen/etcd/rpc_pb.js";
 import { connect } from "../../src/grpc/client.js";
-import { ask } from "../clusters.js";
+import { ApiClient } from "../../test/support/api-client.js";
 
 /** Keys are written in transactions of this many puts. */
 const PUTS_PER_CALL = 100;
@@ -26,11 +26,13 @@ const KEY_AT = TXN.indexOf(keyOf(0));
 export class Keys {
   private readonly port: number;
   private readonly count: number;
+  private readonly client: ApiClient;
   private next = 0;
 
   constructor(port: number, count: number) {
     this.port = port;
     this.count = count;
+    this.client = new ApiClient(`127.0.0.1:${port}`);
   }
 
   /** Puts the next `puts` keys as fast as the server takes them. After the last key it begins again. */
@@ -49,32 +51,25 @@ export class Keys {
 
   /** A linearizable read of the last key; returns the store's revision. */
   async readLast(): Promise<bigint> {
-    const request = toBinary(wire.RangeRequestSchema, create(wire.RangeRequestSchema, { key: keyOf(this.count - 1) }));
-    const { kvs, header } = fromBinary(wire.RangeResponseSchema, await this.call("Range", request));
+    const { kvs, header } = await this.client.call(wire.KV.method.range, { key: keyOf(this.count - 1) }, TIMEOUT_MS);
     equal(VALUE.compare(kvs[0]?.value ?? new Uint8Array()), 0, "the last key has its value");
     return header?.revision ?? 0n;
   }
 
   /** Deletes the keys `from` to `end` - 1 in one call. */
   async delete(from: number, end: number): Promise<void> {
-    const request = create(wire.DeleteRangeRequestSchema, { key: keyOf(from), rangeEnd: keyOf(end) });
-    const reply = await this.call("DeleteRange", toBinary(wire.DeleteRangeRequestSchema, request));
-    equal(Number(fromBinary(wire.DeleteRangeResponseSchema, reply).deleted), end - from);
+    const { deleted } = await this.client.call(wire.KV.method.deleteRange, { key: keyOf(from), rangeEnd: keyOf(end) }, TIMEOUT_MS);
+    equal(Number(deleted), end - from);
   }
 
   /** Writes once more, and compacts all history before that write. */
   async compact(): Promise<void> {
     await this.write(PUTS_PER_CALL);
-    const request = create(wire.CompactionRequestSchema, { revision: await this.readLast() });
-    await this.call("Compact", toBinary(wire.CompactionRequestSchema, request)).catch((error: Error) => {
+    await this.client.call(wire.KV.method.compact, { revision: await this.readLast() }, TIMEOUT_MS).catch((error: Error) => {
       if (!error.message.includes("has been compacted")) {
         throw error; // otherwise Synod's own compaction came first
       }
     });
-  }
-
-  private call(method: string, request: Uint8Array): Promise<Uint8Array> {
-    return ask(this.port, `/etcdserverpb.KV/${method}`, request, TIMEOUT_MS);
   }
 
   private nextTxn(): Buffer {

@@ -1,13 +1,11 @@
 /** `npm run bench:budgets`: memory, restart, event loop and idle cost beside their budgets and etcd. It must never hide a missed budget. */
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { installedEtcd, type System, synodAt } from "../clusters.js";
-import { MACHINE_TEXT, numberText } from "../report.js";
+import { MACHINE_TEXT, writeFigures } from "../../test/support/page.js";
+import { ROOT } from "../../test/support/processes.js";
+import { numberText } from "../report.js";
+import { etcdIfAny, type System, synodAt } from "../systems.js";
 import { type Figure, measureIdle, measureSpace, measureTurns } from "./parts.js";
 
-const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const PARTS = ["space", "turns", "idle"];
 /** The event loop is measured with this many times the keys. */
 const TURNS_FACTOR = 5;
@@ -16,7 +14,7 @@ const HELP = `Usage: npm run bench:budgets -- [options]
   --keys N      a multiple of 1000, at most and by default 1000000; "turns" takes ${TURNS_FACTOR} times as many
   --only PART   one of ${PARTS.join(", ")}
   --alone       without etcd
-  --write       write the table to bench/results/`;
+  --write       write the table to docs/PERFORMANCE.md`;
 
 const flag = { type: "boolean", default: false } as const;
 const { values } = parseArgs({
@@ -28,13 +26,10 @@ if (values.help || parts.length === 0 || !(keys > 0 && keys <= 1_000_000 && keys
   console.log(HELP);
   process.exit(values.help ? 0 : 2);
 }
-for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  process.once(signal, () => process.exit(1)); // otherwise the "exit" handlers would not clean up
-}
 
-const synod = { ...synodAt(ROOT), name: "Synod" };
-const etcd = values.alone ? null : installedEtcd();
-const systems = etcd === null ? [synod] : [synod, etcd];
+const synod = synodAt(ROOT);
+const systems = [synod, ...(values.alone ? [] : etcdIfAny())];
+const [, etcd] = systems;
 const measured: Array<Figure & { readonly system: System }> = [];
 
 async function note(system: System, figures: AsyncIterable<Figure>): Promise<void> {
@@ -63,11 +58,7 @@ if (parts.includes("idle")) {
 }
 
 const rows = measured.filter(({ system }) => system === synod).map(rowOf);
-const page = `# Budgets of Synod ${synod.version}
-
-${MACHINE_TEXT}
-
-${numberText(keys)} keys, and ${numberText(TURNS_FACTOR * keys)} for the turns. [METHOD.md](../METHOD.md#budgets) says how to read this.
+const page = `Synod ${synod.version}, ${numberText(keys)} keys, and ${numberText(TURNS_FACTOR * keys)} for the turns. ${MACHINE_TEXT}
 
 | figure | Synod | etcd ${etcd?.version ?? "(not run)"} | budget |
 |---|---|---|---|
@@ -75,5 +66,5 @@ ${rows.join("\n")}
 `;
 console.log(`\n${page}`);
 if (values.write) {
-  writeFileSync(join(ROOT, "bench", "results", `${new Date().toISOString().slice(0, 10)}-${synod.version}-budgets.md`), page);
+  writeFigures("PERFORMANCE", "budgets", page);
 }

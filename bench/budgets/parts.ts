@@ -1,13 +1,13 @@
 /** The measurements of `npm run bench:budgets`, each on fresh server processes. They must never change a setting of the servers. */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fromBinary } from "@bufbuild/protobuf";
-import { StatusResponseSchema } from "../../src/gen/admin_pb.js";
-import { ask, type Cluster, type Server, type System } from "../clusters.js";
-import { cpuMicros, residentBytes, until } from "../processes.js";
+import type { Servers } from "../../test/support/stores.js";
+import { cpuMicros, residentBytes } from "../../test/support/usage.js";
+import { until } from "../../test/support/wait.js";
 import { spread } from "../statistics.js";
+import { type Server, type System, start, viewOf } from "../systems.js";
 import { Keys } from "./keys.js";
 
 /** One row of the table. Less is better, and `budget` is the most that Synod may take. */
@@ -24,17 +24,24 @@ const PATIENCE_MS = 120_000;
 const RESTARTS = 5;
 const TURN_MS_MAX = 10;
 
-async function firstOf(cluster: Cluster): Promise<Server> {
-  return (await cluster.view()).servers[0] as Server;
+async function firstOf(cluster: Servers): Promise<Server> {
+  return (await viewOf(cluster)).servers[0] as Server;
 }
 
-async function* restart(cluster: Cluster, keys: Keys, when: string): AsyncGenerator<Figure> {
+function diskBytes({ cluster }: Servers): number {
+  const { dataDir } = cluster.server(0);
+  const names = readdirSync(dataDir, { recursive: true, encoding: "utf8" });
+  return names.reduce((sum, name) => sum + (statSync(join(dataDir, name), { throwIfNoEntry: false })?.size ?? 0), 0);
+}
+
+async function* restart(cluster: Servers, keys: Keys, when: string): AsyncGenerator<Figure> {
   const seconds: number[] = [];
   const cpuSeconds: number[] = [];
   while (seconds.length < RESTARTS) {
-    await cluster.restart();
+    await cluster.kill(0);
+    cluster.restart(0);
     const from = performance.now();
-    await until("the first read", PATIENCE_MS, () => keys.readLast());
+    await until("the first read", () => keys.readLast(), PATIENCE_MS);
     seconds.push((performance.now() - from) / 1000);
     cpuSeconds.push(cpuMicros((await firstOf(cluster)).pid) / 1e6);
   }
@@ -45,7 +52,7 @@ async function* restart(cluster: Cluster, keys: Keys, when: string): AsyncGenera
 
 /** Memory, disk and restart of one server with `count` keys, and what it gives back when nine tenths are deleted. */
 export async function* measureSpace(system: System, count: number): AsyncGenerator<Figure> {
-  const cluster = await system.start(1);
+  const cluster = await start(system, 1);
   const keys = new Keys((await firstOf(cluster)).port, count);
   const memory = async (): Promise<number> => residentBytes((await firstOf(cluster)).pid);
   const empty = await memory();
@@ -54,7 +61,7 @@ export async function* measureSpace(system: System, count: number): AsyncGenerat
   await sleep(REST_MS);
   yield { name: "memory at rest, B a key", value: ((await memory()) - empty) / count, budget: 450 };
   yield { name: "memory at rest, MB", value: (await memory()) / MB };
-  yield { name: "disk at rest, MB", value: cluster.diskBytes() / MB };
+  yield { name: "disk at rest, MB", value: diskBytes(cluster) / MB };
   yield* restart(cluster, keys, "at rest");
   await sleep(REST_MS / 5);
   yield { name: "memory after a restart, B a key", value: ((await memory()) - empty) / count, budget: 450 };
@@ -68,8 +75,8 @@ export async function* measureSpace(system: System, count: number): AsyncGenerat
   await keys.compact();
   await sleep(REST_MS);
   yield { name: "memory after deleting 90 %, MB", value: (await memory()) / MB };
-  yield { name: "disk after deleting 90 %, MB", value: cluster.diskBytes() / MB };
-  cluster.discard();
+  yield { name: "disk after deleting 90 %, MB", value: diskBytes(cluster) / MB };
+  await cluster.close();
 }
 
 /** Synod's event loop at `count` keys: a fifth is deleted and compacted, then writes go on until a whole snapshot is written. */
@@ -77,12 +84,10 @@ export async function* measureTurns(synod: System, count: number): AsyncGenerato
   const folder = mkdtempSync(join(tmpdir(), "synod-turns-"));
   process.on("exit", () => rmSync(folder, { recursive: true }));
   const file = join(folder, "turns.json");
-  const { env } = process;
-  process.env = { ...env, NODE_OPTIONS: `--import=${new URL(`turn-probe.js?to=${encodeURIComponent(file)}`, import.meta.url)}` };
-  const cluster = await synod.start(1);
-  process.env = env;
+  const probe = `NODE_OPTIONS=--import=${new URL(`turn-probe.js?to=${encodeURIComponent(file)}`, import.meta.url)}`;
+  const cluster = await start({ ...synod, options: { ...synod.options, program: ["env", probe, ...(synod.options.program ?? [])] } }, 1);
   const { port, pid } = await firstOf(cluster);
-  const status = async () => fromBinary(StatusResponseSchema, await ask(port, "/synod.Admin/Status"));
+  const status = () => cluster.cluster.awaitStatus(0, "an answer", () => true);
   const keys = new Keys(port, count);
   const empty = residentBytes(pid);
   await keys.write(count);
@@ -95,8 +100,8 @@ export async function* measureTurns(synod: System, count: number): AsyncGenerato
     await Promise.all([keys.write(5000), sleep(250)]);
   }
   process.kill(pid, "SIGUSR2");
-  const turns = await until("the probe's times", PATIENCE_MS, async (): Promise<number[]> => JSON.parse(readFileSync(file, "utf8")));
-  cluster.discard();
+  const turns = await until("the probe's times", (): number[] => JSON.parse(readFileSync(file, "utf8")), PATIENCE_MS);
+  await cluster.close();
   turns.sort((a, b) => b - a);
   yield { name: "longest turn, ms of CPU", value: turns[0] as number, budget: TURN_MS_MAX };
   yield { name: "p99 of the turns, ms of CPU", value: turns[Math.floor(turns.length / 100)] as number };
@@ -106,13 +111,13 @@ export async function* measureTurns(synod: System, count: number): AsyncGenerato
 
 /** The mean server of an empty cluster of five. */
 export async function* measureIdle(system: System): AsyncGenerator<Figure> {
-  const cluster = await system.start(5);
-  const { servers } = await cluster.view();
+  const cluster = await start(system, 5);
+  const { servers } = await viewOf(cluster);
   const mean = (read: (pid: number) => number): number => servers.reduce((sum, { pid }) => sum + read(pid), 0) / servers.length;
   await sleep(YOUNG_MS);
   const before = mean(cpuMicros);
   await sleep(IDLE_MS);
   yield { name: "idle server, % of a core", value: (100 * (mean(cpuMicros) - before)) / (IDLE_MS * 1000), budget: 0.8 };
   yield { name: "idle server, MB", value: mean(residentBytes) / MB, budget: 70 };
-  cluster.discard();
+  await cluster.close();
 }

@@ -1,20 +1,23 @@
 /**
- * `npm run bench:client [-- ROUNDS]`: synod-client beside etcd3, both installed as a user does it, against three servers of Synod and of
+ * `npm run bench:client [-- ROUNDS --write]`: synod-client beside etcd3, both installed as a user does it, against three servers of Synod and of
  * etcd. The two take turns on the same servers, each time in a new process. Prints Markdown.
  */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
-import { availableParallelism, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { installedEtcd, type System, synodAt } from "../clusters.js";
+import { parseArgs } from "node:util";
+import { MACHINE_TEXT, tableOf, writeFigures } from "../../test/support/page.js";
+import { ROOT } from "../../test/support/processes.js";
 import { pairRatios, spread, turns } from "../statistics.js";
+import { etcdIfAny, type System, start, synodAt, viewOf } from "../systems.js";
 import type { Figures } from "./program.js";
 
-const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const PROGRAM = fileURLToPath(new URL("program.js", import.meta.url));
-const ROUNDS = Number(process.argv[2] ?? 5);
+const { values, positionals } = parseArgs({ options: { write: { type: "boolean" } }, allowPositionals: true });
+const ROUNDS = Number(positionals[0] ?? 5);
 const ETCD3 = "etcd3@1.1.2";
 
 const ROWS: ReadonlyArray<readonly [keyof Figures, title: string, better: "higher" | "lower"]> = [
@@ -49,9 +52,9 @@ function install(parent: string, name: string, source: string): Installed {
 
 /** The figures of each library, round by round. One round before them warms the servers up. */
 async function measure(system: System, libraries: readonly Installed[]): Promise<Figures[][]> {
-  const cluster = await system.start(3);
+  const cluster = await start(system, 3);
   try {
-    const endpoints = (await cluster.view()).servers.map(({ port }) => `127.0.0.1:${port}`).join();
+    const endpoints = (await viewOf(cluster)).servers.map(({ port }) => `127.0.0.1:${port}`).join();
     const figures = libraries.map((): Figures[] => []);
     for (let round = 0; round <= ROUNDS; round++) {
       for (const side of turns(libraries.length, round)) {
@@ -61,38 +64,42 @@ async function measure(system: System, libraries: readonly Installed[]): Promise
     }
     return figures.map((rounds) => rounds.slice(1));
   } finally {
-    await cluster.stop();
+    await cluster.close();
   }
 }
 
-function printRow(...cells: ReadonlyArray<string | number>): void {
-  console.log(`| ${cells.map((cell) => cell.toLocaleString("en", { maximumSignificantDigits: 3 })).join(" | ")} |`);
+function rowOf(name: string, figures: readonly number[]): readonly string[] {
+  return [name, ...figures.map((figure) => figure.toLocaleString("en", { maximumSignificantDigits: 3 }))];
 }
 
-function printFigures(title: string, figures: readonly Figures[][]): void {
-  console.log(`\n| On ${title} | synod-client | etcd3 | Times better | Worst pair |\n|---|---|---|---|---|`);
-  for (const [figure, name, better] of ROWS) {
+function tableFor({ name, version }: System, figures: readonly Figures[][]): string {
+  const rows = ROWS.map(([figure, title, better]) => {
     const [ours = [], theirs = []] = figures.map((rounds) => rounds.map((round) => round[figure]));
     const ratio = spread(pairRatios(ours, theirs, better));
-    printRow(name, spread(ours).median, spread(theirs).median, ratio.median, ratio.min);
-  }
+    return rowOf(title, [spread(ours).median, spread(theirs).median, ratio.median, ratio.min]);
+  });
+  return tableOf([`on ${name} ${version}`, "synod-client", "etcd3", "times better", "worst pair"], rows);
 }
 
 const folder = mkdtempSync(join(tmpdir(), "synod-bench-"));
 try {
   const tarball = join(folder, npm(folder, "pack", join(ROOT, "packages/client")));
   const libraries = [install(folder, "synod-client", tarball), install(folder, "etcd3", ETCD3)];
-  const [synod, etcd] = [synodAt(ROOT), installedEtcd()];
-  console.log(`# synod-client ${synod.version} beside ${ETCD3}`);
-  console.log(`Node ${process.versions.node}, ${availableParallelism()} cores, medians of ${ROUNDS} rounds, values of 256 bytes.`);
-  console.log("\n| Installed | synod-client | etcd3 |\n|---|---|---|");
-  printRow("packages", ...libraries.map(({ packages }) => packages));
-  printRow("kB", ...libraries.map(({ kilobytes }) => kilobytes));
-  printFigures("Synod", await measure(synod, libraries));
-  if (etcd === null) {
-    console.log("\netcd is not installed, so its table is left out.");
-  } else {
-    printFigures(`etcd ${etcd.version}`, await measure(etcd, libraries));
+  const sizeOf = (figure: "packages" | "kilobytes"): readonly string[] =>
+    rowOf(
+      figure,
+      libraries.map((library) => library[figure]),
+    );
+  const parts = [
+    `Beside ${ETCD3}, medians of ${ROUNDS} rounds. ${MACHINE_TEXT}`,
+    tableOf(["installed", "synod-client", "etcd3"], [sizeOf("packages"), sizeOf("kilobytes")]),
+  ];
+  for (const system of [synodAt(ROOT), ...etcdIfAny()]) {
+    parts.push(tableFor(system, await measure(system, libraries)));
+  }
+  console.log(parts.join("\n\n"));
+  if (values.write) {
+    writeFigures("PERFORMANCE", "client", parts.join("\n\n"));
   }
 } finally {
   rmSync(folder, { recursive: true, force: true });

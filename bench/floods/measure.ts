@@ -5,9 +5,10 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
-import type { System } from "../clusters.js";
+import { ending } from "../../test/support/processes.js";
+import { residentBytes } from "../../test/support/usage.js";
 import type { Job, Reply } from "../load/job.js";
-import { residentBytes, stop } from "../processes.js";
+import { type System, start, viewOf } from "../systems.js";
 import { ATTACKS, type Attack } from "./attacks.js";
 
 const SERVERS = 3;
@@ -21,23 +22,23 @@ const script = (path: string): string => fileURLToPath(new URL(path, import.meta
 
 /** Measures memory before the flood and at its peak, in MiB, and the puts of the normal client. */
 async function measure(system: System, attack: Attack, generator: ChildProcess): Promise<string> {
-  const cluster = await system.start(SERVERS);
+  const cluster = await start(system, SERVERS);
   let attacker: ChildProcess | undefined;
   let timer: NodeJS.Timeout | undefined;
   try {
-    const [coordinator] = (await cluster.view()).servers;
+    const [coordinator] = (await viewOf(cluster)).servers;
     if (coordinator === undefined) {
       throw new Error("no coordinator");
     }
     const { port, pid } = coordinator;
     const client = { connections: 1, streams: 1, keys: 1, valueBytes: 256, putShare: 1, everyMs: PUT_EVERY_MS };
-    const job: Job = { ...cluster.protocol, ports: [port], pids: [], warmUpMs: WARM_UP_MS, measureMs: FLOOD_MS, ...client };
+    const job: Job = { ...system.protocol, ports: [port], pids: [], warmUpMs: WARM_UP_MS, measureMs: FLOOD_MS, ...client };
     const before = residentBytes(pid);
     let highest = before;
     timer = setInterval(() => {
       highest = Math.max(highest, residentBytes(pid));
     }, SAMPLE_MS);
-    attacker = fork(script("attacker.js"), [system.api, String(port), attack.name]);
+    attacker = fork(script("attacker.js"), [system.protocol.api, String(port), attack.name]);
     generator.send(job);
     const [reply] = (await once(generator, "message")) as [Reply];
     const noticed = "error" in reply ? `failed: ${reply.error}` : `${reply.outcome.p99Ms.toFixed(1)} ms`;
@@ -46,8 +47,8 @@ async function measure(system: System, attack: Attack, generator: ChildProcess):
     return ` | ${(error as Error).message}`; // a failure, such as a dead server, is a result too
   } finally {
     clearInterval(timer);
-    await (attacker === undefined ? undefined : stop(attacker));
-    await cluster.stop();
+    await (attacker?.kill("SIGKILL") && ending(attacker));
+    await cluster.close();
   }
 }
 

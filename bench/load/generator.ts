@@ -3,7 +3,7 @@
  * systems, so that its own compiled code favours none.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { cpuMicros } from "../processes.js";
+import { cpuMicros } from "../../test/support/usage.js";
 import { CallLoad } from "./call-load.js";
 import type { Job, Outcome, Reply } from "./job.js";
 import { KeepAlives } from "./keep-alives.js";

@@ -16,10 +16,10 @@ export class SmallDisk {
   readonly dataDir: string;
   private readonly filler: string;
 
-  constructor(folder: string, host: number) {
+  constructor(folder: string, host: number, bytes = SMALL_DISK_BYTES) {
     const at = join(folder, `disk-${host}`);
     mkdirSync(at);
-    execFileSync("mount", ["-t", "tmpfs", "-o", `size=${SMALL_DISK_BYTES}`, "none", at]);
+    execFileSync("mount", ["-t", "tmpfs", "-o", `size=${bytes}`, "none", at]);
     this.dataDir = join(at, "data");
     this.filler = join(at, "filler");
   }

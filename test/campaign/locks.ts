@@ -7,7 +7,7 @@
  * that contradicts one counts from its arrival.
  */
 import { KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
-import { ApiCalls, believedUntil } from "../support/api-calls.js";
+import { ApiCalls, believedUntil } from "../support/api-client.js";
 import { pause, until } from "../support/wait.js";
 
 const LOCKS = 2;

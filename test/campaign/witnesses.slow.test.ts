@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
-import { ApiCalls } from "../support/api-calls.js";
+import { ApiCalls } from "../support/api-client.js";
 import { withCluster } from "../support/cluster.js";
 import { until } from "../support/wait.js";
 import { Followers } from "./followers.js";

@@ -10,11 +10,11 @@ import { after, test } from "node:test";
 import type { Client } from "../../packages/client/src/index.js";
 import { askHttp } from "../support/http-ask.js";
 import { ending, freePorts, runProgram, startProgram } from "../support/processes.js";
+import { type Servers, testOnBoth } from "../support/stores.js";
 import { pause, until, within } from "../support/wait.js";
 import { Examples } from "./examples.js";
 import { eventually, patient, queued } from "./faults/cast.js";
 import { THREE } from "./faults/outage.js";
-import { type Servers, testOnBoth } from "./stores.js";
 
 /** A running example, and all that it has printed. */
 type Instance = { readonly child: ChildProcess; output: string };

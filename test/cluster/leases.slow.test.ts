@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
-import { ApiCalls, believedUntil } from "../support/api-calls.js";
+import { ApiCalls, believedUntil } from "../support/api-client.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { pause, until } from "../support/wait.js";
 

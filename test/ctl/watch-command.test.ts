@@ -5,7 +5,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { KV } from "../../src/gen/etcd/rpc_pb.js";
-import { ApiClient } from "../etcd/api-client.js";
+import { ApiClient } from "../support/api-client.js";
 import { withCluster } from "../support/cluster.js";
 import { ending, spawnSynod, synod } from "../support/processes.js";
 import { until } from "../support/wait.js";
@@ -44,7 +44,7 @@ test("a watch goes on at another server", async (t) => {
     watch.kill("SIGINT");
     deepEqual(await ending(watch), { status: null, signal: "SIGINT" }, "as etcdctl");
 
-    const api = new ApiClient(Number(cluster.server(0).clientAddress.split(":")[1]));
+    const api = new ApiClient(cluster.server(0).clientAddress);
     await api.ask(KV.method.compact, { revision: 9n });
     api.close();
     const late = await synod(["watch", "a", "--rev", "2", "--endpoints", cluster.endpoints.join()]);

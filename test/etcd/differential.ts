@@ -8,12 +8,12 @@ import { create, type JsonObject, type JsonValue, type MessageInitShape, toJson 
 import { nextChance, seedPrng } from "../../src/base/prng.js";
 import { EventSchema } from "../../src/gen/etcd/data_pb.js";
 import { KV, WatchCreateRequest_FilterType, type WatchCreateRequestSchema, type WatchResponse } from "../../src/gen/etcd/rpc_pb.js";
-import { ApiClient, type WatchStream } from "./api-client.js";
+import { ApiClient, type WatchStream } from "../support/api-client.js";
 import { RandomRequests, type Request, type Revisions } from "./random-requests.js";
 
 export type DifferentialOptions = {
-  /** Client ports: Synod's, then etcd's. Both stores are new. */
-  readonly ports: readonly [number, number];
+  /** Synod's, then etcd's. Both stores are new. */
+  readonly endpoints: readonly [string, string];
   readonly seed: number;
   readonly operations: number;
 };
@@ -30,9 +30,9 @@ type Watcher = { readonly request: MessageInitShape<typeof WatchCreateRequestSch
 /** How often each kind of request was asked, by method, and how often it was refused. */
 export type Tally = Map<string, { asked: number; refused: number }>;
 
-export async function compareWithEtcd({ ports, seed, operations }: DifferentialOptions): Promise<Tally> {
+export async function compareWithEtcd({ endpoints, seed, operations }: DifferentialOptions): Promise<Tally> {
   const prng = seedPrng(seed);
-  const contest = new Contest(ports, new RandomRequests(prng));
+  const contest = new Contest(endpoints, new RandomRequests(prng));
   try {
     for (let i = 0; i < operations; i++) {
       await contest.step(nextChance(prng, WATCH_SHARE), nextChance(prng, UNWATCH_SHARE)).catch((error: unknown) => {
@@ -53,8 +53,8 @@ class Contest {
   private revisions: Revisions = { revision: 1, compacted: 0 };
   private watcher: Watcher | undefined;
 
-  constructor(ports: readonly number[], requests: RandomRequests) {
-    this.clients = ports.map((port) => new ApiClient(port));
+  constructor(endpoints: readonly string[], requests: RandomRequests) {
+    this.clients = endpoints.map((endpoint) => new ApiClient(endpoint));
     this.requests = requests;
   }
 

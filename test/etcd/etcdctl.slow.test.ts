@@ -2,18 +2,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
+import { LACKS_ETCD } from "../support/etcd.js";
 import { runProgram, SYNODCTL } from "../support/processes.js";
+import { withBoth } from "../support/stores.js";
 import { until } from "../support/wait.js";
 import { Etcdctl, LACKS_ETCDCTL, type Line, Synodctl } from "./etcdctl.js";
 import { AUTH_LINES, LINES, SYNTAX_LINES } from "./etcdctl-lines.js";
-import { HAS_ETCD, withBothSystems } from "./systems.js";
 
-const SKIP = LACKS_ETCDCTL || (HAS_ETCD ? false : "etcd is not installed (Debian: etcd-server)");
+const SKIP = LACKS_ETCDCTL || LACKS_ETCD;
 
 test("etcdctl prints what it prints against etcd", { skip: SKIP }, async () => {
-  await withBothSystems(async ({ ports }) => {
-    await compare(ports, (etcdctl) => runAll(etcdctl, LINES));
-    await compare(ports, async (etcdctl) => [
+  await withBoth(async (endpoints) => {
+    await compare(endpoints, (etcdctl) => runAll(etcdctl, LINES));
+    await compare(endpoints, async (etcdctl) => [
       await etcdctl.run({ words: "lock hall printenv ETCD_LOCK_KEY ETCD_LOCK_REV" }),
       await etcdctl.run({ words: "lock hall false" }),
       ...(await contend(etcdctl, "lock hall --ttl 2", "SIGKILL")),
@@ -23,8 +24,8 @@ test("etcdctl prints what it prints against etcd", { skip: SKIP }, async () => {
 });
 
 test("synodctl beside etcdctl: the same output and exit status", { skip: SKIP }, async (t) => {
-  await withBothSystems(async ({ ports }) => {
-    const [synod = "", etcd = ""] = ports.map((port) => `127.0.0.1:${port}`);
+  await withBoth(async (endpoints) => {
+    const [synod, etcd] = endpoints;
     await t.test("ours on Synod, theirs on etcd", async () => {
       const session = async (ctl: Etcdctl): Promise<readonly string[]> => [
         ...(await runAll(ctl, [...LINES, ...SYNTAX_LINES])),
@@ -106,8 +107,8 @@ function withoutErrorText(shown: string): string {
 }
 
 /** Does the same with both systems at once. */
-async function compare(ports: readonly number[], shownBy: (etcdctl: Etcdctl) => Promise<readonly string[]>): Promise<void> {
-  const [ours = [], theirs = []] = await Promise.all(ports.map((port) => shownBy(new Etcdctl(`127.0.0.1:${port}`))));
+async function compare(endpoints: readonly string[], shownBy: (etcdctl: Etcdctl) => Promise<readonly string[]>): Promise<void> {
+  const [ours = [], theirs = []] = await Promise.all(endpoints.map((endpoint) => shownBy(new Etcdctl(endpoint))));
   assertSame(ours, theirs);
 }
 

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { Event_EventType } from "../../src/gen/etcd/data_pb.js";
 import { KV, Lease, Maintenance, type RangeResponse, type TxnResponse, type WatchResponse } from "../../src/gen/etcd/rpc_pb.js";
 import { GRPC_STATUS } from "../../src/grpc/status.js";
+import { ApiClient } from "../support/api-client.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
-import { ApiClient } from "./api-client.js";
 import { ApiServer, bytes, object } from "./kubernetes.js";
 
 const PODS = "/registry/pods/";
@@ -61,7 +61,7 @@ test("a watch that asks for a leader ends without one, and goes on elsewhere", a
 });
 
 function clientOf(cluster: Cluster, index: number): ApiClient {
-  return new ApiClient(Number(cluster.server(index).clientAddress.split(":")[1]));
+  return new ApiClient(cluster.server(index).clientAddress);
 }
 
 function revisionOf({ header }: RangeResponse | TxnResponse): bigint {

@@ -9,7 +9,7 @@ import {
   type TxnResponse,
 } from "../../src/gen/etcd/rpc_pb.js";
 import { prefixEnd } from "../../src/kv/model.js";
-import type { ApiClient, WatchStream } from "./api-client.js";
+import type { ApiClient, WatchStream } from "../support/api-client.js";
 
 type Op = MessageInitShape<typeof RequestOpSchema>;
 

@@ -5,11 +5,11 @@ import type { JsonValue } from "@bufbuild/protobuf";
 import { Election } from "../../src/gen/etcd/election_pb.js";
 import { Lock } from "../../src/gen/etcd/lock_pb.js";
 import { KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
+import { ApiClient } from "../support/api-client.js";
 import { withCluster } from "../support/cluster.js";
+import { LACKS_ETCD } from "../support/etcd.js";
+import { withBoth } from "../support/stores.js";
 import { until } from "../support/wait.js";
-import { ApiClient } from "./api-client.js";
-import { LACKS_ETCD } from "./etcd-process.js";
-import { withBothSystems } from "./systems.js";
 
 const { lock, unlock } = Lock.method;
 const { campaign, proclaim, resign, leader } = Election.method;
@@ -32,8 +32,8 @@ async function awaitQueue(client: ApiClient, wanted: string): Promise<void> {
   await until(`the queue "${wanted}"`, async () => (await queueOf(client)) === wanted || null);
 }
 
-function post(port: number, path: string, body: object, signal: AbortSignal | null = null): Promise<Response> {
-  return fetch(`http://127.0.0.1:${port}/v3/${path}`, { method: "POST", body: JSON.stringify({ name: btoa("hall"), ...body }), signal });
+function post(endpoint: string, path: string, body: object, signal: AbortSignal | null = null): Promise<Response> {
+  return fetch(`http://${endpoint}/v3/${path}`, { method: "POST", body: JSON.stringify({ name: btoa("hall"), ...body }), signal });
 }
 
 async function* locking(client: ApiClient): AsyncGenerator<JsonValue> {
@@ -55,12 +55,12 @@ async function* locking(client: ApiClient): AsyncGenerator<JsonValue> {
   yield String((await client.call(Lease.method.leaseTimeToLive, { ID })).grantedTTL);
 }
 
-async function* electing(client: ApiClient, port: number): AsyncGenerator<JsonValue> {
+async function* electing(client: ApiClient, endpoint: string): AsyncGenerator<JsonValue> {
   yield client.ask(leader, { name });
   yield client.ask(proclaim, {});
   yield client.ask(resign, {});
   const { leader: ann = {} } = await client.call(campaign, { name, lease: 26n, value: bytes("ann") });
-  const observer = (await post(port, "election/observe", {})).body?.getReader();
+  const observer = (await post(endpoint, "election/observe", {})).body?.getReader();
   const observed = async (): Promise<JsonValue> => JSON.parse(`${Buffer.from((await observer?.read())?.value)}`);
   yield observed();
   const bob = client.ask(campaign, { name, lease: 3n, value: bytes("bob") });
@@ -79,15 +79,14 @@ async function* electing(client: ApiClient, port: number): AsyncGenerator<JsonVa
 }
 
 test("locks and elections answer as etcd's do", { skip: LACKS_ETCD }, async () => {
-  await withBothSystems(async ({ ports }) => {
+  await withBoth(async (endpoints) => {
     const withoutIds = (field: string, value: unknown) => (/^(cluster|member|raft)/.test(field) ? undefined : value);
-    const answersAt = async (port: number): Promise<unknown> => {
-      await until("the server", async () => (await fetch(`http://127.0.0.1:${port}/health`).catch(() => null))?.ok || null);
-      const client = new ApiClient(port);
+    const answersAt = async (endpoint: string): Promise<unknown> => {
+      const client = new ApiClient(endpoint);
       const answers: JsonValue[] = [];
       try {
         await grant(client, 26n, -2n, 3n);
-        for (const story of [locking(client), electing(client, port)]) {
+        for (const story of [locking(client), electing(client, endpoint)]) {
           for await (const answer of story) {
             answers.push(answer);
           }
@@ -97,20 +96,20 @@ test("locks and elections answer as etcd's do", { skip: LACKS_ETCD }, async () =
       }
       return JSON.parse(JSON.stringify(answers, withoutIds));
     };
-    assert.deepEqual(await answersAt(ports[0]), await answersAt(ports[1]));
+    assert.deepEqual(await answersAt(endpoints[0]), await answersAt(endpoints[1]));
   });
 });
 
 test("locks on three servers", async (t) => {
   await withCluster({ size: 3, settings: { suspect_ms: 5000, grant_ms: 6000 } }, async (cluster) => {
-    const portOf = (index: number): number => Number(cluster.server(index).clientAddress.split(":")[1]);
-    const clients = [new ApiClient(portOf(0)), new ApiClient(portOf(1)), new ApiClient(portOf(2))] as const;
+    const at = (index: number): string => cluster.server(index).clientAddress;
+    const clients = [new ApiClient(at(0)), new ApiClient(at(1)), new ApiClient(at(2))] as const;
     const [client] = clients;
     t.after(() => clients.map((one) => one.close()));
     /** Begins a call, and returns a function that hangs up. */
     const begin = (lease: number): (() => void) => {
       const line = new AbortController();
-      post(portOf(1), "lock/lock", { lease }, line.signal).catch(() => "hung up");
+      post(at(1), "lock/lock", { lease }, line.signal).catch(() => "hung up");
       return () => line.abort();
     };
     await grant(client, 1n, 2n, 3n, 4n, 5n, 6n);
@@ -161,9 +160,7 @@ test("locks on three servers", async (t) => {
 
     await cluster.step(t, "a server that stops takes its calls out of the queue", async () => {
       const waiting = clients[2].ask(lock, { name, lease: 5n });
-      await until("the call to wait", async () =>
-        /watcher_total 2$/m.exec(await (await fetch(`http://127.0.0.1:${portOf(2)}/metrics`)).text()),
-      );
+      await until("the call to wait", async () => /watcher_total 2$/m.exec(await (await fetch(`http://${at(2)}/metrics`)).text()));
       await cluster.server(2).stop();
       assert.deepEqual(await waiting, { code: 14, message: "etcdserver: server stopped" });
       assert.equal(await queueOf(client), "hall/2:3");

@@ -3,9 +3,10 @@
  * be equal. Exits 1 at the first difference, and prints it.
  */
 import { parseArgs } from "node:util";
+import { LACKS_ETCD } from "../support/etcd.js";
 import { flagsOf, numberOf } from "../support/flags.js";
+import { withBoth } from "../support/stores.js";
 import { compareWithEtcd, type Tally } from "./differential.js";
-import { HAS_ETCD, withBothSystems } from "./systems.js";
 
 /** One pair of servers gets this many operations: later requests then meet a store that is not too full of history. */
 const OPERATIONS_A_SEED = 10_000;
@@ -21,14 +22,16 @@ async function main(): Promise<number> {
   const flags = flagsOf(read, usage);
   const operations = numberOf("operations", flags.operations, { min: 1, max: 100_000_000, isWhole: true });
   const first = numberOf("seed", flags.seed, { min: 0, max: 0xffff_ffff, isWhole: true });
-  if (!HAS_ETCD) {
+  if (LACKS_ETCD) {
     console.error("etcd is not installed, so there is nothing to compare with. Debian: apt install etcd-server");
     return 1;
   }
   for (let done = 0, seed = first; done < operations; done += OPERATIONS_A_SEED, seed++) {
     const count = Math.min(OPERATIONS_A_SEED, operations - done);
-    await withBothSystems(async ({ ports }) => {
-      console.log(`seed ${seed}: ${count} requests, no difference: ${report(await compareWithEtcd({ ports, seed, operations: count }))}`);
+    await withBoth(async (endpoints) => {
+      console.log(
+        `seed ${seed}: ${count} requests, no difference: ${report(await compareWithEtcd({ endpoints, seed, operations: count }))}`,
+      );
     });
   }
   return 0;

@@ -9,8 +9,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
+import { LACKS_ETCD } from "../support/etcd.js";
 import { ending, freePorts, ROOT, runProgram, SYNODCTL, startProgram, synod } from "../support/processes.js";
-import { LACKS_ETCD } from "./etcd-process.js";
 import { LACKS_ETCDCTL } from "./etcdctl.js";
 
 const NAMES = ["a", "b", "c", "d"];

@@ -82,7 +82,7 @@ async function listConsistently(api: ApiServer, store: Store): Promise<string> {
     assert.ok((await list(api, "configmaps")).names.includes(name), `the list has ${name}`);
   }
   const cached = (await fromCache()) - before;
-  if (store.name === "synod") {
+  if (store.servers.kind === "Synod") {
     assert.equal(cached, CONSISTENT_LISTS, "lists from the cache"); // Kubernetes does not trust the progress of older etcd versions.
   }
   return `${CONSISTENT_LISTS} had the latest write, ${cached} came from the cache`;
@@ -99,7 +99,7 @@ async function expireEvent(api: ApiServer, store: Store): Promise<string> {
 }
 
 async function killCoordinator(api: ApiServer, store: Store): Promise<string> {
-  const coordinator = await store.coordinator();
+  const coordinator = await store.servers.leader();
   let [created, repeated, slowestMs] = [0, 0, 0];
   await forEachKind(async (kind) => {
     const events = await api.watch(kind);
@@ -159,7 +159,7 @@ async function readLog(api: ApiServer): Promise<string> {
 async function play({ store, folder, step }: Stage): Promise<void> {
   const [port = 0] = await freePorts(1);
   const api = new ApiServer(folder, port);
-  const servers = `--etcd-servers=${store.endpoints.map((address) => `http://${address}`).join()}`;
+  const servers = `--etcd-servers=${store.servers.endpoints.map((address) => `http://${address}`).join()}`;
   await step("start the API server", () => api.start([servers, ...FLAGS]).then(() => "ready"));
   await step("create", () => create(api));
   await step("update", () => update(api));
@@ -167,7 +167,7 @@ async function play({ store, folder, step }: Stage): Promise<void> {
   await step("consistent lists", () => listConsistently(api, store));
   await step("an Event expires", () => expireEvent(api, store));
   await step("kill -9 of the coordinator", () => killCoordinator(api, store));
-  await step("start it again", () => store.start().then(() => "three servers answer and vote"));
+  await step("start it again", () => store.start().then(() => "three servers answer"));
   await step("delete", () => deleteAll(api));
   await step("wait for a compaction", () => awaitCompaction(api));
   await step("read the API server's log", () => readLog(api));

@@ -5,10 +5,10 @@ import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { bytes, type Client, connect } from "../../packages/client/src/index.js";
 import { Running } from "../ctl/user.js";
-import { LACKS_ETCD } from "../etcd/etcd-process.js";
 import { LACKS_ETCDCTL } from "../etcd/etcdctl.js";
-import { withBothSystems } from "../etcd/systems.js";
+import { LACKS_ETCD } from "../support/etcd.js";
 import { freePorts, ROOT, runProgram, spawnProgram } from "../support/processes.js";
+import { withBoth } from "../support/stores.js";
 import { PATIENCE_MS, until } from "../support/wait.js";
 
 const PAGE = readFileSync(join(ROOT, "docs", "MIGRATING.md"), "utf8");
@@ -28,8 +28,7 @@ class Move {
   readonly to: Client;
   private readonly shell: { readonly cwd: string; readonly env: Readonly<Record<string, string>> };
 
-  constructor(cwd: string, oldPort: number, newPort: number) {
-    const [OLD, NEW] = [`127.0.0.1:${oldPort}`, `127.0.0.1:${newPort}`];
+  constructor(cwd: string, OLD: string, NEW: string) {
     const PATH = join(ROOT, "bin") + delimiter + process.env["PATH"];
     this.shell = { cwd, env: { OLD, NEW, PATH, ETCDCTL_COMMAND_TIMEOUT: "30s", ETCDCTL_DIAL_TIMEOUT: "30s" } };
     this.from = connect([OLD], { timeoutMs: PATIENCE_MS });
@@ -105,14 +104,14 @@ async function recoverFromLargeRevision(move: Move): Promise<void> {
   assert.deepEqual(await move.cutOver(mirror), ["city", "meanwhile"]);
 }
 
-async function moveFromSnapshot(live: Move, folder: string, synodPort: number): Promise<void> {
+async function moveFromSnapshot(live: Move, folder: string, synod: string): Promise<void> {
   await live.prepare();
   await live.run("etcdctl --endpoints=$OLD snapshot save snapshot.db");
   const refusal = await live.run("synod restore snapshot.db --to restored --address 127.0.0.1:9000", "fails");
   assert.match(refusal, /this is a snapshot of etcd.*\n.*temporary etcd.*make-mirror/);
   const [client = 0, peer = 0] = await freePorts(2);
   using etcd = live.start(commandsOf("Move from a snapshot").replace(/12379|12380/g, (port) => `${port === "12379" ? client : peer}`));
-  await using move = new Move(folder, client, synodPort);
+  await using move = new Move(folder, `127.0.0.1:${client}`, synod);
   assert.equal(await until("the temporary etcd", () => move.from.get("lock/1")), "held");
   using mirror = move.start(commandsOf("1."));
   assert.deepEqual(await move.cutOver(mirror), ["city"]);
@@ -120,7 +119,7 @@ async function moveFromSnapshot(live: Move, folder: string, synodPort: number): 
 }
 
 test("the commands of docs/MIGRATING.md", { skip: LACKS_ETCD || LACKS_ETCDCTL }, async (t) => {
-  await withBothSystems(async ({ cluster: { folder }, ports: [synod, etcd] }) => {
+  await withBoth(async ([synod, etcd], folder) => {
     await using moveIn = new Move(folder, etcd, synod);
     await using moveOut = new Move(folder, synod, etcd);
     await t.test("move from etcd to Synod", () => moveRunningCluster(moveIn));

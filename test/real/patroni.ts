@@ -76,7 +76,7 @@ async function withoutFailover({ store, nodes, writer }: Site, disturb: () => Pr
   return "no failover, no insert failed";
 }
 
-async function restartInTurn({ store, nodes }: Site, signal: NodeJS.Signals): Promise<void> {
+async function restartInTurn({ store, nodes }: Site, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
   for (const index of SERVERS) {
     await store.stop(signal, index);
     await awaitContact(nodes);
@@ -86,7 +86,7 @@ async function restartInTurn({ store, nodes }: Site, signal: NodeJS.Signals): Pr
 
 /** Both servers die at once. Synod would shrink its quorum and go on if they died one after the other (PROTOCOL §4.1). */
 async function loseQuorum({ store, nodes }: Site): Promise<string> {
-  const coordinator = await store.coordinator();
+  const coordinator = await store.servers.leader();
   await store.stop("SIGKILL", ...SERVERS.filter((index) => index !== coordinator));
   for (const { name, address } of nodes) {
     await eventually(`${name} to be read-only`, async () => (await sql([address], "SELECT pg_is_in_recovery()")) === "t" || null);
@@ -101,7 +101,7 @@ async function regainQuorum({ store, nodes, writer }: Site): Promise<string> {
 }
 
 async function play({ store, folder, step }: Stage): Promise<void> {
-  const { endpoints } = store;
+  const { endpoints } = store.servers;
   const nodes = await Promise.all(
     ["pg1", "pg2", "pg3"].map(async (name) => new PatroniNode({ name, folder, endpoints, ports: await freePorts(2) })),
   );

@@ -1,21 +1,32 @@
 /**
- * The frame of `npm run patroni` and `npm run kubernetes`: flags, the store, timed steps, and the output in a page of docs/. It must never
+ * The frame of `npm run patroni` and `npm run kubernetes`: flags, the store, timed steps, and the output in docs/PERFORMANCE.md. It must never
  * write the output of a failed run to the page, or leave a process behind.
  */
-import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, loadavg } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { Cluster } from "../support/cluster.js";
+import { etcdToCompare } from "../support/etcd.js";
 import { fail, flagsOf } from "../support/flags.js";
-import { ROOT } from "../support/processes.js";
+import { writeFigures } from "../support/page.js";
+import { SYNOD } from "../support/processes.js";
+import { type Kind, Servers } from "../support/stores.js";
 import { within } from "../support/wait.js";
-import { SERVERS, Store, type StoreName } from "./store.js";
+import { SERVERS, Store } from "./store.js";
 
 const STEP_MS_MAX = 300_000;
 const LOG_LINES_SHOWN = 15;
+
+type Contender = { readonly kind: Kind; readonly system: string; readonly program: readonly string[] };
+
+/** Under etcd's flags Synod has etcd's quorums. */
+const SYNOD_BY_MAJORITY: Contender = { kind: "Synod", system: `Synod (Node ${process.versions.node})`, program: [SYNOD, "server"] };
+
+function etcd(): Contender {
+  const { program, version } = etcdToCompare() ?? fail("--store etcd needs etcd");
+  return { kind: "etcd", system: `etcd ${version}`, program: [program] };
+}
 
 /** The tools of a scenario. */
 export type Stage = {
@@ -28,7 +39,7 @@ export type Stage = {
 
 /** A system that others wrote for etcd, and the steps that it goes through. */
 export type Scenario = {
-  /** The npm script. In capitals it is the page in docs/. */
+  /** The npm script. */
   readonly name: string;
   /** The names and versions of its programs. */
   readonly versions: string;
@@ -44,12 +55,12 @@ export function versionOf(program: string, remedy: string): string {
 /** Plays the scenario as the command line asks. Exits with status 0 only if every check held. */
 export async function runScenario({ name, versions, play }: Scenario): Promise<never> {
   const flags = readFlags(name);
-  const system = flags.store === "etcd" ? `etcd ${versionOf("etcd", "apt install etcd-server")}` : `Synod (Node ${process.versions.node})`;
-  // Users run bin/synod itself, which gives Node a larger heap. That counts in the memory figures.
-  const cluster = await Cluster.create({ size: SERVERS.length, commandOf: ([_node, ...command]) => command });
+  const { kind, system, program } = flags.store === "etcd" ? etcd() : SYNOD_BY_MAJORITY;
+  const servers = await Servers.create(kind, { size: SERVERS.length, program, byEtcdFlags: true, etcdFlags: ["--peer-auto-tls"] });
+  const { cluster } = servers;
   const { folder } = cluster;
   process.on("exit", () => (flags.keep ? console.error(`kept: ${folder}`) : rmSync(folder, { recursive: true, maxRetries: 5 })));
-  const store = new Store(flags.store, cluster);
+  const store = new Store(servers);
   const output: string[] = [];
   const print = (...lines: readonly string[]): void => {
     output.push(...lines);
@@ -72,12 +83,12 @@ export async function runScenario({ name, versions, play }: Scenario): Promise<n
     process.exit(1);
   }
   if (flags.write) {
-    writePage(name, flags.store, output);
+    writeFigures("PERFORMANCE", `${name} on ${flags.store}`, ["```", ...output, "```"].join("\n"));
   }
   process.exit(0);
 }
 
-function readFlags(name: string): { readonly store: StoreName; readonly write?: boolean; readonly keep?: boolean } {
+function readFlags(name: string): { readonly store: "synod" | "etcd"; readonly write?: boolean; readonly keep?: boolean } {
   const options = { store: { type: "string", default: "synod" }, write: { type: "boolean" }, keep: { type: "boolean" } } as const;
   const { store, ...rest } = flagsOf(() => parseArgs({ options }).values, `npm run ${name} -- [--store etcd] [--write] [--keep]`);
   if (process.platform !== "linux") {
@@ -91,13 +102,4 @@ function showLogs(folder: string): void {
     const lines = readFileSync(join(folder, name), "utf8").trimEnd().split("\n");
     console.error([`The end of ${name}:`, ...lines.slice(-LOG_LINES_SHOWN)].join("\n    "));
   }
-}
-
-/** Replaces the code block of the page that begins with this run's command. */
-function writePage(name: string, store: StoreName, output: readonly string[]): void {
-  const path = join(ROOT, "docs", `${name.toUpperCase()}.md`);
-  const command = `$ npm run ${name}${store === "synod" ? "" : ` -- --store ${store}`}\n`;
-  const [before, after] = readFileSync(path, "utf8").split(command);
-  assert.ok(after !== undefined, `${path} has a code block that begins with ${command}`);
-  writeFileSync(path, `${before}${command}${output.join("\n")}\n${after.slice(after.indexOf("```"))}`);
 }

@@ -10,7 +10,7 @@ import type { TestContext } from "node:test";
 import type { StatusResponse } from "../../src/gen/admin_pb.js";
 import { Load, type LoadOptions } from "./load.js";
 import { NativeClient, type NativeOptions } from "./native-client.js";
-import { type Elsewhere, freePorts } from "./processes.js";
+import { freePorts } from "./processes.js";
 import { ServerProcess, type Settings } from "./server-process.js";
 import { Hopeless, until } from "./wait.js";
 
@@ -43,8 +43,8 @@ export type ClusterOptions = {
   readonly observer?: Partial<NativeOptions>;
   /** By default all servers share the loopback interface. */
   readonly machines?: Machines;
-  /** Changes the command line of each server, which begins with `node bin/synod`. */
-  readonly commandOf?: Elsewhere;
+  /** Changes the command line of server `index`, which is `node bin/synod server ARGUMENT`. */
+  readonly commandOf?: (command: readonly string[], index: number) => readonly string[];
   /** The most files that each server may have open; by default what this process may. */
   readonly openFiles?: number;
   /** The data directory of server `index` where it is not in the cluster's folder. */
@@ -78,7 +78,10 @@ export class Cluster {
         join: index < founders ? [] : founding,
         settings: options.settings ?? {},
         client: this.observer,
-        elsewhere: (command) => withOpenFiles(machines?.commandOn(index, commandOf(command)) ?? commandOf(command), options.openFiles),
+        elsewhere: (usual) => {
+          const command = commandOf(usual, index);
+          return withOpenFiles(machines?.commandOn(index, command) ?? command, options.openFiles);
+        },
       });
     });
   }

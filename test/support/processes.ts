@@ -12,7 +12,8 @@ import { fileURLToPath } from "node:url";
 
 /** The checkout. */
 export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
-const SYNOD = join(ROOT, "bin", "synod");
+/** The command as users run it. As a program it gives Node a larger heap than `node bin/synod` has. */
+export const SYNOD = join(ROOT, "bin", "synod");
 /** The command line of the client's package. */
 export const SYNODCTL = join(ROOT, "packages", "client", "bin", "synodctl");
 /** Below the range from which the system takes the ports of outgoing connections: a server that is down finds its port free again. */

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "../../../packages/client/src/index.js";
 import { root } from "../../house/texts.js";
+import { lacks, type Servers, testOnBoth, withServers } from "../../support/stores.js";
 import { PATIENCE_MS, pause } from "../../support/wait.js";
-import { lacks, type Servers, testOnBoth, withServers } from "../stores.js";
 import { atOnce, take } from "./cases.js";
 
 const pemPath = (name: string): string => join(root, "src/grpc/testdata", `${name}.pem`);

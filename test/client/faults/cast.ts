@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { type Client, type ConnectOptions, connect } from "../../../packages/client/src/index.js";
 import { runProgram } from "../../support/processes.js";
+import type { Relay } from "../../support/relay.js";
+import type { Servers } from "../../support/stores.js";
 import { Hopeless, PATIENCE_MS, until } from "../../support/wait.js";
-import type { Relay } from "../relay.js";
-import type { Servers } from "../stores.js";
 
 /** The built library, for programs in other processes. */
 const LIBRARY_URL = new URL("../../../packages/client/src/index.js", import.meta.url).href;

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { ClientEvent } from "../../../packages/client/src/index.js";
 import { Etcdctl, LACKS_ETCDCTL } from "../../etcd/etcdctl.js";
+import { testOnBoth } from "../../support/stores.js";
 import { pause, until } from "../../support/wait.js";
-import { testOnBoth } from "../stores.js";
 import { eventually, patient, queued, Reader, scenesOf } from "./cast.js";
 
 /** The shortest lease that etcd grants. */

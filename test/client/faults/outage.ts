@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { type Client, connect, type Outcome, type Store, StoreError } from "../../../packages/client/src/index.js";
+import type { Servers } from "../../support/stores.js";
 import { pause, until, within } from "../../support/wait.js";
-import type { Servers } from "../stores.js";
 import { eventually, patient, Reader } from "./cast.js";
 
 /** Three servers that are quick to take one back: Synod's keep their votes, and one of etcd does not depose the leader on its return. */

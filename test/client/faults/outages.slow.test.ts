@@ -1,5 +1,5 @@
 /** Watches, locks and writes keep their guarantees while the client's server is killed or paused. outage.ts has the witnesses. */
-import { testOnBoth } from "../stores.js";
+import { testOnBoth } from "../../support/stores.js";
 import { type Fault, surviveOutage, THREE } from "./outage.js";
 
 testOnBoth("the client's server fails", THREE, async (servers, t) => {

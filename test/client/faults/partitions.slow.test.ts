@@ -2,7 +2,7 @@
 import { test } from "node:test";
 import { CutNetwork } from "../../support/cut-network.js";
 import { networkTest } from "../../support/own-network.js";
-import { KINDS, type Kind, lacks, withServers } from "../stores.js";
+import { KINDS, type Kind, lacks, withServers } from "../../support/stores.js";
 import { eventually, patient, program } from "./cast.js";
 import { type Fault, surviveOutage, THREE } from "./outage.js";
 

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { KINDS, lacks, Servers, testOnBoth } from "../../support/stores.js";
 import { pause } from "../../support/wait.js";
-import { KINDS, lacks, Servers, testOnBoth } from "../stores.js";
 import { eventually, node, program, scenesOf } from "./cast.js";
 
 const CHURN_MS = 600_000;

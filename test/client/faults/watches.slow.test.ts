@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import type { Change, Client } from "../../../packages/client/src/index.js";
+import { testOnBoth } from "../../support/stores.js";
 import { pause, until } from "../../support/wait.js";
-import { testOnBoth } from "../stores.js";
 import { eventually, Reader, scenesOf } from "./cast.js";
 
 const lineOf = ({ type, key, value = "" }: Change<string>): string => `${type} ${key} ${value}`.trim();

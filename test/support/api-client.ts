@@ -5,7 +5,6 @@ import {
   type DescMessage,
   type DescMethod,
   type DescMethodServerStreaming,
-  type DescMethodUnary,
   fromBinary,
   type JsonValue,
   type MessageInitShape,
@@ -13,32 +12,52 @@ import {
   toBinary,
   toJson,
 } from "@bufbuild/protobuf";
+import { splitAddress } from "../../src/base/address.js";
 import { Watch, type WatchCreateRequest, WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../src/gen/etcd/rpc_pb.js";
 import type { CallStatus, Channel, ClientStream, UnaryReply } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
 import type { Metadata } from "../../src/grpc/metadata.js";
-import { within } from "../support/wait.js";
+import { within } from "./wait.js";
 
 const CALL_MS = 20_000;
+/** An attempt at a server that is stopped is given up after this. */
+const ATTEMPT_MS = 1000;
+/** PROTOCOL §5.3, rule L5: the clocks of holder and coordinator may each be 1 % off. */
+const BELIEVED_SHARE = 0.98;
+
+/** A method that is called with one request and gives one answer, even if it could stream. */
+type Method<I extends DescMessage, O extends DescMessage> = DescMethod & { readonly input: I; readonly output: O };
 
 function pathOf({ parent, name }: DescMethod): string {
   return `/${parent.typeName}/${name}`;
 }
 
-export class ApiClient {
-  private readonly channel: Channel;
+/** Until when the holder of a lease believes in it that was told of `ttlSeconds`: counted from the sending of its request. */
+export function believedUntil(sentAt: number, ttlSeconds: bigint): number {
+  return sentAt + Number(ttlSeconds) * 1000 * BELIEVED_SHARE;
+}
 
-  constructor(port: number) {
-    const failed = (reason: string): void => void console.error(`port ${port}: ${reason}`);
-    this.channel = connect(
-      { host: "127.0.0.1", port, messageBytesMax: 2 ** 30 },
-      { onConnected: () => undefined, onRefused: () => failed("connection refused"), onClosed: failed },
-    );
+/** A client of the server at `host:port`. It never repeats a call, and dials again for the next one if the connection is lost. */
+export class ApiClient {
+  private readonly address: string;
+  private dialled: Channel | undefined;
+
+  constructor(address: string) {
+    this.address = address;
+  }
+
+  private get channel(): Channel {
+    if (!this.dialled?.usable) {
+      const ignore = (): void => {}; // a lost connection fails its calls
+      const events = { onConnected: ignore, onRefused: ignore, onClosed: ignore };
+      this.dialled = connect({ ...splitAddress(this.address), messageBytesMax: 2 ** 30 }, events);
+    }
+    return this.dialled;
   }
 
   /** The answer as JSON, or `{ code, message }`. */
   async ask<I extends DescMessage, O extends DescMessage>(
-    method: DescMethodUnary<I, O>,
+    method: Method<I, O>,
     request: MessageInitShape<I>,
     timeoutMs = CALL_MS,
   ): Promise<JsonValue> {
@@ -50,10 +69,11 @@ export class ApiClient {
 
   /** The answer as a message; an error is thrown. */
   async call<I extends DescMessage, O extends DescMessage>(
-    method: DescMethodUnary<I, O>,
+    method: Method<I, O>,
     request: MessageInitShape<I>,
+    timeoutMs = CALL_MS,
   ): Promise<MessageShape<O>> {
-    const { message, status, statusMessage } = await this.send(method, request);
+    const { message, status, statusMessage } = await this.send(method, request, timeoutMs);
     if (message === undefined) {
       throw Object.assign(new Error(statusMessage), { code: status });
     }
@@ -61,7 +81,7 @@ export class ApiClient {
   }
 
   private send<I extends DescMessage, O extends DescMessage>(
-    method: DescMethodUnary<I, O>,
+    method: Method<I, O>,
     request: MessageInitShape<I>,
     timeoutMs = CALL_MS,
   ): Promise<UnaryReply> {
@@ -89,7 +109,33 @@ export class ApiClient {
   }
 
   close(): void {
-    this.channel.close();
+    this.dialled?.close();
+  }
+}
+
+/** Single calls through any server of a cluster, for clients that go on at another one by themselves. */
+export class ApiCalls {
+  private readonly clients: readonly ApiClient[];
+
+  constructor(endpoints: readonly string[]) {
+    this.clients = endpoints.map((endpoint) => new ApiClient(endpoint));
+  }
+
+  /** One call through server `index`, counted round; null where it failed. */
+  async call<I extends DescMessage, O extends DescMessage>(
+    index: number,
+    method: Method<I, O>,
+    request: MessageInitShape<I>,
+    timeoutMs = ATTEMPT_MS,
+  ): Promise<MessageShape<O> | null> {
+    const client = this.clients[index % this.clients.length];
+    return (await client?.call(method, request, timeoutMs).catch(() => null)) ?? null;
+  }
+
+  close(): void {
+    for (const client of this.clients) {
+      client.close();
+    }
   }
 }
 

@@ -8,6 +8,8 @@ export class Relay {
   accepted = 0;
   /** Bytes from the server wait this long. Set it before clients connect, so that none overtake others. */
   delayMs = 0;
+  /** The same for bytes from the client. */
+  requestDelayMs = 0;
   private readonly stranded = new WeakSet<Socket>();
   private readonly server = createServer({ noDelay: true });
   private readonly clients = new Set<Socket>();
@@ -70,20 +72,27 @@ export class Relay {
   private join(client: Socket, server: Socket): void {
     this.accepted++;
     this.clients.add(client);
-    client.on("data", (bytes) => this.loses === "everything" || this.stranded.has(client) || server.write(bytes));
+    client.on(
+      "data",
+      (bytes) => this.loses === "everything" || this.stranded.has(client) || after(this.requestDelayMs, () => server.write(bytes)),
+    );
     const answer = (pass: () => void): void => {
       if (this.loses === "nothing" && !this.stranded.has(client)) {
-        void (this.delayMs === 0 ? pass() : setTimeout(pass, this.delayMs));
+        after(this.delayMs, pass);
       }
     };
     server.on("data", (bytes) => answer(() => client.write(bytes)));
     client.on("close", () => {
       this.clients.delete(client);
-      server.end();
+      after(this.requestDelayMs, () => server.end());
     });
     server.on("close", () => answer(() => client.end()));
     for (const socket of [client, server]) {
       socket.on("error", () => undefined); // "close" follows
     }
   }
+}
+
+function after(delayMs: number, pass: () => void): void {
+  void (delayMs === 0 ? pass() : setTimeout(pass, delayMs));
 }

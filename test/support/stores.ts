@@ -1,18 +1,18 @@
 /**
- * Real clusters of Synod and of etcd behind one interface, so that each test of the client runs against both. The harness must never use
- * the client under test to learn the state of a cluster.
+ * Real clusters of Synod and of etcd behind one interface, for tests, scenarios and benchmarks. It learns the state of a cluster through
+ * etcd's JSON gateway, never through the client under test.
  */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { EtcdProcess, LACKS_ETCD } from "../etcd/etcd-process.js";
-import { Cluster } from "../support/cluster.js";
-import type { CutNetwork } from "../support/cut-network.js";
-import { askHttp } from "../support/http-ask.js";
-import type { Settings } from "../support/server-process.js";
-import { until, within } from "../support/wait.js";
+import { Cluster, type ClusterOptions } from "./cluster.js";
+import type { CutNetwork } from "./cut-network.js";
+import { etcdFlags, LACKS_ETCD } from "./etcd.js";
+import { askHttp } from "./http-ask.js";
 import { Relay } from "./relay.js";
+import type { Settings } from "./server-process.js";
+import { until, within } from "./wait.js";
 
-/** The kinds of servers that the client works with. */
+/** The stores that can be started. */
 export const KINDS = ["Synod", "etcd"] as const;
 /** One of `KINDS`. */
 export type Kind = (typeof KINDS)[number];
@@ -21,13 +21,19 @@ const ASK_MS = 2000;
 const TEST_MS = 300_000;
 
 /** How to set a cluster up. */
-export type StoreOptions = {
+export type StoreOptions = Pick<ClusterOptions, "dataDirOf"> & {
   /** The number of servers; default 1. */
   readonly size?: number;
+  /** The words that start a server, before its settings. By default `node bin/synod server`, and the `etcd` on the PATH. */
+  readonly program?: readonly string[];
   /** For Synod's servers. */
   readonly settings?: Settings;
   /** For etcd's servers. With `--cert-file` they serve clients by TLS. */
   readonly etcdFlags?: readonly string[];
+  /** Starts Synod by the same flags as etcd, in place of its own argument. */
+  readonly byEtcdFlags?: boolean;
+  /** Under etcd's flags, where server `index` is dialled by its peers. By default where it listens. */
+  readonly advertised?: (index: number) => string;
   /** The authority in PEM form, if the servers use TLS. */
   readonly ca?: string;
   /** Whether `start` waits for a leader; default true. The harness cannot ask servers that demand a client certificate. */
@@ -35,6 +41,9 @@ export type StoreOptions = {
   /** Puts each server on a host of its own, which `isolate` needs. Only inside a `networkTest`. */
   readonly network?: CutNetwork;
 };
+
+/** The answer to `maintenance/status`, as far as it is used. */
+export type Status = { readonly leader?: string; readonly header: { readonly member_id: string; readonly revision?: string } };
 
 /** The reason to skip the tests of `kind`, or false. */
 export function lacks(kind: Kind): string | false {
@@ -44,10 +53,9 @@ export function lacks(kind: Kind): string | false {
 /** A running cluster. Servers are named by their index in `endpoints`. */
 export class Servers {
   readonly kind: Kind;
-  /** Supplies addresses and folders to both kinds. Its own processes run only for Synod. */
+  /** The processes, their folders and logs. Its calls of Synod's own API work only for Synod. */
   readonly cluster: Cluster;
   private readonly options: StoreOptions;
-  private readonly processes: ReadonlyArray<Pick<EtcdProcess, "start" | "signal" | "kill" | "log">>;
   /** The servers that are killed, paused or isolated. */
   private readonly away = new Set<number>();
   private readonly relays: Relay[] = [];
@@ -56,21 +64,32 @@ export class Servers {
     this.kind = kind;
     this.cluster = cluster;
     this.options = options;
-    const shared = { peerAddresses: cluster.servers.map((one) => one.paxosAddress), flags: options.etcdFlags, machines: options.network };
-    this.processes = kind === "Synod" ? cluster.servers : cluster.servers.map((server) => new EtcdProcess({ ...server, ...shared }));
+  }
+
+  /** Draws ports and a folder, and starts nothing. The caller must close it. */
+  static async create(kind: Kind, options: StoreOptions = {}): Promise<Servers> {
+    const { size = 1, network, program, advertised } = options;
+    const commandOf = (usual: readonly string[], index: number): readonly string[] => {
+      const words = program ?? (kind === "etcd" ? ["etcd"] : usual.slice(0, -1));
+      if (kind === "Synod" && !options.byEtcdFlags) {
+        return [...words, ...usual.slice(-1)];
+      }
+      const { dataDir, clientAddress, paxosAddress: peerAddress } = cluster.server(index);
+      const peers = cluster.servers.map((peer) => advertised?.(peer.index) ?? peer.paxosAddress);
+      return [...words, ...etcdFlags({ index, dataDir, clientAddress, peerAddress, advertised: peers }, options.etcdFlags ?? [])];
+    };
+    const cluster: Cluster = await Cluster.create({ ...options, size, commandOf, ...(network && { machines: network }) });
+    return new Servers(kind, cluster, options);
   }
 
   /** Starts a cluster and waits until it has a leader. The caller must close it. */
   static async start(kind: Kind, options: StoreOptions = {}): Promise<Servers> {
-    const { size = 1, settings = {}, network, waits = true } = options;
-    const servers = new Servers(kind, await Cluster.create({ size, settings, ...(network && { machines: network }) }), options);
-    for (const server of servers.processes) {
-      server.start();
-    }
+    const servers = await Servers.create(kind, options);
+    servers.cluster.start();
     try {
-      await (waits && servers.leader());
+      await (options.waits !== false && servers.leader());
     } catch (error) {
-      servers.showLogs();
+      servers.cluster.showLogs();
       await servers.close();
       throw error;
     }
@@ -97,7 +116,6 @@ export class Servers {
     const present = [...this.endpoints.keys()].filter((index) => !this.away.has(index));
     return until(`a leader among the ${this.kind} servers ${present.join(", ")}`, async () => {
       this.cluster.assertNoCrash();
-      type Status = { readonly leader?: string; readonly header: { readonly member_id: string } };
       const statuses = await Promise.all(present.map((index) => this.ask<Status>(index, "maintenance/status")));
       return present[statuses.findIndex(({ header }) => statuses.every(({ leader }) => leader === header.member_id))] ?? null;
     });
@@ -115,24 +133,30 @@ export class Servers {
   /** kill -9, and waits for the end. */
   async kill(index: number): Promise<void> {
     this.away.add(index);
-    await this.processes[index]?.kill();
+    await this.cluster.server(index).kill();
   }
 
-  /** Starts a killed server with its data. `leader` waits until it is back. */
+  /** SIGTERM, and waits for the end. */
+  async stop(index: number): Promise<void> {
+    this.away.add(index);
+    await this.cluster.server(index).stop();
+  }
+
+  /** Starts a server that does not run, with its data. `leader` waits until it is back. */
   restart(index: number): void {
     this.away.delete(index);
-    this.processes[index]?.start();
+    this.cluster.server(index).start();
   }
 
   /** SIGSTOP: the connections stay open, and nothing is answered. */
   pause(index: number): void {
     this.away.add(index);
-    this.processes[index]?.signal("SIGSTOP");
+    this.cluster.server(index).signal("SIGSTOP");
   }
 
   resume(index: number): void {
     this.away.delete(index);
-    this.processes[index]?.signal("SIGCONT");
+    this.cluster.server(index).signal("SIGCONT");
   }
 
   /** Drops the packets between a server and its peers, or all of its packets. Nobody is told. */
@@ -162,22 +186,12 @@ export class Servers {
     return relay;
   }
 
-  /** Prints the end of each server's log, for a test that failed. */
-  showLogs(): void {
-    if (this.kind === "Synod") {
-      this.cluster.showLogs();
-    } else {
-      console.error(this.processes.map(({ log }, index) => `etcd ${index}, the end of its log:\n${log}`).join("\n"));
-    }
-  }
-
-  /** Ends every process and removes the data. */
-  async close(): Promise<void> {
+  /** Ends every process and removes the data, or keeps and names its folder. */
+  async close(keep = false): Promise<void> {
     for (const relay of this.relays) {
       relay.close();
     }
-    await Promise.all(this.processes.map((server) => server.kill()));
-    await this.cluster.close();
+    await this.cluster.close(keep);
   }
 }
 
@@ -188,11 +202,21 @@ export async function withServers(kind: Kind, options: StoreOptions, body: (serv
     await body(servers);
     servers.cluster.assertNoCrash();
   } catch (error) {
-    servers.showLogs();
+    servers.cluster.showLogs();
     throw error;
   } finally {
     await servers.close();
   }
+}
+
+/** Runs `body` with one new server of each kind, and a temporary folder. */
+export function withBoth(body: (endpoints: readonly [synod: string, etcd: string], folder: string) => Promise<void>): Promise<void> {
+  return withServers("etcd", { waits: false }, (etcd) =>
+    withServers("Synod", {}, async (synod) => {
+      await etcd.leader();
+      await body([synod.endpoint(0), etcd.endpoint(0)], synod.cluster.folder);
+    }),
+  );
 }
 
 /** Registers a test that runs `body` on a cluster of each kind, both at the same time. Subtests of `t` share the cluster. */

@@ -1,0 +1,65 @@
+/** The systems that are measured: Synod from any checkout, and etcd. Both are started as a user would, and speak TLS between servers. */
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { splitAddress } from "../src/base/address.js";
+import { etcdToCompare } from "../test/support/etcd.js";
+import type { Settings } from "../test/support/server-process.js";
+import { type Kind, Servers, type Status, type StoreOptions } from "../test/support/stores.js";
+import type { Job } from "./load/job.js";
+
+/** etcd stops taking writes at 2 GiB of history; Synod compacts its own in time. */
+const ETCD_QUOTA_BYTES = 8 * 2 ** 30;
+
+/** How the load generator speaks to a cluster. */
+export type Protocol = Pick<Job, "api" | "isEncrypted">;
+
+/** A system that can be measured. */
+export type System = {
+  readonly name: string;
+  readonly version: string;
+  readonly protocol: Protocol;
+  readonly kind: Kind;
+  readonly options: StoreOptions;
+};
+
+export type Server = { readonly port: number; readonly pid: number };
+
+/** The state of a cluster. The coordinator is the first of its servers. */
+export type View = { readonly revision: number; readonly servers: readonly Server[] };
+
+/** Starts a cluster and waits for its coordinator. The caller must close it. */
+export function start({ kind, options }: System, size: number): Promise<Servers> {
+  return Servers.start(kind, { ...options, size });
+}
+
+/** Waits until one server coordinates. */
+export async function viewOf(servers: Servers): Promise<View> {
+  const first = await servers.leader();
+  const { header } = await servers.ask<Status>(first, "maintenance/status");
+  const inOrder = [servers.cluster.server(first), ...servers.cluster.others(first)];
+  return {
+    revision: Number(header.revision),
+    servers: inOrder.map(({ clientAddress, pid = 0 }) => ({ port: splitAddress(clientAddress).port, pid })),
+  };
+}
+
+type SynodOptions = Partial<Protocol> & { readonly settings?: Settings };
+
+/** The Synod of the checkout at `root`. By default it has etcd's quorums, and clients use etcd's API without TLS. */
+export function synodAt(root: string, { api = "etcd", isEncrypted = false, settings = { quorum: "majority" } }: SynodOptions = {}): System {
+  const version = execFileSync("git", ["describe", "--always", "--dirty", "--exclude=*"], { cwd: root, encoding: "utf8" }).trim();
+  const pem = (name: string): string => join(root, "src", "grpc", "testdata", `${name}.pem`);
+  const tls = isEncrypted ? { cert: pem("server"), key: pem("server-key"), plain_text: "true" } : {};
+  const options = { program: [join(root, "bin", "synod"), "server"], settings: { ...settings, ...tls } };
+  return { name: "Synod", version, protocol: { api, isEncrypted }, kind: "Synod", options };
+}
+
+/** etcd with default settings but for TLS and the quota. The list is empty where there is none. */
+export function etcdIfAny(): readonly System[] {
+  const etcd = etcdToCompare();
+  if (etcd === null) {
+    return [];
+  }
+  const options = { program: [etcd.program], etcdFlags: ["--peer-auto-tls", `--quota-backend-bytes=${ETCD_QUOTA_BYTES}`] };
+  return [{ name: "etcd", version: etcd.version, protocol: { api: "etcd", isEncrypted: false }, kind: "etcd", options }];
+}

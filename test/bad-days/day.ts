@@ -1,0 +1,117 @@
+/** One bad day of one store: its servers, its client, and the steps that all rows share. */
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { type Kind, Servers, type StoreOptions } from "../support/stores.js";
+import { pause, until } from "../support/wait.js";
+import { firstAnswerAt, type Outcome, type Service, serviceOf } from "./outcome.js";
+import { Writer } from "./writer.js";
+
+/** A store that has not answered for this long is blocked. */
+const BLOCKED_MS = 30_000;
+/** The client writes for this long before the first fault. */
+const CALM_MS = 3000;
+
+/** A column of the table. Every store gets the same flags of etcd after its `program`. */
+export type Contender = { readonly name: string; readonly kind: Kind; readonly program: readonly string[] };
+
+type Founding = Pick<StoreOptions, "size" | "dataDirOf"> & {
+  /** Turns the addresses at which the servers listen for peers into those at which they are dialled. */
+  readonly advertise?: (addresses: readonly string[]) => Promise<readonly string[]>;
+};
+
+export class Day {
+  /** For the files of faults. */
+  readonly folder: string;
+  private readonly contender: Contender;
+  /** The client leaves these servers alone: etcd does not start again on an empty disk. */
+  private readonly wiped = new Set<number>();
+  private founded: { readonly servers: Servers; readonly writer: Writer } | undefined;
+  private service: Service | undefined;
+
+  constructor(contender: Contender, folder: string) {
+    this.contender = contender;
+    this.folder = folder;
+  }
+
+  get servers(): Servers {
+    return (this.founded ?? assert.fail("a day begins with `found`")).servers;
+  }
+
+  get writer(): Writer {
+    return (this.founded ?? assert.fail("a day begins with `found`")).writer;
+  }
+
+  /** Starts three servers and the client. Returns the indices of the leader and of two followers. */
+  async found({ advertise = async (addresses) => addresses, ...options }: Founding = {}) {
+    const { kind, program } = this.contender;
+    const flags = { program, byEtcdFlags: true, etcdFlags: ["--peer-auto-tls"], advertised: (index: number) => addresses[index] ?? "" };
+    const servers = await Servers.create(kind, { size: 3, ...flags, ...options });
+    const { cluster } = servers;
+    const addresses = await advertise(cluster.servers.map(({ paxosAddress }) => paxosAddress));
+    cluster.start();
+    await servers.leader();
+    const targets = (): number[] => cluster.servers.flatMap(({ index, running }) => (running && !this.wiped.has(index) ? index : []));
+    this.founded = { servers, writer: new Writer(servers.endpoints, targets) };
+    assert.ok(await this.awaitAnswer(), "the new cluster serves");
+    await pause(CALM_MS);
+    const leader = await servers.leader();
+    const [first = leader, second = leader] = cluster.others(leader).map(({ index }) => index);
+    return { leader, first, second };
+  }
+
+  /** kill -9, of all at the same moment. */
+  async kill(...indices: readonly number[]): Promise<void> {
+    await Promise.all(indices.map((index) => this.servers.kill(index)));
+  }
+
+  /** Kills a server and deletes its data. */
+  async wipe(index: number): Promise<void> {
+    await this.kill(index);
+    this.wiped.add(index);
+    rmSync(this.servers.cluster.server(index).dataDir, { recursive: true });
+  }
+
+  start(...indices: readonly number[]): void {
+    for (const index of indices) {
+      this.servers.restart(index);
+    }
+  }
+
+  /** Waits until a call that is sent from now on succeeds; false if the store is blocked. */
+  awaitAnswer(): Promise<boolean> {
+    const from = performance.now();
+    const isAnswered = (): true | null => Number.isFinite(firstAnswerAt(this.writer.calls, from)) || null;
+    return until("an answer", isAnswered, BLOCKED_MS).catch(() => false);
+  }
+
+  /** The last step, which is measured: the time of `meanwhile`, the wait for the store's first answer, and `afterMs` more. */
+  async watch(afterMs: number, meanwhile?: () => Promise<void>): Promise<void> {
+    const from = performance.now();
+    await meanwhile?.();
+    const servesFrom = performance.now();
+    await pause((await this.awaitAnswer()) ? afterMs : 0);
+    const end = performance.now();
+    await this.writer.stop();
+    this.service = serviceOf(this.writer.calls, from, end, servesFrom);
+  }
+
+  /** Counts the acknowledged writes that a read does not find. If the store is blocked, those that no data directory holds. */
+  async outcome(): Promise<Outcome> {
+    const service = this.service ?? assert.fail("a day ends with `watch`");
+    const { acknowledged } = this.writer;
+    const read = service.servedPercent > 0 ? await until("a read of all keys", () => this.writer.readKeys()) : null;
+    const files = read === null ? await this.readFiles() : [];
+    const isKept = (key: string): boolean => read?.has(key) ?? files.some((bytes) => bytes.includes(key));
+    return { ...service, lost: acknowledged.filter((key) => !isKept(key)).length };
+  }
+
+  private async readFiles(): Promise<readonly Buffer[]> {
+    const { servers } = this.servers.cluster;
+    await this.kill(...servers.keys());
+    return servers
+      .filter(({ index }) => !this.wiped.has(index))
+      .flatMap(({ dataDir }) => readdirSync(dataDir, { recursive: true, withFileTypes: true }))
+      .flatMap((entry) => (entry.isFile() ? readFileSync(join(entry.parentPath, entry.name)) : []));
+  }
+}

@@ -1,0 +1,189 @@
+/** The rows of `npm run bad-days`. Every store goes through the same steps, while one client writes all day. */
+import { SmallDisk } from "../campaign/disks.js";
+import { pause } from "../support/wait.js";
+import type { Day } from "./day.js";
+import { delayDisk, NameServer, slowLinks, throttle } from "./faults.js";
+
+/** Longer than a shrinking quorum takes to drop a dead voter. */
+const LONG_MS = 12_000;
+/** How long a store is watched after it has recovered, and under a fault that lasts. */
+const AFTER_MS = 5000;
+const DURING_MS = 20_000;
+const DISK_MS = 3000;
+
+export type BadDay = {
+  readonly name: string;
+  /** Whether it needs network and mount namespaces of its own, or the right to trace the servers. */
+  readonly needs?: "namespaces" | "strace";
+  /** The servers are named in the order that `Day.found` gives: `leader`, then the followers. */
+  readonly steps: (day: Day) => Promise<void>;
+};
+
+/** One follower is down for long, and returns when the leader has died. */
+async function swapWithLeader(day: Day): Promise<number> {
+  const { leader, first } = await day.found();
+  await day.kill(first);
+  await pause(LONG_MS + 2000);
+  await day.kill(leader);
+  day.start(first);
+  return leader;
+}
+
+async function powerCut(day: Day) {
+  const roles = await day.found();
+  await day.kill(roles.leader, roles.first, roles.second);
+  day.start(roles.first, roles.second);
+  return roles;
+}
+
+/** Each server runs for `runMs` of every `periodMs`, and the servers take turns. */
+async function starve(day: Day, runMs: number, periodMs: number): Promise<void> {
+  await day.found();
+  using _ = throttle(day.servers.cluster.servers, runMs, periodMs);
+  await day.watch(DURING_MS);
+}
+
+export const BAD_DAYS: readonly BadDay[] = [
+  {
+    name: "leader-killed",
+    async steps(day) {
+      await day.kill((await day.found()).leader);
+      await day.watch(AFTER_MS);
+    },
+  },
+  {
+    name: "last-disk-lost",
+    async steps(day) {
+      const { leader, first, second } = await day.found();
+      await day.kill(first);
+      await pause(LONG_MS);
+      await day.kill(second);
+      await pause(10_000);
+      await day.wipe(leader);
+      day.start(first, second);
+      await day.watch(AFTER_MS);
+    },
+  },
+  {
+    name: "follower-returns",
+    async steps(day) {
+      await swapWithLeader(day);
+      await day.watch(AFTER_MS);
+    },
+  },
+  {
+    name: "leader-wiped",
+    async steps(day) {
+      const leader = await swapWithLeader(day);
+      await day.wipe(leader);
+      day.start(leader);
+      await day.watch(AFTER_MS);
+    },
+  },
+  {
+    name: "stopped-in-turn",
+    async steps(day) {
+      const { leader, first, second } = await day.found();
+      for (const index of [first, second]) {
+        await Promise.all([day.servers.stop(index), pause(LONG_MS)]);
+      }
+      await day.servers.stop(leader);
+      day.start(first, second);
+      await day.watch(AFTER_MS);
+    },
+  },
+  {
+    name: "power-cut",
+    async steps(day) {
+      await powerCut(day);
+      await day.watch(AFTER_MS);
+    },
+  },
+  {
+    name: "two-power-cuts",
+    async steps(day) {
+      const { leader, first, second } = await powerCut(day);
+      await day.servers.leader();
+      await pause(LONG_MS);
+      const follower = (await day.servers.leader()) === first ? second : first;
+      await day.kill(first, second);
+      day.start(leader, follower);
+      await day.watch(AFTER_MS);
+    },
+  },
+  {
+    name: "five-servers",
+    async steps(day) {
+      const { first, second } = await day.found({ size: 5 });
+      await day.kill(first, second);
+      await pause(18_000);
+      const leader = await day.servers.leader();
+      await day.kill(leader, day.servers.cluster.others(leader, first, second)[0]?.index ?? leader);
+      day.start(first, second);
+      await day.watch(AFTER_MS);
+    },
+  },
+  {
+    name: "slow-leader-disk",
+    needs: "strace",
+    async steps(day) {
+      const { leader } = await day.found();
+      await using _ = await delayDisk([day.servers.cluster.server(leader)], DISK_MS);
+      await day.watch(DURING_MS);
+    },
+  },
+  {
+    name: "slow-disks",
+    needs: "strace",
+    async steps(day) {
+      await day.found();
+      await using _ = await delayDisk(day.servers.cluster.servers, DISK_MS);
+      await day.watch(DURING_MS);
+    },
+  },
+  { name: "slow-processors", steps: (day) => starve(day, 4, 100) },
+  { name: "stalls", steps: (day) => starve(day, 100, 1000) },
+  {
+    name: "slow-links",
+    async steps(day) {
+      const { leader } = await day.found({ advertise: (addresses) => slowLinks(addresses, 300) });
+      await pause(AFTER_MS);
+      await day.kill(leader);
+      await day.watch(DURING_MS);
+    },
+  },
+  {
+    name: "dead-name",
+    needs: "namespaces",
+    async steps(day) {
+      const dns = await NameServer.start(day.folder);
+      const nameOf = (index: number): string => `member${index}.test`;
+      const advertise = async (addresses: readonly string[]) => addresses.map((address, at) => address.replace(/.*:/, `${nameOf(at)}:`));
+      const { leader, first } = await day.found({ advertise });
+      await day.kill(first);
+      dns.ignore(nameOf(first));
+      await pause(40_000);
+      await day.kill(leader);
+      day.start(leader);
+      await day.watch(AFTER_MS);
+    },
+  },
+  {
+    name: "full-disk",
+    needs: "namespaces",
+    async steps(day) {
+      const disk = new SmallDisk(day.folder, 0, 500 * 2 ** 20);
+      await day.found({ size: 1, dataDirOf: () => disk.dataDir });
+      await day.writer.putLarge(50, 1_000_000);
+      day.writer.readOnly();
+      disk.fill();
+      await day.watch(1000, async () => {
+        for (let restart = 0; restart < 5; restart++) {
+          await day.kill(0);
+          day.start(0);
+          await day.awaitAnswer();
+        }
+      });
+    },
+  },
+];

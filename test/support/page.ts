@@ -1,0 +1,32 @@
+/** Puts measured figures into the manual, so that nobody copies them by hand. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { cpus, release, totalmem } from "node:os";
+import { join } from "node:path";
+import { ROOT } from "./processes.js";
+
+/** This machine. */
+export const MACHINE = {
+  cpu: cpus()[0]?.model ?? "",
+  cores: cpus().length,
+  memoryGiB: Math.round(totalmem() / 2 ** 30),
+  kernel: /^[\d.]+/.exec(release())?.[0],
+};
+
+/** Names this machine beside figures. */
+export const MACHINE_TEXT = `${MACHINE.cpu}, ${MACHINE.cores} cores, ${MACHINE.memoryGiB} GiB, Linux ${MACHINE.kernel}, Node ${process.version}.`;
+
+/** A table in Markdown. */
+export function tableOf(heads: readonly string[], rows: ReadonlyArray<readonly string[]>): string {
+  return [heads, heads.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+}
+
+/** Replaces the text between `<!-- name -->` and `<!-- end -->` in a page of docs/. */
+export function writeFigures(page: string, name: string, text: string): void {
+  const path = join(ROOT, "docs", `${page}.md`);
+  const mark = `<!-- ${name} -->`;
+  const [before, after] = readFileSync(path, "utf8").split(mark);
+  assert.ok(after?.includes("<!-- end -->"), `${path} has the marks ${mark} and <!-- end -->`);
+  writeFileSync(path, `${before}${mark}\n\n${text.trim()}\n\n${after?.slice(after.indexOf("<!-- end -->"))}`);
+  console.error(`Wrote the figures to docs/${page}.md.`);
+}
