@@ -81,7 +81,7 @@ Exit status:
   4  refused: the change would leave no quorum, or another reason that the message names
   5  decided, but not yet on all disks within --wait
 
-docs/OPERATIONS.md has examples.
+docs/MEMBERSHIP.md has examples.
 `;
 
 /** The flags of settings are hidden, because `SERVER_HELP` lists them, and docs/ETCD-FLAGS.md those of etcd. */

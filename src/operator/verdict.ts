@@ -28,7 +28,7 @@ const WORKS = "Reads and writes work.";
 const WAITS = "Requests wait, then fail with UNAVAILABLE.";
 const MAKE_ROOM = "Delete what is not needed, or raise quota_bytes on every server.";
 const IF_LOST =
-  "Are their disks gone for good? Read “When a majority is lost for good” in docs/OPERATIONS.md first: starting over can lose writes.";
+  "Are their disks gone for good? Read “When a majority is lost for good” in docs/RECOVERY.md first: starting over can lose writes.";
 
 /** `health` is what `judge` says of `rows`. */
 export function explain(rows: readonly ServerRow[], health: Health): Verdict {

@@ -1,4 +1,7 @@
-/** Runs each program of docs/EMBEDDING.md against the built package, in an empty folder. Its closing comments are its expected output. */
+/**
+ * Runs each program of docs/EMBEDDING.md, and the README's embedded server, against the built package in an empty folder. Its closing
+ * comments are its expected output.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,7 +10,8 @@ import { test } from "node:test";
 import { transformSync } from "esbuild";
 import { ROOT, runProgram } from "../support/processes.js";
 
-const page = readFileSync(join(ROOT, "docs/EMBEDDING.md"), "utf8");
+const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
+const page = `${read("docs/EMBEDDING.md")}${/^## An etcd for unit tests.*?^(?=## )/ms.exec(read("README.md"))?.[0] ?? assert.fail()}`;
 const examples = [...page.matchAll(/^## ([^\n]+)\n```ts\n(.*?)```/gms)];
 
 test("every program of the page is found", () => {
