@@ -63,6 +63,8 @@ export function encodeStatus(status: ServerStatus, { memoryBytes, isBreakable }:
     failRate: status.failRate,
     removeAfterMs: BigInt(status.removeAfterMs),
     breakable: isBreakable,
+    quorum: replica.quorum,
+    divergence: replica.divergence?.text ?? "",
     ...(replica.configuration === null ? {} : { configuration: configurationFields(replica.configuration) }),
   });
   return toBinary(StatusResponseSchema, response);

@@ -1,7 +1,7 @@
 /** Summarises the rows of `synod status` as one sentence plus notes. It must never ask a server. */
 import type { StatusResponse } from "../gen/admin_pb.js";
 import type { ServerRow } from "./gather.js";
-import { configurationLine, describeMember, isAble, memberNote, membersOf } from "./members.js";
+import { configurationLine, describeMember, isAble, isQuorumIn, memberNote, membersOf, promotesByItself } from "./members.js";
 
 /** `healthy`: all servers answer and agree; `degraded`: work goes on, and something is missing; `blocked`: nothing can be written. */
 export type Health = {
@@ -20,7 +20,7 @@ export const DIFFERENT_DATA = "DIFFERENT DATA";
 /** Judges `rows`. */
 export function judge(rows: readonly ServerRow[]): Health {
   const answers = rows.flatMap((row) => (row.status === undefined ? [] : [row.status]));
-  const notes = [...silentNotes(rows), ...blockedNotes(rows), ...differenceNotes(rows), ...warningNotes(rows)];
+  const notes = [...differenceNotes(rows), ...silentNotes(rows), ...blockedNotes(rows), ...warningNotes(rows)];
   const servers = `${answers.length} of ${rows.length} ${rows.length === 1 ? "server answers" : "servers answer"}`;
   if (answers.length === 0) {
     const ask = "start a server, or name a running one with --endpoints HOST:PORT";
@@ -32,6 +32,9 @@ export function judge(rows: readonly ServerRow[]): Health {
   if (coordinator === undefined) {
     const { why, remedy } = obstacle(answers, view);
     return { state: "blocked", summary: `blocked: ${servers}; ${why}`, members, notes: [...notes, ...remedy] };
+  }
+  if (notes.some((note) => note.startsWith(DIFFERENT_DATA))) {
+    return { state: "degraded", summary: `degraded: SERVERS HOLD DIFFERENT DATA; ${servers}`, members, notes };
   }
   const voters = coordinator.voters.length;
   const able = coordinator.voters.filter((voter) => isAble(coordinator, voter)).length;
@@ -85,13 +88,27 @@ function spareText(view: StatusResponse): string {
   if (voters.length === 1 && (configuration?.epoch ?? 0n) > 1n) {
     return "; ONE VOTER IS LEFT: every write is on one disk";
   }
-  return `; ${spare <= 0 ? "no further server may fail" : `${spare} more may fail`}`;
+  return `; ${spare <= 0 ? "no further server may fail" : `${spare} more may fail`}${isOneDiskEnough(view) ? "; one disk is a quorum" : ""}`;
+}
+
+/** Whether a write can be acknowledged when only one disk has it. */
+export function isOneDiskEnough(view: StatusResponse): boolean {
+  return view.voters.some((alone) => isQuorumIn(view, (voter) => voter === alone));
+}
+
+/** A warning if only some of the servers that answer run with `quorum: majority`. */
+export function mixedPolicies(rows: readonly ServerRow[]): readonly string[] {
+  const answering = rows.filter(({ status }) => status !== undefined);
+  const others = answering.filter(({ status }) => status?.quorum !== "majority");
+  return others.length === 0 || others.length === answering.length
+    ? []
+    : [`The guarantees of quorum majority do not hold yet: restart ${others.map(nameOf).join(", ")} with that setting too.`];
 }
 
 /** Whether the configuration is settled and every electable member votes. */
-function isWhole({ configuration, members, removeAfterMs }: StatusResponse): boolean {
-  const isWaiting = members.some(({ kind, electable }) => kind === "observer" && electable && removeAfterMs > 0n);
-  return configuration?.settled !== false && !isWaiting;
+function isWhole(view: StatusResponse): boolean {
+  const isWaiting = promotesByItself(view) && view.members.some(({ kind, electable }) => kind === "observer" && electable);
+  return view.configuration?.settled !== false && !isWaiting;
 }
 
 /** The most advanced server's view, for use without a coordinator. */
@@ -129,9 +146,10 @@ function blockedNotes(rows: readonly ServerRow[]): readonly string[] {
 
 /** Omits warnings that are already shown as the reason for a block. */
 function warningNotes(rows: readonly ServerRow[]): readonly string[] {
-  return grouped(rows, ({ status }) =>
+  const own = grouped(rows, ({ status }) =>
     (status?.warnings ?? []).filter((text) => text !== status?.blocked).map((text) => `warning: ${text}`),
   );
+  return [...own, ...mixedPolicies(rows).map((text) => `warning: ${text}`)];
 }
 
 function grouped(rows: readonly ServerRow[], sentences: (row: ServerRow) => readonly string[]): readonly string[] {
@@ -146,7 +164,9 @@ function grouped(rows: readonly ServerRow[], sentences: (row: ServerRow) => read
 
 /** Equal applied slots must show equal states, and all servers one cluster: anything else is damage, never lag. */
 function differenceNotes(rows: readonly ServerRow[]): readonly string[] {
-  const notes: string[] = [];
+  // A server in quarantine is blocked by its divergence, and that note has the remedy.
+  const diverged = rows.flatMap(({ status }) => (status?.divergence && status.divergence !== status.blocked ? [status.divergence] : []));
+  const notes = diverged.map((text) => `${DIFFERENT_DATA}: ${text} Stop writing, and keep all data directories.`);
   const clusters = new Set(rows.map((row) => row.status?.clusterId ?? "").filter((id) => id !== ""));
   if (clusters.size > 1) {
     notes.push(`the servers belong to ${clusters.size} different clusters: ${[...clusters].join(", ")}`);

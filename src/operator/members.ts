@@ -1,5 +1,5 @@
 /** Describes a cluster's members as one server knows them, in the same words for command line and web page. It must never ask a server. */
-import type { Member, StatusResponse } from "../gen/admin_pb.js";
+import type { Member, StatusResponse, Voter } from "../gen/admin_pb.js";
 
 /** The members of the cluster, without servers that are merely known, in order of their ids. */
 export function membersOf(view: StatusResponse): readonly Member[] {
@@ -25,13 +25,32 @@ export function newestOf(members: readonly Member[], paxosAddress: string): Memb
     .reduce<Member | undefined>((best, one) => (best === undefined || one.replicaId > best.replicaId ? one : best), undefined);
 }
 
+/** The voter that breaks ties; undefined under `quorum: majority`, where none does. */
+export function tieBreakOf({ quorum, configuration }: Pick<StatusResponse, "quorum" | "configuration">): bigint | undefined {
+  return quorum === "majority" ? undefined : configuration?.tieBreak;
+}
+
+/** Whether the voters for which `isIn` holds are a quorum, under the policy of the server that gave `view`. */
+export function isQuorumIn(view: Pick<StatusResponse, "voters" | "quorum" | "configuration">, isIn: (voter: Voter) => boolean): boolean {
+  const there = view.voters.filter(isIn);
+  const isHalf = there.length * 2 === view.voters.length;
+  return isHalf ? there.some(({ replicaId }) => replicaId === tieBreakOf(view)) : there.length * 2 > view.voters.length;
+}
+
+/** Whether an electable observer gets its vote without an operator. */
+export function promotesByItself({ quorum, removeAfterMs }: StatusResponse): boolean {
+  return quorum === "majority" || removeAfterMs > 0n;
+}
+
 /** `configuration 7 of slot 120, settled: voters 1 2* 3 (* breaks ties)`. */
-export function configurationLine({ configuration, members, role }: StatusResponse): string {
+export function configurationLine(view: StatusResponse): string {
+  const { configuration, members, role } = view;
+  const tieBreak = tieBreakOf(view);
   if (configuration === undefined) {
     return "no configuration yet: the cluster is being founded, or joined";
   }
   const voters = members.filter(({ kind }) => kind === "voter").sort((a, b) => Number(a.replicaId - b.replicaId));
-  const list = voters.map(({ replicaId }) => `${replicaId}${replicaId === configuration.tieBreak ? "*" : ""}`).join(" ");
+  const list = voters.map(({ replicaId }) => `${replicaId}${replicaId === tieBreak ? "*" : ""}`).join(" ");
   const where = configuration.slot === 0n ? "of the founding" : `of slot ${configuration.slot}`;
   const awaited = members.filter(({ replicaId }) => configuration.unsettled.includes(replicaId)).map(describeMember);
   const settled =
@@ -40,13 +59,13 @@ export function configurationLine({ configuration, members, role }: StatusRespon
       : configuration.settled
         ? "settled"
         : `not settled: ${awaited.length === 0 ? "a quorum of its voters" : awaited.join(", ")} must have it on disk first`;
-  return `configuration ${configuration.epoch} ${where}, ${settled}: voters ${list} (* breaks ties)`;
+  return `configuration ${configuration.epoch} ${where}, ${settled}: voters ${list} (${tieBreak === undefined ? "quorum majority" : "* breaks ties"})`;
 }
 
 /** The note and remedy for each value of `Member.disk`. */
 const DISK_NOTES: Readonly<Record<string, string>> = {
   full: "its disk is full: free space there",
-  stalled: "its disk does not answer: check the hardware, then start that server again",
+  stalled: "its disk is slow or does not answer: check the hardware, and the load of that machine",
 };
 
 /** Whether this voter answers and its disk takes new values. */
@@ -67,7 +86,7 @@ export function memberNote(view: StatusResponse, member: Member): string {
   if (member.kind === "voter") {
     return member.live ? disk : `does not answer; ${disk === "" ? "check its process and its log" : `last heard: ${disk}`}`;
   }
-  const returns = member.electable && view.removeAfterMs > 0n;
+  const returns = member.electable && promotesByItself(view);
   if (member.live && disk !== "") {
     return `has no vote, since ${disk}${returns ? "; then it votes by itself" : ""}`;
   }

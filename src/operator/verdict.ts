@@ -4,8 +4,8 @@
  */
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
 import type { ServerRow } from "./gather.js";
-import { DIFFERENT_DATA, type Health, spareOf } from "./health.js";
-import { membersOf } from "./members.js";
+import { DIFFERENT_DATA, type Health, isOneDiskEnough, mixedPolicies, spareOf } from "./health.js";
+import { isQuorumIn, membersOf, promotesByItself } from "./members.js";
 
 export type Verdict = {
   /** The problem, in a sentence or two. */
@@ -42,7 +42,8 @@ export function explain(rows: readonly ServerRow[], health: Health): Verdict {
   }
   if (differs !== undefined) {
     const remedy = "Stop writing, and keep the data directories of both.";
-    return { ...verdict, headline: "Servers hold different data.", data: differs, remedy, urgency: "now" };
+    const clients = "Answers may depend on the server that is asked.";
+    return { ...verdict, headline: "Servers hold different data.", clients, data: differs, remedy, urgency: "now" };
   }
   if (coordinator === undefined) {
     return { ...verdict, clients: WAITS, urgency: "now", ...explainBlocked(rows, answers) };
@@ -61,15 +62,9 @@ type Part = Pick<Verdict, "headline" | "remedy"> & Partial<Verdict>;
 /** Explains a missing coordinator: by the missing voters, or else by a server's own message. */
 function explainBlocked(rows: readonly ServerRow[], answers: readonly StatusResponse[]): Part {
   const view = answers.reduce((best, one) => (one.decidedSlot > best.decidedSlot ? one : best));
-  const { voters, configuration } = view;
+  const { voters } = view;
   const missing = voters.filter(({ live }) => !live);
-  const isEnough = (added: readonly bigint[]): boolean => {
-    const there = voters.filter(({ live, replicaId }) => live || added.includes(replicaId));
-    return (
-      there.length * 2 > voters.length ||
-      (there.length * 2 === voters.length && there.some((one) => one.replicaId === configuration?.tieBreak))
-    );
-  };
+  const isEnough = (added: readonly bigint[]): boolean => isQuorumIn(view, ({ live, replicaId }) => live || added.includes(replicaId));
   if (voters.length === 0 || isEnough([])) {
     const isChoosing = voters.length > 0 && answers.every(({ blocked }) => blocked === "");
     return isChoosing
@@ -80,14 +75,19 @@ function explainBlocked(rows: readonly ServerRow[], answers: readonly StatusResp
         }
       : { headline: "Writes and reads wait.", remedy: view.blocked };
   }
-  const alone = missing.filter(({ replicaId }) => isEnough([replicaId]));
-  const start = rows.filter(({ replicaId }) => (alone.length > 0 ? alone : missing).some((voter) => Number(voter.replicaId) === replicaId));
+  // A voter at whose address another replica answers has lost its disk, and cannot be started.
+  const stopped = missing.filter(
+    ({ replicaId, paxosAddress }) => !answers.some((one) => one.paxosAddress === paxosAddress && one.replicaId !== replicaId),
+  );
+  const alone = stopped.filter(({ replicaId }) => isEnough([replicaId]));
+  const start = rows.filter(({ replicaId }) => (alone.length > 0 ? alone : stopped).some((voter) => Number(voter.replicaId) === replicaId));
+  const canReturn = start.length > 0 && isEnough(stopped.map(({ replicaId }) => replicaId));
   const count = `${voters.length - missing.length} of ${voters.length} voters answer`;
   const needed = voters.length % 2 === 1 ? `${(voters.length + 1) / 2} are needed` : "too few for a quorum";
   const enough = start.length === 1 ? "" : alone.length > 0 ? " One is enough." : " One alone is not enough.";
   return {
     headline: `Writes and reads wait. ${count}, ${needed}.`,
-    remedy: `Start ${listed(start, "or")}.${enough}`,
+    remedy: canReturn ? `Start ${listed(start, "or")}.${enough}` : view.blocked,
     otherwise: IF_LOST,
   };
 }
@@ -116,7 +116,7 @@ function troubleOf(rows: readonly ServerRow[], view: StatusResponse): Trouble {
     cutOff: rows.filter((row) => row.status !== undefined && !isHeard(row)),
     unfit: rows.filter((row) => isHeard(row) && isUnfit(row)),
     unreached: rows.filter((row) => row.status === undefined && isHeard(row)),
-    behind: members.filter(({ kind, electable, live }) => kind === "observer" && electable && live && view.removeAfterMs > 0n),
+    behind: members.filter(({ kind, electable, live }) => kind === "observer" && electable && live && promotesByItself(view)),
   };
 }
 
@@ -153,7 +153,8 @@ function explainWarnings(rows: readonly ServerRow[], { state }: Health, view: St
     const clients = `${WORKS} Once the quota is full, writes are refused.`;
     return { headline: `The data fills ${percent(share)} of its quota.`, clients, remedy: MAKE_ROOM, urgency: "later" };
   }
-  const [warning = ""] = rows.flatMap(({ status }) => [...(status?.warnings ?? []), ...(status?.blocked ? [status.blocked] : [])]);
+  const said = rows.flatMap(({ status }) => [...(status?.warnings ?? []), ...(status?.blocked ? [status.blocked] : [])]);
+  const [warning = ""] = [...said, ...mixedPolicies(rows)];
   if (warning !== "") {
     return { headline: "The cluster works, and a server warns.", remedy: warning, urgency: "later" };
   }
@@ -164,7 +165,8 @@ function explainWarnings(rows: readonly ServerRow[], { state }: Health, view: St
 /** "2 more servers may fail." */
 function spareText(view: StatusResponse): string {
   const spare = spareOf(view);
-  return spare <= 0 ? "No further server may fail." : `${spare} more ${spare === 1 ? "server" : "servers"} may fail.`;
+  const more = spare <= 0 ? "No further server may fail." : `${spare} more ${spare === 1 ? "server" : "servers"} may fail.`;
+  return isOneDiskEnough(view) ? `${more} One disk is a quorum: its loss can lose writes.` : more;
 }
 
 function quotaText(view: StatusResponse): string {

@@ -38,7 +38,8 @@ export { ownDisk, unsyncedFor } from "./safety/suspicion.js";
 export { headerOf, isNamed } from "./terms/outbox.js";
 export { createReplica, type ReplicaOptions, type ReplicaState } from "./terms/state.js";
 export { fullDisksSentence } from "./views/disks.js";
-export { blockedSentence, lastVoterSentence, type ReplicaStatus, statusOf } from "./views/status.js";
+export { riskSentence } from "./views/risk.js";
+export { blockedSentence, type ReplicaStatus, statusOf } from "./views/status.js";
 
 /** Advances the replica by one event. `event.now` never goes back. Throws AssertionFailure where an invariant does not hold. */
 export function step(state: ReplicaState, event: Event): readonly Effect[] {

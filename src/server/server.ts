@@ -15,9 +15,9 @@ import {
   blockedSentence,
   CHECKPOINT_SLOTS,
   createReplica,
-  lastVoterSentence,
   type ReplicaState,
   type ReplicaStatus,
+  riskSentence,
   statusOf,
 } from "../paxos/replica.js";
 import { BATCH_PAYLOAD_MAX } from "../paxos/terms/batch.js";
@@ -129,7 +129,7 @@ export class Server {
     });
     const loop = { ...options, life: this.life, driver: this.driver, meter: this.meter, recorder: this.recorder };
     const caps = { bytes: Math.min(config.batchMaxBytes, COMMAND_BYTES_MAX), commands: config.batchMaxCommands };
-    this.notices = new Notices({ ...loop, blocked: () => blockedSentence(replica), risk: () => lastVoterSentence(replica) });
+    this.notices = new Notices({ ...loop, blocked: () => blockedSentence(replica), risk: () => riskSentence(replica) });
     this.memberNews = new MemberNews({ ...loop, replica });
     this.proposals = new Proposals({ ...loop, notices: this.notices, caps });
     this.writes = this.proposals.writes;
@@ -382,7 +382,8 @@ export class Server {
 
   status(): ServerStatus {
     const { config, storage } = this.options;
-    const { version, clientAddress, paxosAddress, dataDir, failRate, removeAfterMs } = config;
+    const { version, clientAddress, paxosAddress, dataDir, failRate } = config;
+    const removeAfterMs = config.quorum === "majority" ? 0 : config.removeAfterMs;
     const replica = this.replicaStatus();
     const disk = this.disk.problem;
     const refusals = this.notices.refusals(this.nowMicros());

@@ -22,6 +22,7 @@ export type ServerStatus = {
   readonly paxosAddress: string;
   readonly dataDir: string;
   readonly failRate: number;
+  /** How long a silent voter keeps its vote; 0: for ever. */
   readonly removeAfterMs: number;
   readonly replica: ReplicaStatus;
   readonly applied: number;

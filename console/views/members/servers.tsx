@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { Member, StatusResponse } from "../../../src/gen/admin_pb.js";
 import type { ServerRow } from "../../../src/operator/gather.js";
-import { memberNote, membersOf } from "../../../src/operator/members.js";
+import { memberNote, membersOf, tieBreakOf } from "../../../src/operator/members.js";
 import { sizeText, spanText } from "../../parts/format.js";
 import { partOf, ServerGlyph } from "../../parts/server-glyph.js";
 import type { Changes } from "./use-changes.js";
@@ -64,7 +64,7 @@ function Server({ member, rows, coordinator, view, changes, leaving, onLeave }: 
       <td class="wide mono">{paxosAddress}</td>
       <td>
         <span class={part === "no answer" || part === "cut off" ? "fire strong" : ""}>{part}</span>
-        {replicaId === view.configuration?.tieBreak && ", breaks ties"}
+        {replicaId === tieBreakOf(view) && ", breaks ties"}
         {note !== "" && <small class="soft">{note}</small>}
       </td>
       <td class="number wide">{status === undefined ? "–" : sizeText(Number(status.diskBytes))}</td>

@@ -2,7 +2,7 @@
 
 import { type Paint, renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
-import { configurationLine, memberNote, membersOf } from "../../operator/members.js";
+import { configurationLine, memberNote, membersOf, tieBreakOf } from "../../operator/members.js";
 
 export type MembersFormat = "table" | "simple" | "json";
 
@@ -15,6 +15,7 @@ export function renderMembers(view: StatusResponse, format: MembersFormat, paint
       slot: Number(configuration?.slot ?? 0n),
       tieBreak: Number(configuration?.tieBreak ?? 0n),
       settled: configuration?.settled ?? null,
+      quorum: view.quorum || "shrinking",
       blocked: view.blocked,
       members: membersOf(view).map(memberJson),
     })}\n`;
@@ -41,7 +42,7 @@ export function renderChange(
 }
 
 function row(view: StatusResponse, member: Member): string[] {
-  const isTieBreak = member.replicaId === view.configuration?.tieBreak && member.kind === "voter";
+  const isTieBreak = member.replicaId === tieBreakOf(view) && member.kind === "voter";
   const lag = member.replicaId === view.replicaId ? "0" : member.live && member.lag !== undefined ? String(member.lag) : "-";
   return [
     String(member.replicaId),

@@ -2,10 +2,11 @@
  * Comparison of states: every CHECKPOINT_SLOTS slots each replica notes chain and state hash, and Pings carry the newest.
  * Equal slots must show equal hashes (invariants 21 and 36); a replica that differs from a majority goes into quarantine (PROTOCOL §6).
  */
+
 import type { Hash64 } from "../../base/hash64.js";
 import { chainAt, currentConfiguration } from "../safety/log.js";
+import { hasQuorum } from "../safety/peers.js";
 import { enterQuarantine } from "../safety/quarantine.js";
-import { isQuorum } from "../terms/configuration.js";
 import type { Slot } from "../terms/ids.js";
 import type { Ping } from "../terms/message.js";
 import { notice, type Outbox } from "../terms/outbox.js";
@@ -39,7 +40,7 @@ export function compareCheckpoint(state: ReplicaState, out: Outbox, peer: Peer, 
   const configuration = currentConfiguration(state);
   // Only peers that agree with each other outvote us. Otherwise, if all states differed, every server would go into quarantine.
   const agrees = (other: typeof theirs | undefined): boolean => other?.chain === theirs.chain && other.stateHash === theirs.stateHash;
-  if (configuration.voters.length > 2 && isQuorum(configuration, (replica) => agrees(state.disagreeing.get(replica)))) {
+  if (configuration.voters.length > 2 && hasQuorum(state, (replica) => agrees(state.disagreeing.get(replica)))) {
     enterQuarantine(state, out, { slot: ours.slot, cause: "state" });
   }
 }

@@ -5,11 +5,10 @@
 import { nextInt } from "../../base/prng.js";
 import { nack, onPrepare } from "../safety/acceptor.js";
 import { hasRoundLeft, startCandidacy } from "../safety/candidate.js";
-import { currentConfiguration, isLoading } from "../safety/log.js";
-import { hasIdentity, isFounded, otherVoters, votes } from "../safety/peers.js";
+import { isLoading } from "../safety/log.js";
+import { hasIdentity, hasQuorum, isFounded, otherVoters, votes } from "../safety/peers.js";
 import { isDiskOk } from "../safety/suspicion.js";
 import { compareBallots, equalBallots } from "../terms/ballot.js";
-import { isQuorum } from "../terms/configuration.js";
 import { type Micros, slot } from "../terms/ids.js";
 import type { Handover, Nack, Pong, Prepare, PromiseReply } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
@@ -104,7 +103,7 @@ export function onPreVotePong(state: ReplicaState, out: Outbox, peer: Peer, pong
 
 function concludePreVote(state: ReplicaState, out: Outbox): void {
   const { preVote } = state.election;
-  if (preVote === null || !isQuorum(currentConfiguration(state), (replica) => preVote.willing.has(replica))) {
+  if (preVote === null || !hasQuorum(state, (replica) => preVote.willing.has(replica))) {
     return;
   }
   state.election.preVote = null;
@@ -162,7 +161,7 @@ export function onPrepareRefused(state: ReplicaState, peer: Peer, nack: Nack): v
     return;
   }
   candidate.refusedBy.add(peer.replica);
-  if (!isQuorum(currentConfiguration(state), (replica) => !candidate.refusedBy.has(replica))) {
+  if (!hasQuorum(state, (replica) => !candidate.refusedBy.has(replica))) {
     state.candidate = null;
   }
 }

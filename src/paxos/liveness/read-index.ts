@@ -4,9 +4,7 @@
  * coordinator for it. A read must never join a round that started before the read arrived.
  */
 import { assert } from "../../base/assert.js";
-import { currentConfiguration } from "../safety/log.js";
-import { lifeOf, otherVoters } from "../safety/peers.js";
-import { isQuorum } from "../terms/configuration.js";
+import { hasQuorum, lifeOf, otherVoters } from "../safety/peers.js";
 import type { Slot } from "../terms/ids.js";
 import type { Pong, ReadIndex, ReadIndexReply } from "../terms/message.js";
 import { type Outbox, send } from "../terms/outbox.js";
@@ -85,8 +83,8 @@ export function pumpReads(state: ReplicaState, out: Outbox): void {
   const requests = reads.queue;
   reads.queue = [];
   const index = state.decided;
-  // A voter that is a quorum by itself (alone, or the tie-break of two) needs to ask nobody.
-  const isAlone = isQuorum(currentConfiguration(state), (replica) => replica === state.durable.replica);
+  // A voter that is a quorum by itself (alone, or under `shrinking` the tie-break of two) needs to ask nobody.
+  const isAlone = hasQuorum(state, (replica) => replica === state.durable.replica);
   const seq = isAlone ? ++state.pingSeq : sendPing(state, out, false);
   const round: ReadRound = { seq, index, startedAt: state.now, requests, acks: new Set([state.durable.replica]) };
   reads.rounds.set(seq, round);
@@ -109,7 +107,7 @@ export function onReadPong(state: ReplicaState, out: Outbox, peer: Peer, pong: P
 
 function concludeRound(state: ReplicaState, out: Outbox, round: ReadRound): void {
   const { reads, coordinator } = state;
-  if (coordinator === null || !isQuorum(currentConfiguration(state), (replica) => round.acks.has(replica))) {
+  if (coordinator === null || !hasQuorum(state, (replica) => round.acks.has(replica))) {
     return;
   }
   reads.rounds.delete(round.seq);

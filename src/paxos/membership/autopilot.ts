@@ -1,6 +1,6 @@
 /**
- * Adjusts the voters automatically, at the coordinator (PROTOCOL §4.1, §4.2). A voter that is unfit, or unheard by a whole quorum, for
- * removeAfterMs becomes an observer. It votes again once it is back and has caught up. Operators' requests go first.
+ * Adjusts the voters automatically, at the coordinator (PROTOCOL §4.1, §4.2). An electable observer votes once it has caught up. Under
+ * `shrinking`, a voter that is unfit, or unheard by a whole quorum, for removeAfterMs becomes an observer. Operators' requests go first.
  *
  * The previous voters decide each change through the log, so a wrong guess costs a needless change, never agreement.
  */
@@ -48,14 +48,13 @@ export function tickAutopilot(state: ReplicaState, out: Outbox): void {
   watchVoters(state);
   watchObservers(state);
   pumpChanges(state, out);
-  if (
-    state.options.removeAfterMs === 0 ||
-    !mayChange(state) ||
-    state.now - state.membership.changedAt < micros(state.options.removeAfterMs / 2)
-  ) {
+  const { quorum, removeAfterMs } = state.options;
+  if (!mayChange(state)) {
     return;
   }
-  if (!suspendOne(state, out)) {
+  if (quorum === "majority") {
+    readmitOne(state, out);
+  } else if (removeAfterMs > 0 && state.now - state.membership.changedAt >= micros(removeAfterMs / 2) && !suspendOne(state, out)) {
     readmitOne(state, out);
   }
 }
@@ -160,7 +159,7 @@ function stableTime({ membership, options }: ReplicaState, { replica }: RosterEn
 }
 
 function change(state: ReplicaState, out: Outbox, wanted: Parameters<typeof applyChange>[1], text: string): boolean {
-  const result = applyChange(currentConfiguration(state), wanted, state.durable.replica);
+  const result = applyChange(currentConfiguration(state), wanted, state.durable.replica, state.options.quorum);
   if (result.kind !== "next" || !hasLiveQuorum(state, result.configuration)) {
     return false;
   }

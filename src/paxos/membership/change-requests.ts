@@ -207,7 +207,7 @@ function take(state: ReplicaState, out: Outbox, request: ChangeRequest): void {
   if (isOutdated(state, request)) {
     return;
   }
-  const result = applyChange(current, request.change, state.durable.replica);
+  const result = applyChange(current, request.change, state.durable.replica, state.options.quorum);
   if (result.kind === "done") {
     answer(state, out, request, { slot: SLOT_ZERO });
     return;
@@ -295,10 +295,10 @@ function answer(state: ReplicaState, out: Outbox, { from, id, change }: ChangeRe
 
 /**
  * The voter that should get the tie-break before this replica stops: the most advanced responsive one (PROTOCOL §2.5).
- * Null if we do not hold the tie-break, or if it does not matter because the number of voters is odd.
+ * Null if we do not hold the tie-break, or if it does not matter because the number of voters is odd or the policy is `majority`.
  */
 export function nextTieBreak(state: ReplicaState): ReplicaId | null {
-  if (!hasIdentity(state)) {
+  if (!hasIdentity(state) || state.options.quorum === "majority") {
     return null;
   }
   const { voters, tieBreak } = currentConfiguration(state);

@@ -1,9 +1,9 @@
 /**
  * Pure functions that compute the next configuration from a requested change, or the reason to refuse it (PROTOCOL §4.1, §4.2, §4.7).
- * Each change affects at most one voter. Checking that enough voters are alive is left to the coordinator.
+ * Each change affects the vote of at most one server. Checking that enough voters are alive is left to the coordinator.
  */
 import { assert } from "../../base/assert.js";
-import { type Configuration, isVoter, MEMBERS_MAX, type RosterEntry, rosterEntry } from "../terms/configuration.js";
+import { type Configuration, isVoter, MEMBERS_MAX, type QuorumPolicy, type RosterEntry, rosterEntry } from "../terms/configuration.js";
 import { EPOCHS_END, REPLICA_IDS_END, type ReplicaId, replicaId } from "../terms/ids.js";
 import type { MembershipChange } from "../terms/message.js";
 
@@ -16,14 +16,19 @@ export type ChangeResult =
 const DONE: ChangeResult = { kind: "done" };
 
 /** The configuration after `change`. Its proposer `by` gets the tie-break if it is still a voter. */
-export function applyChange(current: Configuration, change: MembershipChange, by: ReplicaId): ChangeResult {
+export function applyChange(
+  current: Configuration,
+  change: MembershipChange,
+  by: ReplicaId,
+  policy: QuorumPolicy = "shrinking",
+): ChangeResult {
   switch (change.kind) {
     case "reserve":
       return reserve(current, change, by);
     case "join":
       return join(current, change, by);
     case "promote":
-      return promote(current, change.replica, by);
+      return promote(current, change.replica, by, policy);
     case "remove":
       return remove(current, change.replica, by);
     case "suspend":
@@ -53,8 +58,9 @@ function join(
     const roster = current.roster.map((entry) => (entry === reserved ? { ...entry, diskId } : entry));
     return next(current, { voters: current.voters, roster }, by);
   }
-  const wasElectable = current.roster.some((entry) => entry.address === address && entry.electable);
-  return add(current, { address, diskId, electable: electable || wasElectable }, by);
+  // A new disk has the standing of the one before it, whatever it asks for: a learner stays a learner.
+  const before = current.roster.filter((entry) => entry.address === address);
+  return add(current, { address, diskId, electable: before.length === 0 ? electable : before.some((entry) => entry.electable) }, by);
 }
 
 /** Lists `member` under the next ReplicaId. */
@@ -71,7 +77,8 @@ function add(current: Configuration, member: Omit<RosterEntry, "replica">, by: R
   return next(current, { voters: current.voters, roster: [...kept, entry], nextReplicaId: replicaId(current.nextReplicaId + 1) }, by);
 }
 
-function promote(current: Configuration, replica: ReplicaId, by: ReplicaId): ChangeResult {
+/** Under `majority` the same entry drops the lost disk at that address, so that the number of voters never changes on the way. */
+function promote(current: Configuration, replica: ReplicaId, by: ReplicaId, policy: QuorumPolicy): ChangeResult {
   const entry = rosterEntry(current, replica);
   if (entry === undefined) {
     return refuseUnknown(current, replica);
@@ -86,9 +93,12 @@ function promote(current: Configuration, replica: ReplicaId, by: ReplicaId): Cha
     return { kind: "refused", text: `Replica ${replica} at ${entry.address} lost its disk: a newer replica has its place.` };
   }
   const roster = current.roster
-    .filter((other) => other.address !== entry.address || other.replica === replica || isVoter(current, other.replica))
+    .filter(
+      (other) =>
+        other.address !== entry.address || other.replica === replica || (policy === "shrinking" && isVoter(current, other.replica)),
+    )
     .map((other) => (other.replica === replica ? { ...other, electable: true } : other));
-  const voters = [...current.voters, replica].sort((a, b) => a - b);
+  const voters = [...current.voters, replica].filter((voter) => roster.some((other) => other.replica === voter)).sort((a, b) => a - b);
   return next(current, { voters, roster }, by);
 }
 

@@ -3,10 +3,12 @@
  * It must never change the state.
  */
 
-import { isCounted, peerOf } from "../safety/peers.js";
+import { currentConfiguration } from "../safety/log.js";
+import { hasQuorum, isCounted, peerOf } from "../safety/peers.js";
 import { canPropose } from "../safety/proposer.js";
 import { hasStoppedAccepting, isLive } from "../safety/suspicion.js";
-import { type Configuration, isQuorum } from "../terms/configuration.js";
+import type { Configuration } from "../terms/configuration.js";
+import type { ReplicaId } from "../terms/ids.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
 import { isSettled } from "./settling.js";
 
@@ -27,12 +29,16 @@ export function isCaughtUp(state: ReplicaState, peer: Peer): boolean {
 
 /** Whether the live and fit voters of `next` are a quorum of it. Otherwise the change would block the cluster. */
 export function hasLiveQuorum(state: ReplicaState, next: Configuration): boolean {
-  return isQuorum(next, (replica) => {
+  if (state.options.quorum === "majority" && next.voters.length === currentConfiguration(state).voters.length) {
+    return true; // the same servers vote, or a new disk takes the vote of a lost one: no quorum gets harder to reach
+  }
+  const isFit = (replica: ReplicaId): boolean => {
     const peer = peerOf(state, replica);
     return (
       replica === state.durable.replica || (peer !== undefined && isCounted(state, peer) && isLive(state, peer) && !isUnfit(state, peer))
     );
-  });
+  };
+  return hasQuorum(state, isFit, next);
 }
 
 /** Whether a configuration entry may be proposed now: one at a time, the one before settled, phase 1 over (PROTOCOL §4.2, §4.7). */

@@ -6,8 +6,9 @@
 
 import { followedCoordinator } from "../liveness/grant.js";
 import { currentConfiguration } from "../safety/log.js";
+import { hasQuorum } from "../safety/peers.js";
 import { isUnresponsive } from "../safety/suspicion.js";
-import { FOUNDING_EPOCH, isQuorum } from "../terms/configuration.js";
+import { FOUNDING_EPOCH } from "../terms/configuration.js";
 import { type ReplicaId, SLOT_ZERO, type Slot, slot } from "../terms/ids.js";
 import { type Outbox, persist } from "../terms/outbox.js";
 import type { WalRecord } from "../terms/record.js";
@@ -69,7 +70,7 @@ export function concludeSettling(state: ReplicaState): void {
   }
   const configuration = currentConfiguration(state);
   settling.isDone =
-    isQuorum(configuration, (replica) => settling.acks.has(replica)) && configuration.voters.every((voter) => !isAwaited(state, voter));
+    hasQuorum(state, (replica) => settling.acks.has(replica)) && configuration.voters.every((voter) => !isAwaited(state, voter));
 }
 
 /** At the coordinator: the voters whose SettleAck the newest entry still waits for. Empty once it is settled. */

@@ -6,14 +6,13 @@ import { assert } from "../../base/assert.js";
 import type { Hash64 } from "../../base/hash64.js";
 import { type Ballot, compareBallots, equalBallots, formatBallot } from "../terms/ballot.js";
 import { type Batch, NOOP_BATCH } from "../terms/batch.js";
-import { isQuorum } from "../terms/configuration.js";
 import { SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
 import type { PromiseEntry, PromiseReply } from "../terms/message.js";
 import { type Outbox, persist } from "../terms/outbox.js";
 import type { Candidate, Peer, PromiseCollection, ReplicaState } from "../terms/state.js";
 import { remember } from "./disk-memory.js";
-import { currentConfiguration, isLoading, knownEntries } from "./log.js";
-import { isCounted, otherVoters, peerOf, votes } from "./peers.js";
+import { isLoading, knownEntries } from "./log.js";
+import { hasQuorum, isCounted, otherVoters, peerOf, votes } from "./peers.js";
 import { activate } from "./proposer.js";
 import { refuse } from "./refusals.js";
 
@@ -112,7 +111,7 @@ export function concludePhase1(state: ReplicaState, out: Outbox): void {
   const replies = countedReplies(state, candidate);
   const isIn = (replica: number): boolean => replica === state.durable.replica || replies.some(([from]) => from === replica);
   const isBehind = replies.some(([, parts]) => (parts[0]?.decided ?? SLOT_ZERO) > state.decided);
-  if (isBehind || !isQuorum(currentConfiguration(state), isIn)) {
+  if (isBehind || !hasQuorum(state, isIn)) {
     return;
   }
   const entries = replies.flatMap(([, parts]) => parts.flatMap((part) => part.entries));

@@ -3,7 +3,7 @@
  * A sender counts towards a quorum only if its replica id and its disk id both match the roster (PROTOCOL §1.3, invariant 19).
  */
 import { assert } from "../../base/assert.js";
-import { isQuorum, isVoter, rosterEntry } from "../terms/configuration.js";
+import { type Configuration, isMajority, isQuorum, isVoter, rosterEntry } from "../terms/configuration.js";
 import { type Address, BOOTS_END, type ReplicaId, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf, type Origin } from "../terms/kinship.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
@@ -84,9 +84,21 @@ export function votes(state: ReplicaState): boolean {
   return hasIdentity(state) && isVoter(currentConfiguration(state), state.durable.replica);
 }
 
+/**
+ * Whether the voters for which `isIn` holds are a quorum under this server's policy. Every rule of the replica counts here.
+ * `majority` only leaves out some quorums of `shrinking`, so any two quorums meet, whatever policies their servers have.
+ */
+export function hasQuorum(
+  state: ReplicaState,
+  isIn: (replica: ReplicaId) => boolean,
+  configuration: Configuration = currentConfiguration(state),
+): boolean {
+  return state.options.quorum === "majority" ? isMajority(configuration, isIn) : isQuorum(configuration, isIn);
+}
+
 /** Whether the other voters for which `isIn` holds make a quorum together with this replica. */
 export function quorumWithMe(state: ReplicaState, isIn: (peer: Peer) => boolean): boolean {
-  return isQuorum(currentConfiguration(state), (replica) => {
+  return hasQuorum(state, (replica) => {
     if (replica === state.durable.replica) {
       return true;
     }

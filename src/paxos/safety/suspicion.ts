@@ -2,11 +2,11 @@
  * Failure detection: uses timeouts to guess which voters and disks respond. No rule of Paxos may depend on these guesses. They are in
  * `safety/` only because they add waits: the tally waits for healthy voters (PROTOCOL §1.5), and the proposer for a working disk.
  */
-import { type Configuration, isQuorum } from "../terms/configuration.js";
+import type { Configuration } from "../terms/configuration.js";
 import type { ReplicaId } from "../terms/ids.js";
 import type { DiskState } from "../terms/message.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
-import { isCounted, peerOf } from "./peers.js";
+import { hasQuorum, isCounted, peerOf } from "./peers.js";
 
 /** Whether the voter is silent, has stopped accepting, or has a full or stalled disk. The timeout is suspectMs (PROTOCOL §0). */
 export function isUnresponsive(state: ReplicaState, voter: ReplicaId): boolean {
@@ -48,7 +48,7 @@ export function isShortOfRoom(state: ReplicaState, configuration: Configuration)
     const peer = peerOf(state, voter);
     return voter === state.durable.replica || (peer !== undefined && !isFull(voter) && isCounted(state, peer) && isHeard(state, peer));
   };
-  return configuration.voters.some(isFull) && !isQuorum(configuration, mayAccept);
+  return configuration.voters.some(isFull) && !hasQuorum(state, mayAccept, configuration);
 }
 
 /** Whether our own disk responds: no sync has been pending for longer than suspectMs. */

@@ -2,14 +2,16 @@
  * The coordinator's half of phase 2b: counts acceptances and decides slots in order (PROTOCOL §1.5).
  * It counts its own acceptance only after its own sync, and never counts a replica that is not a voter in the ballot's configuration.
  */
+
 import { equalBallots } from "../terms/ballot.js";
-import { isQuorum, isVoter } from "../terms/configuration.js";
+import { isVoter } from "../terms/configuration.js";
 import { slotAfter } from "../terms/ids.js";
 import type { Accepted } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
 import { type Coordinator, type Peer, type Proposal, type ReplicaState, smoothed } from "../terms/state.js";
 import { remember } from "./disk-memory.js";
 import { advance, decidedDigest } from "./log.js";
+import { hasQuorum } from "./peers.js";
 import { pumpAdopted, stepDown } from "./proposer.js";
 import { isUnresponsive } from "./suspicion.js";
 
@@ -64,12 +66,12 @@ export function decideAccepted(state: ReplicaState, out: Outbox): void {
 /**
  * Whether a quorum has accepted the proposal, which Lamport calls "chosen".
  *
- * A quorum is a majority, or exactly half of the voters including the one that the configuration names to break ties.
+ * A quorum is a majority, or under `shrinking` exactly half of the voters including the one that the configuration names to break ties.
  * Half means fewer copies, so we wait for a majority unless all other voters are unresponsive.
  * In a healthy cluster of two, both voters therefore hold every write (PROTOCOL §1.5).
  */
 function mayDecide(state: ReplicaState, { configuration }: Coordinator, { acks }: Proposal): boolean {
-  if (!isQuorum(configuration, (replica) => acks.has(replica))) {
+  if (!hasQuorum(state, (replica) => acks.has(replica), configuration)) {
     return false;
   }
   return (

@@ -75,6 +75,15 @@ export function isQuorum(configuration: Configuration, isIn: (replica: ReplicaId
   return 2 * weight > VOTER_WEIGHT * configuration.voters.length + 1;
 }
 
+/** Whether the replicas for which `isIn` holds are more than half of the voters. Every such set is a quorum. */
+export function isMajority({ voters }: Configuration, isIn: (replica: ReplicaId) => boolean): boolean {
+  let count = 0;
+  for (const voter of voters) {
+    count += isIn(voter) ? 1 : 0;
+  }
+  return 2 * count > voters.length;
+}
+
 export function isVoter(configuration: Configuration, replica: ReplicaId): boolean {
   return configuration.voters.includes(replica);
 }

@@ -1,9 +1,9 @@
 /** Sentences about voters whose disks take no new values, as this server knows them. Changes nothing, and no rule may depend on it. */
 
 import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity, peerOf } from "../safety/peers.js";
+import { hasIdentity, hasQuorum, peerOf } from "../safety/peers.js";
 import { answers, ownDisk } from "../safety/suspicion.js";
-import { type Configuration, isQuorum } from "../terms/configuration.js";
+import type { Configuration } from "../terms/configuration.js";
 import type { ReplicaId } from "../terms/ids.js";
 import type { DiskState } from "../terms/message.js";
 import type { ReplicaState } from "../terms/state.js";
@@ -17,7 +17,7 @@ export function diskOf(state: ReplicaState, replica: ReplicaId): DiskState {
 export function disksSentence(state: ReplicaState): string | null {
   const configuration = currentConfiguration(state);
   const isQuorumWithout = (unfit: readonly ReplicaId[]): boolean =>
-    isQuorum(configuration, (replica) => answers(state, replica) && !unfit.includes(replica));
+    hasQuorum(state, (replica) => answers(state, replica) && !unfit.includes(replica));
   const full = answeringWith(state, configuration, "full");
   const stalled = answeringWith(state, configuration, "stalled");
   if (isQuorumWithout([...full, ...stalled])) {
@@ -39,7 +39,7 @@ export function fullDisksSentence(state: ReplicaState): string | null {
   }
   const configuration = currentConfiguration(state);
   const full = answeringWith(state, configuration, "full");
-  return isQuorum(configuration, (replica) => !full.includes(replica)) ? null : disksSentence(state);
+  return hasQuorum(state, (replica) => !full.includes(replica)) ? null : disksSentence(state);
 }
 
 function answeringWith(state: ReplicaState, { voters }: Configuration, disk: DiskState): readonly ReplicaId[] {

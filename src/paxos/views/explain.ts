@@ -103,6 +103,6 @@ export function forgedRoundText({ durable }: ReplicaState): string | null {
 export function removalText(state: ReplicaState): string {
   return (
     `This server (replica ${state.durable.replica}) was removed from the cluster and its id is never given again. ` +
-    "To bring the machine back, start it with an empty data directory and --join."
+    "To bring the machine back, start it with an empty data directory and --join (with etcd's flags: --initial-cluster-state existing)."
   );
 }

@@ -7,11 +7,11 @@ import { newestEntrySlot, settlingSlot, unsettledVoters } from "../membership/se
 import { isRemoved } from "../membership/strangers.js";
 import { hasRoundLeft } from "../safety/candidate.js";
 import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity, isFounded, isListed, peerOf, votes } from "../safety/peers.js";
+import { hasIdentity, hasQuorum, isFounded, isListed, peerOf, votes } from "../safety/peers.js";
 import { isQuarantined, quarantineText } from "../safety/quarantine.js";
 import { answers, isLive } from "../safety/suspicion.js";
 import type { Ballot } from "../terms/ballot.js";
-import { isQuorum, type RosterEntry, rosterEntry } from "../terms/configuration.js";
+import { type QuorumPolicy, type RosterEntry, rosterEntry } from "../terms/configuration.js";
 import type { Address, ClusterId, ReplicaId, Slot } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
 import type { Label } from "../terms/label.js";
@@ -28,6 +28,7 @@ import {
   removalText,
   turnedAwayText,
 } from "./explain.js";
+import { quorumDisks, riskSentence } from "./risk.js";
 
 /** A server that this one knows: a member of the roster, or a non-member (`kind` other). An unknown label is empty. */
 export type Member = Label & {
@@ -43,6 +44,8 @@ export type Member = Label & {
   /** Whether its disk takes new values, as last reported. */
   readonly disk: DiskState;
 };
+
+export type Divergence = { readonly replicas: readonly ReplicaId[]; readonly text: string };
 
 export type ReplicaStatus = {
   readonly role: "founding" | "replica" | "candidate" | "coordinator" | "observer";
@@ -71,10 +74,15 @@ export type ReplicaStatus = {
     /** The voters that settling waits for, as the coordinator knows. */
     readonly unsettled: readonly ReplicaId[];
   } | null;
+  readonly quorum: QuorumPolicy;
+  /** The fewest disks on which this server, as coordinator, would acknowledge a write; 0 without a configuration. */
+  readonly quorumDisks: number;
   /** Servers that founding waits for. */
   readonly awaited: readonly Address[];
   /** Why nothing can be decided now, in a sentence that names what is needed; null when nothing stands in the way. */
   readonly blocked: string | null;
+  /** Set while this server is in quarantine, or a member that it hears holds other data: the replicas in doubt, and a sentence. */
+  readonly divergence: Divergence | null;
   /** Current problems with other servers. Each disappears when it is resolved. */
   readonly warnings: readonly string[];
 };
@@ -97,9 +105,12 @@ export function statusOf(state: ReplicaState): ReplicaStatus {
     voters: votersOf(state),
     members: membersOf(state),
     configuration: configurationOf(state),
+    quorum: state.options.quorum,
+    quorumDisks: quorumDisks(state),
     awaited: hasIdentity(state) ? unacknowledged(state) : awaitedForFounding(state),
     blocked: blockedSentence(state),
-    warnings: hasIdentity(state) ? [...[lastVoterSentence(state)].filter((text) => text !== null), ...warningsOfPeers(state)] : [],
+    divergence: divergenceOf(state),
+    warnings: hasIdentity(state) ? [...[riskSentence(state)].filter((text) => text !== null), ...warningsOfPeers(state)] : [],
   };
 }
 
@@ -108,6 +119,15 @@ const PEER_PRESENT_MS = 3000;
 
 function peersNow(state: ReplicaState): Peer[] {
   return [...state.peers.values()].filter((peer) => !peer.gone && state.now - peer.lastHeard <= micros(PEER_PRESENT_MS));
+}
+
+function divergenceOf(state: ReplicaState): Divergence | null {
+  if (isQuarantined(state)) {
+    return { replicas: [state.durable.replica], text: quarantineText(state) };
+  }
+  const others = peersNow(state).filter((peer) => isListed(state, peer) && (peer.contradicts || state.disagreeing.has(peer.replica)));
+  const text = `${state.options.address} holds other data than ${others.map(({ address }) => address).join(" and ")}.`;
+  return others.length === 0 ? null : { replicas: others.map(({ replica }) => replica), text };
 }
 
 /** Without duplicates: several peers may cause the same warning about this server. */
@@ -201,20 +221,6 @@ function configurationOf(state: ReplicaState): ReplicaStatus["configuration"] {
   };
 }
 
-/** Warns if only one voter is left, so that nobody overlooks that each write is on a single disk. */
-export function lastVoterSentence(state: ReplicaState): string | null {
-  if (!hasIdentity(state)) {
-    return null;
-  }
-  const { voters, roster, nextReplicaId } = currentConfiguration(state);
-  const [last] = voters;
-  if (voters.length > 1 || nextReplicaId <= 2) {
-    return null;
-  }
-  const address = roster.find(({ replica }) => replica === last)?.address;
-  return `One voter is left, ${address}: every write is on its disk alone. Start other servers, or add some with \`synod server --join\`.`;
-}
-
 /** Listed replicas that are not known to hold Genesis, while that still matters. */
 function unacknowledged(state: ReplicaState): Address[] {
   if (isFounded(state)) {
@@ -277,7 +283,7 @@ export function blockedSentence(state: ReplicaState): string | null {
   if (!hasRoundLeft(state)) {
     return forgedRoundText(state);
   }
-  return isQuorum(currentConfiguration(state), (replica) => answers(state, replica))
+  return hasQuorum(state, (replica) => answers(state, replica))
     ? disksSentence(state)
     : (leftBehindSentence(state) ?? contradictionSentence(state) ?? missingSentence(state));
 }
@@ -299,7 +305,6 @@ function leftBehindSentence(state: ReplicaState): string | null {
 
 /** Which voters must come back: the voters are those of the newest configuration known here, and nobody else can help. */
 function missingSentence(state: ReplicaState): string {
-  const configuration = currentConfiguration(state);
   const voters = votersOf(state);
   const silent = voters.filter((voter) => !voter.live);
   const emptied = silent.filter(({ replica }) => hasLostDisk(state, replica));
@@ -311,7 +316,7 @@ function missingSentence(state: ReplicaState): string {
       ? ""
       : ` ${addresses(emptied)} came back with an empty disk, which cannot vote for the one that was lost: put the data back where it still exists.`;
   const isEnough = (added: readonly Voter[]): boolean =>
-    isQuorum(configuration, (replica) => answers(state, replica) || added.some((voter) => voter.replica === replica));
+    hasQuorum(state, (replica) => answers(state, replica) || added.some((voter) => voter.replica === replica));
   if (!isEnough(missing)) {
     return `${head}.${lost} If the data is lost for good, stop all servers and use \`synod recover\`.`;
   }

@@ -11,7 +11,7 @@ import { refused } from "./refusals.js";
 export type Member = ReturnType<Server["replicaStatus"]>["members"][number] & { readonly id: bigint };
 
 /** The settings that decide how members are shown. */
-export type MemberConfig = Pick<ServerConfig, "peerCertificate" | "removeAfterMs">;
+export type MemberConfig = Pick<ServerConfig, "peerCertificate" | "quorum" | "removeAfterMs">;
 
 /** The members as `server` knows them, oldest first. */
 export function membersOf(server: Pick<Server, "replicaStatus">): readonly Member[] {
@@ -20,8 +20,8 @@ export function membersOf(server: Pick<Server, "replicaStatus">): readonly Membe
 }
 
 /** A learner needs an operator to get a vote. A member that the autopilot will promote, such as a dead voter, is not a learner. */
-export function isLearner({ kind, electable }: Member, { removeAfterMs }: MemberConfig): boolean {
-  return kind !== "voter" && !(electable && removeAfterMs > 0);
+export function isLearner({ kind, electable }: Member, { quorum, removeAfterMs }: MemberConfig): boolean {
+  return kind !== "voter" && !(electable && (quorum === "majority" || removeAfterMs > 0));
 }
 
 /** The fields of etcd's message Member. */

@@ -52,11 +52,13 @@ export function maintenanceService(options: CallOptions & { readonly server: Mai
   };
 }
 
-/** Alarms that stop writes: the store of every member is full, or the disk of one. */
+/** CORRUPT: a member holds other data than this server. NOSPACE: the store of every member is full, or the disk of one. */
 function alarmsOf({ replica, store }: ServerStatus): Alarm[] {
-  return replica.members
-    .filter(({ kind, disk }) => (kind === "voter" || kind === "observer") && (store.isFull || disk === "full"))
-    .map((member) => ({ memberID: memberIdOf(replica.clusterId, member.replica), alarm: AlarmType.NOSPACE }));
+  const full = replica.members.filter(({ kind, disk }) => (kind === "voter" || kind === "observer") && (store.isFull || disk === "full"));
+  return [
+    ...(replica.divergence?.replicas ?? []).map((id) => ({ memberID: memberIdOf(replica.clusterId, id), alarm: AlarmType.CORRUPT })),
+    ...full.map((member) => ({ memberID: memberIdOf(replica.clusterId, member.replica), alarm: AlarmType.NOSPACE })),
+  ];
 }
 
 function statusFields(status: ServerStatus) {
@@ -77,7 +79,7 @@ function statusFields(status: ServerStatus) {
     isLearner: replica.role === "observer",
     errors: [
       ...(leader === undefined ? ["etcdserver: no leader"] : []),
-      ...alarmsOf(status).map(({ memberID }) => `memberID:${memberID} alarm:NOSPACE `),
+      ...alarmsOf(status).map(({ memberID, alarm }) => `memberID:${memberID} alarm:${AlarmType[alarm]} `),
     ],
   };
 }

@@ -40,6 +40,9 @@ function agreement({ status, counts: { work } }: Facts): readonly Family[] {
     counter("synod_coordinator_changes_total", "Changes of coordinator that this server has seen.", work.coordinators),
     gauge("synod_voters", "Servers that vote.", voters.length),
     gauge("synod_voters_live", "Voters that answer this server, itself included.", voters.filter(({ live }) => live).length),
+    gauge("synod_quorum_disks", "Fewest disks on which a write can be acknowledged. At 1, one lost disk can lose writes.", [
+      { labels: { policy: replica.quorum }, value: replica.quorumDisks },
+    ]),
     gauge("synod_ballot_round", "Round of the highest ballot that this server promised.", promised.round),
     gauge("synod_decided_slot", "Newest slot up to which this server knows all decisions.", decided),
     gauge("synod_applied_slot", "Newest slot that this server applied to its store.", applied),

@@ -1,0 +1,44 @@
+/** How many disks hold an acknowledged write, and a sentence where that is fewer than an operator would expect. Changes nothing. */
+import { currentConfiguration } from "../safety/log.js";
+import { hasIdentity } from "../safety/peers.js";
+import { isVoter, rosterEntry } from "../terms/configuration.js";
+import type { ReplicaState } from "../terms/state.js";
+
+/** The size of the smallest quorum under this server's policy; 0 without a configuration. */
+export function quorumDisks(state: ReplicaState): number {
+  if (!hasIdentity(state)) {
+    return 0;
+  }
+  const { length } = currentConfiguration(state).voters;
+  return state.options.quorum === "majority" ? Math.floor(length / 2) + 1 : Math.ceil(length / 2);
+}
+
+/** The risk that the present voters carry, and its remedy. Null without one, and for a cluster that never had a second server. */
+export function riskSentence(state: ReplicaState): string | null {
+  const sentences = hasIdentity(state) ? [oneDiskSentence(state), voteless(state)].filter((text) => text !== null) : [];
+  return sentences.length === 0 ? null : sentences.join(" ");
+}
+
+function oneDiskSentence(state: ReplicaState): string | null {
+  const configuration = currentConfiguration(state);
+  if (quorumDisks(state) > 1 || configuration.nextReplicaId <= 2) {
+    return null;
+  }
+  const address = rosterEntry(configuration, configuration.tieBreak)?.address;
+  return configuration.voters.length === 1
+    ? `One voter is left, ${address}: every write is on its disk alone. Start other servers, or add some with \`synod server --join\`.`
+    : `Two voters are left, and ${address} is a quorum alone: if the other fails, writes are on one disk. Start a third server, or set quorum to majority.`;
+}
+
+/** Under `majority`, any majority of the members serves only if all of them vote. Learners do not count. */
+function voteless(state: ReplicaState): string | null {
+  const configuration = currentConfiguration(state);
+  const waiting = configuration.roster.filter(
+    (entry) => entry.electable && entry.diskId !== null && !isVoter(configuration, entry.replica),
+  );
+  if (state.options.quorum !== "majority" || waiting.length === 0) {
+    return null;
+  }
+  const addresses = waiting.map(({ address }) => address).join(", ");
+  return `The guarantees of quorum majority do not hold yet: ${addresses} must run and catch up to get a vote.`;
+}
