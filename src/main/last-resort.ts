@@ -10,6 +10,7 @@ import type { BackupPart } from "../gen/admin_pb.js";
 import { BackupBroken, type BackupContent, type BackupParts, readBackup, restoreBackup, writeBackup } from "../offline/backup-file.js";
 import { prepareRecovery, type Recovery, type Tools } from "../offline/forced-recovery.js";
 import { recoveryReport } from "../offline/recovery-report.js";
+import type { RevisionSkip } from "../offline/revision-skip.js";
 import { readConfiguration } from "../paxos/terms/configuration.js";
 import { address as addressOf, formatClusterId, slot as slotOf } from "../paxos/terms/ids.js";
 
@@ -93,9 +94,13 @@ export async function inspectBackup(path: string): Promise<BackupFacts> {
 }
 
 /** Makes the first data directory of a new cluster. Rejects with a StorageFailure. */
-export async function restore(path: string, to: string, address: string): Promise<BackupFacts & { readonly clusterId: string }> {
+export async function restore(
+  path: string,
+  to: string,
+  address: string,
+): Promise<BackupFacts & { readonly clusterId: string; readonly skip: RevisionSkip }> {
   const restored = await restoreBackup({ ...tools(), path, to, address: addressOf(address) });
-  return { ...factsOf(restored), clusterId: formatClusterId(restored.clusterId) };
+  return { ...factsOf(restored), clusterId: formatClusterId(restored.clusterId), skip: restored.skip };
 }
 
 function factsOf({ meta, stats }: BackupContent): BackupFacts {

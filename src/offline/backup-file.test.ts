@@ -8,6 +8,7 @@ import { TestClock } from "../../sim/testing/test-clock.js";
 import { TestDisk } from "../../sim/testing/test-disk.js";
 import { chainHash, hashBytes, ZERO_HASH } from "../base/hash64.js";
 import { utf8Encode } from "../base/utf8.js";
+import type { KvStore } from "../kv/kv-store.js";
 import { NO_SESSION } from "../kv/model.js";
 import { BatchBuilder } from "../kv/operations/batch.js";
 import { encodeCommand } from "../kv/operations/command.js";
@@ -17,6 +18,7 @@ import { loadStore } from "../server/upkeep/load-store.js";
 import { hashChunk } from "../storage/snapshots/snapshot-file.js";
 import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.js";
 import { type BackupParts, readBackup, restoreBackup, writeBackup } from "./backup-file.js";
+import { applyEntries } from "./state.js";
 
 const FILE = "/backups/b";
 const ADDRESS = address("127.0.0.1:9007");
@@ -32,7 +34,7 @@ function store(keys: number): Store {
 }
 
 /** The parts that a server would send. */
-function partsOf(of: Store): readonly BackupParts[] {
+function partsOf(of: KvStore): readonly BackupParts[] {
   const view = of.openReadView();
   const base = { index: slot(view.slot), chain: hashBytes(utf8Encode("chain")), stateHash: view.stateHash, configuration: CONFIGURATION };
   const chunks: Uint8Array[] = [];
@@ -98,6 +100,40 @@ test("a backup is read back, and starts a cluster with the same state at a later
     await storage.close();
     await assert.rejects(restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS }), /\/new: not empty/);
   }
+});
+
+test("after any sequence of restores, revisions go on above all that were given out", async () => {
+  const disk = newDisk();
+  let wall = Date.UTC(2030, 0, 1);
+  let count = 0;
+  /** Restores a minute after the last time, on a machine that knows nothing of that. */
+  const restore = async (path: string) => {
+    const [machine, clock] = [disk.clone(), Object.assign(new TestClock(), { wallMillis: () => wall })];
+    wall += 60_000;
+    const { meta, skip } = await restoreBackup({ ...tools(machine), clock, path, to: "/new", address: ADDRESS });
+    const { storage } = await openWorld(machine, ++count, { directory: "/new" });
+    const state = await loadStore(storage.snapshots, storage.durable.snapshot ?? meta, Store.restore());
+    applyEntries(state, [...storage.durable.learned.values()]);
+    return { state, skip };
+  };
+  const save = (path: string, state: KvStore) => writeBackup(disk.fileSystem(), path, streamOf(partsOf(state)));
+  await save("/backups/old", store(3));
+  await save("/backups/new", store(30));
+  let given = 31;
+  for (const name of ["new", "new", "old", "of-new", "of-old", "old", "of-of-new"]) {
+    const { state, skip } = await restore(`/backups/${name}`);
+    assert.ok(state.revision > given, `${name}: ${state.revision} after ${given}`);
+    assert.deepEqual([state.compactedRevision, skip.warning], [state.revision, null]);
+    given = state.revision + 60 * 100_000; // a minute under full load
+    await save(`/backups/of-${name}`, state).catch(() => {}); // the first of a name stays
+  }
+  for (const year of [1970, 2026, 9999]) {
+    wall = Date.UTC(year, 0, 1);
+    const { skip } = await restore("/backups/of-new");
+    assert.deepEqual([skip.by, skip.warning?.includes("clock is wrong")], [1_000_000_000, true]);
+  }
+  wall = Date.UTC(2500, 0, 1);
+  assert.ok(Number.isSafeInteger(2 * (await restore("/backups/old")).state.revision));
 });
 
 test("every bit of damage and every cut is refused, with the file and a remedy", async () => {

@@ -4,9 +4,8 @@
  */
 import { compareBytes } from "../base/bytes.js";
 import { chainHash, type Hash64, ZERO_HASH } from "../base/hash64.js";
-import type { KvStats, KvStore } from "../kv/kv-store.js";
+import type { KvStats } from "../kv/kv-store.js";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
-import { Store } from "../kv/store.js";
 import { genesisConfiguration } from "../paxos/terms/configuration.js";
 import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
@@ -18,8 +17,10 @@ import { chunksOf } from "../storage/directory/read-directory.js";
 import { hashChunk, isMarked, readContent } from "../storage/snapshots/snapshot-file.js";
 import { DiskSnapshotWriter } from "../storage/snapshots/snapshot-writing.js";
 import { codeOf, failureOf, isForbidden, StorageFailure } from "../storage/storage-failure.js";
-import { copySnapshot, draw64, skipRevisions, type Tools } from "./forced-recovery.js";
+import { copySnapshot, draw64, type Tools } from "./forced-recovery.js";
 import { recordsOfNewLife } from "./new-life.js";
+import { type RevisionSkip, revisionSkip, skipRevisions } from "./revision-skip.js";
+import { stateOf } from "./state.js";
 
 /** The parts of a backup, as a server sends them. */
 export type BackupParts =
@@ -133,7 +134,7 @@ function split(path: string): { readonly directory: string; readonly name: strin
 export async function readBackup(fileSystem: FileSystem, path: string): Promise<BackupContent> {
   return await aboutBackup(path, async () => {
     const meta = await readMeta(fileSystem, path);
-    const store = await stateOf(fileSystem, path);
+    const store = await stateOf(chunksOf(fileSystem, path));
     if (store.stateHash() !== meta.stateHash || store.appliedSlot !== meta.index) {
       throw new SnapshotFailure("the state is not the one that the footer describes");
     }
@@ -161,17 +162,6 @@ async function isOfEtcd(file: File): Promise<boolean> {
   return compareBytes(await file.read(BBOLT_MAGIC_AT, BBOLT_MAGIC.length), BBOLT_MAGIC) === 0;
 }
 
-async function stateOf(fileSystem: FileSystem, path: string): Promise<KvStore> {
-  const restore = Store.restore();
-  for await (const chunk of chunksOf(fileSystem, path)) {
-    restore.write(chunk);
-    while (!restore.step(Number.MAX_SAFE_INTEGER)) {
-      // A slice of this size ends only with the chunk.
-    }
-  }
-  return restore.finish();
-}
-
 /** Gives failures the remedy for a backup. Unlike a data directory, a backup cannot be replaced from other servers. */
 async function aboutBackup<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
@@ -197,11 +187,14 @@ async function aboutBackup<T>(path: string, work: () => Promise<T>): Promise<T> 
 export type RestoreOptions = Tools & { readonly path: string; readonly to: string; readonly address: Address };
 
 /** Creates the data directory `to` for the only voter of a new cluster with the backup's state. Rejects with a StorageFailure. */
-export async function restoreBackup(options: RestoreOptions): Promise<BackupContent & { readonly clusterId: ClusterId }> {
+export async function restoreBackup(
+  options: RestoreOptions,
+): Promise<BackupContent & { readonly clusterId: ClusterId; readonly skip: RevisionSkip }> {
   const { fileSystem, path, to, address, random } = options;
   await refuseOccupied(fileSystem, to);
   const content = await readBackup(fileSystem, path);
   const { meta } = content;
+  const skip = await revisionSkip(options.clock.wallMillis(), async () => content.stats.revision);
   const id = clusterId(draw64(random) | 1n);
   await createDirectory({ ...options, directory: to }, async (disk) => {
     const configuration = genesisConfiguration([{ address, diskId: disk.diskId }]);
@@ -213,9 +206,9 @@ export async function restoreBackup(options: RestoreOptions): Promise<BackupCont
       replica: replicaId(1),
       snapshot: isEmpty ? null : await copySnapshot(disk, { ...meta, configuration }, chunksOf(fileSystem, path)),
       baseConfiguration: configuration,
-      entries: [skipRevisions()],
+      entries: [skipRevisions(skip)],
       round: 1,
     });
   });
-  return { ...content, clusterId: id };
+  return { ...content, clusterId: id, skip };
 }

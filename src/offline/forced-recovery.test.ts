@@ -8,6 +8,7 @@ import { TestClock } from "../../sim/testing/test-clock.js";
 import { TestDisk } from "../../sim/testing/test-disk.js";
 import { BatchCursor } from "../kv/operations/batch.js";
 import { decodeCommand } from "../kv/operations/command.js";
+import { Store } from "../kv/store.js";
 import { ballot } from "../paxos/terms/ballot.js";
 import { commandsBatch } from "../paxos/terms/batch.js";
 import { genesisConfiguration, MEMBERS_MAX } from "../paxos/terms/configuration.js";
@@ -27,8 +28,10 @@ import {
   snapshotBase,
   takeSnapshot,
 } from "../storage/testing/storage-world.js";
-import { prepareRecovery, REVISIONS_SKIPPED, type RecoveryOptions } from "./forced-recovery.js";
+import { prepareRecovery, type RecoveryOptions } from "./forced-recovery.js";
 import { recoveryReport } from "./recovery-report.js";
+import { REVISIONS_SKIPPED, skipRevisions } from "./revision-skip.js";
+import { applyEntries } from "./state.js";
 
 const SNAPSHOT_AT = 4;
 const BYTES = 3000;
@@ -123,6 +126,24 @@ test("two directories become one, and neither is written to", async () => {
   assert.deepEqual(command, { kind: "skipRevisions", by: REVISIONS_SKIPPED });
   assert.equal(durable.learned.get(slot(30))?.kind, "configuration");
   await storage.close();
+});
+
+test("a second recovery from the same directory starts above the first, by the clock alone", async () => {
+  const disk = new TestDisk();
+  const { storage } = await openWorld(disk, 1, { directory: "/one" });
+  await commit(storage, [identity(1), accept(1, 1, skipRevisions({ by: 500, warning: null }).payload), accept(2, 1, bytesOf(2))]);
+  await storage.close();
+  const revisions: number[] = [];
+  for (const seconds of [1, 2]) {
+    const clock = Object.assign(new TestClock(), { wallMillis: () => Date.UTC(2025, 0, 1, 0, 0, seconds) });
+    const recovery = await prepareRecovery(options(disk, { from: ["/one"], to: `/new${seconds}`, clock }));
+    await recovery.carryOut();
+    await recovery.release();
+    const state = Store.empty();
+    applyEntries(state, [...(await openWorld(disk, 2, { directory: `/new${seconds}` })).storage.durable.learned.values()]);
+    revisions.push(state.revision);
+  }
+  assert.deepEqual(revisions, [250_000, 500_000]);
 });
 
 test("a disk that promised the last round there is can be recovered, and the new one has rounds left", async () => {

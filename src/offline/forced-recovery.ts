@@ -3,10 +3,9 @@
  * expected result, and makes one new directory of them. It must never write to what it reads, and write nothing before it is confirmed.
  */
 
-import { NO_SESSION } from "../kv/model.js";
-import { BatchBuilder } from "../kv/operations/batch.js";
-import { encodeCommand } from "../kv/operations/command.js";
-import { type Batch, commandsBatch, configurationBatch } from "../paxos/terms/batch.js";
+import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
+import { Store } from "../kv/store.js";
+import { configurationBatch } from "../paxos/terms/batch.js";
 import { MEMBERS_MAX } from "../paxos/terms/configuration.js";
 import { type Address, type ClusterId, type Lineage, type ReplicaId, SLOT_ZERO } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
@@ -18,9 +17,8 @@ import { createDirectory, type NewDisk, refuseOccupied } from "../storage/direct
 import { type ReadDirectory, readDirectory } from "../storage/directory/read-directory.js";
 import { type Merged, mergeSurvivors } from "./merge.js";
 import { onlyVoter, recordsOfNewLife } from "./new-life.js";
-
-/** Revisions jump by this much, more than a store writes in a day, so that watchers and caches notice the recovery. */
-export const REVISIONS_SKIPPED = 1_000_000_000;
+import { type RevisionSkip, revisionSkip, skipRevisions } from "./revision-skip.js";
+import { applyEntries, stateOf } from "./state.js";
 
 /** The ports needed to create a data directory. */
 export type Tools = { readonly fileSystem: FileSystem; readonly clock: Clock; readonly random: Random; readonly segmentBytes?: number };
@@ -46,6 +44,7 @@ export type Recovery = {
   readonly lineage: Lineage;
   /** The ReplicaId in the new lineage. */
   readonly replica: ReplicaId;
+  readonly skip: RevisionSkip;
   /** Warnings about the directories, for the operator. */
   readonly warnings: readonly string[];
   /** Makes the new directory; once. */
@@ -83,14 +82,29 @@ async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): P
     await source?.verify(merged.base.snapshot);
   }
   const own = merged.survivor.durable;
+  const skip = await revisionSkip(options.clock.wallMillis(), () => revisionOf(merged, source));
   return {
     merged,
+    skip,
     clusterId: own.clusterId,
     lineage: own.lineage,
     replica: merged.configuration.nextReplicaId,
     warnings: [...read.flatMap(({ warnings }) => warnings), ...differing],
-    carryOut: () => carryOut(options, merged, source),
+    carryOut: () => carryOut(options, { merged, skip }, source),
   };
+}
+
+/** The revision after everything that is kept. */
+async function revisionOf({ base, entries }: Merged, source: ReadDirectory | undefined): Promise<number> {
+  try {
+    const store = base === null || source === undefined ? Store.empty() : await stateOf(source.chunks(base.snapshot));
+    applyEntries(store, entries);
+    return store.revision;
+  } catch (error) {
+    throw error instanceof SnapshotFailure
+      ? new RecoveryRefused(`${source?.directory}: its snapshot cannot be loaded (${error.message}). Leave it out.`, { cause: error })
+      : error;
+  }
 }
 
 /** Tells the operator which directory's state differed from the majority's, and whether it is used anyway. */
@@ -109,7 +123,11 @@ function refuseOneTooMany({ configuration: { roster } }: Merged, address: Addres
   }
 }
 
-function carryOut(options: RecoveryOptions, merged: Merged, source: ReadDirectory | undefined): Promise<void> {
+function carryOut(
+  options: RecoveryOptions,
+  { merged, skip }: Pick<Recovery, "merged" | "skip">,
+  source: ReadDirectory | undefined,
+): Promise<void> {
   const { clusterId, lineage } = merged.survivor.durable;
   return createDirectory({ ...options, directory: options.to }, async (disk) => {
     const base = merged.base?.snapshot ?? null;
@@ -122,7 +140,7 @@ function carryOut(options: RecoveryOptions, merged: Merged, source: ReadDirector
       replica: configuration.tieBreak,
       snapshot,
       baseConfiguration: merged.baseConfiguration,
-      entries: [...merged.entries, skipRevisions(), configurationBatch(configuration)],
+      entries: [...merged.entries, skipRevisions(skip), configurationBatch(configuration)],
       round: merged.promised.round,
     });
   });
@@ -136,13 +154,6 @@ export async function copySnapshot(disk: NewDisk, base: SnapshotBase, chunks: As
     await writer.push(chunk);
   }
   return await writer.finish();
-}
-
-/** The log entry that moves revisions forward and compacts the history. */
-export function skipRevisions(): Batch {
-  const builder = new BatchBuilder();
-  builder.add(NO_SESSION, 0, 0, encodeCommand({ kind: "skipRevisions", by: REVISIONS_SKIPPED }));
-  return commandsBatch(builder.finish());
 }
 
 /** 64 unpredictable bits. */

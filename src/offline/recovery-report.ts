@@ -1,12 +1,12 @@
 /** The report that tells the operator what a forced recovery keeps and may lose. It must say nothing that it does not know. */
 
 import { formatClusterId } from "../paxos/terms/ids.js";
-import { REVISIONS_SKIPPED, type Recovery } from "./forced-recovery.js";
+import type { Recovery } from "./forced-recovery.js";
 import type { Merged } from "./merge.js";
 
 /** The lines, without ends. */
 export function recoveryReport(
-  { merged, clusterId, lineage, replica, warnings }: Recovery,
+  { merged, clusterId, lineage, replica, warnings, skip }: Recovery,
   to: string,
   address: string,
 ): readonly string[] {
@@ -24,7 +24,8 @@ export function recoveryReport(
       : []),
     ...beyondLines(merged),
     ...absentLines(merged),
-    `To be made: ${to}, replica ${replica} at ${address}, the only voter of lineage ${lineage.number + 1}. Revisions move forward by ${REVISIONS_SKIPPED}, and the history is compacted.`,
+    `To be made: ${to}, replica ${replica} at ${address}, the only voter of lineage ${lineage.number + 1}. Revisions move forward by ${skip.by}, and the history is compacted.`,
+    ...(skip.warning === null ? [] : [skip.warning]),
     ...addressLines(merged, address),
     "After that the servers of the old lineage are turned away for ever. The directories read are not changed.",
   ];

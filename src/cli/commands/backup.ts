@@ -36,13 +36,16 @@ export async function runRestore(file: string, flags: Flags): Promise<number> {
   const made = await told(restore(path, to, address));
   process.stdout.write(
     asTyped(`${path}: whole.
-${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId}. Revisions go on far above ${made.revision}. Now:
+${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId}. Revisions go on at ${made.revision + made.skip.by}. Now:
   1. Start it, with a my_addr of your choice, and itself alone as replica:
      synod server "my_addr:'${clientAddressBeside(address, 0)}' my_paxos:'${address}' data_dir:'${to}' replica:'${address}'"
   2. Start other servers with empty data directories and --join ${address}: they join by themselves.
      Do not restore the file on them. With etcd's flags, use --initial-cluster-state existing instead of --join.
 `),
   );
+  if (made.skip.warning !== null) {
+    process.stderr.write(`warning: ${made.skip.warning}\n`);
+  }
   return EXIT.ok;
 }
 
