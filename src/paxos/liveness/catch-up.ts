@@ -9,7 +9,7 @@ import { installSnapshot, learnEntries } from "../safety/learner.js";
 import { bytesFrom, chainAt, decidedDigest, isLoading, needsSnapshot, trimLog, valueAt } from "../safety/log.js";
 import { isKin } from "../safety/peers.js";
 import { isHeard } from "../safety/suspicion.js";
-import { slot as asSlot, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
+import { slot as asSlot, type Micros, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
 import type { CatchUp, CatchUpReply, SnapshotChunk, SnapshotMeta, SnapshotOffer, SnapshotRequest } from "../terms/message.js";
 import { headerOf, notice, type Outbox, persist, send } from "../terms/outbox.js";
 import { micros, type Peer, type Receiving, type ReplicaState } from "../terms/state.js";
@@ -19,15 +19,18 @@ import { forgetComparisons } from "./log-comparison.js";
 export const CATCH_UP_BYTES = 1024 * 1024;
 export const CATCH_UP_ENTRIES = 1000;
 
-/** Timeout after which another peer is asked, ms. It doubles with each failure up to ASK_TIMEOUT_MS_MAX, for slow links. */
+/** Timeout after which another peer is asked, ms. For slow links it doubles with each failure, and halves with each success. */
 const ASK_TIMEOUT_MS = 500;
+/** It grows up to the greater of this time and this many suspectMs. */
 const ASK_TIMEOUT_MS_MAX = 8000;
+const ASK_SUSPECTS_MAX = 12;
 
 /** How long to wait for a chunk before asking for a new offer, ms. */
 const OFFER_AGAIN_MS = 2000;
 
-/** If a chunk is not stored within this time, our disk has refused it and the transfer is abandoned, ms. */
+/** If a chunk is not stored within this time (ms) and this many of our syncs, our disk has refused it and the transfer is abandoned. */
 const STORE_TIMEOUT_MS = 10_000;
+const STORE_SYNCS = 8;
 
 /** How long to wait for Proposes still in flight before asking for the missing entries, ms. */
 const PATIENCE_MS = 20;
@@ -108,7 +111,7 @@ export function tickCatchUp(state: ReplicaState, out: Outbox): void {
   if (asked !== null && (isLost(state, asked.peer) || state.now - asked.at > catchUp.wait)) {
     catchUp.avoid = asked.peer;
     catchUp.asked = null;
-    catchUp.wait = Math.min(2 * catchUp.wait, micros(ASK_TIMEOUT_MS_MAX));
+    catchUp.wait = Math.min(2 * catchUp.wait, longestWait(state));
   }
   if (receiving !== null && !receiving.loading && state.now - receiving.at > receiving.wait) {
     retryReceiving(state, out);
@@ -137,6 +140,10 @@ export function forgetQuestion({ catchUp }: ReplicaState, address: Peer["address
 /** Whether more than two windows of bytes are waiting for our disk. Catching up would only add to that backlog. */
 function isDiskFull(state: ReplicaState): boolean {
   return state.unsyncedBytes > 2 * state.options.windowBytes;
+}
+
+function longestWait({ options }: ReplicaState): Micros {
+  return micros(Math.max(ASK_TIMEOUT_MS_MAX, ASK_SUSPECTS_MAX * options.suspectMs));
 }
 
 /** Whether the peer is unknown or silent, so that no reply can be expected. */
@@ -216,7 +223,7 @@ export function onCatchUpReply(state: ReplicaState, out: Outbox, peer: Peer, rep
     return;
   }
   catchUp.asked = isAnswer ? null : catchUp.asked;
-  catchUp.wait = 0;
+  catchUp.wait = Math.floor(catchUp.wait / 2);
   askForEntries(state, out, highestKnownDecided(state));
 }
 
@@ -290,13 +297,13 @@ function retryReceiving(state: ReplicaState, out: Outbox): void {
     return;
   }
   if (receiving.next > receiving.stored.size) {
-    if (state.now - receiving.at > micros(STORE_TIMEOUT_MS)) {
+    if (state.now - receiving.at > micros(STORE_TIMEOUT_MS) + STORE_SYNCS * state.syncTime) {
       catchUp.receiving = null; // our disk refused a chunk
     }
     return;
   }
-  receiving.wait = Math.min(2 * receiving.wait, micros(ASK_TIMEOUT_MS_MAX));
-  receiving.stalled = isLost(state, receiving.source) || receiving.wait >= micros(ASK_TIMEOUT_MS_MAX);
+  receiving.wait = Math.min(2 * receiving.wait, longestWait(state));
+  receiving.stalled = isLost(state, receiving.source) || receiving.wait >= longestWait(state);
   requestChunk(state, out);
   if (receiving.stalled) {
     catchUp.avoid = receiving.source;
