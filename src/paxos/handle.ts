@@ -17,7 +17,7 @@ import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfi
 import { forgetStrangers } from "./membership/strangers.js";
 import { answerNewServer, resendGenesis } from "./membership/welcome.js";
 import { remindPeers } from "./safety/disk-memory.js";
-import { evictBatches, recoverLog } from "./safety/log.js";
+import { evictBatches, recoverLog, trimLog } from "./safety/log.js";
 import { allPeers, hasIdentity } from "./safety/peers.js";
 import { canPropose, propose } from "./safety/proposer.js";
 import { tellQuarantine } from "./safety/quarantine.js";
@@ -70,6 +70,8 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
       return onChangeRequest(state, out, event);
     case "snapshotTaken":
       return onSnapshotTaken(state, out, event.meta);
+    case "logDamaged":
+      return trimLog(state, out, 0);
     case "chunkStored":
       return onChunkStored(state, out, event);
     case "snapshotLoaded":

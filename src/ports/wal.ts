@@ -13,7 +13,7 @@ export interface Wal {
   commit(records: readonly WalRecord[], done: () => void): void;
   /**
    * Reads back the batches of the slots from `from` on, one for each digest; their commits have ended. Resolves with null if they were
-   * trimmed meanwhile, or their file cannot be opened. Rejects with a StorageFailure if the disk has lost one.
+   * trimmed meanwhile, if their file cannot be opened, or if the disk has lost one: see `Storage.logDamage`.
    */
   read(from: Slot, digests: readonly Hash64[]): Promise<readonly Batch[] | null>;
   /** The size of the log on disk, including spare segments, in bytes. */

@@ -2,4 +2,7 @@
 import type { Storage } from "../storage/storage.js";
 
 /** Nothing may be committed after `close` was called. */
-export type ServerStorage = Pick<Storage, "wal" | "snapshots" | "warnings" | "spaceLow" | "freeBytes" | "isGone" | "diskBytes" | "close">;
+export type ServerStorage = Pick<
+  Storage,
+  "wal" | "snapshots" | "warnings" | "logDamage" | "spaceLow" | "freeBytes" | "isGone" | "diskBytes" | "close"
+>;

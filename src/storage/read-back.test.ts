@@ -49,12 +49,13 @@ test("the digest picks among the values that a slot has held", async () => {
   assert.deepEqual(await read(storage, 1, [1, 102, 3]), [1, 102, 3]);
 });
 
-test("a value that was trimmed is not an error, and one that was damaged is", async () => {
+test("a value that was trimmed is not an error, and one that was damaged is reported", async () => {
   const disk = new TestDisk();
   const storage = await filled(disk);
   const file = await disk.fileSystem().open(`${DIRECTORY}/${segmentName(1)}`, { mode: "update", durable: true });
   await writeAt(file, 3 * BLOCK_BYTES, Uint8Array.of(0xff));
-  await assert.rejects(read(storage, 1, [1, 2]), { kind: "corrupt", message: /wal-0+1.log.*the value of slot 1 is lost/ });
+  assert.equal(await read(storage, 1, [1, 2]), undefined);
+  assert.match(storage.logDamage()?.text ?? "", /wal-0+1.log.*the value of slot 1 is lost/);
   await commit(storage, [trimTo(30)]);
   assert.equal(await read(storage, 1, [1, 2]), undefined);
   assert.deepEqual(await read(storage, 31, [31]), [31]);
@@ -65,22 +66,8 @@ test("a deleted segment gives no values, and is not a failure of the disk", asyn
   const storage = await filled(disk);
   await disk.fileSystem().remove(`${DIRECTORY}/${segmentName(1)}`);
   assert.equal(await read(storage, 1, [1]), undefined);
+  assert.equal(storage.logDamage(), null);
 });
-
-for (const [freeSegments, copies] of [
-  [2, false],
-  [8, true],
-  [100, false],
-] as const) {
-  test(`with room for ${freeSegments} more segments, a start ${copies ? "copies" : "does not copy"} a log of five`, async () => {
-    const disk = new TestDisk();
-    const first = await filled(disk);
-    await first.close();
-    const fileSystem = Object.assign(disk.fileSystem(), { freeBytes: async () => freeSegments * OPTIONS.segmentBytes });
-    const { storage } = await openWorld(disk, 2, { ...OPTIONS, fileSystem });
-    assert.equal(storage.wal.diskBytes() > first.wal.diskBytes() + OPTIONS.segmentBytes, copies);
-  });
-}
 
 test("the last batch reaches the disk even if the system's cache drops it after recovery has read it", async () => {
   const disk = new TestDisk();

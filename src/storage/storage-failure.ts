@@ -1,6 +1,6 @@
 /**
  * The one error of this layer: the disk broke, is full, or holds bad data. It says which file, why, and what a person can do.
- * After one of kind "io" or "corrupt" the process must end: nothing here is ever tried again.
+ * After one of kind "io" or "corrupt" the process must end, unless it only read for a peer: nothing here is ever tried again.
  */
 import { AssertionFailure } from "../base/assert.js";
 import type { Ballot } from "../paxos/terms/ballot.js";
@@ -62,9 +62,11 @@ const REMEDY_IO = "Check the disk and the system's log, then start the server ag
 /** The remedy for a full disk. */
 export const REMEDY_FULL = "Free space on this disk, then start the server again; nothing that was acknowledged is lost.";
 
-/** The remedy for a corrupt disk. The other replicas have the data. */
+/** The remedy for a corrupt disk. An empty server can join only a cluster that decides without it. */
 export const REMEDY_CORRUPT =
-  "Do not edit the file, and do not start from an older copy. Set the data directory aside, and start the server with an empty one: it joins the others again by itself.";
+  "Do not edit the file, and do not start from an older copy. Set the data directory aside. If the other servers serve without this one " +
+  "(see `synod status`), start it with an empty one: it joins them again by itself. If they cannot, stop them and run `synod recover` " +
+  "on their directories. If there are no others, use `synod restore` on a backup.";
 
 /** Remedies for the error codes that point to a bad path rather than a bad disk. */
 const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {

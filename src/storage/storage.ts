@@ -1,7 +1,6 @@
 /**
- * Opens a data directory: locks it, checks its format, recovers the log and the newest snapshot, raises the boot count,
- * and begins a fresh segment. It returns only after that is synced, so every pledge rests on synced
- * bytes (PROTOCOL §1.8). Must never repair or guess.
+ * Opens a data directory: locks it, checks its format, recovers the log and the newest snapshot, and raises the boot count.
+ * It returns only after that is synced, so every pledge rests on synced bytes (PROTOCOL §1.8). Must never repair or guess.
  */
 import { assert } from "../base/assert.js";
 import { toHex } from "../base/bytes.js";
@@ -26,10 +25,11 @@ import {
 import { DiskSnapshotStore } from "./snapshots/disk-snapshot-store.js";
 import { chooseSnapshot } from "./snapshots/snapshot-choice.js";
 import { codeOf, failureOf, failureOfPlace, isForbidden, REMEDY_CORRUPT, StorageFailure } from "./storage-failure.js";
-import { inBatches, isCopyDue, liveTail } from "./wal/live-tail.js";
+import { inBatches, liveTail } from "./wal/live-tail.js";
 import { type RecoveredLog, recoverLog } from "./wal/recovery.js";
+import { rewind } from "./wal/rewind.js";
 import { SegmentPool } from "./wal/segment-pool.js";
-import { drawSalt, type FirstBatches, SegmentedWal } from "./wal/segmented-wal.js";
+import { drawSalt, type FirstBatches, type LogDamage, SegmentedWal } from "./wal/segmented-wal.js";
 
 export type StorageOptions = {
   readonly fileSystem: FileSystem;
@@ -58,6 +58,8 @@ export type Storage = {
   readonly warnings: readonly string[];
   readonly wal: Wal;
   readonly snapshots: SnapshotStore;
+  /** Null unless a read of the log has found damage since the start. */
+  logDamage(): LogDamage | null;
   /** Free bytes on the disk, as checked within the last seconds. */
   freeBytes(): number;
   /** Whether new values must be refused. Promises still find their space. */
@@ -126,12 +128,12 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
   await fileSystem.syncDirectory(directory);
   const inventory = await takeInventory(fileSystem, directory);
   const found = inventory.kind === "ours" ? await recover(settings, inventory) : await clearLeftovers(settings, inventory);
-  // One random number names the start and salts its first segment.
   const start = drawSalt(settings.random);
   const first: WalRecord = { kind: "boot", diskId: found.state.diskId, boot: found.state.boot + 1, start };
   applyRecord(found.state, first);
   const parts = await makeParts(settings, found, inventory);
   const { space, pool, snapshots } = parts;
+  const log = found.log === null ? null : await rewound(settings, found.log, space);
   const wal = new SegmentedWal(
     {
       ...settings,
@@ -140,10 +142,10 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
       onFailure: parts.fail,
       onSnapshotNamed: (meta) => snapshots.onNamed(meta),
     },
-    found.log ?? { generation: 0, lastLsn: 0, newest: null, oldestLive: 0, live: [] },
+    log ?? { generation: 0, lastLsn: 0, newest: null, resumable: null, unmarked: null, oldestLive: 0, live: [] },
   );
   parts.stopWith(() => wal.stop());
-  await wal.begin({ ...firstBatches(settings, found, first, space), salt: start });
+  await wal.begin(firstBatches(settings, found, first));
   if (inventory.kind === "empty") {
     await writeFormat(fileSystem, directory);
   }
@@ -156,6 +158,7 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
     warnings: found.warnings,
     wal,
     snapshots,
+    logDamage: () => wal.damage(),
     freeBytes: () => space.freeBytes,
     spaceLow: () => space.low,
     isGone: () => space.isGone,
@@ -168,15 +171,16 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
   };
 }
 
+/** The log as it is after its newest segment was rewound, if that is due. */
+async function rewound(settings: Settings, log: RecoveredLog, space: SpaceKeeper): Promise<RecoveredLog | null> {
+  const { fileSystem, directory, random } = settings;
+  const numbers = log.live.map(({ number }) => number);
+  return (await rewind(log, { fileSystem, directory, space, salt: drawSalt(random) })) ? recoverLog(fileSystem, directory, numbers) : log;
+}
+
 /** The boot record, and the live entries if the old segments are to go. They must go if they name a snapshot that proved damaged. */
-function firstBatches(
-  { segmentBytes, ballastBytes }: Settings,
-  { log, state }: Beginning,
-  boot: WalRecord,
-  space: SpaceKeeper,
-): Omit<FirstBatches, "salt"> {
-  const room = { segmentBytes, freeBytes: space.freeBytes + ballastBytes };
-  const isComplete = log === null || state.snapshot?.index !== log.durable.snapshot?.index || isCopyDue(log, room);
+function firstBatches({ segmentBytes }: Settings, { log, state }: Beginning, boot: WalRecord): FirstBatches {
+  const isComplete = log === null || state.snapshot?.index !== log.durable.snapshot?.index;
   const records = isComplete ? [boot, ...liveTail(state)] : [boot];
   return { batches: inBatches(records, Math.min(TAIL_BATCH_BYTES, segmentBytes / 4)), isComplete };
 }

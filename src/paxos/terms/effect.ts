@@ -47,6 +47,8 @@ export type Event =
   | { readonly kind: "change"; readonly id: number; readonly change: MembershipChange; readonly deadline: Micros; readonly now: Micros }
   /** A snapshot of our own state is on disk and verified. */
   | { readonly kind: "snapshotTaken"; readonly meta: SnapshotMeta; readonly now: Micros }
+  /** The log on disk is damaged: drop all that the snapshot covers, whoever lags. */
+  | { readonly kind: "logDamaged"; readonly now: Micros }
   /** Chunk `chunk` of the snapshot being received is synced. */
   | { readonly kind: "chunkStored"; readonly index: Slot; readonly chunk: number; readonly now: Micros }
   /** The received snapshot was verified, renamed into place and loaded into the state machine; or (ok = false) it did not verify. */

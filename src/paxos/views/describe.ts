@@ -70,6 +70,8 @@ export function describeEvent(event: Event, naming: Naming): string {
       return `is asked to ${describeChange(event.change, naming)}`;
     case "snapshotTaken":
       return `has taken ${describeMeta(event.meta)}`;
+    case "logDamaged":
+      return "finds its log damaged";
     case "chunkStored":
       return `has stored chunk ${event.chunk} of snapshot ${event.index}`;
     case "snapshotLoaded":

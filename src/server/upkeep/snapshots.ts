@@ -1,7 +1,7 @@
 /**
  * Writes our state to disk as a snapshot, sends its chunks to lagging peers, and loads a peer's snapshot into a fresh state machine that
  * replaces ours atomically. All of it runs in slices between requests. Nothing is reported to the replica before the storage has verified
- * it. A full disk only ends the snapshot; any other failure of the disk ends the server.
+ * it. A full disk only ends the snapshot, and what cannot be read back is replaced by a new one. Any other failure ends the server.
  */
 import { assert } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
@@ -9,11 +9,11 @@ import { crc32c } from "../../base/crc32c.js";
 import type { KvStore, ReadView, Restore } from "../../kv/kv-store.js";
 import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
 import { snapshotBase } from "../../paxos/replica.js";
-import { type Micros, slot as slotOf } from "../../paxos/terms/ids.js";
+import { type Micros, type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { Clock } from "../../ports/clock.js";
 import type { PeerNetwork } from "../../ports/peer-network.js";
-import type { SnapshotBase, SnapshotReceiver, SnapshotStore, SnapshotWriter } from "../../ports/snapshot-store.js";
+import type { SnapshotBase, SnapshotReceiver, SnapshotWriter } from "../../ports/snapshot-store.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Logger } from "../logger.js";
@@ -21,6 +21,7 @@ import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.js";
 import { sizeText, timeText } from "../recording/quantities.js";
 import type { WriteQueue } from "../requests/write-queue.js";
+import type { ServerStorage } from "../storage-port.js";
 import { type ScheduleConfig, SnapshotSchedule } from "./snapshot-schedule.js";
 
 /** Work on a snapshot in one turn, in the state machine's units of about a microsecond, and the pause after it. */
@@ -33,7 +34,7 @@ export type SnapshotsOptions = {
   readonly life: Pick<Lifecycle, "guard" | "fatal">;
   readonly log: Logger;
   readonly network: Pick<PeerNetwork, "send">;
-  readonly storage: { readonly snapshots: SnapshotStore };
+  readonly storage: Pick<ServerStorage, "snapshots" | "logDamage">;
   /** A fresh state machine to be filled from chunks; throws on bytes that are not a snapshot. */
   readonly restore: () => Restore;
   readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
@@ -53,6 +54,9 @@ export class Snapshots {
   private loading = false;
   private stopped = false;
   private begunAt: Micros = 0;
+  /** The damage to the log that was reported last, and the snapshot of which a chunk could not be read. */
+  private toldDamage = "";
+  private unreadable: Slot | null = null;
   private readonly schedule: SnapshotSchedule;
   private receiver: SnapshotReceiver | null = null;
   /** The receiver takes one call at a time: each waits for the one before. */
@@ -70,6 +74,7 @@ export class Snapshots {
   }
 
   tick(now: Micros): void {
+    this.mend();
     this.takeIf((store) => this.schedule.isDue(store) || this.schedule.checkEarly(store, now));
   }
 
@@ -77,6 +82,23 @@ export class Snapshots {
   takeNow(): void {
     if (this.canBegin) {
       this.begin();
+    }
+  }
+
+  /** The state in memory is whole, so damaged files can be replaced from it before the next start needs them. */
+  private mend(): void {
+    const { storage, driver, log } = this.options;
+    const { snapshot, trimmed } = driver.replica.durable;
+    const damage = storage.logDamage();
+    if (damage !== null && damage.text !== this.toldDamage) {
+      this.toldDamage = damage.text;
+      log.log("error", "log-damaged", damage.text);
+    }
+    const isLogDamaged = damage !== null && trimmed < damage.last;
+    if (isLogDamaged && snapshot !== null && trimmed < snapshot.index) {
+      driver.deliver({ kind: "logDamaged" });
+    } else if (isLogDamaged || snapshot?.index === this.unreadable) {
+      this.takeNow();
     }
   }
 
@@ -183,10 +205,23 @@ export class Snapshots {
   }
 
   private async sendChunk({ to, header, index, chunk }: Extract<SnapshotEffect, { kind: "sendChunk" }>): Promise<void> {
-    const bytes = await this.options.storage.snapshots.readChunk(index, chunk);
+    const bytes = await this.options.storage.snapshots.readChunk(index, chunk).catch((error: unknown) => this.onUnreadable(index, error));
     if (bytes !== null && !this.stopped) {
       this.options.network.send([to], header, { kind: "snapshotChunk", index, chunk, bytes, crc: crc32c(bytes) });
     }
+  }
+
+  /** The peer gets no answer, and asks elsewhere. */
+  private onUnreadable(index: Slot, error: unknown): null {
+    if (!(error instanceof StorageFailure)) {
+      throw error;
+    }
+    if (index > (this.unreadable ?? 0)) {
+      this.unreadable = index;
+      const text = `${error.path}: ${error.finding}. This server goes on, and writes a new snapshot after the next write. Check the disk.`;
+      this.options.log.log("error", "snapshot-damaged", text);
+    }
+    return null;
   }
 
   private async receive(meta: SnapshotMeta): Promise<void> {

@@ -14,6 +14,8 @@ export const UNFINISHED_FILE = "synod-unfinished";
 export const BALLAST_FILE = "ballast";
 export const SNAPSHOT_WRITE_TEMP = "snapshot-write.tmp";
 export const SNAPSHOT_RECEIVE_TEMP = "snapshot-receive.tmp";
+/** A segment that is being rewound, at a start. It borrows a name that every version deletes. */
+export const SEGMENT_TEMP = SNAPSHOT_WRITE_TEMP;
 
 const FORMAT_LINES = /^synod data directory\nformat (\d{1,9})\n$/;
 const SEGMENT_NAME = /^wal-(\d{8,12})\.log$/;

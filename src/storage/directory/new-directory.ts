@@ -14,7 +14,7 @@ import { DiskSnapshotWriter } from "../snapshots/snapshot-writing.js";
 import { codeOf, failureOf, failureOfPlace, StorageFailure } from "../storage-failure.js";
 import { inBatches } from "../wal/live-tail.js";
 import { SegmentPool } from "../wal/segment-pool.js";
-import { drawSalt, SegmentedWal } from "../wal/segmented-wal.js";
+import { SegmentedWal } from "../wal/segmented-wal.js";
 import { listContent, placeFormat, SNAPSHOT_WRITE_TEMP, snapshotName, UNFINISHED_FILE, writeFormatAs } from "./layout.js";
 import { SpaceKeeper } from "./space.js";
 
@@ -111,11 +111,11 @@ async function writeLog(options: NewDirectoryOptions, id: DiskId, records: reado
   const pool = new SegmentPool({ ...settings, space }, 0);
   const wal = new SegmentedWal(
     { ...settings, pool, state: emptyDurable(id), onSnapshotNamed: () => {} },
-    { generation: 0, lastLsn: 0, newest: null, oldestLive: 0, live: [] },
+    { generation: 0, lastLsn: 0, newest: null, resumable: null, unmarked: null, oldestLive: 0, live: [] },
   );
   try {
     const batches = inBatches(records, Math.min(TAIL_BATCH_BYTES, settings.segmentBytes / 4));
-    await wal.begin({ batches, isComplete: true, salt: drawSalt(options.random) });
+    await wal.begin({ batches, isComplete: true });
     wal.ready();
   } finally {
     // Closing seals the log, which marks its end as complete.

@@ -80,6 +80,12 @@ export class SpaceKeeper {
     return true;
   }
 
+  /** Writes the ballast, which must be missing, if it fits. */
+  async makeBallast(): Promise<void> {
+    const { directory, ballastBytes } = this.options;
+    this.hasBallast = await this.makeFile(pathIn(directory, BALLAST_FILE), ballastBytes);
+  }
+
   /**
    * Creates a file of `bytes` zeros; the caller syncs the directory if needed.
    * Returns false and leaves no file if space runs out or `pause` stops it (see fillZeros).
@@ -140,9 +146,9 @@ export class SpaceKeeper {
 
   /** Writes the ballast where it is missing and there is plenty of space besides. */
   private async keepBallast(): Promise<void> {
-    const { directory, ballastBytes, reserveBytes } = this.options;
+    const { ballastBytes, reserveBytes } = this.options;
     if (!this.hasBallast && ballastBytes > 0 && this.free >= reserveBytes + 2 * ballastBytes) {
-      this.hasBallast = await this.makeFile(pathIn(directory, BALLAST_FILE), ballastBytes);
+      await this.makeBallast();
     }
   }
 }

@@ -2,26 +2,6 @@
 import { BALLOT_ZERO, type Ballot, compareBallots } from "../../paxos/terms/ballot.js";
 import { SLOT_ZERO, type Slot } from "../../paxos/terms/ids.js";
 import { type Durable, payloadBytes, type WalRecord } from "../../paxos/terms/record.js";
-import { BATCH_HEADER_BYTES } from "./batch-header.js";
-import { alignUp } from "./block.js";
-import type { RecoveredLog } from "./recovery.js";
-
-/** `freeBytes` includes the ballast. */
-type Room = { readonly segmentBytes: number; readonly freeBytes: number };
-
-/**
- * Whether a start should copy the live entries. Each start begins a segment, so without a copy now and then restarts would fill the disk.
- * It is due when half of the log's space is unused, or when a later start may lack the room for it. It is never due if it cannot fit.
- */
-export function isCopyDue({ live, dead, durable }: RecoveredLog, { segmentBytes, freeBytes }: Room): boolean {
-  const sum = (sizes: readonly number[]): number => sizes.reduce((total, size) => total + size, 0);
-  const bodies = live.flatMap(({ places }) => places.filter(({ last }) => last > durable.trimmed).map(({ bodyBytes }) => bodyBytes));
-  const isSparse = 2 * sum(bodies.map((bytes) => alignUp(BATCH_HEADER_BYTES + bytes))) <= sum(live.map(({ bytes }) => bytes));
-  const copyBytes = sum(liveTail(durable).map(payloadBytes)); // the bodies also hold what an interrupted copy wrote
-  const roomBytes = freeBytes + sum(dead.map(({ bytes }) => bytes));
-  const isTight = roomBytes < 2 * (copyBytes + 2 * segmentBytes); // large values may leave half of each segment empty
-  return copyBytes <= roomBytes && (isSparse || isTight);
-}
 
 /** Every accepted and learned entry of `durable`, in the order of the slots. */
 export function liveTail(durable: Durable): readonly WalRecord[] {

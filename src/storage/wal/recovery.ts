@@ -6,10 +6,10 @@
 import { ByteReader, MalformedBytes } from "../../base/bytes.js";
 import { readRecord } from "../../paxos/codec/record-codec.js";
 import { compareBallots, equalBallots } from "../../paxos/terms/ballot.js";
-import { applyRecord, type Durable, type WalRecord } from "../../paxos/terms/record.js";
+import { applyRecord, copyDurable, type Durable, type WalRecord } from "../../paxos/terms/record.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import { newerFormat, pathIn, segmentName } from "../directory/layout.js";
-import { SEGMENT_HEADER_MAX } from "../limits.js";
+import { FORMAT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
 import { type DamagedRange, failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
 import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.js";
 import { decodeSegmentHeader, type SegmentHeader } from "./segment-header.js";
@@ -25,6 +25,10 @@ export type RecoveredLog = {
   readonly lastLsn: number;
   /** The newest segment: where the next one goes on. */
   readonly newest: SegmentEnd;
+  /** Null unless the log may go on in the newest segment. `valueless`: its records, unless one of them is a value. */
+  readonly resumable: { readonly header: SegmentHeader; readonly valueless: readonly WalRecord[] | null } | null;
+  /** The segment before the newest, if a crash may have kept it from being marked as continued. */
+  readonly unmarked: SegmentEnd | null;
   readonly oldestLive: number;
   /** The last thing written, the only one whose sync may not have returned, with the very bytes that were checked. */
   readonly lastItem: { readonly path: string; readonly position: number; readonly bytes: Uint8Array };
@@ -84,19 +88,18 @@ async function recoverFrom(opened: readonly Opened[], directory: string): Promis
     throw corrupt(newest.at.path, `goes on in a segment of generation ${newest.header.generation + 1}, which is gone or damaged`);
   }
   const chain = chainOf(segments, newestScan.oldestLive, directory);
+  const { durable, live, ends } = await replayChain(chain, newestScan);
+  // A segment is written in one format, and the newest header always holds our identity.
+  const isResumable = newest.header.version === FORMAT_VERSION && newest.header.base.replica === durable.replica;
   return {
-    ...(await replayChain(chain, newestScan)),
+    durable,
+    live,
     dead: opened.filter((one) => !chain.some((live) => live === one)).map(({ at }) => at),
     generation: newest.header.generation,
     lastLsn: newestScan.lastLsn,
-    newest: {
-      path: newest.at.path,
-      bytes: newest.at.bytes,
-      generation: newest.header.generation,
-      salt: newest.header.salt,
-      position: newestScan.end,
-      previousEnd: newestScan.previousEnd,
-    },
+    newest: endOf(newest, newestScan),
+    resumable: isResumable ? { header: newest.header, valueless: valuelessRecords(newest, newestScan) } : null,
+    unmarked: newestScan.lastItem === null ? (ends.at(-2) ?? null) : null,
     oldestLive: newestScan.oldestLive,
     lastItem: { path: newest.at.path, ...(newestScan.lastItem ?? { position: 0, bytes: newest.head }) },
   };
@@ -159,7 +162,20 @@ function chainOf(segments: readonly OpenedSegment[], oldestLive: number, directo
   return chain;
 }
 
-async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentScan): Promise<Pick<RecoveredLog, "durable" | "live">> {
+function endOf({ at, header }: OpenedSegment, { end, previousEnd }: SegmentScan): SegmentEnd {
+  return { path: at.path, bytes: at.bytes, generation: header.generation, salt: header.salt, position: end, previousEnd };
+}
+
+function valuelessRecords({ at }: OpenedSegment, { batches }: SegmentScan): readonly WalRecord[] | null {
+  return batches.some(({ header }) => header.last > 0)
+    ? null
+    : batches.flatMap(({ body, header, position }) => decodeRecords(body, header.records, at.path, position));
+}
+
+type Replayed = Pick<RecoveredLog, "durable" | "live"> & { readonly ends: readonly SegmentEnd[] };
+
+async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentScan): Promise<Replayed> {
+  const ends: SegmentEnd[] = [];
   const live: LiveSegment[] = [];
   let durable: Durable | null = null;
   for (const [i, segment] of chain.entries()) {
@@ -170,7 +186,7 @@ async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentS
         ? newestScan
         : await scanSegment(segment.file, segment.header, { end: next.previousEnd, lastLsn: next.firstLsn - 1 });
     refuseDamage(segment, scan);
-    durable ??= segment.header.base;
+    durable ??= copyDurable(segment.header.base);
     refuseContradiction(segment, durable);
     const replayed: LiveSegment = { ...segment.at, generation: segment.header.generation, places: [], maxSlot: 0 };
     for (const batch of scan.batches) {
@@ -179,11 +195,12 @@ async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentS
       notePlace(replayed, { position: batch.position, bodyBytes, first, last });
     }
     live.push(replayed);
+    ends.push(endOf(segment, scan));
   }
   if (durable === null) {
     throw new Error("a chain has at least one segment");
   }
-  return { durable, live };
+  return { durable, live, ends };
 }
 
 /** The header of a segment repeats what the segments before add up to. */

@@ -6,7 +6,7 @@
 import { assert, present } from "../../base/assert.js";
 import type { Hash64 } from "../../base/hash64.js";
 import type { Batch } from "../../paxos/terms/batch.js";
-import type { Slot } from "../../paxos/terms/ids.js";
+import { type Slot, slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import { applyRecord, type Durable, evict, type WalRecord } from "../../paxos/terms/record.js";
 import type { Clock, TimerHandle } from "../../ports/clock.js";
@@ -15,12 +15,12 @@ import type { Random } from "../../ports/random.js";
 import type { Wal } from "../../ports/wal.js";
 import { writeAt } from "../directory/layout.js";
 import { BLOCK_BYTES, COMMIT_BYTES_MAX, SEAL_IDLE_MS } from "../limits.js";
-import { failureOf, type StorageFailure } from "../storage-failure.js";
+import { failureOf, StorageFailure } from "../storage-failure.js";
 import { alignUp, viewOf } from "./block.js";
 import { CommitBuffer } from "./commit-buffer.js";
 import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.js";
 import { readBack } from "./read-back.js";
-import type { SegmentEnd } from "./recovery.js";
+import type { RecoveredLog, SegmentEnd } from "./recovery.js";
 import { encodeSegmentHeader } from "./segment-header.js";
 import type { SegmentPool } from "./segment-pool.js";
 
@@ -44,15 +44,20 @@ export type WalPosition = {
   readonly generation: number;
   readonly lastLsn: number;
   readonly newest: SegmentEnd | null;
+  readonly resumable: RecoveredLog["resumable"];
+  readonly unmarked: SegmentEnd | null;
   readonly oldestLive: number;
   readonly live: readonly LiveSegment[];
 };
 
-/** The first batches of a life. `isComplete`: they hold every entry that is still needed. `salt` is that of their segment. */
-export type FirstBatches = { readonly batches: ReadonlyArray<readonly WalRecord[]>; readonly isComplete: boolean; readonly salt: number };
+/** The first batches of a life. `isComplete`: they hold every entry that is still needed. */
+export type FirstBatches = { readonly batches: ReadonlyArray<readonly WalRecord[]>; readonly isComplete: boolean };
 
 /** The segment being written: the next batch begins at `position`, the item before it ended at `previousEnd`. */
 type CurrentSegment = LiveSegment & { readonly file: File; readonly salt: number; position: number; previousEnd: number };
+
+/** What a read found, as a sentence. Once the log is trimmed up to `last`, no start reads the damaged part. */
+export type LogDamage = { readonly text: string; readonly last: Slot };
 
 type Commit = { readonly records: readonly WalRecord[]; readonly done: () => void };
 
@@ -76,6 +81,10 @@ export class SegmentedWal implements Wal {
   /** The oldest segment needed, according to the newest item on disk. */
   private statedOldest: number;
   private readonly recovered: SegmentEnd | null;
+  private readonly unmarked: SegmentEnd | null;
+  private readonly isResumable: boolean;
+  /** The last failure of a read, and the newest segment that it may be about. */
+  private damaged: { readonly failure: StorageFailure; readonly generation: number } | null = null;
   private flying: Commit | null = null;
   /** A batch, a seal or a new segment is being written. */
   private writing = false;
@@ -92,18 +101,21 @@ export class SegmentedWal implements Wal {
     this.generation = position.generation;
     this.lsn = position.lastLsn + 1;
     this.recovered = position.newest;
+    this.unmarked = position.unmarked;
+    this.isResumable = position.resumable !== null;
     this.statedOldest = position.oldestLive;
     this.live = [...position.live];
   }
 
   /**
-   * Begins the first segment of this life and writes `batches` into it.
+   * Writes the first `batches` of this life, behind those of the last one if it can: a start then needs no space.
    * If they are complete, the last of them, once on disk, makes the earlier segments superfluous. Rejects with the disk's error.
    */
-  async begin({ batches, isComplete, salt }: FirstBatches): Promise<void> {
+  async begin({ batches, isComplete }: FirstBatches): Promise<void> {
     assert(batches.length > 0, "a life begins with its boot record");
     const before = isComplete ? this.live.length : 0;
-    await this.beginSegment({ ...this.state }, 0, salt);
+    await this.markContinued(this.unmarked);
+    await (this.isResumable && !isComplete ? this.resume() : this.beginSegment({ ...this.state }, 0));
     for (const [i, records] of batches.entries()) {
       this.buffer.start(records);
       if (!this.fits()) {
@@ -141,11 +153,28 @@ export class SegmentedWal implements Wal {
     try {
       return await readBack(this.options.fileSystem, [...this.live], { from, digests });
     } catch (error) {
-      if (from <= this.state.trimmed) {
-        return null; // a segment may have been removed or reused during the read
+      if (!(error instanceof StorageFailure)) {
+        throw error;
       }
-      throw error;
+      // Below the trim point a segment may have been removed or reused during the read.
+      if (from > this.state.trimmed) {
+        const { generation } = this.live.find(({ path }) => path === error.path) ?? this.segment();
+        this.damaged = { failure: error, generation: Math.max(generation, this.damaged?.generation ?? 0) };
+      }
+      return null;
     }
+  }
+
+  damage(): LogDamage | null {
+    if (this.damaged === null) {
+      return null;
+    }
+    const { failure, generation } = this.damaged;
+    const held = this.live.filter((segment) => segment.generation <= generation);
+    return {
+      text: `${failure.path}: ${failure.finding}. This server goes on, and replaces that part of its log by a snapshot. Check the disk.`,
+      last: slot(held.reduce((last, { maxSlot }) => Math.max(last, maxSlot), 0)),
+    };
   }
 
   diskBytes(): number {
@@ -206,11 +235,19 @@ export class SegmentedWal implements Wal {
     }
   }
 
+  /** Goes on in the newest segment, over whatever a torn write left behind its content. */
+  private async resume(): Promise<void> {
+    const { path, salt, position, previousEnd } = present(this.recovered, "a log that is resumed was recovered");
+    const file = await this.options.fileSystem.open(path, { mode: "update", durable: true });
+    this.current = { ...present(this.live.pop(), "the newest segment is live"), file, salt, position, previousEnd };
+    this.live.push(this.current);
+  }
+
   /** Begins a segment whose header tells `base`, with room for a batch of `batchBytes`, a seal and a mark. */
-  private async beginSegment(base: Durable, batchBytes: number, salt = drawSalt(this.options.random)): Promise<void> {
+  private async beginSegment(base: Durable, batchBytes: number): Promise<void> {
     const fields = {
       generation: this.generation + 1,
-      salt,
+      salt: drawSalt(this.options.random),
       firstLsn: this.lsn,
       previousEnd: (this.current ?? this.recovered)?.position ?? 0,
       // Use the value that the log on disk has stated, because the copies may not be complete yet.
@@ -220,7 +257,7 @@ export class SegmentedWal implements Wal {
     const headerBytes = encodeSegmentHeader({ ...fields, segmentBytes: 0 }).length;
     const { file, ...taken } = await this.options.pool.take(headerBytes + batchBytes + RESERVED_BYTES);
     await writeAt(file, 0, encodeSegmentHeader({ ...fields, segmentBytes: taken.bytes }));
-    await this.markContinued();
+    await this.markContinued(this.current ?? this.recovered);
     this.generation = fields.generation;
     this.statedOldest = fields.oldestLive;
     const place = { generation: fields.generation, salt: fields.salt, position: headerBytes, previousEnd: headerBytes };
@@ -233,8 +270,7 @@ export class SegmentedWal implements Wal {
    * Marks the end of the previous segment as continued, before anything in the new one is acknowledged.
    * If the newest file is then lost, recovery does not mistake the previous one for the newest.
    */
-  private async markContinued(): Promise<void> {
-    const before = this.current ?? this.recovered;
+  private async markContinued(before: SegmentEnd | null): Promise<void> {
     if (before === null || before.position + BLOCK_BYTES > before.bytes) {
       return;
     }
@@ -248,10 +284,10 @@ export class SegmentedWal implements Wal {
     await file.close();
   }
 
-  /** Whether the batch in the buffer goes into the current segment, with a seal and a mark behind it. */
+  /** Whether the batch in the buffer goes into the current segment, with a seal and a mark behind it. A damaged one takes none. */
   private fits(): boolean {
-    const { position, bytes } = this.segment();
-    return position + this.buffer.paddedBytes + RESERVED_BYTES <= bytes;
+    const { position, bytes, generation } = this.segment();
+    return generation !== this.damaged?.generation && position + this.buffer.paddedBytes + RESERVED_BYTES <= bytes;
   }
 
   private segment(): CurrentSegment {
