@@ -35,7 +35,12 @@ export function refuseWrite({ status, text }: ApiError, responder: Responder, st
   responder.fail(stream, status, text, OUTCOME_TRAILERS["not-applied"]);
 }
 
-export type CallOf = { readonly responder: Responder; readonly stream: number; readonly deadline: number };
+export type CallOf = {
+  readonly responder: Responder;
+  readonly stream: number;
+  readonly deadline: number;
+  readonly needsCoordinator?: boolean;
+};
 
 /** How an API words the errors of a write. */
 export type Wording = {
@@ -57,13 +62,19 @@ const OWN_WORDING: Wording = {
 /** A write that waits for its answer; `encode` makes the response, unless the reply is a refusal. */
 export class WriteCall implements WriteWaiter {
   readonly deadline: number;
+  readonly needsCoordinator: boolean;
   private readonly responder: Responder;
   private readonly stream: number;
   private readonly encode: (reply: Reply) => Uint8Array;
   private readonly wording: Wording;
 
-  constructor({ responder, stream, deadline }: CallOf, encode: (reply: Reply) => Uint8Array, wording: Wording = OWN_WORDING) {
+  constructor(
+    { responder, stream, deadline, needsCoordinator = false }: CallOf,
+    encode: (reply: Reply) => Uint8Array,
+    wording: Wording = OWN_WORDING,
+  ) {
     this.deadline = deadline;
+    this.needsCoordinator = needsCoordinator;
     this.responder = responder;
     this.stream = stream;
     this.encode = encode;

@@ -401,7 +401,7 @@ export class Server {
         ...config.warnings,
         ...storage.warnings,
         ...replica.warnings,
-        ...(disk === null ? [] : [disk]),
+        ...[disk, storage.logDamage()?.text].filter((text) => text != null),
         ...this.quota.warnings,
         ...this.notices.warnings,
       ],
@@ -432,11 +432,12 @@ export class Server {
       this.driver.deliver({ kind: "eager", isEager: this.watches.isWatched });
     }
     this.driver.deliver({ kind: "tick" });
-    this.reads.expire(now, () => `The read was not answered in time: ${missing()}`);
+    const isCutOff = Math.min(this.withoutCoordinatorMs, (now - this.startedAt) / MICROS_A_MILLI) >= this.options.config.requestTimeoutMs;
+    this.reads.expire(now, () => `The read was not answered in time: ${missing()}`, isCutOff);
     if (this.disk.refusal !== null) {
       this.writes.refuseUnsent(this.disk.refusal);
     }
-    this.writes.expire(now, () => `The write was not confirmed in time: ${missing()}`);
+    this.writes.expire(now, () => `The write was not confirmed in time: ${missing()}`, isCutOff);
     this.leases.tick(now, () => `The lease's coordinator did not answer in time: ${missing()}`);
     this.proposals.tick(now);
     this.notices.tick(now);

@@ -6,7 +6,7 @@ import type { ServerConfig } from "../../server/config.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
-import { type CallOf, deadlines, type Failure } from "../calls.js";
+import { type CallOf, deadlines, type Failure, REQUEST_MS_MAX } from "../calls.js";
 import { ofStoreError, Refusal, refusal } from "./errors.js";
 
 export type CallOptions = {
@@ -17,11 +17,14 @@ export type CallOptions = {
 /** Serves one request, or throws a Refusal, which becomes the answer. */
 export type Serve = (message: Uint8Array, call: CallOf) => void;
 
-/** Makes handlers of unary calls. */
+/**
+ * Makes handlers of unary calls. A call waits for a coordinator only as long as requestTimeoutMs, since clients then try another server.
+ * Under a coordinator it waits as long as its client does: slow disks are no reason to give up.
+ */
 export function unaryHandlers({ server, config }: CallOptions): (serve: Serve) => UnaryHandler {
-  const deadlineOf = deadlines(server, config.requestTimeoutMs);
+  const deadlineOf = deadlines(server, REQUEST_MS_MAX);
   return (serve) => (message, responder, stream) => {
-    const call = { responder, stream, deadline: deadlineOf(responder, stream) };
+    const call = { responder, stream, deadline: deadlineOf(responder, stream), needsCoordinator: true };
     try {
       if (message.length > config.maxRequestBytes) {
         throw refusal("value-too-large", config.maxRequestBytes, message.length);
@@ -77,6 +80,7 @@ export function fail({ responder, stream }: Pick<CallOf, "responder" | "stream">
 /** A unary call that waits to read. */
 export class ReadCall implements ReadWaiter {
   readonly deadline: number;
+  readonly needsCoordinator = true;
   readonly answer: () => number;
   private readonly call: CallOf;
 

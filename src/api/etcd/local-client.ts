@@ -15,6 +15,7 @@ import { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
 import type { Interest } from "../../server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../server/watch/watcher.js";
+import { REQUEST_MS_MAX } from "../calls.js";
 import { type CallOptions, fail, failureOf, unaryHandlers } from "./calls.js";
 import { ofKvError, ofStoreError, Refusal, stopped } from "./errors.js";
 import { decode, encode } from "./messages.js";
@@ -70,7 +71,7 @@ export class LocalClient {
   /** A refusal by the state machine is a reply like any other. The command's bytes are copied before this returns. */
   write(command: Command): Promise<Reply> {
     return new Promise((done, reject) => {
-      this.options.server.submit(command, { deadline: this.deadline(), done, fail: (error) => reject(new Refusal(ofStoreError(error))) });
+      this.options.server.submit(command, { ...this.patience(), done, fail: (error) => reject(new Refusal(ofStoreError(error))) });
     });
   }
 
@@ -81,7 +82,7 @@ export class LocalClient {
         resolve();
         return 0;
       };
-      this.options.server.read({ deadline: this.deadline(), answer, fail: (error) => reject(new Refusal(ofStoreError(error))) });
+      this.options.server.read({ ...this.patience(), answer, fail: (error) => reject(new Refusal(ofStoreError(error))) });
     });
   }
 
@@ -105,7 +106,7 @@ export class LocalClient {
         return 0;
       };
       server[request.isStale === true ? "readStale" : "read"]({
-        deadline: this.deadline(),
+        ...this.patience(),
         answer,
         isGone: () => this.isCancelled,
         fail: (error) => reject(new Refusal(ofStoreError(error))),
@@ -147,8 +148,8 @@ export class LocalClient {
     });
   }
 
-  private deadline(): number {
-    const { server, config } = this.options;
-    return server.nowMicros() + config.requestTimeoutMs * MICROS_A_MILLI;
+  /** As for unary calls without a deadline. */
+  private patience(): { readonly deadline: number; readonly needsCoordinator: true } {
+    return { deadline: this.options.server.nowMicros() + REQUEST_MS_MAX * MICROS_A_MILLI, needsCoordinator: true };
   }
 }

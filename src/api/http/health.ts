@@ -8,7 +8,10 @@ import type { Handlers } from "../../grpc/service.js";
 import type { Failure } from "../calls.js";
 import { Refusal } from "../etcd/errors.js";
 import { decode, encode } from "../etcd/messages.js";
-import { UnaryCall } from "./unary-call.js";
+import { type Outcome, UnaryCall } from "./unary-call.js";
+
+/** A server that takes longer to answer itself is not healthy. */
+const PROBE_MS = 5000;
 
 /** Why the server is not healthy; empty where it is. `exclude` names alarms that do not count, `serializable` asks this server alone. */
 export async function flawOf(handlers: Handlers, caller: Caller, query: URLSearchParams): Promise<string> {
@@ -47,9 +50,8 @@ export function ask<In extends DescMessage, Out extends DescMessage>(
 ): Promise<MessageShape<Out>> {
   return new Promise((resolve, reject) => {
     const refuse = (failure: Failure): void => reject(new Refusal(failure));
-    const call = new UnaryCall(caller, [], (outcome) =>
-      outcome instanceof Uint8Array ? resolve(decode(method.output, outcome)) : refuse(outcome),
-    );
+    const done = (outcome: Outcome): void => (outcome instanceof Uint8Array ? resolve(decode(method.output, outcome)) : refuse(outcome));
+    const call = new UnaryCall(caller, [], done, PROBE_MS);
     unary.get(pathOf(method))?.(encode(method.input, init), call, 1);
   });
 }

@@ -13,13 +13,15 @@ export class UnaryCall implements Responder {
   readonly caller: Caller;
   private readonly given: Metadata;
   private readonly done: (outcome: Outcome) => void;
+  private readonly withinMs: number | undefined;
   private isWaiting = true;
   private onGone: (reason: CancelReason) => void = () => {};
 
-  constructor(caller: Caller, metadata: Metadata, done: (outcome: Outcome) => void) {
+  constructor(caller: Caller, metadata: Metadata, done: (outcome: Outcome) => void, withinMs?: number) {
     this.caller = caller;
     this.given = metadata;
     this.done = done;
+    this.withinMs = withinMs;
   }
 
   get closed(): boolean {
@@ -50,9 +52,8 @@ export class UnaryCall implements Responder {
     return this.isWaiting ? this.given : EMPTY_METADATA;
   }
 
-  /** The server's default timeout applies. */
-  deadlineMs(): undefined {
-    return undefined;
+  deadlineMs(): number | undefined {
+    return this.withinMs;
   }
 
   onCancel(_stream: number, callback: (reason: CancelReason) => void): void {

@@ -14,6 +14,8 @@ import { StoreError } from "./store-error.js";
 export interface ReadWaiter {
   /** On the server's own clock: at or after this the request fails. */
   readonly deadline: Micros;
+  /** Whether it fails before its deadline once the server has long been without a coordinator, so that its client can try another. */
+  readonly needsCoordinator?: boolean;
   /** Whether the client has stopped waiting; omitted if that cannot be known. Called rarely. */
   isGone?(): boolean;
   /** The state machine is recent enough: read it and answer now. Returns about how many bytes the answer has. */
@@ -27,8 +29,8 @@ export const READS_WAITING_MAX = 65_536;
 /** The most bytes of answers per turn. Without a pause for the network, many readers of one large value would fill the memory. */
 export const ANSWER_BYTES_A_TURN = 16 * 1024 * 1024;
 
-/** The reads to fail with `error`: those whose deadline has passed and, if `isScanDue`, those whose clients are gone. */
-type Ends = { readonly now: Micros; readonly isScanDue: boolean; readonly error: StoreError };
+/** The reads to fail with `error`: those whose deadline has passed, and those that `isScanDue` and `isCutOff` add (see `expire`). */
+type Ends = { readonly now: Micros; readonly isScanDue: boolean; readonly isCutOff: boolean; readonly error: StoreError };
 type Group = { readonly waiters: ReadWaiter[] };
 type Ready = { readonly index: Slot; readonly group: Group };
 
@@ -123,13 +125,16 @@ export class Reads {
     }
   }
 
-  /** Fails reads past their deadline, and occasionally drops abandoned ones. `reason` gives the error text. Free until either is due. */
-  expire(now: Micros, reason: () => string): void {
+  /**
+   * Fails reads past their deadline and, if `isCutOff`, those that need a coordinator. Occasionally drops abandoned ones.
+   * `reason` gives the error text. Free until any of that is due.
+   */
+  expire(now: Micros, reason: () => string, isCutOff = false): void {
     const isScanDue = this.abandonedScan.due(now, this.waiting);
-    if (now < this.earliest && !isScanDue) {
+    if (now < this.earliest && !isScanDue && !(isCutOff && this.waiting > 0)) {
       return;
     }
-    const late: Ends = { now, isScanDue, error: new StoreError("unavailable", "not-applied", reason()) };
+    const late: Ends = { now, isScanDue, isCutOff, error: new StoreError("unavailable", "not-applied", reason()) };
     this.earliest = Number.POSITIVE_INFINITY;
     this.open = this.open.filter((waiter) => !this.expireOne(waiter, late));
     for (const [id, group] of this.asked) {
@@ -139,8 +144,8 @@ export class Reads {
         this.driver.deliver({ kind: "readCancel", id });
       }
     }
-    for (const { group } of this.ready) {
-      this.expireGroup(group, late);
+    for (const { index, group } of this.ready) {
+      this.expireGroup(group, { ...late, isCutOff: isCutOff && index > this.applier.applied });
     }
     this.ready = this.ready.filter(({ group }) => group.waiters.length > 0);
   }
@@ -168,7 +173,8 @@ export class Reads {
   }
 
   private expireOne(waiter: ReadWaiter, late: Ends): boolean {
-    if (waiter.deadline > late.now && !(late.isScanDue && waiter.isGone?.() === true)) {
+    const isDue = waiter.deadline <= late.now || (late.isCutOff && waiter.needsCoordinator === true);
+    if (!isDue && !(late.isScanDue && waiter.isGone?.() === true)) {
       this.earliest = Math.min(this.earliest, waiter.deadline);
       return false;
     }

@@ -226,19 +226,21 @@ export class WriteQueue implements ReplySink {
   }
 
   /**
-   * Fails calls past their deadline, and occasionally drops abandoned ones whose write was never sent. `reason` gives the error text.
-   * Free until either is due.
+   * Fails calls past their deadline and, if `isCutOff`, those that need a coordinator. Occasionally drops abandoned ones whose write was
+   * never sent. `reason` gives the error text. Free until any of that is due.
    */
-  expire(now: Micros, reason: () => string): void {
+  expire(now: Micros, reason: () => string, isCutOff = false): void {
     const isScanDue = this.abandonedScan.due(now, this.waiting);
-    if (now < this.earliest && !isScanDue) {
+    if (now < this.earliest && !isScanDue && !(isCutOff && this.calls > 0)) {
       return;
     }
     const why = reason();
     this.earliest = Number.POSITIVE_INFINITY;
     for (const write of this.unanswered()) {
       const isOver = (waiter: WriteWaiter): boolean =>
-        waiter.deadline <= now || (isScanDue && !write.wasSent && waiter.isGone?.() === true);
+        waiter.deadline <= now ||
+        (isCutOff && waiter.needsCoordinator === true) ||
+        (isScanDue && !write.wasSent && waiter.isGone?.() === true);
       this.fail(write, write.waiters.filter(isOver), why);
       for (const { deadline } of write.waiters) {
         this.earliest = Math.min(this.earliest, deadline);

@@ -10,6 +10,8 @@ import type { StoreError } from "./store-error.js";
 export interface WriteWaiter {
   /** On the server's own clock: at or after this the request fails. */
   readonly deadline: Micros;
+  /** Whether it fails before its deadline once the server has long been without a coordinator, so that its client can try another. */
+  readonly needsCoordinator?: boolean;
   /** Whether the client has stopped waiting; omitted if that cannot be known. Called before a write is sent, and rarely after. */
   isGone?(): boolean;
   /** `reply` may be a refusal by the state machine. If `isDoubtful`, a session error does not prove that the write was not applied. */

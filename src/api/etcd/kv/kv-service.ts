@@ -14,7 +14,7 @@ import { checkDeleteRange, checkPut, checkTxn } from "../../../kv/operations/txn
 import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
-import { type CallOf, deadlines, type Failure, WriteCall } from "../../calls.js";
+import { type CallOf, deadlines, type Failure, REQUEST_MS_MAX, WriteCall } from "../../calls.js";
 import { FieldReader } from "../../field-reader.js";
 import { SessionTokens } from "../../session-token.js";
 import { type CallOptions, fail, ReadCall, serverStream, unaryHandlers } from "../calls.js";
@@ -31,9 +31,9 @@ export type KvBackend = Pick<Server, "submit" | "read" | "readStale" | "store" |
 export type KvOptions = CallOptions & { readonly server: KvBackend };
 
 export function kvService(options: KvOptions): Handlers {
-  const { server, config } = options;
+  const { server } = options;
   const handler = unaryHandlers(options);
-  const deadlineOf = deadlines(server, config.requestTimeoutMs);
+  const deadlineOf = deadlines(server, REQUEST_MS_MAX);
   const service = new KvService(server);
   return {
     unary: new Map([
@@ -95,6 +95,7 @@ class KvService {
     }
     const waiter: ReadWaiter = {
       deadline,
+      needsCoordinator: true,
       answer: () => {
         this.ranges.stream(range, stream);
         return 0;

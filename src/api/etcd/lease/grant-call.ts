@@ -12,18 +12,23 @@ import { isLate, secondsToName } from "./time-left.js";
 
 export type GrantBackend = Pick<Server, "nowMicros"> & { readonly leases: Pick<Server["leases"], "renew"> };
 
+/** `askBy`: the deadline of a renewal that begins now. */
+type GrantOptions = { readonly mayRepeat: boolean; readonly askBy: () => number };
+
 export class GrantCall extends WriteCall {
   private readonly server: GrantBackend;
   private readonly arrivedAt: number;
+  private readonly askBy: () => number;
 
-  constructor(server: GrantBackend, call: CallOf, encode: (reply: Reply) => Uint8Array, mayRepeat: boolean) {
+  constructor(server: GrantBackend, call: CallOf, encode: (reply: Reply) => Uint8Array, { mayRepeat, askBy }: GrantOptions) {
     super(call, encode, ETCD_WORDING);
     this.server = server;
+    this.askBy = askBy;
     this.arrivedAt = mayRepeat ? Number.NEGATIVE_INFINITY : server.nowMicros();
   }
 
   override done(reply: Reply, isDoubtful = false): void {
-    const { server, deadline } = this;
+    const { server } = this;
     const askedAt = server.nowMicros();
     if (reply.kind !== "leaseGranted" || !isLate(askedAt - this.arrivedAt)) {
       super.done(reply, isDoubtful);
@@ -37,6 +42,6 @@ export class GrantCall extends WriteCall {
         this.fail(new StoreError("unavailable", "unknown", "The lease was granted, but the answer comes too late to count on."));
       }
     };
-    server.leases.renew(reply.lease, { deadline, done: settle, fail: () => settle(null) });
+    server.leases.renew(reply.lease, { deadline: this.askBy(), done: settle, fail: () => settle(null) });
   }
 }

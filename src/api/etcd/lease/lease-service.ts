@@ -3,7 +3,7 @@
  * asked. Ids have 64 bits and never pass through a number.
  */
 
-import { MILLIS_A_SECOND } from "../../../base/time.js";
+import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.js";
 import * as wire from "../../../gen/etcd/rpc_pb.js";
 import type { Handlers } from "../../../grpc/service.js";
 import { LEASE_TTL_SECONDS_MAX } from "../../../kv/limits.js";
@@ -60,12 +60,14 @@ class LeaseService {
   private readonly server: LeaseBackend;
   private readonly random: Random;
   private readonly ttlSecondsMin: number;
+  private readonly requestTimeoutMs: number;
   private readonly tokens: SessionTokens;
   private readonly lists = new LeaseLists();
 
   constructor({ server, random, config }: LeaseOptions) {
     this.server = server;
     this.random = random;
+    this.requestTimeoutMs = config.requestTimeoutMs;
     this.ttlSecondsMin = Math.max(TTL_SECONDS_MIN, Math.ceil((TTL_GRANTS_MIN * config.grantMs) / MILLIS_A_SECOND));
     this.tokens = new SessionTokens(server);
   }
@@ -81,7 +83,7 @@ class LeaseService {
       return encode(wire.LeaseGrantResponseSchema, { header: headerOf(this.server, reply.revision), ...granted });
     };
     const number = this.numberOf(call);
-    const waiter = new GrantCall(this.server, call, encodeReply, number !== undefined);
+    const waiter = new GrantCall(this.server, call, encodeReply, { mayRepeat: number !== undefined, askBy: () => this.askBy(call) });
     this.server.submit({ kind: "grantLease", lease, ttlSeconds: Math.max(Number(TTL), this.ttlSecondsMin) }, waiter, number);
   }
 
@@ -96,11 +98,16 @@ class LeaseService {
     const { ID, keys } = decode(wire.LeaseTimeToLiveRequestSchema, message);
     const lease = leaseId(ID);
     this.server.leases.secondsLeft(lease, {
-      deadline: call.deadline,
+      deadline: this.askBy(call),
       // The coordinator has the time; the keys are read here, by a read that began after its answer.
       done: (seconds) => this.server.read(new ReadCall(call, () => this.answerTimeToLive(call, { lease, keys, seconds }))),
       fail: (error) => fail(call, ofStoreError(error)),
     });
+  }
+
+  /** The deadline of a question to the coordinator, which answers from memory. */
+  private askBy({ deadline }: CallOf): number {
+    return Math.min(deadline, this.server.nowMicros() + this.requestTimeoutMs * MICROS_A_MILLI);
   }
 
   list(call: CallOf): void {
