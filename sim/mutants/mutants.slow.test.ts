@@ -1,8 +1,9 @@
 /**
- * The planted bugs: each compiles, a copy without any runs like the program, and ten of them, others each day, are caught again by the
+ * The planted bugs: each compiles, a copy without any runs like the program, and ten of them, others for each commit, are caught again by the
  * seed or test that caught them last.
  */
 import { deepEqual, equal, notEqual } from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { nextInt, seedPrng } from "../../src/base/prng.js";
 import { runScenario } from "../run.js";
@@ -16,7 +17,11 @@ type Hunter = {
 };
 
 const SAMPLE = 10;
-const DAY_MS = 86_400_000;
+
+/** The first digits of the commit, as a number; 0 outside a repository. */
+function commitNumber(): number {
+  return Number.parseInt(spawnSync("git", ["rev-parse", "HEAD"], { cwd: REPOSITORY, encoding: "utf8" }).stdout?.slice(0, 7) || "0", 16);
+}
 
 test("the compiler accepts the sources with each bug", async () => {
   const { readBugs, typeErrors } = await loadPlanter();
@@ -31,13 +36,13 @@ test("a copy without a bug does what the program does", async () => {
   }
 });
 
-test("ten of them, chosen by date, are caught again", async (context) => {
+test("ten of them, chosen by the commit, are caught again", async (context) => {
   const { readRecord, hunt } = (await import(new URL("scripts/mutants.js", REPOSITORY).href)) as Hunter;
-  const day = Number(process.env["SYNOD_DAY"] ?? Math.floor(Date.now() / DAY_MS));
-  const prng = seedPrng(day);
+  const draw = Number(process.env["SYNOD_DRAW"] ?? commitNumber());
+  const prng = seedPrng(draw);
   const left = [...(await loadPlanter()).readBugs()];
   const sample = Array.from({ length: SAMPLE }, () => left.splice(nextInt(prng, 0, left.length), 1)).flat();
-  context.diagnostic(`day ${day}: ${sample.map(({ name }) => name).join(", ")}; the same again with SYNOD_DAY=${day}`);
+  context.diagnostic(`${sample.map(({ name }) => name).join(", ")}; the same again with SYNOD_DRAW=${draw}`);
   for (const bug of sample) {
     notEqual(await hunt(bug, readRecord().get(bug.name)), null, `npm run mutants -- ${bug.name}`);
   }
