@@ -2,7 +2,7 @@
  * `npm run bench:sim`: measures the simulator's speed, or runs many seeds and sums their coverage. Seeds run in pieces, one process each. A
  * finished piece is saved, so a stopped run can resume.
  *
- * `-- [--from N] [--seeds N] [--jobs N] [--speed] [--write]`. See METHOD.md.
+ * `-- [--from N] [--seeds N] [--jobs N] [--speed] [--write]`. See docs/PERFORMANCE.md.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -216,6 +216,6 @@ const facts = [
 const text = page(pieces, speed, facts);
 console.log(text);
 if (values.write) {
-  writeFileSync(join(root, "bench", "results", `simulator-${day}-${commit}.md`), text);
+  writeFileSync(join(root, "bench", "results", "simulator.md"), text);
 }
 process.exitCode = pieces.some(({ broken }) => broken.length > 0) ? 1 : 0;

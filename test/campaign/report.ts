@@ -58,11 +58,11 @@ export function writePage(outcome: Outcome): string {
   const commit = execFileSync("git", ["rev-parse", "--short", "HEAD"], { cwd: ROOT, encoding: "utf8" }).trim();
   const date = new Date().toISOString().slice(0, 10);
   const machine = { cpu: cpus()[0]?.model ?? "", cores: cpus().length, kernel: release(), node: process.version };
-  const path = join(ROOT, "bench", "results", `campaign-${outcome.servers}-servers-${date}-${commit}-seed-${outcome.seed}`);
+  const path = join(ROOT, "bench", "results", `campaign-${outcome.servers}-servers`);
   writeFileSync(`${path}.json`, `${JSON.stringify({ date, commit, machine, ...outcome }, null, 2)}\n`);
   const heading =
     `# Campaign, ${outcome.servers} servers, ${date}, commit ${commit}\n\n` +
-    `${machine.cpu}, ${machine.cores} cores, Linux ${machine.kernel}, Node ${machine.node}; see ../METHOD.md.\n\n| what | seen |\n|---|---|\n`;
+    `${machine.cpu}, ${machine.cores} cores, Linux ${machine.kernel}, Node ${machine.node}; see ../../docs/TESTING.md.\n\n| what | seen |\n|---|---|\n`;
   const table = rows(outcome).map(([name, value]) => `| ${name} | ${value.replaceAll("|", "\\|").replaceAll("\n", "<br>")} |`);
   writeFileSync(`${path}.md`, `${heading}${table.join("\n")}\n`);
   return `${path}.md`;

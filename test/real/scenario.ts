@@ -1,16 +1,15 @@
 /**
- * The frame of `npm run patroni` and `npm run kubernetes`: flags, the store, timed steps, and the output in docs/PERFORMANCE.md. It must never
- * write the output of a failed run to the page, or leave a process behind.
+ * The frame of `npm run patroni` and `npm run kubernetes`: flags, the store, timed steps, and the output in bench/results/. It must never
+ * write the output of a failed run, or leave a process behind.
  */
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, loadavg } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { etcdToCompare } from "../support/etcd.js";
 import { fail, flagsOf } from "../support/flags.js";
-import { writeFigures } from "../support/page.js";
-import { SYNOD } from "../support/processes.js";
+import { ROOT, SYNOD } from "../support/processes.js";
 import { type Kind, Servers } from "../support/stores.js";
 import { within } from "../support/wait.js";
 import { SERVERS, Store } from "./store.js";
@@ -83,7 +82,7 @@ export async function runScenario({ name, versions, play }: Scenario): Promise<n
     process.exit(1);
   }
   if (flags.write) {
-    writeFigures("PERFORMANCE", `${name} on ${flags.store}`, ["```", ...output, "```"].join("\n"));
+    writeFileSync(join(ROOT, "bench", "results", `${name}-${flags.store}.txt`), `${output.join("\n")}\n`);
   }
   process.exit(0);
 }
