@@ -13,12 +13,15 @@ import { TraceHash } from "./checkers/trace-hash.js";
 import { checkWholeRun } from "./checkers/whole-run.js";
 import { Cluster } from "./cluster/cluster.js";
 import { heal } from "./cluster/healing.js";
+import { slowMs } from "./cluster/healing-goals.js";
 import type { Failure } from "./cluster/monitor.js";
 import { Nemesis } from "./cluster/nemesis.js";
+import { slowDown } from "./cluster/slow-down.js";
 import { Engine, MICROS_A_MILLI } from "./engine/engine.js";
 import { Tally } from "./engine/tally.js";
 import type { Observer } from "./observer.js";
 import { maybeRecover } from "./recovery/operator.js";
+import { modeOf } from "./scenario/policies.js";
 import type { Scenario } from "./scenario/scenario.js";
 import { Clients } from "./workload/clients.js";
 import { Holders } from "./workload/holders.js";
@@ -64,12 +67,16 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     observers: [trace, witness, states, kinship, refusals, ...observers],
   });
   const { engine, monitor } = cluster;
-  const clients = new Clients({ cluster, workload: scenario.workload, prng: splitPrng(prng) });
+  const clients = new Clients({ cluster, workload: scenario.workload, prng: splitPrng(prng), slowMs: slowMs(scenario) });
   // These have their own random streams, so that they do not shift the others.
   const watchClients = new WatchClients({ cluster, replay: witness.replay, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
   const { holders: count, loyalty } = scenario.workload;
   const holders = new Holders({ cluster, replay: witness.replay, count, loyalty }, seedPrng(scenario.seed ^ 0x1ea5e));
   const nemesis = new Nemesis(cluster, scenario);
+  for (const slowness of scenario.slowness ?? []) {
+    slowDown(cluster, slowness, seedPrng(scenario.seed ^ 0x510));
+  }
+  cluster.tally.add(`policy ${modeOf(scenario)}`);
   cluster.startAll(splitPrng(prng), START_MS);
   clients.start();
   holders.start();

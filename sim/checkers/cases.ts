@@ -13,7 +13,9 @@ export function changesBetween(before: Configuration, after: Configuration): rea
   const newcomers = after.roster.filter(({ replica, diskId }) => replica >= before.nextReplicaId && diskId !== null);
   const claimed = after.roster.filter(({ replica, diskId }) => diskId !== null && rosterEntry(before, replica)?.diskId === null);
   const isGone = before.roster.some(({ replica }) => !after.roster.some((entry) => entry.replica === replica));
+  const isPassedOn = before.voters.length === after.voters.length && after.voters.some((voter) => !before.voters.includes(voter));
   return [
+    ...(isPassedOn ? ["vote passed to a successor"] : []),
     ...(before.voters.length === after.voters.length ? [] : [`voters ${before.voters.length} to ${after.voters.length}`]),
     ...newcomers.map(({ address }) => (before.roster.some((entry) => entry.address === address) ? "wiped member joined" : "member joined")),
     ...claimed.flatMap(() => ["member joined", "reserved id claimed"]),

@@ -137,6 +137,14 @@ const MEMBERS: readonly string[] = [
   "one by one: blocked",
 ];
 
+/** The quorum policies, and lasting slowness. */
+const BAD_DAYS: readonly string[] = [
+  ...["policy shrinking", "policy majority", "policy mixed", "policy changed"],
+  ...["decided by a majority of an even number", "vote passed to a successor", "one by one down to a majority"],
+  ...["served by a bare majority", "majority with a server that was dead", "minority: dead", "minority: cut off", "minority: disk lost"],
+  ...["slow for good: sync", "slow for good: link", "slow for good: pause", "served while slow", "slow disk not felt"],
+];
+
 /** Outcomes of forced recoveries. */
 const RECOVERY: readonly string[] = [
   "recovery that loses nothing",
@@ -172,6 +180,7 @@ export const COVERAGE_GATES: readonly string[] = [
   ...EFFECTS,
   ...CONDUCT,
   ...MEMBERS,
+  ...BAD_DAYS,
   ...RECOVERY,
   ...WATCHES,
   ...ANSWERS,

@@ -13,6 +13,7 @@ import {
   NETWORK_FAULTS,
   PROCESS_FAULTS,
 } from "../scenario/faults.js";
+import { POLICY_MODES, type PolicyMode } from "../scenario/policies.js";
 
 /** The values of --demo. */
 export const DEMOS = ["partition", "restart"] as const;
@@ -34,6 +35,7 @@ export type SimOptions = {
   readonly minutes: number | null;
   readonly servers: number | null;
   readonly faults: readonly FaultKind[] | null;
+  readonly policy: PolicyMode | null;
   readonly storm: boolean;
   readonly trace: string | null;
   /** Whether the trace holds the pulse too. */
@@ -72,6 +74,7 @@ export function simOptions(flags: Flags): SimOptions {
     minutes: minutes(flags),
     servers: integer(flags, "servers", { min: 1, max: SERVERS_MAX }),
     faults: faultKinds(textFlag(flags, "faults")),
+    policy: oneOf(flags, "policy", POLICY_MODES),
     storm: isSet(flags, "storm"),
     trace: textFlag(flags, "trace") ?? null,
     pulse: isSet(flags, "pulse"),
@@ -96,11 +99,11 @@ function refuseTogether(flags: Flags, { quorum, demo, replay, pulse, trace }: Si
   }
   if (quorum !== null && demo === null) {
     throw badArgument(
-      "--quorum goes with --demo: the unsafe rule exists in the demonstrations alone",
+      "--quorum goes with --demo: the unsafe rule exists in the demonstrations alone. The servers' setting `quorum` is --policy",
       `npm run sim -- --quorum ${quorum} --demo partition`,
     );
   }
-  const scenario = ["seed", "seeds", "minutes", "servers", "faults", "storm", "mutant"].find((name) => isGiven(flags, name));
+  const scenario = ["seed", "seeds", "minutes", "servers", "faults", "policy", "storm", "mutant"].find((name) => isGiven(flags, name));
   if (demo !== null && (scenario !== undefined || replay !== null)) {
     throw badArgument(
       `--${scenario ?? "replay"} does not go with --demo, which has a schedule of its own`,

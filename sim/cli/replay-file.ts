@@ -36,6 +36,11 @@ const scenario = z.looseObject({
   held: z.array(fault),
   core: z.array(server),
   left: z.array(server),
+  isLeftDead: z.boolean().optional(),
+  policies: z.array(z.array(z.enum(["majority", "shrinking"])).min(1)).optional(),
+  slowness: z
+    .array(z.object({ kind: z.enum(["sync", "link", "pause"]), at: number.min(0), ms: number.int().min(1), servers: z.array(server) }))
+    .optional(),
 });
 const file = z.looseObject({ format: z.literal(FORMAT), invariant: text.nullable(), mutant: text.nullable(), scenario });
 

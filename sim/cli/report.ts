@@ -1,7 +1,9 @@
 /** Formats a violation: the invariant, the run, its faults, the last messages, and the command that replays it. Pure. */
 import { formatDuration } from "../../src/base/quantities.js";
 import type { Failure } from "../cluster/monitor.js";
-import { describeScheduled, describeTime, nameServers } from "../narrate/words.js";
+import { describeScheduled, describeSlowness, describeTime, nameServer, nameServers } from "../narrate/words.js";
+import { modeOf, policiesOf } from "../scenario/policies.js";
+import { range } from "../scenario/random.js";
 import type { Scenario } from "../scenario/scenario.js";
 import type { SimOptions } from "./options.js";
 
@@ -60,6 +62,7 @@ export function seedCommand(seed: number, options: SimOptions): string {
     ...(options.storm ? ["--storm"] : []),
     ...(options.minutes === null ? [] : [`--minutes ${options.minutes}`]),
     ...(options.servers === null ? [] : [`--servers ${options.servers}`]),
+    ...(options.policy === null ? [] : [`--policy ${options.policy}`]),
     ...(options.faults === null ? [] : [`--faults ${options.faults.length === 0 ? "none" : options.faults.join(",")}`]),
   ];
   return words.join(" ");
@@ -91,13 +94,23 @@ function describeShrunk(scenario: Scenario, { scenario: small, runs, isFinished 
   ].join("");
 }
 
+/** Mixed policies are listed by server, and for each by life. */
+function describePolicies(scenario: Scenario): readonly string[] {
+  const mode = modeOf(scenario);
+  return mode === "mixed"
+    ? range(scenario.servers + scenario.spares).map((i) => `  ${nameServer(i)} runs with quorum ${policiesOf(scenario, i).join(", then ")}`)
+    : [`  all servers run with quorum ${mode}`];
+}
+
 function schedule(scenario: Scenario): readonly string[] {
   const faults = [...scenario.faults, ...scenario.held].sort((a, b) => a.at - b.at);
   const lines = faults.slice(0, FAULTS_LISTED).map((fault) => `  ${describeScheduled(fault)}`);
-  const { left, core } = scenario;
+  const { left, core, slowness = [] } = scenario;
   return [
     ...(lines.length === 0 ? ["  no faults"] : lines),
     ...(faults.length > FAULTS_LISTED ? [`  and ${faults.length - FAULTS_LISTED} more`] : []),
+    ...slowness.map((slow) => `  at ${describeTime(slow.at * 1000)} s for good: ${describeSlowness(slow)}`),
+    ...describePolicies(scenario),
     ...(left.length === 0 ? [] : [`  in the healing ${nameServers(left)} stay away; ${nameServers(core)} must be healthy`]),
   ];
 }

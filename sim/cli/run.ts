@@ -6,6 +6,7 @@ import { type BatchTotals, newTotals } from "../batch.js";
 import type { Observer } from "../observer.js";
 import type { RunResult } from "../run.js";
 import type { DrawOptions } from "../scenario/draw.js";
+import { modeOf } from "../scenario/policies.js";
 import type { Scenario } from "../scenario/scenario.js";
 import { investigate, narrate } from "./investigate.js";
 import { type SimOptions, simOptions } from "./options.js";
@@ -147,12 +148,13 @@ class Batch {
   }
 }
 
-function drawOptions({ minutes, servers, faults, storm }: SimOptions): DrawOptions {
+function drawOptions({ minutes, servers, faults, policy, storm }: SimOptions): DrawOptions {
   return {
     storm,
     ...(minutes === null ? {} : { minutes }),
     ...(servers === null ? {} : { servers }),
     ...(faults === null ? {} : { faults }),
+    ...(policy === null ? {} : { policy }),
   };
 }
 
@@ -162,6 +164,7 @@ function asJson(seed: number, result: RunResult): unknown {
     seed,
     schedule: scenario.name,
     servers: scenario.servers,
+    policy: modeOf(scenario),
     violation,
     traceHash,
     virtualMs: Math.round(virtualMicros / 1000),

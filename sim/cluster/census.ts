@@ -6,6 +6,7 @@ import { isQuorumOf } from "../../src/paxos/invariants/configuration.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import { type Address, type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
 import type { ProtocolChecker } from "../checkers/paxos/protocol.js";
+import type { Policy } from "../scenario/scenario.js";
 import type { Machine } from "./machine.js";
 
 /** Answers from the protocol checker's history, never from a server's view. */
@@ -61,22 +62,29 @@ export class Census {
     return this.machines.find(({ index }) => this.identityOf(index) === replica);
   }
 
-  /** Whether the machines that `isIn` selects are a quorum of every configuration that may count. */
-  isQuorum(isIn: (machine: Machine) => boolean): boolean {
-    const holds = (replica: ReplicaId): boolean => {
-      const holder = this.holderOf(replica);
-      return holder !== undefined && isIn(holder);
-    };
-    return this.configurations.every((configuration) => isQuorumOf(configuration, holds));
+  /** Whether some server runs with `policy`, or will after a restart. */
+  mayRunWith(policy: Policy): boolean {
+    return this.machines.some((machine) => machine.mayRunWith(policy));
   }
 
-  /** Whether they are a quorum of any such configuration. */
-  isSomeQuorum(isIn: (machine: Machine) => boolean): boolean {
+  /** Whether the machines that `isIn` selects are a quorum of every configuration that may count, for every server. */
+  isQuorum(isIn: (machine: Machine) => boolean): boolean {
+    const policy = this.mayRunWith("majority") ? "majority" : "shrinking";
+    return this.configurations.every((configuration) => this.isQuorumUnder(policy, configuration, isIn));
+  }
+
+  /** Whether they are a quorum of any such configuration, under `policy` or else for any server. */
+  isSomeQuorum(isIn: (machine: Machine) => boolean, policy: Policy = this.mayRunWith("shrinking") ? "shrinking" : "majority"): boolean {
+    return this.configurations.some((configuration) => this.isQuorumUnder(policy, configuration, isIn));
+  }
+
+  private isQuorumUnder(policy: Policy, configuration: Configuration, isIn: (machine: Machine) => boolean): boolean {
     const holds = (replica: ReplicaId): boolean => {
       const holder = this.holderOf(replica);
       return holder !== undefined && isIn(holder);
     };
-    return this.configurations.some((configuration) => isQuorumOf(configuration, holds));
+    const { voters } = configuration;
+    return policy === "majority" ? 2 * voters.filter(holds).length > voters.length : isQuorumOf(configuration, holds);
   }
 
   /**

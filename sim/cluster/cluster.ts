@@ -18,6 +18,7 @@ import type { Tally } from "../engine/tally.js";
 import { SimNetwork } from "../network/sim-network.js";
 import type { Observer } from "../observer.js";
 import { serverAddresses } from "../scenario/addresses.js";
+import { policiesOf } from "../scenario/policies.js";
 import type { Scenario } from "../scenario/scenario.js";
 import { Census, NOT_THERE } from "./census.js";
 import { Machine } from "./machine.js";
@@ -27,7 +28,7 @@ import { Monitor } from "./monitor.js";
 export const SEGMENTS_KEPT = 8;
 
 /** The part of a scenario that describes the machines. */
-export type Layout = Pick<Scenario, "servers" | "spares" | "settings" | "speeds">;
+export type Layout = Pick<Scenario, "servers" | "spares" | "settings" | "speeds" | "policies">;
 
 /** The observers and the surroundings of a cluster. */
 export type ClusterOptions = {
@@ -84,6 +85,7 @@ export class Cluster {
           index,
           address: own,
           config: { ...configOf(scenario, addresses, index), ...config },
+          policies: config?.quorum === undefined ? policiesOf(scenario, index) : [config.quorum],
           isRemoved: () => this.census.isRemoved(index),
           sessions: { ...SESSION_LIMITS, sessions: scenario.settings.sessionsMax },
           engine,
@@ -188,13 +190,12 @@ export class Cluster {
   }
 }
 
-function configOf({ settings, servers }: Layout, addresses: readonly Address[], index: number): ServerConfig {
+function configOf({ settings, servers }: Layout, addresses: readonly Address[], index: number): Omit<ServerConfig, "quorum"> {
   const defaults = Object.fromEntries(Object.entries(LIMITS).map(([name, limit]) => [name, limit.default])) as {
     -readonly [K in keyof typeof LIMITS]: number;
   };
   return {
     ...defaults,
-    quorum: "shrinking",
     ...settings,
     keepBytes: SEGMENTS_KEPT * settings.segmentBytes,
     join: [],

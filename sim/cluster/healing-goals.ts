@@ -1,12 +1,14 @@
 /**
  * The goals of the healing: which servers must become healthy, and when the membership is final. Returned servers must be members and vote,
- * and lost servers must not vote.
+ * and under `shrinking` lost servers must not vote.
  */
 import type { Address, ReplicaId } from "../../src/paxos/terms/ids.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Scenario } from "../scenario/scenario.js";
+import { stepMs } from "../scenario/slowness.js";
 import type { Clients } from "../workload/clients.js";
 import { isWhole } from "./census.js";
-import type { Cluster } from "./cluster.js";
+import { type Cluster, SEGMENTS_KEPT } from "./cluster.js";
 import type { Machine } from "./machine.js";
 
 /** A run that is being healed. `left` lists the servers that stay dead or useless. */
@@ -16,6 +18,19 @@ export type HealingContext = {
   readonly clients: Clients;
   readonly left: readonly number[];
 };
+
+/** Time for starts, catch-up and back-offs, on top of ten election waits. The slowest of hundreds of seeds took 7 s in all. */
+const SLACK_MS = 15_000;
+const ELECTION_WAITS = 10;
+
+/** The longest random part of an election wait (PROTOCOL §0). */
+export const SPREAD_MS = 350;
+
+/** Operations of the disk for each segment of a log at a start. */
+const SEGMENT_OPERATIONS = 30;
+
+/** Under lasting slowness: the steps of a start, of some failed elections and of catching up. */
+const SLOW_STEPS = 40;
 
 /** The longest that the autopilot makes a server wait for its vote (PROTOCOL §0). */
 const STABLE_MS_MAX = 300_000;
@@ -31,6 +46,38 @@ export function coreOf({ cluster, scenario, left }: HealingContext): readonly nu
   return cluster.machines
     .filter((machine) => !left.includes(machine.index) && isWhole(machine) && cluster.census.isMember(machine.index))
     .map(({ index }) => index);
+}
+
+/** The time limit for servers that are a quorum to start, elect, catch up and serve. */
+export function healingMs(context: HealingContext): number {
+  const { scenario } = context;
+  return ELECTION_WAITS * (scenario.settings.grantMs + SPREAD_MS) + SLACK_MS + backlogMs(context) + startMs(context) + slowMs(scenario);
+}
+
+/** What lasting slowness adds to a time limit. */
+export function slowMs(scenario: Scenario): number {
+  return SLOW_STEPS * stepMs(scenario);
+}
+
+/** The longest time that a start takes to read and copy the log's segments. */
+function startMs({ scenario: { settings, speeds } }: HealingContext): number {
+  const segments = SEGMENTS_KEPT + settings.snapshotEveryBytes / settings.segmentBytes;
+  return Math.ceil((segments * SEGMENT_OPERATIONS * speeds.diskMax) / MICROS_A_MILLI);
+}
+
+/** The longest time needed to decide abandoned writes, which come before new ones. */
+function backlogMs({ scenario, clients }: HealingContext): number {
+  const { settings, speeds } = scenario;
+  const roundMs = (2 * (speeds.linkMax + speeds.diskMax)) / MICROS_A_MILLI;
+  return Math.ceil((clients.unknownWrites * roundMs) / (settings.windowSlots * settings.batchMaxCommands));
+}
+
+/**
+ * Whether a change of the members has left `servers` without a majority. One that was asked for or due as the other servers failed may
+ * still count them as alive. Without the tie-break, nothing takes such a change back.
+ */
+export function isMajorityOutvoted({ census }: Cluster, servers: readonly number[]): boolean {
+  return census.mayRunWith("majority") && !census.isQuorum(({ index }) => servers.includes(index));
 }
 
 /** Starts every server that is down and not left behind. */
@@ -70,13 +117,16 @@ export function pendingChange({ cluster, scenario, left }: HealingContext): stri
   if (stranger !== undefined) {
     return `n${stranger.index + 1} has not joined`;
   }
-  if (scenario.settings.removeAfterMs === 0) {
+  if (!givesVotes(cluster, scenario)) {
     return null;
   }
   const electable = (replica: ReplicaId): boolean => configuration.roster.some((entry) => entry.replica === replica && entry.electable);
   const waiting = survivors.find(({ index }) => electable(census.identityOf(index)) && !census.isVoter(index));
   if (waiting !== undefined) {
     return `n${waiting.index + 1} does not vote`;
+  }
+  if (census.mayRunWith("majority")) {
+    return null; // such a coordinator takes no vote
   }
   const gone = configuration.voters.find((voter) => {
     const holder = machines.find(({ index }) => census.identityOf(index) === voter);
@@ -85,6 +135,11 @@ export function pendingChange({ cluster, scenario, left }: HealingContext): stri
   return gone !== undefined && configuration.voters.length > scenario.settings.minVoters
     ? `replica ${gone} still votes, and is gone`
     : null;
+}
+
+/** Whether every coordinator promotes electable observers. Under `shrinking` the autopilot may be off. */
+export function givesVotes({ census }: Cluster, { settings }: Scenario): boolean {
+  return settings.removeAfterMs > 0 || !census.mayRunWith("shrinking");
 }
 
 /** An entry that only an acceptor holds, from an old ballot, does not count: its slot may never be used again. */

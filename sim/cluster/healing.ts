@@ -14,25 +14,27 @@ import type { Fault } from "../scenario/faults.js";
 import type { Scenario } from "../scenario/scenario.js";
 import type { Clients } from "../workload/clients.js";
 import { LEFT_DEAD } from "./census.js";
-import { type Cluster, SEGMENTS_KEPT } from "./cluster.js";
-import { coreOf, type HealingContext, introduce, pendingChange, restMs, startAll } from "./healing-goals.js";
+import type { Cluster } from "./cluster.js";
+import {
+  coreOf,
+  type HealingContext,
+  healingMs,
+  introduce,
+  isMajorityOutvoted,
+  pendingChange,
+  restMs,
+  SPREAD_MS,
+  slowMs,
+  startAll,
+} from "./healing-goals.js";
 import type { Machine } from "./machine.js";
 import type { Nemesis } from "./nemesis.js";
+import { demandAnyMajority, demandPace } from "./service.js";
 import { chooseLeft, leaveBehind } from "./survivors.js";
-
-/** Time for starts, catch-up and back-offs, on top of ten election waits. The slowest of hundreds of seeds took 7 s in all. */
-const SLACK_MS = 15_000;
-const ELECTION_WAITS = 10;
-
-/** The longest random part of an election wait (PROTOCOL §0). */
-const SPREAD_MS = 350;
 
 /** In election waits: the time for a healthy cluster to settle, and the time for which it must then keep its coordinator. */
 const REST_WAITS = 1;
 const CALM_WAITS = 3;
-
-/** Operations of the disk for each segment of a log at a start. */
-const SEGMENT_OPERATIONS = 30;
 
 /** The time between two health checks. */
 const CHECK_MS = 20;
@@ -61,6 +63,9 @@ export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[
   const { cluster, nemesis, scenario } = run;
   const { engine, monitor, tally } = cluster;
   nemesis.end();
+  for (const machine of cluster.machines) {
+    machine.settlePolicy();
+  }
   if (!(await found(run))) {
     tally.add("never founded");
     return [];
@@ -79,22 +84,35 @@ export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[
     tally.add("nothing demanded");
     return [];
   }
-  const replayed = tally.of("net replay");
+  if (!(await demandWorking(context, isOneHeard))) {
+    return [];
+  }
+  const isAnyMajorityEnough = !cluster.census.mayRunWith("shrinking") && scenario.held.length === 0 && monitor.failure === null;
+  return isAnyMajorityEnough ? demandAnyMajority(context, prng) : coreOf(context);
+}
+
+/** The core must become healthy. Then a slow one must keep its pace, and any other must come to rest. */
+async function demandWorking(context: HealingContext, isOneHeard: boolean): Promise<boolean> {
+  const isSlow = slowMs(context.scenario) > 0;
+  const replayed = context.cluster.tally.of("net replay");
   const check = new HealthCheck(context);
   check.start();
-  const isHealthy = (await demandHealthy(context, check)) && (await demandRest(context, check, isOneHeard));
+  const isHealthy = (await demandHealthy(context, check)) && (isSlow || (await demandRest(context, check, isOneHeard)));
   check.isOver = true;
+  if (isHealthy && isSlow) {
+    return demandPace(context);
+  }
   if (isHealthy) {
     await demandCalm(context, replayed);
     demandVotes(context);
   }
-  return isHealthy ? coreOf(context) : [];
+  return isHealthy;
 }
 
 async function demandHealthy(context: HealingContext, check: HealthCheck): Promise<boolean> {
-  const { cluster, scenario } = context;
+  const { cluster } = context;
   const { engine, monitor, tally } = cluster;
-  const boundMs = ELECTION_WAITS * (scenario.settings.grantMs + SPREAD_MS) + SLACK_MS + backlogMs(context) + startMs(context);
+  const boundMs = healingMs(context);
   const began = engine.now;
   await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => check.isHealthy);
   if (check.isHealthy) {
@@ -102,6 +120,8 @@ async function demandHealthy(context: HealingContext, check: HealthCheck): Promi
     tally.add("healing ms", Math.round((engine.now - began) / MICROS_A_MILLI));
   } else if (isUnfoundable(cluster)) {
     tally.add("never founded");
+  } else if (isMajorityOutvoted(cluster, coreOf(context))) {
+    tally.add("nothing demanded");
   } else if (monitor.failure === null) {
     monitor.fail(
       new Violation(
@@ -131,6 +151,10 @@ async function demandRest(context: HealingContext, check: HealthCheck, writes: b
   const pending = pendingChange(context);
   writer.isOver = true; // without writes a useless voter may look healthy again
   await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => writer.isIdle && check.isHealthy);
+  if (isMajorityOutvoted(cluster, coreOf(context))) {
+    tally.add("nothing demanded");
+    return false;
+  }
   if (pending !== null || !check.isHealthy) {
     monitor.fail(
       new Violation("liveness", `${pending ?? "the core is not healthy"} ${boundMs} ms after the cluster was healthy: ${check.trouble()}`),
@@ -144,19 +168,6 @@ async function demandRest(context: HealingContext, check: HealthCheck, writes: b
 
 function knowsFounded(state: Readonly<ReplicaState>): boolean {
   return hasIdentity(state) && isFounded(state);
-}
-
-/** The longest time that a start takes to read and copy the log's segments. */
-function startMs({ scenario: { settings, speeds } }: HealingContext): number {
-  const segments = SEGMENTS_KEPT + settings.snapshotEveryBytes / settings.segmentBytes;
-  return Math.ceil((segments * SEGMENT_OPERATIONS * speeds.diskMax) / MICROS_A_MILLI);
-}
-
-/** The longest time needed to decide abandoned writes, which come before new ones. */
-function backlogMs({ scenario, clients }: HealingContext): number {
-  const { settings, speeds } = scenario;
-  const roundMs = (2 * (speeds.linkMax + speeds.diskMax)) / MICROS_A_MILLI;
-  return Math.ceil((clients.unknownWrites * roundMs) / (settings.windowSlots * settings.batchMaxCommands));
 }
 
 /**
@@ -185,14 +196,15 @@ async function found({ cluster, scenario }: FaultyRun): Promise<boolean> {
   revive();
   const held = scenario.held.length > 0;
   const lost = machines.some(isDiskLost);
-  await cluster.run(engine.now + FOUNDING_MS * MICROS_A_MILLI, isDone);
+  const boundMs = FOUNDING_MS + slowMs(scenario);
+  await cluster.run(engine.now + boundMs * MICROS_A_MILLI, isDone);
   isOver = true;
   if (!isDone() && !lost && !held && monitor.failure === null) {
     const missing = machines.filter(({ index }) => !protocol.history.founded.has(cluster.addresses[index] as Address));
     monitor.fail(
       new Violation(
         "liveness",
-        `${nameServers(missing.map(({ index }) => index))} did not found within ${FOUNDING_MS} ms after the faults ended`,
+        `${nameServers(missing.map(({ index }) => index))} did not found within ${boundMs} ms after the faults ended`,
       ),
     );
   }
@@ -256,10 +268,10 @@ function demandVotes({ cluster, scenario }: HealingContext): void {
  * Without a quorum nothing may be decided, and each remaining server must name the servers that it needs. Proposals already under way get
  * time to finish first.
  */
-async function demandBlocked({ cluster, left, clients }: HealingContext): Promise<void> {
+async function demandBlocked({ cluster, scenario, left, clients }: HealingContext): Promise<void> {
   const { engine, monitor, tally, protocol, machines } = cluster;
   const living = machines.filter(({ index, unusable }) => unusable === null && !left.includes(index));
-  await cluster.run(engine.now + SETTLE_MS * MICROS_A_MILLI);
+  await cluster.run(engine.now + (SETTLE_MS + slowMs(scenario)) * MICROS_A_MILLI);
   const { decided } = protocol;
   for (const { index } of living) {
     clients.writeUntilDone(index, () => monitor.fail(new Violation("30", `n${index + 1} acknowledges a write without a quorum`)));
@@ -278,7 +290,7 @@ async function demandBlocked({ cluster, left, clients }: HealingContext): Promis
 }
 
 /** A blocked server must name enough servers to restore a quorum. Returns what is wrong with its status, or null. */
-function blockedComplaint({ census, machines }: Cluster, { index, server }: Machine, left: readonly number[]): string | null {
+function blockedComplaint({ census, machines }: Cluster, { index, server, policy }: Machine, left: readonly number[]): string | null {
   const text = server?.replicaStatus().blocked;
   if (server === null || (text ?? "") === "") {
     return server === null ? null : `n${index + 1} says nothing although no quorum is left`;
@@ -290,8 +302,11 @@ function blockedComplaint({ census, machines }: Cluster, { index, server }: Mach
     return null; // it reports its quarantine instead
   }
   const isNamed = (machine: Machine): boolean => text?.includes(census.addressOf(machine.index)) === true;
-  const isEnough = census.isSomeQuorum((machine) => (machine.unusable === null && !left.includes(machine.index)) || isNamed(machine));
-  const isLost = !census.isSomeQuorum(({ unusable }) => unusable === null || unusable === LEFT_DEAD);
+  const isEnough = census.isSomeQuorum(
+    (machine) => (machine.unusable === null && !left.includes(machine.index)) || isNamed(machine),
+    policy,
+  );
+  const isLost = !census.isSomeQuorum(({ unusable }) => unusable === null || unusable === LEFT_DEAD, policy);
   // If the quorum is lost for good, the status must point to a recovery. During the founding it names the missing founders.
   const isRight = isEnough || (isLost && text?.includes("recover") === true);
   return isRight || (machines.length > 0 && text?.includes("being founded") === true)
@@ -335,8 +350,8 @@ class HealthCheck {
   }
 
   start(): void {
-    this.check();
     if (!this.isOver) {
+      this.check();
       this.context.cluster.engine.after(CHECK_MS * MICROS_A_MILLI, () => this.start());
     }
   }

@@ -2,13 +2,13 @@
  * One simulated machine: a disk, clocks, and at most one process, which is the production server on the production storage. It must never
  * hide a failure of that process: one without a cause is a violation.
  */
+import { present } from "../../src/base/assert.js";
 import { nextU32, type Prng, splitPrng } from "../../src/base/prng.js";
 import type { KvStore } from "../../src/kv/kv-store.js";
 import type { SessionLimits } from "../../src/kv/sessions/session-table.js";
 import { Store } from "../../src/kv/store.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
-import type { Durable } from "../../src/paxos/terms/record.js";
 import type { PeerEvents } from "../../src/ports/peer-network.js";
 import type { ServerConfig } from "../../src/server/config.js";
 import { EXIT_STATUS } from "../../src/server/lifecycle/exit-status.js";
@@ -17,7 +17,7 @@ import { Server } from "../../src/server/server.js";
 import { loadStore } from "../../src/server/upkeep/load-store.js";
 import { openStorage, type Storage } from "../../src/storage/storage.js";
 import { StorageFailure } from "../../src/storage/storage-failure.js";
-import type { DiskPast } from "../checkers/paxos/recovered.js";
+import type { Beginning } from "../checkers/paxos/protocol.js";
 import type { SimDisk } from "../disk/sim-disk.js";
 import { SimFileSystem } from "../disk/sim-file-system.js";
 import type { Engine } from "../engine/engine.js";
@@ -26,6 +26,7 @@ import { Host } from "../engine/host.js";
 import type { Tally } from "../engine/tally.js";
 import type { SimNetwork } from "../network/sim-network.js";
 import { Violation } from "../observer.js";
+import type { Policy } from "../scenario/scenario.js";
 import { MachineClock } from "./machine-clock.js";
 import type { Monitor } from "./monitor.js";
 
@@ -39,7 +40,9 @@ export const CRASHED = "crashes at a boundary";
 export type MachineOptions = {
   readonly index: number;
   readonly address: Address;
-  readonly config: ServerConfig;
+  readonly config: Omit<ServerConfig, "quorum">;
+  /** The setting `quorum` of each life; the last one stays. */
+  readonly policies: readonly Policy[];
   /** Whether the log has removed the id on this disk, in which case the server may end. */
   readonly isRemoved: () => boolean;
   /** Limits of the state machine. */
@@ -51,7 +54,7 @@ export type MachineOptions = {
   readonly tally: Tally;
   readonly monitor: Monitor;
   /** A life is about to take its first step: checkers may look at its replica from now on. */
-  readonly onServer: (server: Server, life: { readonly durable: Durable; readonly past: DiskPast }) => void;
+  readonly onServer: (server: Server, life: Beginning) => void;
 };
 
 /** Starts, stops and kills one server. */
@@ -63,6 +66,8 @@ export class Machine {
   private readonly prng: Prng;
   private readonly sink: Logger;
   private life = 0;
+  /** The policies of the present or latest life, and of those to come. */
+  private policies: readonly Policy[];
   private current: Host | null = null;
   private running: Server | null = null;
   /** Why it cannot be started again; null while it can. */
@@ -84,6 +89,7 @@ export class Machine {
     this.options = options;
     this.index = options.index;
     this.disk = options.disk;
+    this.policies = options.policies;
     this.prng = splitPrng(options.prng);
     this.clock = new MachineClock(options.engine, { mono: nextU32(this.prng), wall: 1_000_000 * nextU32(this.prng) });
     this.sink = {
@@ -108,6 +114,27 @@ export class Machine {
     return this.current;
   }
 
+  /** The policy of the present or latest life. */
+  get policy(): Policy {
+    return present(this.policies[0], "a machine has a policy");
+  }
+
+  /** Whether this life or a later one runs with `policy`. */
+  mayRunWith(policy: Policy): boolean {
+    return this.policies.includes(policy);
+  }
+
+  /** Gives the server its last policy for good, by a restart if it runs with another. */
+  settlePolicy(): void {
+    const before = this.policy;
+    this.policies = this.policies.slice(-1);
+    if (this.policy !== before && this.current !== null) {
+      this.options.tally.add("policy changed");
+      this.kill();
+      this.start();
+    }
+  }
+
   /** Begins a process, unless there is one. */
   start(): void {
     if (this.current !== null || this.unusable !== null) {
@@ -115,6 +142,9 @@ export class Machine {
     }
     const { engine, tally, monitor } = this.options;
     this.life++;
+    if (this.life > 1 && this.policies.length > 1) {
+      this.policies = this.policies.slice(1);
+    }
     // Later in the same instant: the server's own code is still on the stack.
     const host: Host = new Host(engine, { index: this.index, life: this.life }, () => engine.after(0, () => this.died(host, CRASHED)));
     this.current = host;
@@ -199,8 +229,8 @@ export class Machine {
 
   private async serve(host: Host, storage: Storage, store: KvStore): Promise<void> {
     const { network, monitor, address, index } = this.options;
-    const { join } = this;
-    const told = this.isFailing ? { ...this.options.config, failRate: 1 } : this.options.config;
+    const { join, policy } = this;
+    const told = { ...this.options.config, quorum: policy, ...(this.isFailing && { failRate: 1 }) };
     const config = join.length === 0 ? told : { ...told, replicas: [address], join };
     const port = network.portOf(host, address);
     const server = new Server({
@@ -244,7 +274,7 @@ export class Machine {
     });
     this.fail = (failing, failure) => failing === host && server.fatal(failure);
     this.running = server;
-    this.options.onServer(server, { durable: storage.durable, past: { ...this.disk.past, forgetful: this.disk.forgetful } });
+    this.options.onServer(server, { durable: storage.durable, past: { ...this.disk.past, forgetful: this.disk.forgetful }, policy });
     await server.start();
   }
 

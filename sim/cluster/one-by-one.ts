@@ -1,6 +1,6 @@
 /**
  * Takes servers away one by one, each as soon as the previous change is settled and a write has succeeded. The cluster must survive this
- * (PROTOCOL §4.5).
+ * (PROTOCOL §4.5). Under `majority` no change comes, so each is taken once the one before has long been dead.
  */
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
@@ -9,6 +9,8 @@ import type { Cluster } from "./cluster.js";
 import type { Machine } from "./machine.js";
 
 const CHECK_MS = 100;
+/** Under `majority`, the time between two deaths. In it the impatient autopilot of these schedules would take a vote twice. */
+const APART_MS = 3000;
 /** The time for a cluster without a quorum to stop deciding. It is then watched for as long again. */
 const BLOCKED_MS = 4000;
 
@@ -19,6 +21,7 @@ export class OneByOne {
   private readonly taken: Machine[] = [];
   /** The decided slot when the last server was taken. */
   private decided = 0;
+  private takenAt = Number.NEGATIVE_INFINITY;
   private isDone = false;
   private isOver = false;
 
@@ -37,22 +40,32 @@ export class OneByOne {
     if (this.isOver || this.isDone) {
       return;
     }
-    const voters = cluster.census.configuration?.voters.length ?? 0;
+    const voters = this.running.length;
     if (this.isReady()) {
       if (voters > this.fault.downTo) {
         this.takeOne();
       } else {
         this.isDone = true;
-        cluster.tally.add(`one by one down to ${voters}`);
+        cluster.tally.add(`one by one down to ${this.isShrinking ? voters : "a majority"}`);
         this.blockWhereAsked();
       }
     }
     cluster.engine.after(CHECK_MS * MICROS_A_MILLI, () => this.check());
   }
 
-  /** All voters run, the coordinator calls the newest change settled, and writes go on. */
+  private get isShrinking(): boolean {
+    return this.cluster.census.mayRunWith("shrinking");
+  }
+
+  /** The voters that were not taken. */
+  private get running(): readonly Machine[] {
+    const { machines, census } = this.cluster;
+    return machines.filter((machine) => census.isVoter(machine.index) && !this.taken.includes(machine));
+  }
+
+  /** The cluster has had time to change its voters, the coordinator calls the newest change settled, and writes go on. */
   private isReady(): boolean {
-    const { census, protocol } = this.cluster;
+    const { census, protocol, engine } = this.cluster;
     const coordinator = this.cluster.coordinator();
     const server = coordinator === null ? null : this.cluster.server(coordinator);
     const status = server?.replicaStatus().configuration;
@@ -63,25 +76,27 @@ export class OneByOne {
       status.epoch === configuration.epoch &&
       protocol.decided > this.decided &&
       protocol.decided > (status.slot ?? 0) &&
-      configuration.voters.every((voter) => census.holderOf(voter)?.server != null)
+      (this.isShrinking
+        ? configuration.voters.every((voter) => census.holderOf(voter)?.server != null)
+        : engine.now - this.takenAt >= APART_MS * MICROS_A_MILLI)
     );
   }
 
-  private takeOne(): void {
+  private takeOne(): Machine | undefined {
     const { cluster, fault } = this;
     const coordinator = cluster.coordinator();
-    const victim = cluster.machines.find(
-      ({ index }) => cluster.census.isVoter(index) && (index === coordinator) === (fault.whom === "coordinator"),
-    );
+    const victim = this.running.find(({ index }) => (index === coordinator) === (fault.whom === "coordinator"));
     if (victim !== undefined) {
       this.take(victim);
     }
+    return victim;
   }
 
   private take(victim: Machine): void {
     const { cluster, fault } = this;
     this.decided = cluster.protocol.decided;
     this.taken.push(victim);
+    this.takenAt = cluster.engine.now;
     cluster.tally.add(`one by one: ${fault.how}`);
     if (fault.how === "kill") {
       victim.kill();
@@ -96,8 +111,7 @@ export class OneByOne {
     if (!fault.thenBlock) {
       return;
     }
-    const address = cluster.census.addressOf(cluster.coordinator() ?? 0);
-    this.takeOne();
+    const address = cluster.census.addressOf(this.takeOne()?.index ?? 0);
     cluster.engine.after(BLOCKED_MS * MICROS_A_MILLI, () => {
       const { decided } = cluster.protocol;
       cluster.engine.after(BLOCKED_MS * MICROS_A_MILLI, () => {

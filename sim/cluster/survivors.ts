@@ -60,14 +60,14 @@ type Fate = "dead" | "cut off" | "hung" | "starved" | "failing";
 const FATES: readonly Fate[] = ["dead", "dead", "dead", "cut off", "hung", "starved", "failing"];
 
 /** Leaves the servers behind for good. Returns whether one is still heard, in which case only writes can show that it is useless. */
-export function leaveBehind(cluster: Cluster, { kind, left }: Outlook, { settings }: Scenario, prng: Prng): boolean {
+export function leaveBehind(cluster: Cluster, { kind, left }: Outlook, { settings, isLeftDead }: Scenario, prng: Prng): boolean {
   // With a narrow window a hung voter looks merely slow, and keeps its vote.
   const fates = FATES.filter((fate) => fate !== "hung" || settings.windowSlots >= WIDE_WINDOW);
   let isHeard = false;
   for (const machine of cluster.machines) {
     if (left.includes(machine.index) && machine.unusable === null) {
       const drawn = pick(prng, fates);
-      const fate = kind === "served" ? drawn : "dead";
+      const fate = kind === "served" && isLeftDead !== true ? drawn : "dead";
       cluster.tally.add(`left behind ${fate}`);
       applyFate(cluster, machine, fate);
       isHeard ||= fate !== "dead" && fate !== "cut off";
@@ -76,7 +76,8 @@ export function leaveBehind(cluster: Cluster, { kind, left }: Outlook, { setting
   return isHeard;
 }
 
-function applyFate({ machines, network }: Cluster, machine: Machine, fate: Fate): void {
+/** Makes one server useless for the rest of the run. */
+export function applyFate({ machines, network }: Cluster, machine: Machine, fate: Fate): void {
   switch (fate) {
     case "dead":
       machine.kill();

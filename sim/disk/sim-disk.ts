@@ -36,6 +36,8 @@ export type Operation = {
   readonly host: Host;
   readonly boundary: Boundary | null;
   readonly path: string;
+  /** A write that returns only when it is on disk. */
+  readonly isDurable?: boolean;
   /** Operations of one file end in their order. */
   readonly inode: Inode | null;
   /** Applies the operation when its time is over. A DiskError goes to the process. */
@@ -55,6 +57,8 @@ const EVICTED = 0.25;
 export class SimDisk extends Volume {
   /** Counts the operations that were to change the disk. */
   changes = 0;
+  /** The extra time of each sync and durable write. */
+  syncMicros = 0;
   /** Lets a test fail chosen changes: returns a POSIX error name, or null to let the change happen. */
   refuse: (boundary: Boundary, path: string) => string | null = () => null;
   private readonly options: SimDiskOptions;
@@ -314,12 +318,13 @@ export class SimDisk extends Volume {
 
   private launch(operation: Operation): void {
     this.flying.add(operation);
-    operation.host.after(this.duration(), () => this.finish(operation));
+    operation.host.after(this.duration(operation), () => this.finish(operation));
   }
 
-  private duration(): number {
+  private duration({ boundary, isDurable }: Operation): number {
     const { diskMin, diskMax } = this.options.speeds;
-    return nextInt(this.timing, diskMin, diskMax + 1) + this.faults.delay(this.timing);
+    const isSync = isDurable === true || boundary === "sync" || boundary === "syncDirectory";
+    return nextInt(this.timing, diskMin, diskMax + 1) + this.faults.delay(this.timing) + (isSync ? this.syncMicros : 0);
   }
 
   private finish(operation: Operation): void {
@@ -363,7 +368,7 @@ export class SimDisk extends Volume {
     const { held } = this;
     this.held = [];
     for (const operation of held) {
-      operation.host.after(this.duration(), () => this.finish(operation));
+      operation.host.after(this.duration(operation), () => this.finish(operation));
     }
   }
 

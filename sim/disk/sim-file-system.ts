@@ -167,6 +167,7 @@ class SimFile implements File {
     access.disk.start({
       host: access.host,
       boundary: "write",
+      isDurable: this.opened.durable,
       path: this.opened.path,
       inode,
       effect: () => {

@@ -7,6 +7,7 @@ import type { Input, Operation } from "../../src/linearizability/operation.js";
 import type { Naming } from "../../src/paxos/views/describe.js";
 import { FIRST_PORT } from "../scenario/addresses.js";
 import type { Fault } from "../scenario/faults.js";
+import type { Slowness } from "../scenario/scenario.js";
 import { describePayload, shorten } from "./payload.js";
 
 /** A window of this many milliseconds has no end. */
@@ -72,6 +73,11 @@ function describeField(name: string, field: unknown): string {
 export function describeScheduled(fault: Fault): string {
   const lasting = fault.forMs === 0 ? "" : fault.forMs >= FOREVER_MS ? " for good" : ` for ${span(fault.forMs)}`;
   return `at ${describeTime(fault.at * 1000)} s${lasting}: ${describeFault(fault)}`;
+}
+
+/** `each sync of n1 n2 takes 3000 ms`. */
+export function describeSlowness({ kind, servers, ms }: Slowness): string {
+  return `each ${kind === "link" ? "message" : kind} of ${nameServers(servers)} takes ${kind === "pause" ? "up to " : ""}${ms} ms`;
 }
 
 function value(text: string | null | undefined): string {

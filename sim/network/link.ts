@@ -38,6 +38,8 @@ export class Link implements PipeEnd {
   /** Messages handed to the link, and messages that the receiver took. */
   sent = 0;
   delivered = 0;
+  /** The extra time of each message and dial. */
+  lagMicros = 0;
   private readonly from: number;
   private readonly to: number;
   private readonly fabric: Fabric;
@@ -387,7 +389,7 @@ export class Link implements PipeEnd {
 
   private latency(): number {
     const { linkMin, linkMax } = this.fabric.speeds;
-    return nextInt(this.prng, linkMin, linkMax + 1);
+    return nextInt(this.prng, linkMin, linkMax + 1) + this.lagMicros;
   }
 
   /** The travel time of a dial, including delay faults. */

@@ -15,6 +15,7 @@ import type { WitnessChecker } from "../checkers/store/witness.js";
 import { checkWholeRun, type Earlier } from "../checkers/whole-run.js";
 import { Cluster } from "../cluster/cluster.js";
 import { heal } from "../cluster/healing.js";
+import { givesVotes } from "../cluster/healing-goals.js";
 import { DIRECTORY } from "../cluster/machine.js";
 import type { Failure } from "../cluster/monitor.js";
 import { Nemesis } from "../cluster/nemesis.js";
@@ -248,8 +249,7 @@ export class RecoveredRun {
   /** Every voter or electable member of the old roster must vote again. */
   private demandVotes(core: readonly number[]): void {
     const { cluster, scenario } = this;
-    const { removeAfterMs, failRate } = scenario.settings;
-    if (removeAfterMs === 0 || failRate > 0 || cluster.monitor.failure !== null) {
+    if (!givesVotes(cluster, scenario) || scenario.settings.failRate > 0 || cluster.monitor.failure !== null) {
       return; // votes are not given, or do not last
     }
     const silent = core.find((index) => this.votersBefore.has(cluster.census.addressOf(index)) && !cluster.census.isVoter(index));
@@ -280,6 +280,7 @@ function secondScenario({ scenario, cluster }: FinishedRun, { target }: Start, p
     ...scenario,
     faults: nextChance(prng, KILL_CHANCE) ? [{ kind: "kill", at, forMs: KILL_FOR_MS, server: target }] : [],
     held: [],
+    slowness: [],
     core: range(cluster.founders).filter((index) => !left.includes(index)),
     left,
   };

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { COVERAGE_SEEDS_MIN } from "../checkers/coverage.js";
 import { drawScenario } from "./draw.js";
 import { isDiskFault } from "./faults.js";
+import { modeOf, POLICY_MODES, policiesOf } from "./policies.js";
 import { range } from "./random.js";
 import { SCHEDULE_NAMES } from "./schedules.js";
 
@@ -28,6 +29,18 @@ test("a batch that is judged by its coverage has every named schedule", () => {
     const names = new Set(range(COVERAGE_SEEDS_MIN).map((i) => drawScenario(from + i).name));
     deepEqual([...names].sort(), [...SCHEDULE_NAMES, "swarm"].sort());
   }
+});
+
+test("seeds draw every policy, and a caller that names one gets it in named schedules too", () => {
+  const seeds = range(COVERAGE_SEEDS_MIN);
+  deepEqual(new Set(seeds.map((seed) => modeOf(drawScenario(seed)))), new Set(POLICY_MODES));
+  for (const policy of POLICY_MODES) {
+    deepEqual(new Set(seeds.map((seed) => modeOf(drawScenario(seed, { policy })))), new Set([policy]));
+  }
+});
+
+test("a scenario that names no policy runs with shrinking", () => {
+  deepEqual([modeOf({}), policiesOf({}, 2)], ["shrinking", ["shrinking"]]);
 });
 
 test("a core is a quorum of undamaged disks, or there is none and the rest is not a quorum", () => {

@@ -7,9 +7,10 @@ import { SESSIONS_MAX } from "../../src/kv/limits.js";
 import { drawFault } from "./draw-fault.js";
 import { FAULT_KINDS, type Fault, type FaultKind } from "./faults.js";
 import type { Frame } from "./frame.js";
+import { drawPolicies, modeOf, type PolicyMode } from "./policies.js";
 import { pick, range, shuffled } from "./random.js";
 import type { Scenario, Settings, Speeds, Workload } from "./scenario.js";
-import { scheduleInTurn } from "./schedules.js";
+import { badDayInTurn, scheduleInTurn } from "./schedules.js";
 import { drawStorm } from "./storm.js";
 
 /** The parts that the caller fixes; the rest is drawn. */
@@ -21,6 +22,8 @@ export type DrawOptions = {
   readonly faults?: readonly FaultKind[];
   /** Draws a storm (storm.ts). */
   readonly storm?: boolean;
+  /** A named schedule that needs another policy gives way to a swarm. */
+  readonly policy?: PolicyMode;
 };
 
 /** One seed in this many runs long. */
@@ -29,6 +32,8 @@ const LONG_EVERY = 10;
 export const LONG_MINUTES = 20;
 /** One seed in this many is a named schedule. */
 const SCHEDULE_EVERY = 5;
+/** One more seed in this many is a bad day (bad-days.ts). */
+const BAD_DAY_EVERY = 10;
 /** The chance that a majority is lost for good at the end, so that nothing may be decided any more. */
 const BLOCKED_CHANCE = 0.05;
 /** The chance that exactly half of the servers remain, so that the tie-break decides. */
@@ -47,6 +52,8 @@ const HOLDERS_CHANCE = 0.35;
 const HOLDERS_MAX = 5;
 const LEASE_CLOCK_PPM = 10_000;
 const MINUTE_MS = 60_000;
+/** Policies are drawn for the most machines that a swarm or a schedule may have. */
+const MACHINES_MAX = 9;
 
 type Autopilot = Pick<Settings, "removeAfterMs" | "stableMs" | "minVoters">;
 const NO_AUTOPILOT: Autopilot = { removeAfterMs: 0, stableMs: 3000, minVoters: 1 };
@@ -76,15 +83,25 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
     faults: drawFaults(splitPrng(prng), frame, options.faults ?? FAULT_KINDS),
     held: [],
     ...drawCore(splitPrng(prng), frame),
+    policies: drawPolicies(seedPrng(seed ^ 0x9011c), MACHINES_MAX, options.policy),
   };
   const ofSchedule = splitPrng(prng);
   const base = { ...scenario, settings: { ...everyday, ...drawAutopilot(splitPrng(prng), everyday) } };
   if (options.storm === true) {
     return drawStorm(ofSchedule, base, options.faults ?? FAULT_KINDS);
   }
-  return seed % SCHEDULE_EVERY === 0 && !frame.isLong && options.faults === undefined
-    ? scheduleInTurn(seed / SCHEDULE_EVERY, base, ofSchedule)
-    : addHolders(splitPrng(prng), base, frame);
+  const named = options.faults === undefined ? namedSchedule(base, ofSchedule) : null;
+  const isWanted = named !== null && (options.policy === undefined || modeOf(named) === modeOf(base));
+  return isWanted ? named : addHolders(splitPrng(prng), base, frame);
+}
+
+/** The schedule whose turn it is; null if this seed has none. */
+function namedSchedule(base: Scenario, prng: Prng): Scenario | null {
+  const { seed } = base;
+  if (seed % SCHEDULE_EVERY === 0) {
+    return scheduleInTurn(seed / SCHEDULE_EVERY, base, prng);
+  }
+  return seed % BAD_DAY_EVERY === 8 ? badDayInTurn(Math.floor(seed / BAD_DAY_EVERY), base, prng) : null;
 }
 
 /** Some seeds have holders of leases. Their servers' clocks are as good as leases need them. */

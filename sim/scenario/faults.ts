@@ -109,7 +109,7 @@ export type MemberFault =
 
 /**
  * Voters are taken away one by one, each when the change before is settled, until `downTo` are left; then one more, which blocks. They come
- * back at the end of the window.
+ * back at the end of the window. Under `majority` they keep their votes, and `downTo` counts those that run.
  */
 export type OneByOneFault = Window & {
   readonly kind: "oneByOne";

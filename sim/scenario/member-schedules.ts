@@ -1,12 +1,11 @@
 /** Named schedules for membership changes (PROTOCOL §4, §7.3). */
 import { nextInt, type Prng } from "../../src/base/prng.js";
 import type { Fault } from "./faults.js";
+import { only } from "./policies.js";
 import { pick, range, shuffled } from "./random.js";
 import type { Scenario, Settings } from "./scenario.js";
 
-type Plan = Partial<
-  Pick<Scenario, "servers" | "spares" | "durationMs" | "faults" | "held" | "core" | "left" | "settings" | "speeds" | "workload">
->;
+type Plan = Partial<Omit<Scenario, "name" | "seed">>;
 
 const FOREVER_MS = 1e9;
 const FIRST_FAULT_MS = 3000;
@@ -32,6 +31,7 @@ function busy({ workload }: Scenario): Scenario["workload"] {
 function oneByOne(base: Scenario, servers: number, fault: Omit<Extract<Fault, { kind: "oneByOne" }>, "kind" | "at" | "forMs">): Plan {
   return {
     ...all(servers),
+    policies: only("shrinking"),
     durationMs: 46_000,
     settings: impatient(base),
     speeds: CALM_SPEEDS,
@@ -230,6 +230,7 @@ export const MEMBER_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Pr
   "an observer has no vote": (base, prng) => ({
     ...all(3),
     spares: 1,
+    policies: only("shrinking"),
     durationMs: 26_000,
     settings: { ...impatient(base), removeAfterMs: 0 },
     workload: { ...busy(base), weights: { get: 4, put: 4, delete: 0, cas: 0 }, keys: 1 },

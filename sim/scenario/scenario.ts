@@ -1,6 +1,7 @@
 /**
  * The complete description of a run: the same scenario gives the same run. It must hold only plain values, so that it can be saved as JSON.
  */
+import type { QuorumPolicy } from "../../src/paxos/terms/configuration.js";
 import type { Fault } from "./faults.js";
 
 /**
@@ -60,6 +61,25 @@ export type Workload = {
   readonly sessions: boolean;
 };
 
+/** A server's setting `quorum`. */
+export type Policy = QuorumPolicy;
+
+/** By machine, then by life. The last entry of each list holds for all that follow. The healing restarts a server into its last one. */
+export type Policies = readonly (readonly Policy[])[];
+
+/**
+ * Slowness of `servers` that begins at `at` and is never healed. Milliseconds.
+ * - sync: each sync and each durable write takes `ms` longer.
+ * - link: each message from or to them takes `ms` longer.
+ * - pause: their processes are paused for up to `ms`, run for a tenth of that, and are paused again.
+ */
+export type Slowness = {
+  readonly kind: "sync" | "link" | "pause";
+  readonly at: number;
+  readonly ms: number;
+  readonly servers: readonly number[];
+};
+
 /** Drawn from a seed, written by hand, or read from a replay file. */
 export type Scenario = {
   /** "swarm", or the name of a schedule. */
@@ -85,4 +105,9 @@ export type Scenario = {
   readonly core: readonly number[];
   /** The servers that the healing leaves behind. cluster/survivors.ts adjusts the list to the voters of that time. */
   readonly left: readonly number[];
+  /** Whether those are simply dead. Otherwise the healing draws how each is useless. */
+  readonly isLeftDead?: boolean;
+  /** Default: `shrinking` everywhere. */
+  readonly policies?: Policies;
+  readonly slowness?: readonly Slowness[];
 };

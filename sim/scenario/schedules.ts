@@ -2,6 +2,7 @@
 import { present } from "../../src/base/assert.js";
 import { nextInt, type Prng } from "../../src/base/prng.js";
 import type { Boundary } from "../engine/host.js";
+import { BAD_DAYS } from "./bad-days.js";
 import type { Fault } from "./faults.js";
 import { leasesHandedOn } from "./lease-schedule.js";
 import { MEMBER_SCHEDULES } from "./member-schedules.js";
@@ -322,16 +323,25 @@ const SCHEDULES: Readonly<Record<string, Schedule>> = {
 };
 
 /** The names of all schedules. */
-export const SCHEDULE_NAMES: readonly string[] = Object.keys(SCHEDULES);
+export const SCHEDULE_NAMES: readonly string[] = Object.keys({ ...SCHEDULES, ...BAD_DAYS });
 
 /** Schedules come in turn, not by chance, so that a batch of successive seeds misses none. */
 export function scheduleInTurn(turn: number, base: Scenario, prng: Prng): Scenario {
-  return applySchedule(present(SCHEDULE_NAMES[turn % SCHEDULE_NAMES.length], "there are schedules"), base, prng);
+  return applySchedule(nameInTurn(turn, Object.keys(SCHEDULES)), base, prng);
+}
+
+/** The bad days have turns of their own. */
+export function badDayInTurn(turn: number, base: Scenario, prng: Prng): Scenario {
+  return applySchedule(nameInTurn(turn, Object.keys(BAD_DAYS)), base, prng);
+}
+
+function nameInTurn(turn: number, names: readonly string[]): string {
+  return present(names[turn % names.length], "there are schedules");
 }
 
 /** The schedule of that name on the settings of `base`. */
 export function applySchedule(name: string, base: Scenario, prng: Prng): Scenario {
-  const schedule = present(SCHEDULES[name], `there is a schedule named ${name}`);
+  const schedule = present(SCHEDULES[name] ?? BAD_DAYS[name], `there is a schedule named ${name}`);
   const plan = { ...base, spares: 0, ...schedule(base, prng), name };
   return { ...plan, faults: [...plan.faults].sort((a, b) => a.at - b.at) };
 }

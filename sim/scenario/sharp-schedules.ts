@@ -1,10 +1,11 @@
 /** Named schedules that catch planted bugs which random faults met too rarely. */
 import { nextInt, type Prng } from "../../src/base/prng.js";
 import type { Fault } from "./faults.js";
+import { only } from "./policies.js";
 import { pick, range } from "./random.js";
 import type { Scenario } from "./scenario.js";
 
-type Plan = Partial<Pick<Scenario, "servers" | "durationMs" | "faults" | "held" | "core" | "left" | "settings" | "speeds" | "workload">>;
+type Plan = Partial<Omit<Scenario, "name" | "seed">>;
 
 const FOREVER_MS = 1e9;
 const FIRST_FAULT_MS = 3000;
@@ -58,6 +59,7 @@ export const SHARP_SCHEDULES: Readonly<Record<string, (base: Scenario, prng: Prn
     });
     return {
       servers: 2,
+      policies: only("shrinking"),
       durationMs: 12_000,
       settings: { ...base.settings, failRate: 0 },
       workload: { ...base.workload, valueBytes: 3000 },

@@ -1,6 +1,7 @@
 /** Proposes simpler variants of a scenario: fewer clients, keys or servers, ordinary settings, shorter faults. It must run none of them. */
 import { SESSIONS_MAX } from "../../src/kv/limits.js";
 import type { Fault, Links } from "../scenario/faults.js";
+import { modeOf, only } from "../scenario/policies.js";
 import type { Scenario, Settings, Speeds, Workload } from "../scenario/scenario.js";
 
 /** Ordinary settings, with limits so large that a short run trims nothing. */
@@ -38,6 +39,8 @@ export function simplerScenarios(scenario: Scenario): readonly Scenario[] {
     ...fewerServers(scenario),
     ...workloads(scenario.workload).map((workload) => ({ ...scenario, workload })),
     { ...scenario, speeds: PLAIN_SPEEDS },
+    ...(modeOf(scenario) === "mixed" ? [only("shrinking"), only("majority")] : []).map((policies) => ({ ...scenario, policies })),
+    ...(scenario.slowness === undefined ? [] : [{ ...scenario, slowness: [] }]),
     ...settings(scenario.settings).map((plain) => ({ ...scenario, settings: plain })),
     ...shorterWindows(scenario),
   ];
@@ -102,6 +105,9 @@ function withServers(scenario: Scenario, count: number): Scenario {
     held: scenario.held.flatMap((fault) => withoutServers(fault, count) ?? []),
     core: scenario.core.filter((server) => server < count),
     left: scenario.left.filter((server) => server < count),
+    ...(scenario.slowness !== undefined && {
+      slowness: scenario.slowness.map((slow) => ({ ...slow, servers: slow.servers.filter((server) => server < count) })),
+    }),
   };
 }
 

@@ -29,6 +29,8 @@ export type ClientsOptions = {
   readonly prng: Prng;
   /** The clients from before a forced recovery. The new ones use the same keys, with their own names and values. */
   readonly after?: Clients;
+  /** Milliseconds that lasting slowness adds to each time limit. */
+  readonly slowMs?: number;
 };
 
 /** One key in this many is long, up to this many bytes. */
@@ -49,6 +51,7 @@ export class Clients {
   private readonly cluster: World;
   private readonly context: ClientContext;
   private readonly log: History;
+  private readonly slowMs: number;
   private nextId: number;
   private readonly clients: readonly Client[];
   /** One client per server, for requests that must go to that server. */
@@ -58,7 +61,8 @@ export class Clients {
   /** The answers to the final reads. */
   readonly finalReads: Operation[] = [];
 
-  constructor({ cluster, workload, prng, after }: ClientsOptions) {
+  constructor({ cluster, workload, prng, after, slowMs = 0 }: ClientsOptions) {
+    this.slowMs = slowMs;
     this.cluster = cluster;
     this.nextId = after?.nextId ?? 0;
     const { engine, monitor } = cluster;
@@ -122,13 +126,19 @@ export class Clients {
     this.insistAs(this.writer, server, written);
   }
 
+  /** Writes through `server` and then reads through it, each again and again until it is answered. */
+  writeAndRead(server: number, done: () => void): void {
+    const visitor = this.visitors[server] as Client;
+    this.insistAs(visitor, server, () => this.cluster.engine.after(1, () => this.insistAs(visitor, server, done, "get")));
+  }
+
   /** The key for writes that must go through this server. */
   private keyFor(server: number): Key {
     const { keys } = this.context;
     return keys[server % keys.length] as Key;
   }
 
-  private insistAs(visitor: Client, server: number, written: () => void): void {
+  private insistAs(visitor: Client, server: number, done: () => void, kind: "put" | "get" = "put"): void {
     const { cluster } = this;
     const key = this.keyFor(server);
     const again = (): void => {
@@ -136,9 +146,9 @@ export class Clients {
         cluster.engine.after(AGAIN_MICROS, again);
         return;
       }
-      visitor.once({ server, key, kind: "put", timeoutMs: INSIST_MS }, (answer) => {
+      visitor.once({ server, key, kind, timeoutMs: INSIST_MS + this.slowMs }, (answer) => {
         if (answer.kind === "ok" || (answer.kind === "refused" && answer.final)) {
-          written();
+          done();
         } else {
           cluster.engine.after(AGAIN_MICROS, again);
         }
@@ -165,9 +175,10 @@ export class Clients {
       this.readFrom(server, 0, () => left--);
     }
     const isDone = (): boolean => left === 0 && clients.every((client) => client.idle);
-    await cluster.run(cluster.engine.now + READ_ALL_MS * MICROS_A_MILLI, isDone);
+    const boundMs = READ_ALL_MS + this.slowMs;
+    await cluster.run(cluster.engine.now + boundMs * MICROS_A_MILLI, isDone);
     if (!isDone()) {
-      cluster.monitor.fail(new Violation("liveness", `${left} of ${servers.length} servers do not answer reads within ${READ_ALL_MS} ms`));
+      cluster.monitor.fail(new Violation("liveness", `${left} of ${servers.length} servers do not answer reads within ${boundMs} ms`));
     }
   }
 
@@ -184,7 +195,7 @@ export class Clients {
       return;
     }
     const visitor = visitors[server] as Client;
-    visitor.once({ server, key, kind: "get", timeoutMs: READ_MS }, ({ kind }, operation) => {
+    visitor.once({ server, key, kind: "get", timeoutMs: READ_MS + this.slowMs }, ({ kind }, operation) => {
       if (kind === "ok") {
         this.finalReads.push(operation);
       }

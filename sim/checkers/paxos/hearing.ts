@@ -8,7 +8,6 @@ import { equalBallots } from "../../../src/paxos/terms/ballot.js";
 import { type Configuration, isVoter } from "../../../src/paxos/terms/configuration.js";
 import type { Event } from "../../../src/paxos/terms/effect.js";
 import type { Micros, ReplicaId } from "../../../src/paxos/terms/ids.js";
-import type { WalRecord } from "../../../src/paxos/terms/record.js";
 import { MICROS_A_MILLI } from "../../engine/engine.js";
 import { Violation } from "../../observer.js";
 
@@ -43,14 +42,7 @@ export class Hearing {
   }
 
   /** Checks a configuration that this coordinator proposes itself. If a voter loses its vote but stays a member, the autopilot took it. */
-  check({ slot, batch }: Extract<WalRecord, { kind: "accept" }>, state: Readonly<ReplicaState>): void {
-    const { coordinator } = state;
-    if (batch.kind === "configuration" && coordinator !== null && slot > coordinator.recovered) {
-      this.checkTaken(batch.configuration, state);
-    }
-  }
-
-  private checkTaken(next: Configuration, state: Readonly<ReplicaState>): void {
+  checkTaken(next: Configuration, state: Readonly<ReplicaState>): void {
     const at = state.now;
     const { minVoters, removeAfterMs, suspectMs } = state.options;
     const before = currentConfiguration(state);

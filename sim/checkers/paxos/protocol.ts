@@ -35,9 +35,11 @@ import type { Header, Message, PromiseEntry, PromiseReply } from "../../../src/p
 import { applyRecord, copyDurable, type Durable, durableDecided, type WalRecord } from "../../../src/paxos/terms/record.js";
 import type { Tally } from "../../engine/tally.js";
 import { type Observer, Violation } from "../../observer.js";
+import type { Policy } from "../../scenario/scenario.js";
 import { casesOfMessage, casesOfStep, changesBetween, isDecidedByTie } from "../cases.js";
 import { checkGone, checkGrant, checkIdentity, checkNomination, checkPong } from "./conduct.js";
 import { Hearing } from "./hearing.js";
+import { checkCopies, checkElected, checkVotesKept } from "./majority.js";
 import { checkRecovered, type DiskPast, hasGoneBack } from "./recovered.js";
 import { WrongDisks } from "./wrong-disks.js";
 
@@ -46,6 +48,8 @@ type Life = {
   readonly state: Readonly<ReplicaState>;
   /** The disk is an older copy, so the server's statements are wrong and must not count (PROTOCOL §6). */
   readonly isOlder: boolean;
+  /** What the server was told, whatever its replica believes. */
+  readonly policy: Policy;
   promised: Ballot;
   decided: Slot;
   /** Last slot handed to the state machine. */
@@ -64,6 +68,9 @@ type Life = {
   readonly hearing: Hearing;
 };
 
+/** What a life begins with. */
+export type Beginning = { readonly durable: Durable; readonly past: DiskPast; readonly policy: Policy };
+
 /** One per cluster; its history is also the truth that other checks rely on. */
 export class ProtocolChecker implements Observer {
   readonly history: History;
@@ -77,6 +84,8 @@ export class ProtocolChecker implements Observer {
   private readonly owners = new Map<ReplicaId, DiskId>();
   /** Proposed configurations, by slot. Those of decided slots are ignored. */
   private readonly entries = new Map<Slot, readonly Configuration[]>();
+  /** The members that an operator asked to remove. */
+  private readonly removals = new Set<ReplicaId>();
 
   /** `history` holds the slots that were decided before these servers started. */
   constructor(addresses: readonly Address[], tally: Tally, history: History = createHistory()) {
@@ -87,7 +96,7 @@ export class ProtocolChecker implements Observer {
   }
 
   /** Called before the first step of a server's life. `durable` is the state that its recovery returned. */
-  begin(server: number, state: Readonly<ReplicaState>, { durable, past }: { readonly durable: Durable; readonly past: DiskPast }): void {
+  begin(server: number, state: Readonly<ReplicaState>, { durable, past, policy }: Beginning): void {
     const { promised } = durable;
     const told = this.disks.get(server);
     this.wrongDisks.begin(server, past, told !== undefined && hasGoneBack({ told, found: durable }));
@@ -99,6 +108,7 @@ export class ProtocolChecker implements Observer {
     this.lives.set(server, {
       state,
       isOlder: past.restored,
+      policy,
       promised,
       decided: 0 as Slot,
       applied: (durable.snapshot?.index ?? 0) as Slot,
@@ -280,6 +290,8 @@ export class ProtocolChecker implements Observer {
       this.tally.add("snapshot taken");
     } else if (event.kind === "peerGone") {
       checkGone(state, event.address);
+    } else if (event.kind === "change" && event.change.kind === "remove") {
+      this.removals.add(event.change.replica);
     }
     checkAlarms(effects);
     life.isJoining = needsSnapshot(state);
@@ -344,7 +356,7 @@ export class ProtocolChecker implements Observer {
           for (const record of effect.records) {
             if (record.kind === "accept") {
               this.noteEntry(record.slot, record.batch);
-              life.hearing.check(record, state);
+              this.checkOwnEntry(life, record);
             }
           }
           const parts = effect.thenSend.flatMap(({ message }) => (message.kind === "promise" ? [message] : []));
@@ -364,6 +376,16 @@ export class ProtocolChecker implements Observer {
     }
   }
 
+  /** Checks a configuration that a coordinator proposes of its own accord, and did not find in phase 1. */
+  private checkOwnEntry({ state, hearing, policy }: Life, { slot, batch }: Extract<WalRecord, { kind: "accept" }>): void {
+    if (batch.kind === "configuration" && state.coordinator !== null && slot > state.coordinator.recovered) {
+      if (policy === "majority") {
+        checkVotesKept(currentConfiguration(state), batch.configuration, this.removals);
+      }
+      hearing.checkTaken(batch.configuration, state);
+    }
+  }
+
   private checkDecision(life: Life, slot: Slot, batch: Batch): void {
     if (slot !== life.applied + 1) {
       throw new Violation("12", `slot ${slot} is handed to the state machine next to ${life.applied}`);
@@ -375,6 +397,10 @@ export class ProtocolChecker implements Observer {
     }
     const before = this.configuration;
     checkApply(this.history, slot, batch);
+    if (life.policy === "majority" && before !== undefined) {
+      checkCopies(this.history, before, slot, batch);
+      this.tally.add(`decided by a majority of an ${before.voters.length % 2 === 0 ? "even" : "odd"} number`);
+    }
     if (isDecidedByTie(this.history, slot, batch)) {
       this.tally.add("decided by the tie-break");
     }
@@ -396,6 +422,10 @@ export class ProtocolChecker implements Observer {
     );
     const phase1 = { ballot: candidate.ballot, decided: state.decided, own, counted: new Map(counted) };
     const adopted = checkActivation(this.history, phase1);
+    const configuration = governing(this.history, state.decided + 1);
+    if (life.policy === "majority" && configuration !== undefined) {
+      checkElected(configuration, [state.durable.replica, ...phase1.counted.keys()]);
+    }
     this.tally.add("election won");
     this.tally.add(adopted > 0 ? "values adopted" : "nothing to adopt");
   }

@@ -1,0 +1,55 @@
+/** Makes disks, links and processes slow for the rest of a run. Unlike a fault, this is never healed. */
+import { unreachable } from "../../src/base/assert.js";
+import { nextInt, type Prng } from "../../src/base/prng.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
+import { describeSlowness } from "../narrate/words.js";
+import type { Slowness } from "../scenario/scenario.js";
+import type { Cluster } from "./cluster.js";
+import type { Machine } from "./machine.js";
+
+/** A starved process runs for this share of the time that it is paused. */
+const RUNNING_SHARE = 0.1;
+
+/** Schedules one kind of slowness. */
+export function slowDown(cluster: Cluster, slowness: Slowness, prng: Prng): void {
+  const { engine, monitor, tally } = cluster;
+  const { at, kind, servers } = slowness;
+  engine.schedule(at * MICROS_A_MILLI, () => {
+    tally.add(`slow for good: ${kind}`);
+    monitor.tell((observer) => observer.operated?.(engine.now, `from now on ${describeSlowness(slowness)}`));
+    for (const server of servers) {
+      slowOne(cluster, cluster.machine(server), slowness, prng);
+    }
+  });
+}
+
+function slowOne(cluster: Cluster, machine: Machine, { kind, ms }: Slowness, prng: Prng): void {
+  const micros = ms * MICROS_A_MILLI;
+  switch (kind) {
+    case "sync":
+      machine.disk.syncMicros = micros;
+      return;
+    case "link":
+      for (const { index } of cluster.machines) {
+        cluster.network.link(machine.index, index).lagMicros = micros;
+        cluster.network.link(index, machine.index).lagMicros = micros;
+      }
+      return;
+    case "pause":
+      starve(cluster, machine, micros, prng);
+      return;
+    default:
+      unreachable(kind);
+  }
+}
+
+/** Pauses whichever process the machine has, again and again, for half of `micros` to the whole. */
+function starve(cluster: Cluster, machine: Machine, micros: number, prng: Prng): void {
+  const { engine } = cluster;
+  const { host } = machine;
+  host?.pause();
+  engine.after(nextInt(prng, micros / 2, micros), () => {
+    host?.resume();
+    engine.after(micros * RUNNING_SHARE, () => starve(cluster, machine, micros, prng));
+  });
+}
