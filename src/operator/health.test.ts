@@ -50,7 +50,7 @@ const MEMBERSHIPS: ReadonlyArray<readonly [what: string, coordinator: ServerRow,
     "degraded",
     [
       SETTLED,
-      "observer 3 (10.0.0.3:9000): has no vote, since its disk does not answer: check the hardware, then start that server again; then it votes by itself",
+      "observer 3 (10.0.0.3:9000): has no vote, since its disk is slow or does not answer: check the hardware, and the load of that machine; then it votes by itself",
     ],
   ],
   [
@@ -87,7 +87,7 @@ test("members: one voter that is left is said loudly, unless the cluster never h
   const voters = [{ replicaId: 2n, paxosAddress: paxos(2), live: true }];
   const summary = (epoch: bigint): string => judge([row(2, { voters, configuration: { epoch, tieBreak: 2n, settled: true } })]).summary;
   assert.match(summary(4n), /ONE VOTER IS LEFT: every write is on one disk$/);
-  assert.match(summary(1n), /no further server may fail$/);
+  assert.match(summary(1n), /no further server may fail; one disk is a quorum$/);
 });
 
 /** All three vote, and the disks of these take no new values. */
@@ -198,7 +198,7 @@ const VERDICTS: ReadonlyArray<
     "different data",
     [row(1, { stateHash: "0bad" }), row(2), row(3)],
     "degraded",
-    "degraded: 3 of 3 servers answer, 10.0.0.2:9000 coordinates; 1 more may fail",
+    "degraded: SERVERS HOLD DIFFERENT DATA; 3 of 3 servers answer",
     [
       "DIFFERENT DATA: 10.0.0.1:8000 and 10.0.0.2:8000 applied slot 120 and hold different states; stop writing and keep both data directories",
     ],

@@ -14,6 +14,7 @@ import { ballot } from "./terms/ballot.js";
 import { NOOP_BATCH } from "./terms/batch.js";
 import { clusterId, type Lineage, NO_LINEAGE, replicaId, SLOT_ZERO, slot } from "./terms/ids.js";
 import type { Message } from "./terms/message.js";
+import { tickUntil } from "./testing/lone-replica.js";
 import { acquainted, headerOf, hearHello, hearPing, IDENTITY, LINEAGE, N2, newServer } from "./testing/two-members.js";
 
 const OTHER_LINEAGES: ReadonlyArray<readonly [string, Lineage]> = [
@@ -137,6 +138,7 @@ test("nobody owes an answer to a coordinator that stepped down: it can leave the
   step(state, { kind: "persisted", lsn: state.lsn, now: 1 });
   step(state, { kind: "propose", batch: NOOP_BATCH, now: 1 });
   const second = 1_000_000;
+  tickUntil(state, second);
   hearPing(state, null, second);
   assert.equal(nextTieBreak(state), null, "n2 answers Pings, and accepts nothing");
   hearPing(state, ballot(9, replicaId(2)), second);

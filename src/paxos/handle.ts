@@ -18,6 +18,7 @@ import { forgetStrangers } from "./membership/strangers.js";
 import { answerNewServer, resendGenesis } from "./membership/welcome.js";
 import { remindPeers } from "./safety/disk-memory.js";
 import { evictBatches, recoverLog, trimLog } from "./safety/log.js";
+import { recentLongest } from "./safety/patience.js";
 import { allPeers, hasIdentity } from "./safety/peers.js";
 import { canPropose, propose } from "./safety/proposer.js";
 import { tellQuarantine } from "./safety/quarantine.js";
@@ -150,7 +151,12 @@ function onPersisted(state: ReplicaState, out: Outbox, lsn: number): void {
   state.persistedLsn = lsn;
   const oldest = state.unsynced[0];
   if (oldest !== undefined) {
-    state.syncTime = Math.max(state.now - oldest.at, Math.floor((state.syncTime * 7) / 8));
+    state.syncTime = recentLongest(state.syncTime, state.now - oldest.at);
+  }
+  const { candidate } = state;
+  if (candidate?.preparedAt === null && candidate.lsn <= lsn) {
+    candidate.preparedAt = state.now;
+    candidate.lastProgress = state.now;
   }
   while (state.unsynced[0] !== undefined && state.unsynced[0].lsn <= lsn) {
     state.unsyncedBytes -= state.unsynced[0].bytes;

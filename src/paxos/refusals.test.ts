@@ -15,7 +15,7 @@ import { genesisConfiguration } from "./terms/configuration.js";
 import { replicaId, SLOT_ZERO, slot } from "./terms/ids.js";
 import type { Message, PromiseEntry, PromiseReply } from "./terms/message.js";
 import { applyRecord } from "./terms/record.js";
-import { loneReplica } from "./testing/lone-replica.js";
+import { loneReplica, tickUntil } from "./testing/lone-replica.js";
 import { acquainted, DISK1, HELLO, hear, IDENTITY, LINEAGE, N1, N2, newServer } from "./testing/two-members.js";
 
 /** Everything that n2 can say with a ballot or a round in it. */
@@ -149,7 +149,8 @@ test("a Promise that contradicts this server's log, itself, or what it promises 
     const state = acquainted(LINEAGE);
     hear(state, propose(FORGED));
     step(state, { kind: "persisted", lsn: state.lsn, now: state.now });
-    step(state, { kind: "nominate", now: 2_000_000 });
+    tickUntil(state, 1_000_000);
+    step(state, { kind: "nominate", now: state.now });
     const { ballot: prepared } = present(state.candidate, "n1 is half of the voters and breaks ties: it needs no pre-vote");
     const part = { kind: "promise", ballot: prepared, replyId: { boot: 2, counter: 1 }, decided: SLOT_ZERO, trimmed: SLOT_ZERO } as const;
     const entries = [{ slot: slot(1), acceptedAt: ballot(1, 2), batch: FORGED, ...entry }];

@@ -19,6 +19,7 @@ import { beginSettling } from "./membership/settling.js";
 import { onReceive } from "./receive.js";
 import { concludePhase1 } from "./safety/candidate.js";
 import { followInform } from "./safety/learner.js";
+import { advanceClock } from "./safety/patience.js";
 import { hasIdentity } from "./safety/peers.js";
 import { isQuarantined } from "./safety/quarantine.js";
 import { decideAccepted } from "./safety/tally.js";
@@ -47,9 +48,9 @@ export function step(state: ReplicaState, event: Event): readonly Effect[] {
   if (isQuarantined(state)) {
     return out; // its data cannot be trusted (PROTOCOL §6)
   }
-  assert(event.now >= state.now, "time does not go back within one life");
+  assert(event.now >= state.now + state.stalled, "time does not go back within one life");
   assert(state.started === (event.kind !== "start"), "start is the first event, and comes once");
-  state.now = event.now;
+  advanceClock(state, event.now);
   const before = mark(state);
   if (event.kind !== "receive") {
     handle(state, out, event);
@@ -88,6 +89,7 @@ function mark({ decided, coordinator, candidate }: ReplicaState): Facts {
 /** Liveness and membership: the consequences of the facts that this event changed. */
 function follow(state: ReplicaState, out: Outbox, before: Facts): void {
   const hasDecided = state.decided !== before.decided;
+  state.decidedAt = hasDecided ? state.now : state.decidedAt;
   noteConfiguration(state, out);
   if (state.coordinator !== null && state.coordinator !== before.coordinator) {
     restartWatching(state, before.candidate);
@@ -144,7 +146,7 @@ function requestWake(state: ReplicaState, out: Outbox): void {
   }
   if (due < state.wakeAt) {
     state.wakeAt = Math.max(due, state.now);
-    out.push({ kind: "wake", at: state.wakeAt });
+    out.push({ kind: "wake", at: state.wakeAt + state.stalled });
   }
 }
 

@@ -125,7 +125,7 @@ export class Server {
       life: this.life,
       wal: this.work.timed(storage.wal),
       onEffect: (effect) => this.onEffect(effect),
-      onTurnEnd: (diskIdle) => this.onTurnEnd(diskIdle),
+      onTurnEnd: (mayCut) => this.onTurnEnd(mayCut),
     });
     const loop = { ...options, life: this.life, driver: this.driver, meter: this.meter, recorder: this.recorder };
     const caps = { bytes: Math.min(config.batchMaxBytes, COMMAND_BYTES_MAX), commands: config.batchMaxCommands };
@@ -193,9 +193,9 @@ export class Server {
   }
 
   /** The event loop's turn ends: its writes become one batch, or go to the coordinator; its reads share one round. */
-  private onTurnEnd(diskIdle: boolean): boolean {
+  private onTurnEnd(mayCut: boolean): boolean {
     this.applier.endTurn();
-    this.proposals.cut(diskIdle);
+    this.proposals.cut(mayCut);
     this.leases.flush();
     const hasAnswered = this.reads.flush();
     this.meter.mark(this.writes.waiting);

@@ -6,13 +6,14 @@ import { nextInt } from "../../base/prng.js";
 import { nack, onPrepare } from "../safety/acceptor.js";
 import { hasRoundLeft, startCandidacy } from "../safety/candidate.js";
 import { isLoading } from "../safety/log.js";
+import { recentLongest } from "../safety/patience.js";
 import { hasIdentity, hasQuorum, isFounded, otherVoters, votes } from "../safety/peers.js";
-import { isDiskOk } from "../safety/suspicion.js";
-import { compareBallots, equalBallots } from "../terms/ballot.js";
+import { isDiskOk, isHeard, longestDelay, ownDiskTime } from "../safety/suspicion.js";
+import { BALLOT_ZERO, compareBallots, equalBallots } from "../terms/ballot.js";
 import { type Micros, slot } from "../terms/ids.js";
 import type { Handover, Nack, Pong, Prepare, PromiseReply } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
-import { micros, type Peer, type ReplicaState } from "../terms/state.js";
+import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
 import { currentGrant, rankedDelay } from "./grant.js";
 import { sendPing } from "./ping.js";
 import { expectAnswer, forgetResends, settleResend } from "./resend.js";
@@ -23,8 +24,12 @@ export const RETRY_GONE_MS_END = 50;
 const RETRY_MS_MAX = 2000;
 const RETRY_DOUBLINGS_MAX = 6;
 
-/** An attempt fails if neither promises nor catch-up make progress for this long, ms. */
+/** An attempt fails if neither promises nor catch-up make progress for this long, ms, or for TRIPS round trips. */
 const ATTEMPT_MS = 2000;
+/** How many round trips an answer may take. */
+const TRIPS = 4;
+/** How many syncs and round trips another candidate is given: its own promise, which may wait behind one sync, and those of the voters. */
+const RIVAL_STEPS = 3;
 
 /** A restarted replica waits two Pings plus its ranked delay, so that a coordinator can reach it first. A lone voter does not wait. */
 export function scheduleFirstNomination(state: ReplicaState): void {
@@ -50,7 +55,8 @@ export function tickElection(state: ReplicaState, out: Outbox): void {
     return;
   }
   if (candidate !== null) {
-    if (state.now - candidate.lastProgress > micros(ATTEMPT_MS) && !isLoading(state)) {
+    const patience = Math.max(micros(ATTEMPT_MS), TRIPS * longestDelay(state));
+    if (candidate.preparedAt !== null && state.now - candidate.lastProgress > patience && !isLoading(state)) {
       state.candidate = null;
     }
     return;
@@ -69,7 +75,29 @@ export function tickElection(state: ReplicaState, out: Outbox): void {
 
 /** When this replica may stand. One that lags by more than the window, or is short of space, waits half a grant longer. */
 export function nominationDue(state: ReplicaState): Micros {
-  return state.election.waitUntil + (state.spaceLow || isLagging(state) ? micros(state.options.grantMs / 2) : 0);
+  const due = Math.max(state.election.waitUntil, rivalDue(state));
+  return due + (state.spaceLow || isLagging(state) ? micros(state.options.grantMs / 2) : 0);
+}
+
+/** Until when another candidate is left alone. It is measured by our own disk, so we interrupt only one that is slower than we would be. */
+function rivalDue(state: ReplicaState): Micros {
+  const { rival } = state.election;
+  return rival !== null && isHeard(state, rival.peer) ? rival.since + RIVAL_STEPS * (ownDiskTime(state) + rival.peer.roundTrip) : NEVER;
+}
+
+/**
+ * A Pong shows a promise as soon as it is made, while Prepare and Promise wait for the disk. So we learn that another replica stands,
+ * and that a voter is syncing its promise to us, which counts as progress however long it takes.
+ */
+export function notePromised(state: ReplicaState, peer: Peer, { promised, disk }: Pong): void {
+  const { candidate, election } = state;
+  if (candidate !== null && disk === "stalled" && equalBallots(promised, candidate.ballot)) {
+    candidate.lastProgress = state.now;
+  }
+  const known = election.rival?.ballot ?? state.grant?.ballot ?? BALLOT_ZERO;
+  if (promised.replica === peer.replica && compareBallots(promised, known) > 0 && compareBallots(promised, state.durable.promised) >= 0) {
+    election.rival = { peer, ballot: promised, since: state.now };
+  }
 }
 
 function isLagging(state: ReplicaState): boolean {
@@ -82,8 +110,8 @@ function isLagging(state: ReplicaState): boolean {
 }
 
 function startPreVote(state: ReplicaState, out: Outbox): void {
-  const slowest = Math.max(0, ...otherVoters(state).map((peer) => peer.roundTrip));
-  const wait = Math.max(micros(2 * state.options.pingMs), 4 * slowest);
+  const slowest = Math.max(0, ...otherVoters(state).map((peer) => (isHeard(state, peer) ? peer.roundTrip : 0)));
+  const wait = Math.max(micros(2 * state.options.pingMs), TRIPS * slowest);
   const seq = sendPing(state, out, true);
   state.election.preVote = { seq, deadline: state.now + wait, willing: new Set([state.durable.replica]) };
   concludePreVote(state, out);
@@ -134,7 +162,7 @@ export function answerCandidate(state: ReplicaState, out: Outbox, peer: Peer, pr
   onPrepare(state, out, peer, prepare);
   if (equalBallots(state.durable.promised, ballot)) {
     state.election.preVote = null;
-    waitAtLeast(state, retryDelay(state) + 2 * state.syncTime); // give the candidate time to finish phase 1
+    waitAtLeast(state, retryDelay(state) + 2 * (state.syncTime + peer.roundTrip)); // give the candidate time to finish phase 1
   }
 }
 
@@ -150,6 +178,7 @@ export function notePromise(state: ReplicaState, peer: Peer, { ballot, decided }
     return;
   }
   candidate.refusedBy.delete(peer.replica);
+  peer.diskTime = recentLongest(peer.diskTime, now - (candidate.preparedAt ?? now));
   peer.decided = slot(Math.max(peer.decided, decided));
   settleResend(state, peer);
 }

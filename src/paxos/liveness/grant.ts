@@ -5,6 +5,7 @@
 import { assert } from "../../base/assert.js";
 import { nextInt } from "../../base/prng.js";
 import { currentConfiguration } from "../safety/log.js";
+import { patienceWith } from "../safety/patience.js";
 import { peerOf, sameCluster } from "../safety/peers.js";
 import { type Ballot, compareBallots } from "../terms/ballot.js";
 import type { Address, ReplicaId } from "../terms/ids.js";
@@ -43,7 +44,7 @@ export function renewGrant(state: ReplicaState, ballot: Ballot): void {
   if (held !== null && compareBallots(ballot, held.ballot) < 0) {
     return;
   }
-  const until = state.now + micros(state.options.grantMs);
+  const until = state.now + patienceWith(state, peerOf(state, ballot.replica), state.options.grantMs);
   const hardUntil = held !== null && compareBallots(ballot, held.ballot) === 0 ? held.hardUntil : 0;
   state.grant = { owner: ballot.replica, ballot, until, hardUntil };
   if (ballot.replica !== state.durable.replica) {
@@ -51,6 +52,7 @@ export function renewGrant(state: ReplicaState, ballot: Ballot): void {
     election.attempts = 0;
     election.coordinatorGone = false;
     election.preVote = null;
+    election.rival = null;
     election.waitUntil = until + micros(nextInt(state.prng, SILENT_WAIT_MS.from, SILENT_WAIT_MS.end));
   }
 }

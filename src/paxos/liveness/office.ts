@@ -1,15 +1,15 @@
 /**
- * The coordinator's duties besides proposing and counting (PROTOCOL §1.5, §1.6). It announces its new ballot and its decisions, and steps
- * down when it makes no progress. A wrong guess here costs an election, never agreement.
+ * The coordinator's duties besides proposing and counting (PROTOCOL §1.5, §1.6). It announces its new ballot and its decisions, and gives
+ * way when another voter can do better. A wrong guess here costs an election, never agreement.
  */
 import { nextInt } from "../../base/prng.js";
-import { otherVoters, quorumWithMe } from "../safety/peers.js";
+import { hasQuorum, isCounted, otherVoters, peerOf, quorumWithMe } from "../safety/peers.js";
 import { stepDown } from "../safety/proposer.js";
-import { ownDisk, unsyncedFor } from "../safety/suspicion.js";
+import { isDiskOk, isLive, longestDelay, supports, unsyncedFor } from "../safety/suspicion.js";
 import { isVoter } from "../terms/configuration.js";
-import type { Micros } from "../terms/ids.js";
+import type { Micros, ReplicaId } from "../terms/ids.js";
 import type { Outbox } from "../terms/outbox.js";
-import { type Coordinator, type Facts, micros, NOT_DUE, type ReplicaState } from "../terms/state.js";
+import { type Coordinator, type Facts, micros, NOT_DUE, type Peer, type ReplicaState } from "../terms/state.js";
 import { letOthersTry, RETRY_GONE_MS_END, waitAtLeast } from "./election.js";
 import { endOwnGrant } from "./grant.js";
 import { beginHandover, hasSuccessor } from "./handover.js";
@@ -17,8 +17,11 @@ import { sendInform, sendPing } from "./ping.js";
 import { returnReads } from "./read-index.js";
 import { expectAcceptances, forgetResends, settleResend } from "./resend.js";
 
-/** The coordinator steps down if its oldest proposal or its own sync is stuck for at least this long, ms. */
+/** The coordinator steps down if its oldest proposal is stuck for at least this long, ms. */
 const STUCK_MS = 2000;
+
+/** A disk does better than ours only if it is this many times faster, so that equally slow disks do not pass the office around. */
+const FASTER_BY = 4;
 
 /** How long an Inform waits for a Propose or Ping to carry it, ms. Under write load one always comes. */
 const INFORM_PATIENCE_MS = 1;
@@ -84,32 +87,61 @@ export function informEager(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** Steps down after a lost quorum, a stuck proposal or a hung disk (PROTOCOL §1.6). Sends an Inform that no other message carried. */
+/** Steps down without a quorum, and gives way if another can do better (PROTOCOL §1.6). Sends an Inform that no other message carried. */
 export function tickCoordinator(state: ReplicaState, out: Outbox): void {
-  const { coordinator, options } = state;
+  const { coordinator } = state;
   if (coordinator === null) {
     return;
   }
-  const isOpen = coordinator.proposals.size + coordinator.adopted.length > 0;
-  const isHampered = ownDisk(state) !== "ok";
-  const oldestAnswer = state.now - micros(options.grantMs + options.pingMs);
-  if (!quorumWithMe(state, (peer) => peer.okSentAt >= oldestAnswer)) {
+  if (!quorumWithMe(state, (peer) => supports(state, peer))) {
     stepDown(state, out, "no quorum of the voters answers");
-  } else if (isOpen && state.now - coordinator.lastProgress > stuckAfter(state)) {
+  } else if (isStuck(state, coordinator) && abler(state, (peer) => peer.disk !== "stalled") !== undefined) {
     letOthersTry(state);
     stepDown(state, out, "the oldest proposal makes no progress although Pings pass");
-  } else if (unsyncedFor(state) > stuckAfter(state)) {
-    letOthersTry(state);
-    stepDown(state, out, "this server's disk does not answer");
-  } else if (isHampered && coordinator.handover === null && quorumWithMe(state, (peer) => peer.disk === "ok") && hasSuccessor(state)) {
-    beginHandover(state, out, { successor: null, asked: false }); // without a successor it would only hold up reads, at every tick
+  } else if (coordinator.handover === null) {
+    relieveDisk(state, out);
   }
   if (state.coordinator !== null && state.now >= coordinator.informDue) {
     sendInform(state, out);
   }
 }
 
-/** Longer than suspectMs, so that gentler remedies come first: deciding without an unresponsive voter, or handing over from a hung disk. */
-function stuckAfter({ options }: ReplicaState): Micros {
-  return micros(Math.max(STUCK_MS, options.suspectMs + options.pingMs));
+/** Hands over from a stalled disk to faster ones, and from a full disk to any that has room. */
+function relieveDisk(state: ReplicaState, out: Outbox): void {
+  if (!isDiskOk(state)) {
+    const limit = unsyncedFor(state) / FASTER_BY;
+    const diskTimeOf = (peer: Peer): Micros => Math.max(peer.diskTime, state.now - (peer.owesSince ?? state.now)) - peer.roundTrip;
+    const successor = abler(state, (peer) => peer.disk === "ok" && diskTimeOf(peer) <= limit);
+    if (successor !== undefined) {
+      beginHandover(state, out, { successor: successor.address, asked: false });
+    }
+  } else if (state.spaceLow && quorumWithMe(state, (peer) => peer.disk === "ok") && hasSuccessor(state)) {
+    beginHandover(state, out, { successor: null, asked: false }); // without a successor it would only hold up reads, at every tick
+  }
+}
+
+/** A voter that hears a quorum of voters that keep up and have fit disks. A voter that does not answer us is taken to be well. */
+function abler(state: ReplicaState, isDiskFit: (peer: Peer) => boolean): Peer | undefined {
+  const isAble = (peer: Peer): boolean => isCounted(state, peer) && peer.lag <= state.options.windowSlots && isDiskFit(peer);
+  const isWell = (voter: ReplicaId): boolean => {
+    const peer = peerOf(state, voter);
+    return voter === state.durable.replica ? isDiskOk(state) : peer === undefined || !isLive(state, peer) || isAble(peer);
+  };
+  return otherVoters(state).find(
+    (peer) =>
+      isLive(state, peer) &&
+      isAble(peer) &&
+      hasQuorum(state, (voter) => voter === peer.replica || (peer.hears.includes(voter) && isWell(voter))),
+  );
+}
+
+/** The wait is longer than any voter's timeout, so that gentler remedies come first: deciding without that voter, or a handover. */
+function isStuck(state: ReplicaState, { proposals, adopted, lastProgress }: Coordinator): boolean {
+  const { suspectMs, pingMs } = state.options;
+  const waited = state.now - lastProgress;
+  return (
+    proposals.size + adopted.length > 0 &&
+    waited > micros(Math.max(STUCK_MS, suspectMs + pingMs)) &&
+    waited > 2 * (longestDelay(state) + state.syncTime + micros(pingMs))
+  );
 }

@@ -6,6 +6,7 @@ import { present } from "../../base/assert.js";
 import { acknowledgeEntry } from "../membership/settling.js";
 import { onInform } from "../safety/learner.js";
 import { differsAt } from "../safety/log.js";
+import { noteRoundTrip } from "../safety/patience.js";
 import { hasIdentity, isCounted } from "../safety/peers.js";
 import { stepDownIfBelow } from "../safety/proposer.js";
 import { isQuarantined } from "../safety/quarantine.js";
@@ -15,7 +16,7 @@ import type { Ping, Pong } from "../terms/message.js";
 import { type Outbox, send } from "../terms/outbox.js";
 import { type Peer, type ReplicaState, smoothed } from "../terms/state.js";
 import { compareCheckpoint } from "./checkpoint.js";
-import { onPreVotePong } from "./election.js";
+import { notePromised, onPreVotePong } from "./election.js";
 import { currentGrant, renewGrant } from "./grant.js";
 import { compareLogs, tellChain } from "./log-comparison.js";
 import { heardReplicas } from "./ping.js";
@@ -63,8 +64,10 @@ export function onPing(state: ReplicaState, out: Outbox, peer: Peer, ping: Ping)
 
 export function onPong(state: ReplicaState, out: Outbox, peer: Peer, pong: Pong): void {
   const sentAt = present(state.pingsSent.get(pong.seq), "a Pong is let in while its Ping counts");
-  peer.roundTrip = smoothed(peer.roundTrip, state.now - sentAt);
   peer.lastPong = state.now;
+  if (pong.seq > peer.pongSeq) {
+    peer.roundTrip = smoothed(peer.roundTrip, noteRoundTrip(state, peer, sentAt));
+  }
   if (pong.seq >= peer.pongSeq) {
     peer.pongSeq = pong.seq; // an older Pong would bring stale values
     peer.disk = pong.disk;
@@ -86,6 +89,7 @@ export function onPong(state: ReplicaState, out: Outbox, peer: Peer, pong: Pong)
     peer.okSentAt = Math.max(peer.okSentAt, sentAt);
     onReadPong(state, out, peer, pong);
   }
+  notePromised(state, peer, pong);
   onPreVotePong(state, out, peer, pong);
   stepDownIfBelow(state, out, pong.promised, "a voter promised a higher ballot", peer);
 }

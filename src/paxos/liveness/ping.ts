@@ -5,13 +5,17 @@
 import { present } from "../../base/assert.js";
 import { settlingSlot } from "../membership/settling.js";
 import { informPart } from "../safety/log.js";
+import { shrinkDelays } from "../safety/patience.js";
 import { allPeers, isCounted, otherVoters } from "../safety/peers.js";
-import { isDiskOk, isHeard } from "../safety/suspicion.js";
+import { isHeard } from "../safety/suspicion.js";
 import type { Pong } from "../terms/message.js";
 import { type Outbox, send } from "../terms/outbox.js";
 import { micros, NOT_DUE, type ReplicaState } from "../terms/state.js";
 import { renewGrant } from "./grant.js";
 import { askForChains } from "./log-comparison.js";
+
+/** This many Pings are remembered however old, a minute's worth: a very late Pong is how we learn that our timeouts are too short. */
+const PINGS_KEPT = 600;
 
 /** Sends one Ping to everybody, now; returns its seq, which is never used again. */
 export function sendPing(state: ReplicaState, out: Outbox, preVote: boolean): number {
@@ -22,12 +26,13 @@ export function sendPing(state: ReplicaState, out: Outbox, preVote: boolean): nu
   const { coordinator, rhythm } = state;
   if (state.now - rhythm.at >= micros(state.options.pingMs)) {
     state.rhythm = { at: state.now, decided: state.decided, decidedBefore: rhythm.decided };
+    shrinkDelays(state);
   }
   if (coordinator !== null) {
     renewGrant(state, coordinator.ballot);
     coordinator.informDue = NOT_DUE;
   }
-  const wantGrant = coordinator !== null && coordinator.handover === null && isDiskOk(state);
+  const wantGrant = coordinator !== null && coordinator.handover === null;
   send(state, out, allPeers(state), {
     kind: "ping",
     seq,
@@ -53,7 +58,7 @@ function forgetOldPings(state: ReplicaState): void {
   const { grantMs, pingMs, suspectMs } = state.options;
   const oldest = state.now - micros(grantMs + pingMs + suspectMs);
   for (const [seq, sentAt] of state.pingsSent) {
-    if (sentAt >= oldest) {
+    if (sentAt >= oldest || state.pingsSent.size <= PINGS_KEPT) {
       break;
     }
     state.pingsSent.delete(seq);

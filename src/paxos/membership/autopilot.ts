@@ -8,7 +8,7 @@ import { present } from "../../base/assert.js";
 import { currentConfiguration } from "../safety/log.js";
 import { isCounted, otherVoters, peerOf } from "../safety/peers.js";
 import { propose } from "../safety/proposer.js";
-import { isHeard, isLive } from "../safety/suspicion.js";
+import { isHeard, isLive, supports } from "../safety/suspicion.js";
 import { configurationBatch } from "../terms/batch.js";
 import { isVoter, type RosterEntry, rosterEntry } from "../terms/configuration.js";
 import { type Micros, type ReplicaId, SLOT_ZERO } from "../terms/ids.js";
@@ -61,8 +61,7 @@ export function tickAutopilot(state: ReplicaState, out: Outbox): void {
 
 /** The other voters that answered this coordinator's ballot lately. */
 function ackQuorum(state: ReplicaState): Peer[] {
-  const oldest = state.now - micros(state.options.grantMs + state.options.pingMs);
-  return otherVoters(state).filter((peer) => isCounted(state, peer) && peer.okSentAt >= oldest);
+  return otherVoters(state).filter((peer) => isCounted(state, peer) && supports(state, peer));
 }
 
 function watchVoters(state: ReplicaState): void {

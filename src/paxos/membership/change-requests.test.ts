@@ -7,7 +7,7 @@ import type { Effect } from "../terms/effect.js";
 import { address, clusterId, diskId, replicaId, SLOT_ZERO, UNASSIGNED } from "../terms/ids.js";
 import { EMPTY_BEGINNING, PEER_VERSION } from "../terms/message.js";
 import { applyRecord, emptyDurable } from "../terms/record.js";
-import { loneReplica } from "../testing/lone-replica.js";
+import { loneReplica, tickUntil } from "../testing/lone-replica.js";
 import { CHANGES_WAITING_MAX } from "./change-requests.js";
 import { PEERS_MAX } from "./strangers.js";
 
@@ -38,7 +38,7 @@ test("a request that cannot be served is answered at its deadline, with what is 
     ask(state, 1, 0, 1_000_000).filter(({ kind }) => kind === "changeDone"),
     [],
   );
-  const early = step(state, { kind: "tick", now: 999_999 });
+  const early = tickUntil(state, 999_999);
   assert.equal(
     early.find(({ kind }) => kind === "changeDone"),
     undefined,
@@ -87,7 +87,7 @@ test("strangers are known up to PEERS_MAX, and forgotten when they are silent; m
     );
   }
   assert.ok(!knock(PEERS_MAX).some(({ kind }) => kind === "dial"), "one more is not");
-  const effects = step(state, { kind: "tick", now: 61_000_000 });
+  const effects = tickUntil(state, 62_000_000);
   assert.equal(effects.filter(({ kind }) => kind === "forget").length, PEERS_MAX - members);
   assert.deepEqual([...state.peers.keys()], LIST.slice(1));
 });

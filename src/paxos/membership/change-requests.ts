@@ -58,7 +58,7 @@ export function onChangeRequest(
     });
     return;
   }
-  requests.push({ from: null, id, change, deadline, askedAt: NEVER, askedOf: null });
+  requests.push({ from: null, id, change, deadline: deadline - state.stalled, askedAt: NEVER, askedOf: null });
   pumpChanges(state, out);
 }
 

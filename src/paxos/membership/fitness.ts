@@ -6,10 +6,10 @@
 import { currentConfiguration } from "../safety/log.js";
 import { hasQuorum, isCounted, peerOf } from "../safety/peers.js";
 import { canPropose } from "../safety/proposer.js";
-import { hasStoppedAccepting, isLive } from "../safety/suspicion.js";
+import { hasStoppedAccepting, isLive, ownDiskTime } from "../safety/suspicion.js";
 import type { Configuration } from "../terms/configuration.js";
 import type { ReplicaId } from "../terms/ids.js";
-import type { Peer, ReplicaState } from "../terms/state.js";
+import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { isSettled } from "./settling.js";
 
 /** Whether a proposal is undecided or the peer lacks a decided slot. Otherwise a missing acknowledgement means nothing. */
@@ -19,12 +19,21 @@ export function isBehind({ decided, coordinator }: ReplicaState, peer: Peer): bo
 
 /** Whether a peer that answers Pings has a disk that is not working, or has stopped accepting proposals. */
 export function isUnfit(state: ReplicaState, peer: Peer): boolean {
-  return peer.disk !== "ok" || (hasStoppedAccepting(state, peer) && isBehind(state, peer));
+  return hasWorseDisk(state, peer) || (hasStoppedAccepting(state, peer) && isBehind(state, peer) && !isOwnDiskSlow(state));
+}
+
+/** Where our own disk is slow, a slow disk is no fault: otherwise no server could keep or get a vote while all disks are slow. */
+function hasWorseDisk(state: ReplicaState, peer: Peer): boolean {
+  return peer.disk === "full" || (peer.disk === "stalled" && !isOwnDiskSlow(state));
+}
+
+function isOwnDiskSlow(state: ReplicaState): boolean {
+  return 2 * ownDiskTime(state) > micros(state.options.suspectMs);
 }
 
 /** Whether the peer is live, has a working disk, and lags by at most one window. */
 export function isCaughtUp(state: ReplicaState, peer: Peer): boolean {
-  return isCounted(state, peer) && isLive(state, peer) && peer.disk === "ok" && peer.lag <= state.options.windowSlots;
+  return isCounted(state, peer) && isLive(state, peer) && !hasWorseDisk(state, peer) && peer.lag <= state.options.windowSlots;
 }
 
 /** Whether the live and fit voters of `next` are a quorum of it. Otherwise the change would block the cluster. */

@@ -24,6 +24,7 @@ import { onInform } from "./learner.js";
 import { decidedDigest, differsAt, knownEntries } from "./log.js";
 import { stepDownIfBelow } from "./proposer.js";
 import { refuse } from "./refusals.js";
+import { isDiskFarBehind } from "./suspicion.js";
 
 /** A large Promise is sent in parts. These are the size limits of one part. */
 export const PROMISE_PART_BYTES = 1024 * 1024;
@@ -137,8 +138,7 @@ function contradictsItself(state: ReplicaState, { ballot, slot, batch }: Propose
  * A new coordinator must decide that slot before it can answer reads, so refusing it would block reads too.
  */
 function lackOfRoom(state: ReplicaState, { slot }: Propose): NackReason | null {
-  const isDiskFarBehind = slot > state.decided && state.unsyncedBytes > 2 * state.options.windowBytes;
-  if (slot > state.decided + 2 * state.options.windowSlots || isDiskFarBehind) {
+  if (slot > state.decided + 2 * state.options.windowSlots || (slot > state.decided && isDiskFarBehind(state))) {
     return "behind";
   }
   return state.spaceLow && slot > state.decided && !state.durable.accepted.has(slot) ? "noSpace" : null;

@@ -34,7 +34,7 @@ export function startCandidacy(state: ReplicaState, out: Outbox, handoverOf: Bal
   const to = otherVoters(state).map((peer) => peer.address);
   const prepare = { kind: "prepare", ballot, from: slotAfter(state.decided), handoverOf } as const;
   const lsn = persist(state, out, [{ kind: "promise", ballot }], [{ to, message: prepare }]);
-  state.candidate = { ballot, handoverOf, lsn, promises: new Map(), refusedBy: new Set(), lastProgress: now };
+  state.candidate = { ballot, handoverOf, lsn, promises: new Map(), refusedBy: new Set(), preparedAt: null, lastProgress: now };
 }
 
 /** Collects one part of an acceptor's Promise. `concludePhase1` checks for a quorum at the end of the step. */

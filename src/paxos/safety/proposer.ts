@@ -12,7 +12,7 @@ import { type Outbox, persist, send } from "../terms/outbox.js";
 import { NOT_DUE, type Peer, type Proposal, type ReplicaState } from "../terms/state.js";
 import { currentConfiguration, informPart, isLoading } from "./log.js";
 import { hasIdentity, otherVoters } from "./peers.js";
-import { isDiskOk, isShortOfRoom } from "./suspicion.js";
+import { isDiskFarBehind, isShortOfRoom } from "./suspicion.js";
 
 /**
  * Whether a new batch can be proposed now.
@@ -27,7 +27,7 @@ export function canPropose(state: ReplicaState): boolean {
     !coordinator.isClosed &&
     coordinator.proposals.size < options.windowSlots &&
     coordinator.proposedBytes < options.windowBytes &&
-    isDiskOk(state) &&
+    !isDiskFarBehind(state) &&
     !state.spaceLow &&
     !isShortOfRoom(state, coordinator.configuration)
   );

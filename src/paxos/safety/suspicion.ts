@@ -1,14 +1,15 @@
 /**
  * Failure detection: uses timeouts to guess which voters and disks respond. No rule of Paxos may depend on these guesses. They are in
- * `safety/` only because they add waits: the tally waits for healthy voters (PROTOCOL §1.5), and the proposer for a working disk.
+ * `safety/` only because they add waits: the tally waits for healthy voters (PROTOCOL §1.5), and the proposer for room.
  */
 import type { Configuration } from "../terms/configuration.js";
-import type { ReplicaId } from "../terms/ids.js";
+import type { Micros, ReplicaId } from "../terms/ids.js";
 import type { DiskState } from "../terms/message.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
-import { hasQuorum, isCounted, peerOf } from "./peers.js";
+import { patienceWith } from "./patience.js";
+import { hasQuorum, isCounted, otherVoters, peerOf } from "./peers.js";
 
-/** Whether the voter is silent, has stopped accepting, or has a full or stalled disk. The timeout is suspectMs (PROTOCOL §0). */
+/** Whether the voter is silent, has stopped accepting, or has a full or stalled disk. The timeout is at least suspectMs (PROTOCOL §0). */
 export function isUnresponsive(state: ReplicaState, voter: ReplicaId): boolean {
   if (voter === state.durable.replica) {
     return !isDiskOk(state);
@@ -17,19 +18,34 @@ export function isUnresponsive(state: ReplicaState, voter: ReplicaId): boolean {
   return peer === undefined || !isCounted(state, peer) || !isHeard(state, peer) || peer.disk !== "ok" || hasStoppedAccepting(state, peer);
 }
 
-/** Whether the peer has left our Proposes unanswered for longer than suspectMs. Only the current ballot counts. */
-export function hasStoppedAccepting({ coordinator, now, options }: ReplicaState, { owesSince }: Peer): boolean {
-  return coordinator !== null && owesSince !== null && now - owesSince > micros(options.suspectMs);
+/** Whether the peer has left our Proposes unanswered for too long. Only the current ballot counts. */
+export function hasStoppedAccepting(state: ReplicaState, peer: Peer): boolean {
+  return state.coordinator !== null && peer.owesSince !== null && isOverdue(state, peer, peer.owesSince);
 }
 
-/** Whether the peer sent any message within suspectMs, and its process is not known to be gone. */
+function isOverdue(state: ReplicaState, peer: Peer, since: Micros): boolean {
+  return state.now - since > patienceWith(state, peer, state.options.suspectMs);
+}
+
+/** Whether the peer sent any message lately, and its process is not known to be gone. */
 export function isHeard(state: ReplicaState, peer: Peer): boolean {
-  return !peer.gone && state.now - peer.lastHeard <= micros(state.options.suspectMs);
+  return !peer.gone && !isOverdue(state, peer, peer.lastHeard);
 }
 
-/** Whether the peer answered a Ping within suspectMs. Such peers are the "live set". Quorum size never depends on it (PROTOCOL §2.1). */
+/** Whether the peer answered a Ping lately. Such peers are the "live set". Quorum size never depends on it (PROTOCOL §2.1). */
 export function isLive(state: ReplicaState, peer: Peer): boolean {
-  return !peer.gone && state.now - peer.lastPong <= micros(state.options.suspectMs);
+  return !peer.gone && !isOverdue(state, peer, peer.lastPong);
+}
+
+/** Whether the peer supported our ballot lately. A Pong counts from the sending of its Ping, which adds one interval. */
+export function supports(state: ReplicaState, peer: Peer): boolean {
+  const { grantMs, pingMs } = state.options;
+  return state.now - peer.okSentAt <= patienceWith(state, peer, grantMs) + micros(pingMs);
+}
+
+/** The longest recent round trip to a voter that is heard. */
+export function longestDelay(state: ReplicaState): Micros {
+  return Math.max(0, ...otherVoters(state).map((peer) => (isHeard(state, peer) ? peer.delay : 0)));
 }
 
 /** Whether the member is this server or is in the live set. */
@@ -59,6 +75,16 @@ export function isDiskOk(state: ReplicaState): boolean {
 /** The state of our disk, as reported to peers. */
 export function ownDisk(state: ReplicaState): DiskState {
   return isDiskOk(state) ? (state.spaceLow ? "full" : "ok") : "stalled";
+}
+
+/** Whether so much waits for our disk that we take no more: a hung disk must not fill the memory. */
+export function isDiskFarBehind(state: ReplicaState): boolean {
+  return state.unsyncedBytes > 2 * state.options.windowBytes;
+}
+
+/** How long our syncs take lately, the pending one included. */
+export function ownDiskTime(state: ReplicaState): Micros {
+  return Math.max(state.syncTime, unsyncedFor(state));
 }
 
 /** How long the oldest pending sync has been running; 0 if none is pending. */

@@ -11,6 +11,7 @@ import type { Outbox } from "../terms/outbox.js";
 import { type Coordinator, type Peer, type Proposal, type ReplicaState, smoothed } from "../terms/state.js";
 import { remember } from "./disk-memory.js";
 import { advance, decidedDigest } from "./log.js";
+import { recentLongest } from "./patience.js";
 import { hasQuorum } from "./peers.js";
 import { pumpAdopted, stepDown } from "./proposer.js";
 import { isUnresponsive } from "./suspicion.js";
@@ -33,6 +34,7 @@ export function onAccepted(state: ReplicaState, peer: Peer, accepted: Accepted):
     if (proposal !== undefined && !proposal.acks.has(peer.replica)) {
       proposal.acks.add(peer.replica);
       peer.acceptTime = smoothed(peer.acceptTime, state.now - proposal.sentAt);
+      peer.diskTime = recentLongest(peer.diskTime, state.now - proposal.sentAt);
     }
   }
 }

@@ -105,6 +105,12 @@ export type Peer = {
   isEager: boolean;
   /** Smoothed time from a Ping to its Pong. */
   roundTrip: Micros;
+  /** The longest of its recent round trips. Our timeouts for it follow this (safety/patience.ts). */
+  delay: Micros;
+  /** When an answer last came after its timeout. */
+  overdueAt: Micros;
+  /** The longest of the recent times from our Prepare or Propose to its answer, which waits for its disk. */
+  diskTime: Micros;
   /** Smoothed time from a Propose to its Accepted, the peer's sync included. */
   acceptTime: Micros;
   /** When we sent the newest Ping whose Pong supported our ballot. */
@@ -157,6 +163,8 @@ export type Candidate = {
   readonly lsn: number;
   readonly promises: Map<ReplicaId, PromiseCollection>;
   readonly refusedBy: Set<ReplicaId>;
+  /** When our own promise was synced and the Prepare left; null before that. */
+  preparedAt: Micros | null;
   lastProgress: Micros;
 };
 
@@ -257,7 +265,9 @@ export type ReadRound = {
 export type ReplicaState = {
   readonly options: ReplicaOptions;
   readonly prng: Prng;
+  /** The machine's time, less `stalled`: the time for which this process did not run (safety/patience.ts). */
   now: Micros;
+  stalled: Micros;
   started: boolean;
   durable: Durable;
   /** The state of our disk at the start of this life. */
@@ -277,6 +287,8 @@ export type ReplicaState = {
 
   /** D: everything up to here is decided, and was handed out for applying. */
   decided: Slot;
+  /** When D last advanced. */
+  decidedAt: Micros;
   chain: Hash64;
   /** The facts of each slot x with trimmed < x <= decided. `bytesBefore` is `decidedBytes` without this slot and later ones. */
   readonly prefix: Map<Slot, { readonly digest: Hash64; readonly chain: Hash64; readonly bytesBefore: number }>;
@@ -299,7 +311,14 @@ export type ReplicaState = {
   replyCounter: number;
 
   grant: Grant | null;
-  election: { waitUntil: Micros; attempts: number; coordinatorGone: boolean; preVote: PreVote | null };
+  /** `rival`: the peer with the highest ballot of its own that we know of, and since when we do. */
+  election: {
+    waitUntil: Micros;
+    attempts: number;
+    coordinatorGone: boolean;
+    preVote: PreVote | null;
+    rival: { readonly peer: Peer; readonly ballot: Ballot; readonly since: Micros } | null;
+  };
   candidate: Candidate | null;
   coordinator: Coordinator | null;
   /** The content of the last `coordination` effect. */
@@ -381,6 +400,9 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     decided: SLOT_ZERO,
     disk: "ok",
     roundTrip: 0,
+    delay: 0,
+    overdueAt: NEVER,
+    diskTime: 0,
     acceptTime: 0,
     okSentAt: NEVER,
     resendAt: NOT_DUE,
@@ -413,6 +435,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     options,
     prng: seedPrng(options.seed),
     now: 0,
+    stalled: 0,
     started: false,
     durable: emptyDurable(diskId("0".repeat(32))),
     beginning: EMPTY_BEGINNING,
@@ -424,6 +447,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     spaceLow: false,
     isEager: false,
     decided: SLOT_ZERO,
+    decidedAt: NEVER,
     chain: ZERO_HASH,
     prefix: new Map(),
     evicted: SLOT_ZERO,
@@ -438,7 +462,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     rhythm: { at: NEVER, decided: SLOT_ZERO, decidedBefore: SLOT_ZERO },
     replyCounter: 0,
     grant: null,
-    election: { waitUntil: NOT_DUE, attempts: 0, coordinatorGone: false, preVote: null },
+    election: { waitUntil: NOT_DUE, attempts: 0, coordinatorGone: false, preVote: null, rival: null },
     candidate: null,
     coordinator: null,
     announced: { coordinator: null, ballot: BALLOT_ZERO, active: false },

@@ -1,8 +1,18 @@
 /** One real replica for tests of what it does with a single message or request: small limits, the times of the transcripts, nobody around it. */
 
-import { createReplica, type ReplicaState } from "../replica.js";
+import { createReplica, type ReplicaState, step } from "../replica.js";
+import type { Effect } from "../terms/effect.js";
 import type { Address } from "../terms/ids.js";
 import { STATIC_VOTERS } from "./static-voters.js";
+
+/** Lets time pass as a server does, tick by tick: to the replica, one long gap is a stall of its process. Returns all effects. */
+export function tickUntil(state: ReplicaState, now: number): readonly Effect[] {
+  const effects: Effect[] = [];
+  while (state.now < now) {
+    effects.push(...step(state, { kind: "tick", now: Math.min(now, state.now + state.options.pingMs * 1000) }));
+  }
+  return effects;
+}
 
 /** Not started yet: its disk is the test's part. */
 export function loneReplica(address: Address, list: readonly Address[]): ReplicaState {

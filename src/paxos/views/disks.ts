@@ -1,7 +1,7 @@
 /** Sentences about voters whose disks take no new values, as this server knows them. Changes nothing, and no rule may depend on it. */
 
 import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity, hasQuorum, peerOf } from "../safety/peers.js";
+import { hasIdentity, hasQuorum, otherVoters, peerOf } from "../safety/peers.js";
 import { answers, ownDisk } from "../safety/suspicion.js";
 import type { Configuration } from "../terms/configuration.js";
 import type { ReplicaId } from "../terms/ids.js";
@@ -19,13 +19,15 @@ export function disksSentence(state: ReplicaState): string | null {
   const isQuorumWithout = (unfit: readonly ReplicaId[]): boolean =>
     hasQuorum(state, (replica) => answers(state, replica) && !unfit.includes(replica));
   const full = answeringWith(state, configuration, "full");
-  const stalled = answeringWith(state, configuration, "stalled");
+  const stalled = isProgressing(state) ? [] : answeringWith(state, configuration, "stalled");
   if (isQuorumWithout([...full, ...stalled])) {
     return null;
   }
   const parts = [
     ...(full.length === 0 ? [] : [`${disksOf(configuration, full)} full: free space there`]),
-    ...(stalled.length === 0 ? [] : [`${disksOf(configuration, stalled)} not answering: check the hardware, then start that server again`]),
+    ...(stalled.length === 0
+      ? []
+      : [`${disksOf(configuration, stalled)} slow or not answering: check the hardware, and the load of that machine`]),
   ];
   return `No write can be stored. ${parts.join("; ")}.`;
 }
@@ -40,6 +42,12 @@ export function fullDisksSentence(state: ReplicaState): string | null {
   const configuration = currentConfiguration(state);
   const full = answeringWith(state, configuration, "full");
   return hasQuorum(state, (replica) => !full.includes(replica)) ? null : disksSentence(state);
+}
+
+/** Whether a slot was decided as recently as the known pace of the disks allows. They are then slow, and no obstacle. */
+function isProgressing(state: ReplicaState): boolean {
+  const pace = Math.max(state.syncTime, ...otherVoters(state).map((peer) => peer.diskTime));
+  return state.now - state.decidedAt <= 2 * pace;
 }
 
 function answeringWith(state: ReplicaState, { voters }: Configuration, disk: DiskState): readonly ReplicaId[] {

@@ -32,8 +32,8 @@ export type ReplicaDriverOptions = {
   readonly network: Pick<PeerNetwork, "send">;
   readonly wal: Pick<Wal, "commit">;
   readonly onEffect: (effect: ServerEffect) => void;
-  /** The turn of the event loop ends: cut batches, begin reads. `diskIdle`: no commit of the log is in flight. True: another turn must follow. */
-  readonly onTurnEnd: (diskIdle: boolean) => boolean;
+  /** The turn of the event loop ends: cut batches, begin reads. `mayCut`: see the getter. True: another turn must follow. */
+  readonly onTurnEnd: (mayCut: boolean) => boolean;
 };
 
 export class ReplicaDriver {
@@ -113,10 +113,18 @@ export class ReplicaDriver {
     this.wake = null;
   }
 
+  /**
+   * Writes wait for the commit in flight, so that a busy disk makes larger batches. They do not if the other voters have decided all that
+   * was proposed: then our disk is the slowest, and no client needs it.
+   */
+  private get mayCut(): boolean {
+    return !this.commits.busy || this.replica.coordinator?.proposals.size === 0;
+  }
+
   private endTurn(): void {
     this.inTurn = true;
     try {
-      const isMore = this.options.onTurnEnd(!this.commits.busy);
+      const isMore = this.options.onTurnEnd(this.mayCut);
       if (owesInform(this.replica)) {
         this.deliver({ kind: "inform" });
       }

@@ -72,11 +72,11 @@ export class Proposals {
     return this.active;
   }
 
-  /** The end of a turn, or of a commit. `diskIdle`: no commit of the log is in flight. */
-  cut(diskIdle: boolean): void {
+  /** The end of a turn, or of a commit. `mayCut`: the writes need not wait for a commit in flight. */
+  cut(mayCut: boolean): void {
     this.replies.flush();
     if (this.active) {
-      if (diskIdle) {
+      if (mayCut) {
         this.proposeAll();
       }
     } else if (this.coordinator !== null && this.options.clock.nowMicros() >= this.pauseUntil) {

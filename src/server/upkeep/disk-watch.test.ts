@@ -64,5 +64,8 @@ test("one disk full, another hangs: every server knows whose and why, and writes
     ].sort(),
   );
   equal(blocked, null);
-  match(cluster.server(hung).status().warnings.join(), /The disk of \/data has not answered for [1-9]\d* s: check the hardware/);
+  match(
+    cluster.server(hung).status().warnings.join(),
+    /The disk of \/data has not answered for [1-9]\d* s: it is slow or broken, or the machine is overloaded/,
+  );
 });

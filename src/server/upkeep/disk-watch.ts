@@ -51,7 +51,7 @@ export class DiskWatch {
     const disk = ownDisk(driver.replica);
     if (disk === "stalled") {
       const seconds = Math.floor(unsyncedFor(driver.replica) / MICROS_A_SECOND);
-      return `The disk of ${dataDir} has not answered for ${seconds} s: check the hardware and the system's log.`;
+      return `The disk of ${dataDir} has not answered for ${seconds} s: it is slow or broken, or the machine is overloaded. Check both.`;
     }
     if (disk === "ok") {
       return null;
@@ -65,10 +65,12 @@ export class DiskWatch {
       : `The disk of ${dataDir} refuses new files although ${inMib(free)} are free: check for a quota.`;
   }
 
-  /** One line in the log for each change. */
+  /** One line in the log for each change. A slow disk has recovered when its syncs are short again, not when one of them ends. */
   private tell(replica: ReplicaState): void {
     const disk = ownDisk(replica);
-    if (disk === this.told || (disk === "stalled" && unsyncedFor(replica) < STALL_TOLD_MS * MICROS_A_MILLI)) {
+    const isBrief = disk === "stalled" && unsyncedFor(replica) < STALL_TOLD_MS * MICROS_A_MILLI;
+    const isStillSlow = disk === "ok" && this.told === "stalled" && replica.syncTime > replica.options.suspectMs * MICROS_A_MILLI;
+    if (disk === this.told || isBrief || isStillSlow) {
       return;
     }
     this.told = disk;
@@ -76,7 +78,7 @@ export class DiskWatch {
     this.options.log.log(
       problem === null ? "info" : "error",
       "disk",
-      problem === null ? "The disk takes new values again." : `This server accepts no new values. ${problem}`,
+      problem === null ? "The disk takes new values again." : disk === "full" ? `This server accepts no new values. ${problem}` : problem,
     );
   }
 }

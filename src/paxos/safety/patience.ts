@@ -1,0 +1,52 @@
+/**
+ * Slow is not dead (PROTOCOL §2.4). The timeouts in the settings are floors: for each peer they grow with its round trips, and shrink
+ * again. They run on a clock that leaves out this server's own stalls. No rule of Paxos may depend on either.
+ */
+import type { Micros } from "../terms/ids.js";
+import { micros, type Peer, type ReplicaState } from "../terms/state.js";
+
+/** In each Ping interval, a peer's delay shrinks by this share of itself: it halves in 14 s. */
+const SHRINK_SHARE = 1 / 200;
+/** It shrinks by at most this share of the time that passes, so that stalls of minutes are still known when the next one comes. */
+const SHRINK_RATE_MAX = 1 / 10;
+
+/**
+ * Advances the replica's clock to the machine's time `now`. Ticks come several times in a Ping interval, so a longer gap between two events
+ * is a stall of this process. The messages of that time wait unread, and the gap says nothing about their senders.
+ */
+export function advanceClock(state: ReplicaState, now: Micros): void {
+  const passed = now - state.stalled - state.now;
+  state.stalled += state.started ? Math.max(0, passed - micros(state.options.pingMs)) : 0;
+  state.now = now - state.stalled;
+}
+
+/** How long to wait for `peer` where the settings say `ms`. */
+export function patienceWith({ options }: ReplicaState, peer: Peer | undefined, ms: number): Micros {
+  return Math.max(micros(ms), 2 * (peer?.delay ?? 0) + micros(options.pingMs));
+}
+
+/**
+ * Notes the answer to a Ping that left at `sentAt`, and returns the round trip to believe. One stall makes many answers late, and may have
+ * been an outage. So it counts once, and at most doubles the timeouts.
+ */
+export function noteRoundTrip(state: ReplicaState, peer: Peer, sentAt: Micros): Micros {
+  const patience = patienceWith(state, peer, state.options.suspectMs);
+  const roundTrip = Math.min(state.now - sentAt, patience);
+  if (roundTrip > peer.delay && sentAt >= peer.overdueAt) {
+    peer.delay = roundTrip;
+    peer.overdueAt = roundTrip === patience ? state.now : peer.overdueAt;
+  }
+  return roundTrip;
+}
+
+/** Called once in a Ping interval. */
+export function shrinkDelays({ peers, options }: ReplicaState): void {
+  for (const peer of peers.values()) {
+    peer.delay -= Math.ceil(Math.min(peer.delay * SHRINK_SHARE, micros(options.pingMs) * SHRINK_RATE_MAX));
+  }
+}
+
+/** The longest of the recent times of a disk, after one more sample. */
+export function recentLongest(before: Micros, sample: Micros): Micros {
+  return Math.max(sample, Math.floor((before * 7) / 8));
+}
