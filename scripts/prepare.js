@@ -6,7 +6,7 @@
  *   --client   builds the contents of the package synod-client
  */
 import { spawnSync } from "node:child_process";
-import { existsSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, realpathSync, statSync, unlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -34,6 +34,19 @@ function install() {
   const result = spawnSync("npm", words, { cwd: root, stdio: ["ignore", 2, 2], shell: process.platform === "win32" });
   if (result.status !== 0) {
     fail(`the dependencies could not be installed (npm ${words.join(" ")}: ${result.error?.message ?? `exit status ${result.status}`})`);
+  }
+}
+
+/**
+ * For `npm install --global git+URL`, npm prepares a temporary clone with a second npm, which inherits --global and links the clone to
+ * the package's place. The first npm would unpack through that link and then delete the clone. This puts its empty directory back.
+ */
+function undoLinkToClone() {
+  const { _PACOTE_NO_PREPARE_: isInClone, npm_config_global_prefix: prefix = "" } = process.env;
+  const place = join(prefix, process.platform === "win32" ? "" : "lib", "node_modules", "synod");
+  if (isInClone && existsSync(place) && realpathSync(place) === realpathSync(root)) {
+    unlinkSync(place);
+    mkdirSync(place);
   }
 }
 
@@ -66,6 +79,7 @@ if (mode === "--client") {
 }
 if (mode === "--package") {
   await build.declareModules();
+  undoLinkToClone();
 }
 if (mode === "--all") {
   await Promise.all([build.transpile(), build.buildClient(), build.buildSimulator()]);
