@@ -1,6 +1,6 @@
 /**
- * The code in docs/CLIENT.md and docs/COMING-FROM-ETCD3.md compiles, and does on both kinds of servers what the pages say. The five
- * programs run as processes, most of them twice, while each server is killed in turn.
+ * The code in docs/CLIENT.md compiles, and does on both kinds of servers what the page says. The five programs run as processes, most
+ * of them twice, while each server is killed in turn. The first example names the ports of `npm start`, so test/package runs it.
  */
 import assert from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";
@@ -124,7 +124,7 @@ test("the examples compile", async () => {
 
 testOnBoth("the examples run", THREE, async (servers, t) => {
   const env = { SYNOD_ENDPOINTS: servers.endpoints.join(), ETCDCTL_COMMAND_TIMEOUT: "30s", ETCDCTL_DIAL_TIMEOUT: "30s" };
-  for (const { title, path, prints } of examples.all.filter(({ title }) => !(title in SCRIPTS))) {
+  for (const { title, path, prints } of examples.all.filter(({ title }) => !(title in SCRIPTS) && title !== "Start")) {
     await t.test(title, async () => {
       assert.deepEqual(await runProgram(process.execPath, [path], { env }), { status: 0, signal: null, stdout: prints, stderr: "" });
     });

@@ -1,4 +1,4 @@
-/** The TypeScript blocks of the client's pages, as programs. They must run as they are printed: only their types are removed. */
+/** The TypeScript blocks of the client's page, as programs. They must run as they are printed: only their types are removed. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { buildSync, transformSync } from "esbuild";
 import { ROOT, type RunResult, runProgram } from "../support/processes.js";
 
-const PAGES = ["docs/CLIENT.md", "docs/COMING-FROM-ETCD3.md"];
+const PAGE = "docs/CLIENT.md";
 const LIBRARY = join(ROOT, "packages/client/src/index.ts");
 const COMPILE_MS = 300_000;
 
@@ -19,13 +19,13 @@ export class Examples {
   private readonly folder = mkdtempSync(join(tmpdir(), "synod-test-"));
 
   constructor() {
-    const installed = join(this.folder, "node_modules", "synod-client");
+    const installed = join(this.folder, "node_modules", "synod");
     buildSync({ entryPoints: [LIBRARY], outdir: installed, bundle: true, format: "esm", platform: "node", target: "node20" });
-    writeFileSync(join(installed, "package.json"), JSON.stringify({ type: "module", exports: "./index.js" }));
+    writeFileSync(join(installed, "package.json"), JSON.stringify({ type: "module", exports: { "./client": "./index.js" } }));
     for (const name of ["zod", "@types"]) {
       symlinkSync(join(ROOT, "node_modules", name), join(this.folder, "node_modules", name));
     }
-    const sections = PAGES.flatMap((page) => readFileSync(join(ROOT, page), "utf8").split(/^#+ /m));
+    const sections = readFileSync(join(ROOT, PAGE), "utf8").split(/^#+ /m);
     this.all = sections.flatMap((section) =>
       [...section.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, source = ""]) => this.write(section.slice(0, section.indexOf("\n")), source)),
     );
@@ -37,7 +37,7 @@ export class Examples {
 
   /** Runs the compiler on all blocks, with the strictness of this repository. */
   checkTypes(): Promise<RunResult> {
-    const paths = { "synod-client": [LIBRARY] };
+    const paths = { "synod/client": [LIBRARY] };
     const output = { noEmit: true, composite: false, incremental: false, declaration: false, emitDeclarationOnly: false, rootDir: "/" };
     const compilerOptions = { ...output, paths, types: ["node"], lib: ["ES2024"] };
     writeFileSync(join(this.folder, "tsconfig.json"), JSON.stringify({ extends: join(ROOT, "tsconfig.base.json"), compilerOptions }));

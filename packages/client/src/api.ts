@@ -8,6 +8,7 @@
  * - Things that can be lost, such as locks, carry a `signal` that aborts before another process can have them.
  * - Requests, open loops and the work of a lock keep the process alive. Leases, `live` and `announce` in the background do not.
  * - A failure is a `StoreError`, whose `outcome` says whether the write may have been applied.
+ * - An unknown field is refused if ignoring it would give a wrong result. Any other gets one process warning.
  * - An aborted call rejects with the reason of its signal.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
@@ -162,6 +163,7 @@ export interface Store<V> {
   /**
    * Reads, changes and writes as one step: `update("hits", (n = 0) => n + 1)`. `change` runs again if somebody else was faster, so it must
    * only compute. Returning `undefined` deletes the key. Resolves with what was written. Calls for the same key queue up in the client.
+   * Under contention it keeps trying, for at least 1,000 conflicts; a `timeoutMs` of the call ends it earlier.
    */
   update<R extends V | undefined>(key: Key, change: (current: V | undefined) => R, options?: PutOptions): Promise<R>;
   /** Whether there was something to delete. */

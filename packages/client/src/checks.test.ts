@@ -40,6 +40,30 @@ const ARGUMENTS: ReadonlyArray<readonly [() => unknown, RegExp]> = [
   [() => db.lock("a", wrong(Promise.resolve())), /^the work is/],
   [() => connect("a:1", { observe: wrong(console) }), /^observe is/],
   [() => db.lock(""), /^the name is ''/],
+  [() => db.deleteRange(wrong({ from: "app/1", end: "app/2" })), /^unknown field end in the range; did you mean to\?$/],
+  [() => db.deleteRange(wrong({ from: "a", range_end: "" })), /did you mean to\?$/],
+  [() => db.deleteRange(wrong({ from: "a", too: "b" })), /did you mean to\?$/],
+  [() => db.deleteRange(wrong({ from: "a", upTo: "b" })), /did you mean to\?$/],
+  [() => db.deleteRange(wrong({ prefix: "a", limit: 1 })), /a deletion has no limit/],
+  [() => db.txn((step) => ({ if: [], do: [step.delete(wrong({ from: "a", end: "b" }))] })), /did you mean to\?$/],
+  [() => db.txn((step) => wrong({ if: [], do: [], otherwise: [step.get("a")] })), /did you mean else\?$/],
+  [() => db.put("a", "1", wrong({ ttl: 1 })), /^unknown field ttl in the options; did you mean ttlSeconds\?$/],
+  [() => db.update("a", () => "1", wrong({ ttlSecond: 1 })), /did you mean ttlSeconds\?$/],
+  [() => db.put("a", "1", wrong({ ifAbsent: true })), /use create, replace or txn$/],
+  [() => db.transact((tx) => tx.put("a", "1", wrong({ ttlSeconds: 1 }))), /only by a lease$/],
+  [() => db.watch("app/", wrong({ prefix: true })), /such as \{ prefix: "app\/" \}/],
+  [() => db.get("app/", wrong({ prefix: true })), /such as \{ prefix: "app\/" \}/],
+  [() => db.delete("app/", wrong({ prefix: true })), /such as \{ prefix: "app\/" \}/],
+  [() => db.get("a", wrong({ revision: 7 })), /did you mean at\?$/],
+  [() => db.watch("a", wrong({ startRevision: 7 })), /did you mean after\?$/],
+  [() => db.watch(wrong({ prefix: "a", after: 7 })), /belongs in the options/],
+  [() => db.getAll(undefined, { reverse: wrong(1) }), /^reverse is 1; expected true or false$/],
+  [() => connect("a:1", wrong({ credentials: {} })), /did you mean tls\?$/],
+  [() => connect("a:1", wrong({ auth: {} })), /did you mean login\?$/],
+  [() => connect("a:1", wrong({ credentials: {}, auth: {} })), /did you mean tls\?.*did you mean login\?$/],
+  [() => connect("a:1", { tls: wrong({ rootCertificate: "x" }) }), /did you mean ca\?$/],
+  [() => connect("a:1", { tls: { insecureSkipVerify: wrong("false") } }), /true or false, not text$/],
+  [() => connect(undefined, wrong({ hosts: "a:1" })), /the first argument$/],
 ];
 
 const VALUES: ReadonlyArray<readonly [() => unknown, RegExp]> = [
@@ -47,6 +71,11 @@ const VALUES: ReadonlyArray<readonly [() => unknown, RegExp]> = [
   [() => db.put("a", "\ud800"), /half of a surrogate pair$/],
   [() => db.as(bytes).put("a", wrong([1])), /expected a string or a Uint8Array$/],
   [() => db.as(json()).put("a", undefined), /JSON has no form/],
+  [() => db.as(json()).put("a", Number.NaN), /no form for NaN$/],
+  [() => db.as(json()).put("a", { rate: [1 / 0] }), /no form for Infinity in '0'$/],
+  [() => db.as(json()).put("a", new Map([["b", 1]])), /no form for the Map$/],
+  [() => db.as(json()).put("a", { tags: new Set([1]) }), /no form for the Set in 'tags'$/],
+  [() => db.as(json()).put("a", Promise.resolve(1)), /no form for the Promise; await it$/],
   [() => db.as(json(z.object({ port: z.number() }))).put("a", wrong({ port: "80" })), /stored: port: .*expected number/],
   [() => db.as(json(z.string().refine(async () => true))).put("a", "1"), /asynchronous/],
 ];
@@ -61,4 +90,35 @@ for (const [code, cases] of Object.entries({ "invalid-argument": ARGUMENTS, "bad
 
 test("a client that is logged shows none of its settings", () => {
   assert.equal(inspect(connect("a:1", { login: { user: "root", password: "secret" } }), { depth: null }), "StoreClient {}");
+});
+
+test("a field that changes no result gets one warning, and the call goes on", async (t) => {
+  const { mock } = t.mock.method(process, "emitWarning", () => {});
+  const calls = [
+    () => db.getAll(wrong({ prefix: "", limit: 1 })),
+    () => db.get("a", wrong({ timeout: 100, prefix: false, unset: undefined })),
+    () => db.put("a", "1", wrong({ ttl: 1, ttlSeconds: 1 })),
+    () => db.get("a", { stale: wrong("yes") }),
+    () => connect("127.0.0.1:1", wrong({ endpoints: "127.0.0.1:1", logging: true })).revision(),
+  ];
+  for (const call of [...calls, ...calls]) {
+    await assert.rejects(call, { code: "connection" });
+  }
+  assert.deepEqual(
+    mock.calls.map(({ arguments: [message] }) => String(message).split(";")[0]),
+    [
+      "unknown field limit in the range is ignored",
+      "unknown field timeout in the options is ignored",
+      "unknown field prefix in the options is ignored",
+      "unknown field ttl in the options is ignored",
+      "stale is ignored: expected true or false",
+      "unknown field endpoints in the options of connect is ignored",
+      "unknown field logging in the options of connect is ignored",
+    ],
+  );
+});
+
+test("json() takes null, empty objects, dates and whatever has toJSON", () => {
+  const value = { none: null, empty: {}, at: new Date(0), tags: Object.assign(new Set([1]), { toJSON: () => [1] }) };
+  assert.equal(json().encode(value), '{"none":null,"empty":{},"at":"1970-01-01T00:00:00.000Z","tags":[1]}');
 });

@@ -4,6 +4,7 @@ import { boundsOf, type Caller } from "./calls/caller.js";
 import { text } from "./codecs.js";
 import { Core } from "./core.js";
 import { StoreError } from "./error.js";
+import { checked, REQUEST } from "./fields.js";
 import { Scope } from "./scope.js";
 import { View } from "./store/view.js";
 import type { Bounds } from "./waiting.js";
@@ -26,12 +27,12 @@ export class StoreClient extends View<string> implements Client {
 
   async status(options: RequestOptions = {}): Promise<readonly ServerStatus[]> {
     const { caller } = this.#core;
-    const bounds = boundsOf(options);
+    const bounds = boundsOf(checked(REQUEST, options));
     return await Promise.all(caller.endpoints.map((endpoint) => statusOf(caller, endpoint, bounds)));
   }
 
   async revision(options: RequestOptions = {}): Promise<Revision> {
-    return (await this.#core.caller.read(KV.range, { key: FIRST_KEY, countOnly: true }, options)).header.revision;
+    return (await this.#core.caller.read(KV.range, { key: FIRST_KEY, countOnly: true }, checked(REQUEST, options))).header.revision;
   }
 
   close(): Promise<void> {

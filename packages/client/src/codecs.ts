@@ -37,6 +37,9 @@ export function json<V>(schema?: Schema<V>): Codec<V> {
       if (source === undefined) {
         throw new TypeError(`JSON has no form for a value of type ${typeof value}`);
       }
+      if (source.includes("null") || source.includes("{}")) {
+        JSON.stringify(value, refuseLoss); // a replacer is slow, and what it looks for leaves one of these marks
+      }
       if (schema !== undefined) {
         parse(source); // checks what a reader will get, so nothing unreadable is stored
       }
@@ -44,6 +47,20 @@ export function json<V>(schema?: Schema<V>): Codec<V> {
     },
     decode: (stored) => parse(text.decode(stored)),
   };
+}
+
+/** Objects whose contents JSON does not see. */
+const OPAQUE = /^(Map|Set|WeakMap|WeakSet|Promise|RegExp|ArrayBuffer|Blob|URLSearchParams|Headers|.*Iterator|.*Generator)$/;
+
+/** A replacer that throws where JSON would write `null` or `{}` in place of a value. */
+function refuseLoss(field: string, value: unknown): unknown {
+  const kind = typeof value === "object" ? Object.prototype.toString.call(value).slice("[object ".length, -1) : "";
+  const isOpaque = OPAQUE.test(kind);
+  if (isOpaque || (typeof value === "number" && !Number.isFinite(value))) {
+    const where = field === "" ? "" : ` in '${field}'`;
+    throw new TypeError(`JSON has no form for ${isOpaque ? `the ${kind}` : value}${where}${kind === "Promise" ? "; await it" : ""}`);
+  }
+  return value;
 }
 
 function validate<V>(schema: Schema<V>, value: unknown): V {

@@ -4,6 +4,7 @@ import type { Client, ConnectOptions, TlsOptions } from "./api.js";
 import { Caller } from "./calls/caller.js";
 import { invalid } from "./checks.js";
 import { StoreClient } from "./client.js";
+import { CONNECT, CONNECT_BY_DEFAULT, checked } from "./fields.js";
 
 const DEFAULT_ENDPOINT = "localhost:2379";
 
@@ -16,6 +17,7 @@ const DEFAULT_ENDPOINT = "localhost:2379";
  * _DIAL_TIMEOUT.
  */
 export function connect(endpoints?: string | readonly string[], options: ConnectOptions = {}): Client {
+  checked(endpoints === undefined ? CONNECT_BY_DEFAULT : CONNECT, options);
   if (endpoints !== undefined) {
     return new StoreClient(new Caller(endpoints, options));
   }

@@ -3,8 +3,9 @@ import type { Change, Codec, Entry, Key, LeaseId, PutOptions, Range } from "./ap
 import { invalid, messageOf } from "./checks.js";
 import type { Core } from "./core.js";
 import { StoreError } from "./error.js";
+import { checked, checkFields, PUT_STEP, RANGE, type Shape } from "./fields.js";
 import { EVENT_TYPE, type Event, type KeyValue } from "./wire/etcd.js";
-import { asBuffer, prefixSpan, type Span, spanBetween } from "./wire/keys.js";
+import { asBuffer, idOf, prefixSpan, type Span, spanBetween } from "./wire/keys.js";
 
 /** A prefix and a codec on one client. */
 export class Scope<V> {
@@ -51,10 +52,11 @@ export class Scope<V> {
   }
 
   /** The stored form of a range. */
-  span(range: Range): Required<Span> {
+  span(range: Range, shape: Shape = RANGE): Required<Span> {
     if (typeof range !== "object" || range === null || "prefix" in range === ("from" in range || "to" in range)) {
       throw invalid("the range", range, "{ prefix } or { from, to }");
     }
+    checkFields(shape, range);
     if ("prefix" in range) {
       return prefixSpan(this.prefixed("prefix", range.prefix));
     }
@@ -65,8 +67,8 @@ export class Scope<V> {
   }
 
   /** The stored form of a key or a range. */
-  keyOrSpan(what: Key | Range): Span {
-    return typeof what === "string" || ArrayBuffer.isView(what) ? { key: this.key(what) } : this.span(what);
+  keyOrSpan(what: Key | Range, shape: Shape = RANGE): Span {
+    return typeof what === "string" || ArrayBuffer.isView(what) ? { key: this.key(what) } : this.span(what, shape);
   }
 
   /** A stored key as the user knows it. */
@@ -91,6 +93,41 @@ export class Scope<V> {
     } catch (error) {
       throw badValue(key, "read", error);
     }
+  }
+
+  /** False for the empty key `NAME/LEASE` of a lock, if the codec cannot read it. Reads of ranges leave such a key out. */
+  isValue({ key, value, lease = 0n }: Pick<KeyValue, "key"> & Partial<KeyValue>): boolean {
+    if (
+      value?.length !== 0 ||
+      lease === 0n ||
+      !asBuffer(key)
+        .toString("latin1")
+        .endsWith(`/${lease.toString(16)}`)
+    ) {
+      return true;
+    }
+    try {
+      this.codec.decode(value);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  /** `isValue` for the events of one watch. A deletion names only its key, so the filter remembers the puts that it left out. */
+  eventFilter(): (event: Event) => boolean {
+    const hidden = new Set<string>();
+    return ({ type, kv, prevKv }) => {
+      const wasHidden = hidden.size > 0 && hidden.delete(idOf(kv.key));
+      if (type !== EVENT_TYPE.put) {
+        return !wasHidden && (prevKv === undefined || this.isValue(prevKv));
+      }
+      const isShown = this.isValue(kv);
+      if (!isShown) {
+        hidden.add(idOf(kv.key));
+      }
+      return isShown;
+    };
   }
 
   entryOf(pair: KeyValue): Entry<V> {
@@ -128,6 +165,11 @@ export function leaseIdOf(lease: PutOptions["lease"]): bigint {
     throw invalid("lease", lease, "the result of `await db.lease()`, or up to 16 hex digits");
   }
   return BigInt(`0x${text}`);
+}
+
+/** The lease in the options of a put inside a transaction. */
+export function leaseOfStep(options: Pick<PutOptions, "lease"> | undefined): bigint {
+  return leaseIdOf(checked(PUT_STEP, options ?? {}).lease);
 }
 
 function bytesOf(name: string, given: Key): Uint8Array {

@@ -1,9 +1,11 @@
 /** Keys, ranges and transactions of the npm client, on Synod and on etcd. */
 import { deepEqual, equal, fail, notEqual, ok, rejects, throws } from "node:assert/strict";
 import { getEventListeners } from "node:events";
+import { test } from "node:test";
 import { bytes, connect, json } from "../../../packages/client/src/index.js";
-import { until } from "../../support/wait.js";
-import { atOnce, testCases } from "./cases.js";
+import { startServer } from "../../../src/embedded/index.js";
+import { PATIENCE_MS, until } from "../../support/wait.js";
+import { atOnce, take, testCases } from "./cases.js";
 
 testCases("keys, ranges and transactions", {
   async "put, get, entry, delete"(db, { client }) {
@@ -50,6 +52,36 @@ testCases("keys, ranges and transactions", {
     deepEqual([new Set(counts).size, await client.get("hits"), (await client.entry("hits"))?.lease], [40, "40", lease]);
     await client.update("hits", () => undefined);
     equal(await client.get("hits"), undefined);
+  },
+
+  async "40 clients that update one key all finish on a slow line"(_, { client, servers }) {
+    const relay = await servers.relay();
+    relay.delayMs = 10;
+    await atOnce(40, async () => {
+      await using one = connect(relay.endpoint, { timeoutMs: PATIENCE_MS, dialTimeoutMs: PATIENCE_MS });
+      await one.as(json<number>()).update("crowd", (n = 0) => n + 1);
+    });
+    equal(await client.get("crowd"), "40");
+  },
+
+  async "the key of a lock is no value of a view with JSON"(db, { events }) {
+    const numbers = db.as(json<number>());
+    const changes = take(numbers.watch(), 1);
+    await using early = await numbers.live();
+    await (await numbers.lock("a")).release();
+    await using _ = await numbers.lock("b");
+    await numbers.put("n", 1);
+    await using late = await numbers.live();
+    await early.catchUp();
+    const inside = await numbers.transact((tx) => tx.getAll({ prefix: "" }));
+    for (const map of [early, late, inside, await numbers.getAll(), await numbers.getAll(undefined, { limit: 1 })]) {
+      deepEqual([...map], [["n", 1]]);
+    }
+    equal((await changes)[0]?.key, "n");
+    deepEqual(
+      events.filter(({ kind }) => kind === "background-error"),
+      [],
+    );
   },
 
   async "keys with ttlSeconds share a lease, get a new one if it is revoked, and go away"(db, { servers }) {
@@ -190,4 +222,19 @@ testCases("keys, ranges and transactions", {
     relay.close();
     equal(await client.revision(), revision);
   },
+});
+
+test("update warns once where a function that deletes has changed its argument", async (t) => {
+  const { mock: warnings } = t.mock.method(process, "emitWarning", () => {});
+  await using server = await startServer({ inMemory: true });
+  await using client = connect(server.endpoint, { timeoutMs: PATIENCE_MS });
+  const counters = client.as(json<{ n: number }>());
+  for (const step of [0, 1, 1]) {
+    await counters.put("k", { n: 1 });
+    await counters.update("k", (counter = { n: 0 }) => {
+      counter.n += step;
+      return undefined;
+    });
+    deepEqual([await counters.get("k"), warnings.callCount()], [undefined, step]);
+  }
 });

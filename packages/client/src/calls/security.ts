@@ -2,8 +2,9 @@
 import { parseSecrets } from "../../../../src/grpc/secret.js";
 import type { Security } from "../../../../src/grpc/tls-client.js";
 import type { ConnectOptions, TlsOptions } from "../api.js";
-import { messageOf } from "../checks.js";
+import { invalid, messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
+import { checkFields, TLS } from "../fields.js";
 
 /** Undefined means plain text. A function is asked for each new connection. */
 export type SecuritySource = Security | undefined | (() => Promise<Security>);
@@ -31,6 +32,10 @@ export function securityOf(tls: ConnectOptions["tls"], secret?: string): Securit
 }
 
 function byCertificate(options: TlsOptions): Security {
+  checkFields(TLS, options);
+  if (typeof options.insecureSkipVerify === "string" && /^(0|f|false|no|off)$/i.test(options.insecureSkipVerify)) {
+    throw invalid("tls.insecureSkipVerify", options.insecureSkipVerify, "true or false, not text");
+  }
   const [ca, cert, key] = [options.ca, options.cert, options.key].map((pem) =>
     pem instanceof Uint8Array ? Buffer.from(pem).toString() : pem,
   );

@@ -2,7 +2,8 @@
 import type { Condition, Entry, Lock, Plan, Planner, RequestOptions, Step, Store } from "../api.js";
 import { invalid, messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
-import { leaseIdOf, type Scope } from "../scope.js";
+import { checkFields, DELETED_RANGE, PLAN } from "../fields.js";
+import { leaseOfStep, type Scope } from "../scope.js";
 import { createdAt, exists, hasValue, writtenAt } from "../wire/compares.js";
 import { type Compare, KV, type RequestOp, type ResponseOp } from "../wire/etcd.js";
 
@@ -33,7 +34,8 @@ export function stillHeld(lock: Lock): Compare {
 
 /** The planner of one view. */
 export function plannerOf<V>(scope: Scope<V>, scopeOf: ScopeOf): Planner<V> {
-  const entriesOf = (response: ResponseOp | undefined) => (response?.responseRange?.kvs ?? []).map((pair) => scope.entryOf(pair));
+  const entriesOf = (response: ResponseOp | undefined) =>
+    (response?.responseRange?.kvs ?? []).filter((pair) => scope.isValue(pair)).map((pair) => scope.entryOf(pair));
   return {
     absent: (key) => condition(createdAt(scope.key(key), 0)),
     exists: (key) => condition(exists(scope.key(key))),
@@ -42,8 +44,9 @@ export function plannerOf<V>(scope: Scope<V>, scopeOf: ScopeOf): Planner<V> {
     held: (lock) => condition(stillHeld(lock)),
     get: (key) => step({ requestRange: { key: scope.key(key) } }, (response) => entriesOf(response)[0]),
     getAll: (range) => step({ requestRange: scope.span(range) }, entriesOf),
-    put: (key, value, options) => step({ requestPut: { ...scope.pair(key, value), lease: leaseIdOf(options?.lease) } }, () => undefined),
-    delete: (what) => step({ requestDeleteRange: scope.keyOrSpan(what) }, (response) => response?.responseDeleteRange?.deleted ?? 0),
+    put: (key, value, options) => step({ requestPut: { ...scope.pair(key, value), lease: leaseOfStep(options) } }, () => undefined),
+    delete: (what) =>
+      step({ requestDeleteRange: scope.keyOrSpan(what, DELETED_RANGE) }, (response) => response?.responseDeleteRange?.deleted ?? 0),
     in: (view) => plannerOf(scopeOf(view), scopeOf),
   };
 }
@@ -53,6 +56,7 @@ export async function runPlan<V>({ core: { caller } }: Scope<V>, plan: Plan<Step
   const compare = lookUp("plan.if", plan?.if, compares);
   const onSuccess = lookUp("plan.do", plan.do, operations);
   const onFailure = lookUp("plan.else", plan.else ?? [], operations);
+  checkFields(PLAN, plan);
   const success = onSuccess.map(({ request }) => request);
   const failure = onFailure.map(({ request }) => request);
   if (success.length + failure.length === 0 && compare[0] !== undefined) {

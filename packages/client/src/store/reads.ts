@@ -19,11 +19,12 @@ export function readRange(caller: Caller, request: RangeRequest, options: ReadOp
   return caller.read(KV.range, { revision: checkWhole("at", options.at, 1), serializable: options.stale === true, ...request }, options);
 }
 
-/** The pairs of a range, page by page. Yields at least one page unless `limit` is 0. */
+/** The wanted pairs of a range, page by page. Yields at least one page unless `limit` is 0. */
 export async function* readPages(
   caller: Caller,
   range: Required<Span> & Pick<RangeRequest, "keysOnly">,
   options: ListOptions & CallOptions,
+  isWanted: (pair: KeyValue) => boolean = () => true,
 ): AsyncGenerator<Page, void> {
   let request: RangeRequest = { ...range, sortOrder: options.reverse === true ? SORT_ORDER.descend : SORT_ORDER.none };
   let left = checkWhole("limit", options.limit, 0) ?? Number.POSITIVE_INFINITY;
@@ -31,13 +32,14 @@ export async function* readPages(
   while (left > 0) {
     const { kvs, more, header } = await readPage(caller, request, Math.min(left, pageKeys), options);
     const revision = request.revision ?? options.at ?? header.revision;
-    yield { pairs: kvs, revision };
+    const pairs = kvs.filter(isWanted);
+    yield { pairs, revision };
     const last = kvs.at(-1)?.key;
     if (!more || last === undefined) {
       return;
     }
     request = { ...request, revision, ...(options.reverse === true ? { rangeEnd: last } : { key: Buffer.concat([last, FIRST_KEY]) }) };
-    left -= kvs.length;
+    left -= pairs.length;
     pageKeys = Math.ceil((PAGE_BYTES * kvs.length) / kvs.reduce((sum, { key, value }) => sum + key.length + value.length + PAIR_BYTES, 0));
   }
 }

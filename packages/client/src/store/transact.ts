@@ -6,7 +6,7 @@ import type { Lock, RequestOptions, Transaction } from "../api.js";
 import { boundsOf, type Caller } from "../calls/caller.js";
 import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
-import { leaseIdOf, type Scope } from "../scope.js";
+import { leaseOfStep, type Scope } from "../scope.js";
 import type { Bounds } from "../waiting.js";
 import { notWrittenAfter, writtenAt } from "../wire/compares.js";
 import { type Compare, type KeyValue, KV, type RangeResponse } from "../wire/etcd.js";
@@ -26,9 +26,9 @@ export async function transact<V, T>(
 ): Promise<T> {
   const { caller } = scope.core;
   const bounds = boundsOf(options);
-  const retries = caller.withDeadline(bounds);
+  const patientUntil = caller.withDeadline(bounds).endsAt;
   bounds.signal?.throwIfAborted();
-  for (let conflicts = 0; ; conflicts++) {
+  for (let conflicts = 1; ; conflicts++) {
     const run = new Run(caller, bounds);
     try {
       const result = await body(transactionOf(run, scope, scopeOf));
@@ -40,7 +40,7 @@ export async function transact<V, T>(
         throw error;
       }
     }
-    await afterConflict(conflicts, retries);
+    await afterConflict(conflicts, bounds, patientUntil);
   }
 }
 
@@ -48,8 +48,11 @@ function transactionOf<V>(run: Run, scope: Scope<V>, scopeOf: ScopeOf): Transact
   const decoded = ({ key, value }: Write): V | undefined => value && scope.decode({ key, value });
   return {
     get: async (key) => decoded(await run.get(scope.key(key))),
-    getAll: async (range) => new Map((await run.getAll(scope.span(range))).map((pair) => [scope.nameOf(pair.key), decoded(pair) as V])),
-    put: (key, value, options) => run.write({ ...scope.pair(key, value), lease: leaseIdOf(options?.lease) }),
+    async getAll(range) {
+      const pairs = (await run.getAll(scope.span(range))).filter((pair) => scope.isValue(pair));
+      return new Map(pairs.map((pair) => [scope.nameOf(pair.key), decoded(pair) as V]));
+    },
+    put: (key, value, options) => run.write({ ...scope.pair(key, value), lease: leaseOfStep(options) }),
     delete: (key) => run.write({ key: scope.key(key) }),
     require: (lock) => run.require(lock),
     in: (view) => transactionOf(run, scopeOf(view), scopeOf),

@@ -2,6 +2,7 @@
 import type * as Api from "../api.js";
 import { boundsOf } from "../calls/caller.js";
 import { checkWhole, invalid } from "../checks.js";
+import { checked, DELETE, DELETED_RANGE, HOLD, LIST, LIVE, PUT, READ, REQUEST, WATCH } from "../fields.js";
 import { announce } from "../hold/announcement.js";
 import { elect, followLeaders, readLeader } from "../hold/election.js";
 import { grantLease } from "../hold/lease.js";
@@ -13,7 +14,7 @@ import { Mirror } from "../watch/mirror.js";
 import { createdAt } from "../wire/compares.js";
 import { type KeyValue, KV } from "../wire/etcd.js";
 import { plannerOf, runPlan, type ScopeOf, unchanged } from "./plan.js";
-import { pagesOf, readHistory, readPages, readRange } from "./reads.js";
+import { type Page, pagesOf, readHistory, readPages, readRange } from "./reads.js";
 import { transact } from "./transact.js";
 import { put, putIf, update } from "./writes.js";
 
@@ -38,22 +39,22 @@ export class View<V> implements Api.Store<V> {
   }
 
   async get(key: Api.Key, options: Api.ReadOptions = {}): Promise<V | undefined> {
-    const [pair] = (await readRange(this.#caller, { key: this.#scope.key(key) }, options)).kvs;
+    const [pair] = (await readRange(this.#caller, { key: this.#scope.key(key) }, checked(READ, options))).kvs;
     return pair && this.#scope.decode(pair);
   }
 
   async entry(key: Api.Key, options: Api.ReadOptions = {}): Promise<Api.Entry<V> | undefined> {
-    const [pair] = (await readRange(this.#caller, { key: this.#scope.key(key) }, options)).kvs;
+    const [pair] = (await readRange(this.#caller, { key: this.#scope.key(key) }, checked(READ, options))).kvs;
     return pair && this.#scope.entryOf(pair);
   }
 
   async put(key: Api.Key, value: V, options: Api.PutOptions = {}): Promise<Api.Revision> {
-    return await put(this.#scope.core, this.#scope.pair(key, value), options);
+    return await put(this.#scope.core, this.#scope.pair(key, value), checked(PUT, options));
   }
 
   async create(key: Api.Key, value: V, options: Api.PutOptions = {}): Promise<Api.Revision | undefined> {
     const pair = this.#scope.pair(key, value);
-    return await putIf(this.#scope.core, createdAt(pair.key, 0), pair, options);
+    return await putIf(this.#scope.core, createdAt(pair.key, 0), pair, checked(PUT, options));
   }
 
   async replace(
@@ -62,54 +63,56 @@ export class View<V> implements Api.Store<V> {
     options: Api.PutOptions = {},
   ): Promise<Api.Revision | undefined> {
     const condition = unchanged(entry);
-    return await putIf(this.#scope.core, condition, this.#scope.pair(this.#scope.inside(entry.keyBytes), value), options);
+    return await putIf(this.#scope.core, condition, this.#scope.pair(this.#scope.inside(entry.keyBytes), value), checked(PUT, options));
   }
 
   async update<R extends V | undefined>(key: Api.Key, change: (current: V | undefined) => R, options: Api.PutOptions = {}): Promise<R> {
-    return await update(this.#scope, this.#scope.key(key), change, options);
+    return await update(this.#scope, this.#scope.key(key), change, checked(PUT, options));
   }
 
   async delete(key: Api.Key, options: Api.RequestOptions = {}): Promise<boolean> {
-    return (await this.#caller.write(KV.deleteRange, { key: this.#scope.key(key) }, options)).deleted > 0;
+    return (await this.#caller.write(KV.deleteRange, { key: this.#scope.key(key) }, checked(DELETE, options))).deleted > 0;
   }
 
   history(key: Api.Key, options: Api.ListOptions = {}): Api.Pages<Api.Entry<V>> {
-    const read = () => readHistory(this.#caller, this.#scope.key(key), options);
+    const read = () => readHistory(this.#caller, this.#scope.key(key), checked(LIST, options));
     return pagesOf(read, (pair) => this.#scope.entryOf(pair), options.signal);
   }
 
   list(range = ALL, options: Api.ListOptions = {}): Api.Pages<Api.Entry<V>> {
-    const read = () => readPages(this.#caller, this.#scope.span(range), options);
+    const read = () => this.#values(range, checked(LIST, options));
     return pagesOf(read, (pair) => this.#scope.entryOf(pair), options.signal);
   }
 
   keys(range = ALL, options: Api.ListOptions = {}): Api.Pages<string> {
-    const read = () => readPages(this.#caller, { ...this.#scope.span(range), keysOnly: true }, options);
+    const read = () => readPages(this.#caller, { ...this.#scope.span(range), keysOnly: true }, checked(LIST, options));
     return pagesOf(read, ({ key }) => this.#scope.nameOf(key), options.signal);
   }
 
   async getAll(range = ALL, options: Api.ListOptions = {}): Promise<Map<string, V>> {
-    const read = () => readPages(this.#caller, this.#scope.span(range), { ...options, ...boundsOf(options) });
+    const read = () => this.#values(range, { ...checked(LIST, options), ...boundsOf(options) });
     const itemOf = (pair: KeyValue) => [this.#scope.nameOf(pair.key), this.#scope.decode(pair)] as const;
     return new Map(await pagesOf(read, itemOf).toArray());
   }
 
   async count(range = ALL, options: Api.ReadOptions = {}): Promise<number> {
-    return (await readRange(this.#caller, { ...this.#scope.span(range), countOnly: true }, options)).count;
+    return (await readRange(this.#caller, { ...this.#scope.span(range), countOnly: true }, checked(READ, options))).count;
   }
 
   async deleteRange(range: Api.Range, options: Api.RequestOptions = {}): Promise<number> {
-    return (await this.#caller.write(KV.deleteRange, this.#scope.span(range), options)).deleted;
+    return (await this.#caller.write(KV.deleteRange, this.#scope.span(range, DELETED_RANGE), checked(DELETE, options))).deleted;
   }
 
-  watch(what: Api.Key | Api.Range = ALL, { after, previous, signal }: Api.WatchOptions = {}): AsyncIterable<Api.Change<V>> {
+  watch(what: Api.Key | Api.Range = ALL, options: Api.WatchOptions = {}): AsyncIterable<Api.Change<V>> {
+    const { after, previous, signal } = checked(WATCH, options);
     const scope = this.#scope;
     const { watches, closing } = scope.core;
     const startRevision = (checkWhole("after", after, 0) ?? -1) + 1;
     const follow = watches.prepare({ ...scope.keyOrSpan(what), startRevision, prevKv: previous === true }, boundsOf({ signal }));
     async function* changes(stop: AbortSignal): AsyncGenerator<Api.Change<V>> {
+      const isShown = scope.eventFilter();
       for await (const { events } of follow({ signal: stop, isResumed: after !== undefined })) {
-        for (const event of events) {
+        for (const event of events.filter(isShown)) {
           yield scope.changeOf(event);
         }
       }
@@ -118,22 +121,22 @@ export class View<V> implements Api.Store<V> {
   }
 
   async live(range = ALL, options: Api.RequestOptions = {}): Promise<Api.Live<V>> {
-    return new LiveMap(await Mirror.open(this.#scope, this.#scope.span(range), options));
+    return new LiveMap(await Mirror.open(this.#scope, this.#scope.span(range), checked(LIVE, options)));
   }
 
-  transact<T>(body: (tx: Api.Transaction<V>) => Promise<T> | T, options: Api.RequestOptions = {}): Promise<T> {
-    return transact(this.#scope, this.#scopeOf, body, options);
+  async transact<T>(body: (tx: Api.Transaction<V>) => Promise<T> | T, options: Api.RequestOptions = {}): Promise<T> {
+    return await transact(this.#scope, this.#scopeOf, body, checked(REQUEST, options));
   }
 
   async txn<const Do extends Steps, const Else extends Steps = readonly []>(
     plan: (step: Api.Planner<V>) => Api.Plan<Do, Else>,
     options: Api.RequestOptions = {},
   ): Promise<Api.Done<Do, Else>> {
-    return (await runPlan(this.#scope, plan(plannerOf(this.#scope, this.#scopeOf)), options)) as Api.Done<Do, Else>;
+    return (await runPlan(this.#scope, plan(plannerOf(this.#scope, this.#scopeOf)), checked(REQUEST, options))) as Api.Done<Do, Else>;
   }
 
-  announce(key: Api.Key, value: V, options: Api.HoldOptions = {}): Promise<Api.Announcement<V>> {
-    return announce(this.#scope, key, value, options);
+  async announce(key: Api.Key, value: V, options: Api.HoldOptions = {}): Promise<Api.Announcement<V>> {
+    return await announce(this.#scope, key, value, checked(HOLD, options));
   }
 
   lock(name: string, options?: Api.HoldOptions): Promise<Api.Lock>;
@@ -147,31 +150,38 @@ export class View<V> implements Api.Store<V> {
     if (typeof options === "function" || second instanceof Promise) {
       throw invalid("the work", second, "a function, as in lock(name, work, options)");
     }
-    return await (typeof second === "function" ? withLock(this.#scope, name, second, options) : lock(this.#scope, name, second));
+    if (typeof second === "function") {
+      return await withLock(this.#scope, name, second, checked(HOLD, options));
+    }
+    return await lock(this.#scope, name, checked(HOLD, second));
   }
 
-  tryLock(name: string, options: Api.HoldOptions = {}): Promise<Api.Lock | undefined> {
-    return tryLock(this.#scope, name, options);
+  async tryLock(name: string, options: Api.HoldOptions = {}): Promise<Api.Lock | undefined> {
+    return await tryLock(this.#scope, name, checked(HOLD, options));
   }
 
   elect(name: string, value: V, options: Api.HoldOptions = {}): AsyncIterable<Api.Term<V>> {
-    return this.#loop((signal) => elect(this.#scope, name, value, { ...options, signal }), options);
+    return this.#loop((signal) => elect(this.#scope, name, value, { ...options, signal }), checked(HOLD, options));
   }
 
-  leader(name: string, options: Api.ReadOptions = {}): Promise<V | undefined> {
-    return readLeader(this.#scope, name, options);
+  async leader(name: string, options: Api.ReadOptions = {}): Promise<V | undefined> {
+    return await readLeader(this.#scope, name, checked(READ, options));
   }
 
   leaders(name: string, options: Api.RequestOptions = {}): AsyncIterable<V | undefined> {
-    return this.#loop((signal) => followLeaders(this.#scope, name, { ...options, signal }), options);
+    return this.#loop((signal) => followLeaders(this.#scope, name, { ...options, signal }), checked(REQUEST, options));
   }
 
   async lease(options: Api.HoldOptions = {}): Promise<Api.Held> {
-    return (await grantLease(this.#scope.core, this.#scope.span(ALL).key, options)).handle({});
+    return (await grantLease(this.#scope.core, this.#scope.span(ALL).key, checked(HOLD, options))).handle({});
   }
 
   get #caller() {
     return this.#scope.core.caller;
+  }
+
+  #values(range: Api.Range, options: Api.ListOptions): AsyncIterable<Page> {
+    return readPages(this.#caller, this.#scope.span(range), options, (pair) => this.#scope.isValue(pair));
   }
 
   #loop<T>(generate: (stop: AbortSignal) => AsyncIterable<T>, options: Api.RequestOptions): AsyncIterable<T> {

@@ -5,6 +5,7 @@ import { Turnstile } from "../calls/turnstile.js";
 import { checkWhole, invalid } from "../checks.js";
 import type { Core } from "../core.js";
 import { StoreError } from "../error.js";
+import { warnOnce } from "../fields.js";
 import { leaseIdOf, type Scope } from "../scope.js";
 import { type Bounds, backOff, keepAlive } from "../waiting.js";
 import { writtenAt } from "../wire/compares.js";
@@ -14,8 +15,11 @@ import { idOf } from "../wire/keys.js";
 /** A key with its value, as stored. */
 type Pair = { readonly key: Uint8Array; readonly value: Uint8Array };
 
-/** So many conflicts are tried again at once. After that, pauses let the writers take turns. */
-const QUICK_RETRIES = 2;
+/**
+ * A call without its own timeout goes on for at least this many conflicts, however slow the store is: each one is another writer's
+ * success. Among N writers a call loses about N times. The bound ends a transaction that conflicts with its own side effects.
+ */
+const CONFLICTS_MAX = 1000;
 
 /** See `Store.put`. */
 export async function put(core: Core, { key, value }: Pair, options: PutOptions): Promise<Revision> {
@@ -43,18 +47,22 @@ export async function update<V, R extends V | undefined>(
   const bounds = boundsOf(options);
   const work = async (turn: Bounds): Promise<R> => {
     let current = (await core.caller.read(KV.range, { key }, bounds)).kvs[0];
-    for (let conflicts = 0; ; conflicts++) {
-      const next = change(current && scope.decode(current));
+    for (let conflicts = 1; ; conflicts++) {
+      const given = current && scope.decode(current);
+      const next = change(given);
       if (next instanceof Promise) {
         next.catch(() => undefined); // the error below takes its place
         throw invalid("the result of the update function", "a promise", "a value; use transact to await inside");
+      }
+      if (next === undefined && current !== undefined && wasChanged(scope, current, given)) {
+        warnOnce("the function of update changed its argument and returned undefined, which deletes the key; return the new value");
       }
       const value = next === undefined ? undefined : scope.encode(key, next);
       const { succeeded, responses } = await swap(core, { key, current, value }, options, bounds);
       if (succeeded) {
         return next;
       }
-      const hasPaused = await afterConflict(conflicts, turn);
+      const hasPaused = await afterConflict(conflicts, bounds, turn.endsAt);
       current = (hasPaused ? await core.caller.read(KV.range, { key }, bounds) : responses[0]?.responseRange)?.kvs[0];
     }
   };
@@ -70,15 +78,23 @@ export async function update<V, R extends V | undefined>(
   }
 }
 
-/** Follows a write that another client got ahead of. Resolves with whether it paused, and rejects with `busy` if the time is over. */
-export async function afterConflict(earlierConflicts: number, bounds: Bounds): Promise<boolean> {
-  const pauses = earlierConflicts >= QUICK_RETRIES;
+/** Whether `given`, which was decoded from `pair`, is different by now. */
+function wasChanged<V>(scope: Scope<V>, pair: KeyValue, given: V | undefined): boolean {
+  return !process.getBuiltinModule("node:util").isDeepStrictEqual(given, scope.decode(pair));
+}
+
+/**
+ * Follows a write that another client got ahead of, for the `conflicts`th time. Resolves with whether it paused. A writer that pauses
+ * likely loses again, so pauses come only after 2, 4, 8, ... conflicts: the longer a call has waited, the better its chance.
+ */
+export async function afterConflict(conflicts: number, bounds: Bounds, patientUntil: number): Promise<boolean> {
+  const pauses = conflicts > 1 && Number.isInteger(Math.log2(conflicts));
   if (pauses) {
     await keepAlive(backOff(0, bounds));
   }
   bounds.signal?.throwIfAborted();
-  if (performance.now() >= bounds.endsAt) {
-    const message = `other clients changed the same keys ${earlierConflicts + 1} times in a row; raise timeoutMs or take a lock`;
+  if (performance.now() >= (conflicts < CONFLICTS_MAX ? bounds.endsAt : patientUntil)) {
+    const message = `other clients changed the same keys ${conflicts} times in a row; raise timeoutMs or take a lock`;
     throw new StoreError(message, { code: "busy" });
   }
   return pauses;

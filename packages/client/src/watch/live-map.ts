@@ -1,5 +1,6 @@
 /** The result of `Store.live`: a real Map of the values in a `Mirror`. A listener that throws must never stop it. */
 import type { Change, Live, RequestOptions, Revision } from "../api.js";
+import { checked, REQUEST } from "../fields.js";
 import type { Mirror } from "./mirror.js";
 
 export class LiveMap<V> extends Map<string, V> implements Live<V> {
@@ -27,8 +28,8 @@ export class LiveMap<V> extends Map<string, V> implements Live<V> {
     return this.#mirror.isCurrent;
   }
 
-  catchUp(revision?: Revision, options: RequestOptions = {}): Promise<void> {
-    return this.#mirror.catchUp(revision, options);
+  async catchUp(revision?: Revision, options: RequestOptions = {}): Promise<void> {
+    await this.#mirror.catchUp(revision, checked(REQUEST, options));
   }
 
   onChange(listener: (changes: ReadonlyArray<Change<V>>) => void): () => void {

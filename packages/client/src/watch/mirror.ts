@@ -31,7 +31,7 @@ export class Mirror<V> {
     this.span = span;
     this.revision = revision;
     for (const [id, pair] of pairs) {
-      this.entries.set(id, scope.entryOf(pair));
+      this.entries.set(id, scope.isValue(pair) ? scope.entryOf(pair) : undefined);
     }
     this.stop = linkedTo(scope.core.closing);
   }
@@ -152,7 +152,9 @@ export class Mirror<V> {
       this.entries.set(id, entry);
       return [change];
     } catch (error) {
-      this.scope.core.warn(error);
+      if (this.scope.isValue(pair)) {
+        this.scope.core.warn(error);
+      }
       const changes = this.delete(id, pair.modRevision);
       this.entries.set(id, undefined);
       return changes;
