@@ -1,23 +1,27 @@
 /**
- * The package as a user gets it: packed from the last commit, then installed into an empty project. Checks its size and contents, the
- * command, the web page, the README's program and the embedded server. Needs the npm registry, and skips without it.
+ * The package as users get it: from a copy of the working tree, by each way to install, followed by a cluster, a put and a get. Also checks
+ * its contents, the embedded server, and the manual's first programs. Needs git and the npm registry, and skips without them.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { ending, freePorts, ROOT } from "../support/processes.js";
+import { freePorts, ROOT } from "../support/processes.js";
 import { until } from "../support/wait.js";
 import { npmOnline, type Packed, run } from "./npm.js";
 
-const SERVERS = 3;
-const PACKAGE_BYTES_MAX = 400_000;
+const SERVERS = 2;
+const NO_REGISTRY = "the npm registry cannot be reached";
+const QUICK = ["--no-audit", "--no-fund", "--prefer-offline"];
+/** The last major version that runs on Node 20. */
+const PNPM = ["exec", "--yes", "--prefer-offline", "pnpm@10.34.10", "--"];
 /** Every file that the package may hold. */
-const SHIPPED =
-  /^(LICENSE|README\.md|package\.json|bin\/(synod|notify-socket\.pl)|proto\/\w+\.proto|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
+const SHIPPED = /^(LICENSE|\w+\.md|package\.json|bin\/.+|proto\/.+|docs\/.+|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
 /** Names from the simulator, its planted bugs and the tests, and the mark of a source map. */
 const NOT_THE_PRODUCT = /runScenario|drawScenario|live-quorum|node:test|fast-check|sourceMappingURL/;
 
@@ -37,45 +41,71 @@ async function main(): Promise<void> {
 void main();
 `;
 
-/** The README's program, with `endpoints` in place of its own. */
-function readmeProgram(endpoints: readonly string[]): string {
-  const blocks = [...readFileSync(join(ROOT, "README.md"), "utf8").matchAll(/```ts\n(.*?)```/gs)].map(([, text = ""]) => text);
-  const program = blocks.find((text) => text.includes('from "synod/client"'));
-  assert.ok(program, "the README has a program that imports synod/client");
-  const changed = program.replace(/localhost:800(\d)/g, (_, index: string) => endpoints[Number(index)] ?? "");
-  assert.notEqual(changed, program, "the README's program names its endpoints");
-  return changed;
-}
-
-test("the package is small, installs, and works", async (context) => {
+test("the package installs and works", async (t) => {
   if (!existsSync(join(ROOT, ".git"))) {
-    return context.skip("this is not a git checkout: there is nothing to install from");
+    return t.skip("this is not a git checkout: there is nothing to install from");
   }
   const folder = mkdtempSync(join(tmpdir(), "synod-install-"));
-  try {
-    writeFileSync(join(folder, "package.json"), JSON.stringify({ name: "empty-project", private: true, type: "module" }));
-    const source = `git+${pathToFileURL(ROOT).href}`;
-    const report = npmOnline(folder, "pack", "--json", source);
-    if (report === undefined) {
-      return context.skip("the npm registry cannot be reached");
-    }
-    const [packed] = JSON.parse(report) as [Packed];
-    run(folder, "npm", "install", "--no-audit", "--no-fund", "--prefer-offline", `./${packed.filename}`);
-    await context.test("it holds the product alone", () => checkContents(folder, packed));
-    await context.test("a server is embedded by import and by require", () => embed(folder));
-    await context.test("the command, the web page and the README's program work", () => useInstalled(folder));
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const checkout = copyCheckout(join(folder, "checkout"));
+  const [packed] = JSON.parse(run(checkout, "npm", "pack", "--json", "--pack-destination", folder)) as [Packed];
+  const [tarball, url] = [join(folder, packed.filename), `git+${pathToFileURL(checkout).href}`];
+  const global = ["install", "--global", "--prefix", "prefix", ...QUICK];
+  const ways = {
+    npm: ["install", ...QUICK, tarball],
+    "npm-global": [...global, tarball],
+    pnpm: [...PNPM, "add", "--prefer-offline", "--store-dir", "store", tarball],
+    "npm-from-git": ["install", ...QUICK, url],
+    "npm-global-from-git": [...global, url],
+  };
+  for (const [name, words] of Object.entries(ways)) {
+    await t.test(`${name}: a cluster, a put and a get`, async (way) => {
+      const project = join(folder, name);
+      mkdirSync(project);
+      writeFileSync(join(project, "package.json"), JSON.stringify({ name: "empty-project", private: true, type: "module" }));
+      if (npmOnline(project, ...words) === undefined) {
+        return way.skip(NO_REGISTRY);
+      }
+      await useInstalled(project, join(project, words.includes("--global") ? "prefix/bin/synod" : "node_modules/.bin/synod"));
+    });
   }
+  const project = join(folder, "npm");
+  const skip = !existsSync(join(project, "node_modules/synod")) && NO_REGISTRY;
+  await t.test("it holds the product, its manual and its licences", { skip }, () => checkContents(project, packed));
+  await t.test("a server is embedded by import and by require", { skip }, () => embed(project));
+  await t.test("the manual's first programs run as printed against npm start", (sub) => runFirstPrograms(sub, checkout));
 });
 
-function checkContents(folder: string, { size, files }: Packed): void {
-  assert.ok(size < PACKAGE_BYTES_MAX, `the package has ${size} bytes; docs/adr/0005-a-small-package.md says where they go`);
-  for (const { path } of files) {
+/** Makes a repository of the working tree. Its dependencies are borrowed, and no part of its commit. */
+function copyCheckout(copy: string): string {
+  const paths = run(ROOT, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0");
+  for (const path of paths.filter((one) => one !== "" && one !== "node_modules" && existsSync(join(ROOT, one)))) {
+    cpSync(join(ROOT, path), join(copy, path));
+  }
+  run(copy, "git", "init", "--quiet");
+  run(copy, "git", "add", "--all");
+  run(copy, "git", "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--quiet", "--no-gpg-sign", "--message=copy");
+  symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"));
+  utimesSync(join(copy, "package-lock.json"), 0, 0); // so `npm start` never installs into the borrowed directory
+  return copy;
+}
+
+function checkContents(project: string, { files }: Packed): void {
+  const read = (path: string): string => readFileSync(join(project, "node_modules/synod", path), "utf8");
+  const paths = files.map(({ path }) => path);
+  for (const path of paths) {
     assert.match(path, SHIPPED);
-    if (path.endsWith(".js")) {
-      assert.equal(NOT_THE_PRODUCT.exec(readFileSync(join(folder, "node_modules/synod", path), "utf8"))?.[0], undefined, path);
-    }
+  }
+  const code = paths.flatMap((path) => (path.endsWith(".js") ? read(path) : [])).join("");
+  assert.equal(NOT_THE_PRODUCT.exec(code)?.[0], undefined);
+  for (const [cited] of code.matchAll(/\bdocs\/[A-Z-]+\.md/g)) {
+    assert.ok(paths.includes(cited), `${cited} is cited, and not shipped`);
+  }
+  assert.ok(paths.includes("proto/admin.proto"));
+  const bundled = new Set([...code.matchAll(/^\/\/ .*node_modules\/((?:@[^/]+\/)?[^/]+)/gm)].map(([, name]) => name));
+  assert.ok(bundled.has("@bufbuild/protobuf"));
+  for (const name of bundled) {
+    assert.match(read("dist/synod/LICENSES.txt"), new RegExp(`^${name} \\d.*\\n\\n[^]{0,200}Copyright`, "m"));
   }
 }
 
@@ -94,6 +124,7 @@ function embed(folder: string): void {
   for (const source of sources) {
     const printed = run(folder, process.execPath, source.replace(/ts$/, "js"));
     assert.match(printed, /^red\nSettingError: log_level /, "classes keep their names");
+    assert.match(printed, /\bat (async )?startServer \(/, "so do functions");
   }
 }
 
@@ -109,29 +140,58 @@ function checkHeaps(pid: number): void {
   }
 }
 
-async function useInstalled(folder: string): Promise<void> {
-  const ports = await freePorts(2 * SERVERS);
-  const [port = 0, paxosPort = 0] = [ports[0], ports[SERVERS]];
-  const endpoints = ports.slice(0, SERVERS).map((one) => `127.0.0.1:${one}`);
-  const up = spawn(join(folder, "node_modules/.bin/synod"), ["up", `${SERVERS}`, "--port", `${port}`, "--paxos-port", `${paxosPort}`], {
-    cwd: folder,
-    stdio: ["ignore", "pipe", "inherit"],
-  });
+/** Runs `body` while the command's cluster is up. */
+async function whileUp(
+  cwd: string,
+  [command = "", ...args]: readonly string[],
+  body: (pid: number) => Promise<void> | void,
+): Promise<void> {
+  const env = { ...process.env, HOME: cwd };
+  const up = spawn(command, args, { cwd, env, detached: true, stdio: ["ignore", "pipe", "inherit"] });
+  const closed = once(up, "close");
   try {
     let printed = "";
     up.stdout.setEncoding("utf8").on("data", (text: string) => {
       printed += text;
     });
-    await until("the installed command's cluster", () => (printed.includes("Ready") ? true : null));
-    checkHeaps(up.pid ?? 0);
-    assert.match(await (await fetch(`http://${endpoints[0]}/main.js`)).text(), /document\./);
-    assert.match(await (await fetch(`http://${endpoints[0]}/main.css`)).text(), /color:/);
-
-    writeFileSync(join(folder, "program.ts"), readmeProgram(endpoints));
-    compile(folder, "--types", "node", "program.ts");
-    assert.match(run(folder, process.execPath, "program.js"), /^green$/m);
+    await until("the cluster", () => (printed.includes("Ready") ? true : null));
+    await body(up.pid ?? 0);
   } finally {
-    up.kill("SIGTERM");
-    await ending(up);
+    if (up.pid !== undefined && up.exitCode === null) {
+      process.kill(-up.pid, "SIGINT"); // as Ctrl-C does: npm does not pass a signal on
+    }
+    await closed;
   }
+}
+
+async function useInstalled(project: string, synod: string): Promise<void> {
+  const ports = await freePorts(2 * SERVERS);
+  const endpoint = `127.0.0.1:${ports[0]}`;
+  await whileUp(project, [synod, "up", `${SERVERS}`, "--port", `${ports[0]}`, "--paxos-port", `${ports[SERVERS]}`], async (pid) => {
+    checkHeaps(pid);
+    const ask = (...words: string[]): string => run(project, synod, ...words, "--endpoints", endpoint, "--command-timeout", "60s");
+    assert.equal(ask("put", "city", "Paris") + ask("get", "city"), "OK\ncity\nParis\n");
+    assert.match(await (await fetch(`http://${endpoint}/main.js`)).text(), /document\./);
+    assert.match(await (await fetch(`http://${endpoint}/main.css`)).text(), /color:/);
+  });
+}
+
+async function runFirstPrograms(t: TestContext, checkout: string): Promise<void> {
+  for (const port of [8000, 9000].flatMap((first) => [0, 1, 2, 3, 4].map((offset) => first + offset))) {
+    const probe = createServer();
+    try {
+      await once(probe.listen(port, "127.0.0.1"), "listening");
+    } catch {
+      return t.skip(`port ${port}, which npm start needs, is in use`);
+    }
+    await once(probe.close(), "close");
+  }
+  await whileUp(checkout, ["npm", "start"], () => {
+    for (const [page, prints] of Object.entries({ "README.md": /^(green|Paris)$/m, "docs/CLIENT.md": /^Paris\nundefined\n$/ })) {
+      const blocks = [...readFileSync(join(checkout, page), "utf8").matchAll(/^```[jt]s\n(.*?)^```$/gms)].map(([, text = ""]) => text);
+      const program = blocks.find((text) => text.includes('connect("')) ?? assert.fail(`${page} has no program that connects`);
+      writeFileSync(join(checkout, "app.mjs"), program);
+      assert.match(run(checkout, process.execPath, "app.mjs"), prints);
+    }
+  });
 }

@@ -22,7 +22,7 @@ export function run(cwd: string, command: string, ...args: readonly string[]): s
 /** Runs an npm command that needs the registry. Undefined if that cannot be reached. */
 export function npmOnline(cwd: string, ...args: readonly string[]): string | undefined {
   try {
-    return run(cwd, "npm", ...args, "--loglevel=error");
+    return run(cwd, "npm", "--loglevel=error", ...args);
   } catch (error) {
     if (OFFLINE.test(String(error))) {
       return undefined;
