@@ -6,8 +6,8 @@ import { parseSecrets } from "../grpc/secret.js";
  * The address for the server at `origin`, such as `http://127.0.0.1:8000`; `secretText` is the content of a secret file. The token follows
  * the #, which browsers do not send.
  */
-export function webAddress(origin: string, secretText: string): string {
+export function webAddress(origin: string, secretText: string, clusterId: string): string {
   const secrets = parseSecrets(secretText);
   const [secret] = typeof secrets === "string" ? [] : secrets;
-  return secret === undefined ? `${origin}/` : `${origin}/#token=${makeToken(secret, Date.now() + TOKEN_MS)}`;
+  return secret === undefined ? `${origin}/` : `${origin}/#token=${makeToken(secret, clusterId, Date.now() + TOKEN_MS)}`;
 }

@@ -18,7 +18,9 @@ const CHROMIUM = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/go
 export const LACKS_BROWSER = CHROMIUM === undefined && "no Chromium is installed: apt-get install chromium";
 
 /** The token that follows the # in the address that `synod console` prints. */
-export const TOKEN = makeToken(secretOf(Buffer.from(SECRET, "hex")), Date.now() + TOKEN_MS);
+export async function tokenOf(cluster: Cluster): Promise<string> {
+  return makeToken(secretOf(Buffer.from(SECRET, "hex")), (await cluster.statusOf(0)).clusterId, Date.now() + TOKEN_MS);
+}
 
 const COMPLAINTS_SHOWN = 5;
 const WIDTH = 1280;

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
 import type { Cluster } from "../support/cluster.js";
 import { askHttp } from "../support/http-ask.js";
-import { checkLooks, LACKS_BROWSER, type Look, TOKEN, withConsole } from "./browser.js";
+import { checkLooks, LACKS_BROWSER, type Look, tokenOf, withConsole } from "./browser.js";
 
 const MANY = 100_000;
 /** As many as etcd's transactions may have. */
@@ -46,7 +46,7 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
     /** Opens a view with the right to change things. */
     const look = async (view: string, how: Omit<Look, "view"> = {}): Promise<Page> => {
       const page = await open({ ...how, view });
-      await page.evaluate(`sessionStorage.setItem("token", "${TOKEN}")`);
+      await page.evaluate(`sessionStorage.setItem("token", "${await tokenOf(cluster)}")`);
       await page.reload();
       await page.locator("header .state").waitFor(); // before that, no key is heard
       return page;

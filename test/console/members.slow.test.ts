@@ -3,14 +3,14 @@ import { equal, notEqual } from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
 import { PATIENCE_MS } from "../support/wait.js";
-import { checkLooks, LACKS_BROWSER, TOKEN, withConsole } from "./browser.js";
+import { checkLooks, LACKS_BROWSER, tokenOf, withConsole } from "./browser.js";
 
 const rowOf = (page: Page, text: string) => page.getByRole("row").filter({ hasText: text });
 
 test("the members of a cluster", { skip: LACKS_BROWSER }, async (t) => {
   await withConsole({ size: 3 }, async ({ cluster, open }) => {
     const before = await cluster.awaitCoordinator();
-    const page = await open({ view: `token=${TOKEN}` });
+    const page = await open({ view: `token=${await tokenOf(cluster)}` });
     page.setDefaultTimeout(PATIENCE_MS);
     await page.getByRole("link", { name: "Members" }).click();
 

@@ -49,15 +49,18 @@ test("a page of one member may ask another, and read the answer", async (t) => {
 });
 
 test("a page may change something only with a token of the cluster's secret; programs need none", async (t) => {
-  const { port } = await serve(t);
+  const { port, clusterId } = await serve(t);
   const statusOf = async (path: string, headers: Readonly<Record<string, string>>): Promise<number> =>
     (await ask(port, path, { headers })).status;
   const page = { origin: "http://127.0.0.1:8000" };
-  const bearer = (secret: Secret, endsAtMs: number): object => ({ authorization: `Bearer ${makeToken(secret, endsAtMs)}` });
+  const bearer = (secret: Secret, endsAtMs: number, of = clusterId): object => ({
+    authorization: `Bearer ${makeToken(secret, of, endsAtMs)}`,
+  });
   const good = { ...page, ...bearer(SECRET, Date.now() + TOKEN_MS) };
   const foreign = { ...page, ...bearer(secretOf(Buffer.alloc(32)), Date.now() + TOKEN_MS) };
   const changing = "/v3/kv/deleterange"; // has no handler here, which only authorised callers are told
   equal(await statusOf("/v3/kv/range", page), 200);
+  equal(await statusOf(changing, { ...page, ...bearer(SECRET, Date.now() + TOKEN_MS, "00000000000000b1") }), 401, "of another cluster");
   equal(await statusOf(changing, page), 401);
   equal(await statusOf(changing, { "sec-fetch-site": "cross-site" }), 401, "a form, from a browser that names no origin");
   equal(await statusOf(changing, { ...page, ...bearer(SECRET, Date.now()) }), 401);

@@ -5,19 +5,21 @@ import { secretOf } from "../../grpc/secret.js";
 import { makeToken, secretBehind } from "./token.js";
 
 const [old, fresh] = [secretOf(Buffer.alloc(32, 1)), secretOf(Buffer.alloc(32, 2))];
+const CLUSTER = "00000000000000a1";
 const NOW = 1_800_000_000_000;
 
 test("a token is good for holders of its secret, until its end", () => {
-  const token = makeToken(old, NOW + 60_000);
-  equal(secretBehind(token, [fresh, old], NOW), old);
-  equal(secretBehind(token, [fresh], NOW), undefined, "the secret was changed");
-  equal(secretBehind(token, [old], NOW + 60_000), undefined, "its time is over");
+  const token = makeToken(old, CLUSTER, NOW + 60_000);
+  equal(secretBehind(token, { secrets: [fresh, old], clusterId: CLUSTER }, NOW), old);
+  equal(secretBehind(token, { secrets: [fresh], clusterId: CLUSTER }, NOW), undefined, "the secret was changed");
+  equal(secretBehind(token, { secrets: [old], clusterId: CLUSTER }, NOW + 60_000), undefined, "its time is over");
+  equal(secretBehind(token, { secrets: [old], clusterId: "00000000000000b1" }, NOW), undefined, "another cluster with the same secret");
 });
 
 test("no other text is a token", () => {
-  const token = makeToken(old, NOW + 60_000);
+  const token = makeToken(old, CLUSTER, NOW + 60_000);
   const [end = "", signature = ""] = token.split(".");
-  notEqual(makeToken(old, NOW + 120_000).split(".")[1], signature);
+  notEqual(makeToken(old, CLUSTER, NOW + 120_000).split(".")[1], signature);
   for (const text of [
     "",
     ".",
@@ -28,6 +30,6 @@ test("no other text is a token", () => {
     `${token}A`,
     `${end}.${"A".repeat(43)}`,
   ]) {
-    equal(secretBehind(text, [old], NOW), undefined, text);
+    equal(secretBehind(text, { secrets: [old], clusterId: CLUSTER }, NOW), undefined, text);
   }
 });

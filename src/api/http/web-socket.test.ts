@@ -105,11 +105,11 @@ test("a handler hears that its client is gone; noise and messages that are too l
 });
 
 test("pages of other websites get no WebSocket, and a token comes as the name of a protocol", async (t) => {
-  const { port, watches } = await serve(t);
+  const { port, watches, clusterId } = await serve(t);
   equal(await fateOf(dial(t, port, { ...OWN, origin: "https://example.org" })), 403);
   equal(await fateOf(dial(t, port, { ...OWN, headers: { host: "rebound.example.org" } })), 403);
   equal(await fateOf(dial(t, port, { headers: { host: "lb.example.org" } })), "open", "a program");
-  const token = makeToken(SECRET, Date.now() + TOKEN_MS);
+  const token = makeToken(SECRET, clusterId, Date.now() + TOKEN_MS);
   const client = dial(t, port, OWN, ["Bearer", token]);
   equal(await fateOf(client), "open");
   deepEqual([client.protocol, watches.pop()?.caller.token], ["Bearer", SECRET.fingerprint]);

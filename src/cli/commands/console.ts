@@ -17,10 +17,13 @@ export async function runConsole(flags: Flags): Promise<number> {
     });
   }
   using client = new AdminClient(options);
-  const { clientAddress } = await client.status();
+  const { clientAddress, clusterId } = await client.status();
   const scheme = await schemeOf(clientAddress, options.timeoutMs);
-  process.stdout.write(`${webAddress(`${scheme}://${clientAddress}`, secret)}\n`);
+  process.stdout.write(`${webAddress(`${scheme}://${clientAddress}`, secret, clusterId)}\n`);
   process.stderr.write("Open it in a browser. For 12 hours, everybody who has this address can change the cluster.\n");
+  if (clusterId === "") {
+    process.stderr.write("This server belongs to no cluster yet. Once it does, the page needs a new address to change anything.\n");
+  }
   return EXIT.ok;
 }
 

@@ -62,7 +62,8 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
   try {
     process.stdout.write(`${intro(plan, isResumed)}\n`);
     cluster.startAll(secret.plainText ? "" : "https://");
-    const web = webAddress(`${secret.plainText ? "http" : "https"}://${options.endpoints[0]}`, secret.text);
+    const web = (clusterId: string): string =>
+      webAddress(`${secret.plainText ? "http" : "https"}://${options.endpoints[0]}`, secret.text, clusterId);
     await reportAgreement(cluster, { ...options, web }, AbortSignal.any([stops.asked.signal, ended.signal]));
     if (!stops.asked.signal.aborted && !ended.signal.aborted) {
       await serve(cluster, options, { trial, stops, ended: ended.signal, reports });
@@ -114,7 +115,7 @@ async function serve(cluster: Cluster, options: AdminOptions, context: ServeCont
   context.reports.announce = (text) => void process.stdout.write(`${text}\n`);
 }
 
-type AgreementOptions = AdminOptions & { readonly web: string };
+type AgreementOptions = AdminOptions & { readonly web: (clusterId: string) => string };
 
 async function reportAgreement(cluster: Cluster, { web, ...options }: AgreementOptions, signal: AbortSignal): Promise<void> {
   using client = new AdminClient({ ...options, timeoutMs: STATUS_MS });
@@ -128,7 +129,8 @@ async function reportAgreement(cluster: Cluster, { web, ...options }: AgreementO
     return;
   }
   if (coordinator !== undefined) {
-    process.stdout.write(asTyped(`${describeReady(coordinator, web, cluster.plan)}\n`));
+    const clusterId = rows.map(({ status }) => status?.clusterId).find(Boolean) ?? "";
+    process.stdout.write(asTyped(`${describeReady(coordinator, web(clusterId), cluster.plan)}\n`));
     return;
   }
   const health = judge(rows);

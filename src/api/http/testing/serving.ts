@@ -13,6 +13,7 @@ import { SECRET_BYTES, type Secret, secretOf } from "../../../grpc/secret.js";
 import { GrpcServer } from "../../../grpc/server.js";
 import type { Responder, ServerStream } from "../../../grpc/service.js";
 import { TlsServer } from "../../../grpc/tls-server.js";
+import { formatClusterId } from "../../../paxos/terms/ids.js";
 import { type Admission, barAt } from "../../access.js";
 import { encode } from "../../etcd/messages.js";
 import { Gateway } from "../gateway.js";
@@ -30,7 +31,13 @@ const pem = (name: string): string => readFileSync(join(testdata, name), "utf8")
 const STATUS = encode(StatusResponseSchema, { version: "1.2.3", decidedSlot: 2n ** 60n, configuration: { epoch: 1n, settled: false } });
 
 type Call = { readonly responder: Responder; readonly stream: number };
-export type Serving = { readonly port: number; readonly server: GrpcServer; readonly calls: Call[]; readonly watches: ServerStream[] };
+export type Serving = {
+  readonly port: number;
+  readonly server: GrpcServer;
+  readonly calls: Call[];
+  readonly watches: ServerStream[];
+  readonly clusterId: string;
+};
 
 /** A server on a real port whose Put, Txn and Watch wait for the test, and whose Range answers at once. */
 export async function serve(t: TestContext, admission: Admission = "anybody", limits: Partial<GrpcLimits> = {}): Promise<Serving> {
@@ -60,7 +67,7 @@ export async function serve(t: TestContext, admission: Admission = "anybody", li
   const server = new GrpcServer({ ...services, onOtherProtocol: gateway.take, tls: () => tlsServer });
   t.after(() => server.close());
   const { port } = await server.listen("127.0.0.1", 0);
-  return { port, server, calls, watches };
+  return { port, server, calls, watches, clusterId: formatClusterId(members.server(0).replicaStatus().clusterId) };
 }
 
 export function post(path: string, headers = "", body = "{}"): string {
