@@ -41,6 +41,7 @@ ${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId
      synod server "my_addr:'${clientAddressBeside(address, 0)}' my_paxos:'${address}' data_dir:'${to}' replica:'${address}'"
   2. Start other servers with empty data directories and --join ${address}: they join by themselves.
      Do not restore the file on them. With etcd's flags, use --initial-cluster-state existing instead of --join.
+  Give each server the quorum setting of the old cluster, such as --quorum majority.
 `),
   );
   if (made.skip.warning !== null) {
