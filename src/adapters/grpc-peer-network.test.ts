@@ -46,6 +46,8 @@ async function harness() {
   const network = new GrpcPeerNetwork({
     clock,
     suspectMs: 600,
+    lookUp: () => Promise.reject(new Error("not used")),
+    onLookup: () => {},
     connect: (_, events) => {
       seen.push("dial");
       dials.push(events);

@@ -15,7 +15,7 @@ import { PeerLink, type PeerLinkOptions } from "./peer-link.js";
 /** How long `stop` lets queued messages leave. */
 const FLUSH_MS = 50;
 
-export type GrpcPeerNetworkOptions = Pick<PeerLinkOptions, "connect" | "security" | "clock" | "suspectMs">;
+export type GrpcPeerNetworkOptions = Pick<PeerLinkOptions, "connect" | "security" | "clock" | "suspectMs" | "lookUp" | "onLookup">;
 
 export class GrpcPeerNetwork implements PeerNetwork {
   private readonly options: GrpcPeerNetworkOptions;

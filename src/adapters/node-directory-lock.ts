@@ -12,6 +12,7 @@ import { mkdtemp, readdir, rename, rm, symlink, unlink } from "node:fs/promises"
 import { connect, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { whenLate } from "../grpc/patience.js";
 import type { DirectoryLock } from "../ports/file.js";
 
 /** lock.<process id>.<time><random>: a contender or holder. Of two contenders, the lower name wins. */
@@ -121,9 +122,9 @@ function ask(path: string): Promise<Neighbour> {
   return new Promise((done, fail) => {
     let text = "";
     const socket = connect(path);
-    const timer = setTimeout(() => finish("holds"), ANSWER_MS);
+    const endTimeout = whenLate(ANSWER_MS, () => finish("holds"));
     const finish = (state: Neighbour): void => {
-      clearTimeout(timer);
+      endTimeout();
       socket.destroy();
       done(state);
     };
@@ -136,7 +137,7 @@ function ask(path: string): Promise<Neighbour> {
       if (error.code === "ECONNREFUSED" || error.code === "ENOENT") {
         finish("dead");
       } else if (error.code === "EACCES" || error.code === "EPERM") {
-        clearTimeout(timer);
+        endTimeout();
         fail(error);
       } else {
         finish("holds");

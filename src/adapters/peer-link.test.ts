@@ -5,21 +5,30 @@ import { TestClock } from "../../sim/testing/test-clock.js";
 import { present } from "../base/assert.js";
 import { EMPTY_BYTES } from "../base/bytes.js";
 import type { Channel, ChannelEvents, ClientStreamEvents } from "../grpc/channel.js";
+import { TOO_SLOW, UNREACHED } from "../grpc/client.js";
 import { address } from "../paxos/terms/ids.js";
-import { PeerLink, REDIAL_MS_LAST, SILENCE_CHECKS, SILENCE_MS_MIN, STRAY_END_MS, SUSPECTS_SILENT } from "./peer-link.js";
+import { CALM_CHECKS, PeerLink, REDIAL_MS_LAST, SILENCE_CHECKS, SILENCE_MS_MIN, STRAY_END_MS, SUSPECTS_SILENT } from "./peer-link.js";
 
-function harness(suspectMs = 600) {
+function harness(suspectMs = 600, peer = "[::1]:9001") {
+  const timeouts: (number | undefined)[] = [];
+  const lookups: ((address: string | null) => void)[] = [];
   const clock = new TestClock();
   const seen: string[] = [];
   const dials: ChannelEvents[] = [];
   let stream: ClientStreamEvents | null = null;
   let full = false;
   const link = new PeerLink({
-    peer: address("[::1]:9001"),
+    peer: address(peer),
+    lookUp: () =>
+      new Promise((resolve, reject) => {
+        lookups.push((found) => (found === null ? reject(new Error("EAI_AGAIN")) : resolve([{ address: found, family: 4 }])));
+      }),
+    onLookup: (_isFailing, text) => seen.push(text),
     clock,
     suspectMs,
-    connect: ({ host, port }, events): Channel => {
-      seen.push(`dial ${host} ${port}`);
+    connect: ({ host, port, addresses, connectTimeoutMs }, events): Channel => {
+      seen.push(`dial ${addresses?.[0]?.address ?? host} ${port}`);
+      timeouts.push(connectTimeoutMs);
       dials.push(events);
       return {
         usable: true,
@@ -48,6 +57,13 @@ function harness(suspectMs = 600) {
     clock,
     seen,
     link,
+    timeouts,
+    lookups,
+    /** Ends the oldest lookup; null: without an address. */
+    answer: async (found: string | null) => {
+      present(lookups.shift(), "a lookup runs")(found);
+      await Promise.resolve();
+    },
     last: () => present(dials.at(-1), "the link has dialled"),
     stream: () => present(stream, "a stream is open"),
     fill: () => {
@@ -140,7 +156,7 @@ test("a stream whose peer is silent for too long is replaced, at once and as oft
   deepEqual(seen.slice(2), ["abort"]);
   equal(clock.next(), 0);
   deepEqual(seen.slice(2), ["abort", "dial ::1 9001"]);
-  last().onConnected(); // the new stream gets the same time
+  last().onConnected(); // the new stream gets as many checks
   for (let checks = 0; checks < SILENCE_CHECKS; checks++) {
     clock.next();
   }
@@ -217,4 +233,61 @@ test("messages for a full queue are dropped and counted; a stopped link does not
   last().onClosed("closed");
   equal(clock.next(), undefined);
   deepEqual(seen, ["dial ::1 9001", "connected", "send 1", "close"]);
+});
+
+test("the time to connect grows for a slow server, and only a little for a machine that does not answer", () => {
+  const { clock, last, timeouts } = harness();
+  for (const code of [...Array(6).fill(TOO_SLOW), UNREACHED, UNREACHED]) {
+    last().onClosed("no answer", code);
+    clock.next();
+  }
+  deepEqual(timeouts, [2000, 4000, 8000, 16_000, 32_000, 64_000, 64_000, 4000, 4000]);
+  deepEqual(harness(5000).timeouts, [15_000]);
+});
+
+test("each stream that is replaced gives the next more time, which shrinks while the peer is heard", () => {
+  const { clock, last, link, timeouts } = harness();
+  last().onConnected();
+  while (timeouts.length === 1) {
+    clock.next();
+  }
+  last().onConnected();
+  deepEqual([clock.next(), clock.next()], [1000, 1000]);
+  link.greeted(true);
+  clock.next();
+  last().onConnected();
+  const checks = Array.from({ length: 3 * CALM_CHECKS + 1 }, () => {
+    link.heard(1);
+    return clock.next();
+  });
+  deepEqual([...new Set(checks)], [2000, 1000, 500]);
+});
+
+test("while DNS does not answer the last address is dialled, with one lookup at a time, and the log says so once", async () => {
+  const { clock, seen, last, lookups, answer } = harness(600, "peer.test:9001");
+  deepEqual(seen, []);
+  await answer("10.0.0.1");
+  for (let i = 0; i < 3; i++) {
+    last().onRefused();
+    clock.next();
+  }
+  deepEqual([seen.splice(0), lookups.length], [Array(4).fill("dial 10.0.0.1 9001"), 1]);
+  await answer(null);
+  clock.next();
+  await answer(null);
+  deepEqual(seen, ["DNS gives no address for peer.test (EAI_AGAIN). Its last address, 10.0.0.1, is used meanwhile."]);
+});
+
+test("a connection to an address that the name has lost is replaced", async () => {
+  const { clock, seen, last, lookups, answer } = harness(600, "peer.test:9001");
+  await answer("10.0.0.1");
+  last().onRefused();
+  clock.next();
+  last().onConnected();
+  await answer(null);
+  while (lookups.length === 0) {
+    clock.next();
+  }
+  await answer("10.0.0.2");
+  deepEqual([seen.slice(-3), lookups], [["DNS gives an address for peer.test now.", "abort", "dial 10.0.0.2 9001"], []]);
 });

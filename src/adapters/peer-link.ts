@@ -4,25 +4,37 @@
  *
  * The stream to a silent peer is replaced, because after an outage TCP would back off for about as long again. The link must never repeat a
  * message: the protocol does that.
+ *
+ * Slow is not dead: each timeout makes the next one longer, and they shrink again while the peer is heard.
  */
+import { isIP } from "node:net";
 import { splitAddress } from "../base/address.js";
 import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../grpc/channel.js";
+import { TOO_SLOW, UNREACHED } from "../grpc/client.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 import { NOT_PROVED, type Security } from "../grpc/tls-client.js";
 import type { Address } from "../paxos/terms/ids.js";
 import type { Clock, TimerHandle } from "../ports/clock.js";
 import type { PeerFrame } from "./peer-frame.js";
+import { PeerName, type PeerNameOptions } from "./peer-name.js";
 
 export const EXCHANGE_PATH = "/keyvaluestore.MultiPaxos/Exchange";
 
 /** The wait before a redial doubles from the first value to the last. It starts short, so a restarted peer is found at once. */
 export const REDIAL_MS_FIRST = 20;
 export const REDIAL_MS_LAST = 500;
-/** From dialling to an answer; a machine that drops packets is given up after this. */
-export const CONNECT_TIMEOUT_MS = 2000;
-/** A peer's stream is replaced after a silence of SUSPECTS_SILENT × suspectMs, which spans several Pings, but at least this long. */
+/**
+ * A peer's stream is replaced after a silence of SUSPECTS_SILENT × suspectMs, which spans several Pings, but at least this long.
+ * A connection gets the same time from dialling to an answer.
+ */
 export const SILENCE_MS_MIN = 2000;
 export const SUSPECTS_SILENT = 3;
+/** The greatest factor on these times. */
+export const PATIENCE_MAX = 32;
+/** The same while the peer's machine does not answer at all: TCP would dial ever more rarely, and miss the end of a partition. */
+export const PATIENCE_UNREACHED = 2;
+/** The factor is halved after this many checks in a row have heard the peer. */
+export const CALM_CHECKS = 8;
 /** The silence limit is divided into this many checks. A stream that is silent for all of them is dropped. */
 export const SILENCE_CHECKS = 4;
 /** If the peer opens a new stream after this many silent checks, our own stream is presumed dead. */
@@ -36,7 +48,7 @@ export const PEER_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 
 export type Connect = (options: ConnectOptions, events: ChannelEvents) => Channel;
 
-export type PeerLinkOptions = {
+export type PeerLinkOptions = Pick<PeerNameOptions, "lookUp" | "onLookup"> & {
   readonly peer: Address;
   readonly connect: Connect;
   /** How this server and its peers prove who they are; read for each connection. */
@@ -60,7 +72,10 @@ export class PeerLink {
   private redialMs = REDIAL_MS_FIRST;
   /** The wait before dialling again, or for a connection's end. */
   private timer: TimerHandle | null = null;
-  private readonly checkMs: number;
+  /** Null if the peer is listed by its IP address. */
+  private readonly name: PeerName | null;
+  private patience = 1;
+  private calmChecks = 0;
   private watch: TimerHandle | null = null;
   /** Checks since the peer was last heard. They are counted, not timed, so that our own pause does not look like the peer's silence. */
   private silentChecks = 0;
@@ -72,7 +87,16 @@ export class PeerLink {
 
   constructor(options: PeerLinkOptions) {
     this.options = options;
-    this.checkMs = Math.max(SILENCE_MS_MIN, SUSPECTS_SILENT * options.suspectMs) / SILENCE_CHECKS;
+    const { host } = splitAddress(options.peer);
+    const onMoved = (): void => {
+      this.renew();
+      this.dial();
+    };
+    this.name = isIP(host) === 0 ? new PeerName({ ...options, host, onMoved }) : null;
+  }
+
+  private get timeoutMs(): number {
+    return this.patience * Math.max(SILENCE_MS_MIN, SUSPECTS_SILENT * this.options.suspectMs);
   }
 
   get connected(): boolean {
@@ -85,19 +109,24 @@ export class PeerLink {
     }
     this.timer?.cancel();
     this.timer = null;
+    this.name?.refresh();
+    if (this.name?.addresses.length === 0) {
+      return; // until the first one is found
+    }
     const { host, port } = splitAddress(this.options.peer);
     const settings = {
       host,
       port,
+      addresses: this.name?.addresses,
       security: this.options.security?.(),
-      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      connectTimeoutMs: this.timeoutMs,
       messageBytesMax: PEER_MESSAGE_BYTES_MAX,
       streamQueueBytesMax: PEER_QUEUE_BYTES_MAX,
     };
     const channel = this.options.connect(settings, {
       onConnected: () => this.onConnected(),
       onRefused: () => this.onLost(true),
-      onClosed: (reason, code) => (code === NOT_PROVED ? this.onAuthenticationFailed(reason) : this.onLost(false)),
+      onClosed: (reason, code) => (code === NOT_PROVED ? this.onAuthenticationFailed(reason) : this.onClosed(code)),
     });
     this.channel = channel;
   }
@@ -117,6 +146,7 @@ export class PeerLink {
       this.redialMs = REDIAL_MS_FIRST;
       this.dial();
     } else if (isNewStream && this.silentChecks >= DEAF_CHECKS) {
+      this.beMorePatient(PATIENCE_MAX); // or two slow servers would replace each other's streams for ever
       this.giveUp();
     }
   }
@@ -143,6 +173,7 @@ export class PeerLink {
 
   stop(): void {
     this.stopped = true;
+    this.name?.stop();
     this.timer?.cancel();
     this.watch?.cancel();
     const { channel, stream } = this;
@@ -183,6 +214,18 @@ export class PeerLink {
     this.timer = this.options.clock.after(STRAY_END_MS, () => this.redialLater());
   }
 
+  private onClosed(code: string | undefined): void {
+    if (code === TOO_SLOW || code === UNREACHED) {
+      this.beMorePatient(code === TOO_SLOW ? PATIENCE_MAX : PATIENCE_UNREACHED);
+    }
+    this.onLost(false);
+  }
+
+  private beMorePatient(max: number): void {
+    this.patience = Math.min(2 * this.patience, max);
+    this.calmChecks = 0;
+  }
+
   /** Authentication failed on one side. We retry later, because an operator may fix it. */
   private onAuthenticationFailed(reason: string): void {
     this.options.onRefused(reason);
@@ -205,8 +248,14 @@ export class PeerLink {
 
   private look(silentChecks: number): void {
     this.silentChecks = silentChecks;
-    this.watch = this.options.clock.after(this.checkMs, () => {
+    this.watch = this.options.clock.after(this.timeoutMs / SILENCE_CHECKS, () => {
+      this.calmChecks = this.silentChecks === 0 ? this.calmChecks + 1 : 0;
+      if (this.calmChecks >= CALM_CHECKS) {
+        this.calmChecks = 0;
+        this.patience = Math.max(1, this.patience / 2);
+      }
       if (this.silentChecks >= SILENCE_CHECKS) {
+        this.beMorePatient(PATIENCE_MAX);
         this.giveUp();
       } else {
         this.look(this.silentChecks + 1);

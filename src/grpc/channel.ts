@@ -2,6 +2,7 @@
  * The client's interface to one gRPC connection. Types only.
  * A channel is one connection: it never dials again, never retries and never balances; its owner decides that.
  */
+import type { LookupAddress } from "node:dns";
 import type { Metadata } from "./metadata.js";
 import type { GrpcStatus } from "./status.js";
 import type { Security } from "./tls-client.js";
@@ -86,6 +87,8 @@ export interface ChannelEvents {
 export interface ConnectOptions {
   readonly host: string;
   readonly port: number;
+  /** The addresses of `host`, to be tried in turn. Default: it is looked up, within the connect timeout. */
+  readonly addresses?: readonly LookupAddress[] | undefined;
   /** How both ends prove who they are. Default: they do not, and speak in plain text. */
   readonly security?: Security | undefined;
   /** Milliseconds from dialling to the server's SETTINGS. Default 5,000. */

@@ -1,17 +1,34 @@
 /** Dials one server and gives its connection to its owner as a `Channel`. One attempt, one connection: dialling again is the owner's. */
+import type { LookupAddress } from "node:dns";
 import { SocketLink } from "../http2/socket-link.js";
 import type { CallOptions, Channel, ChannelEvents, ClientStream, ClientStreamEvents, ConnectOptions, UnaryReply } from "./channel.js";
 import { ClientConnection, type ClientOwner } from "./client-connection.js";
-import { openSocket } from "./tls-client.js";
+import { whenLate } from "./patience.js";
+import { openSocket, type Route } from "./tls-client.js";
 
 export const CONNECT_TIMEOUT_MS_DEFAULT = 5000;
 /** A batch of 1 MiB in its envelope, or the answer to a request of 1.5 MiB. */
 export const REPLY_BYTES_MAX_DEFAULT = 2 * 1024 * 1024 + 64 * 1024;
 export const STREAM_QUEUE_BYTES_MAX_DEFAULT = 4 * 1024 * 1024;
 
+/** The codes of a connect timeout: the machine has not answered, or it has, and its server is slow. */
+export const UNREACHED = "ETIMEDOUT";
+export const TOO_SLOW = "ESLOW";
+
+/** The share of the connect timeout after which the next address is tried. */
+const ADDRESS_SHARE = 1 / 4;
+
 /** Dials. The outcome is reported through `events`, always asynchronously. */
 export function connect(options: ConnectOptions, events: ChannelEvents): Channel {
   return new SocketChannel(options, events);
+}
+
+function routeOver(addresses: readonly LookupAddress[], timeoutMs: number): Route {
+  const { address = "", family } = addresses[0] ?? {};
+  return {
+    lookup: (_host, { all }, found) => process.nextTick(() => (all === true ? found(null, [...addresses]) : found(null, address, family))),
+    autoSelectFamilyAttemptTimeout: Math.ceil(timeoutMs * ADDRESS_SHARE),
+  };
 }
 
 class SocketChannel implements Channel, ClientOwner {
@@ -19,7 +36,7 @@ class SocketChannel implements Channel, ClientOwner {
   private readonly connection: ClientConnection;
   private readonly events: ChannelEvents;
   private readonly keepsProcessAlive: boolean;
-  private readonly connectTimeout: NodeJS.Timeout;
+  private readonly endTimeout: () => void;
   /** The system's code of what broke the connection. */
   private failure: string | undefined;
   private isConnected = false;
@@ -27,8 +44,8 @@ class SocketChannel implements Channel, ClientOwner {
   private silent = false;
 
   constructor(options: ConnectOptions, events: ChannelEvents) {
-    const { host, port, security } = options;
-    const socket = openSocket(host, port, security);
+    const { host, port, security, addresses, connectTimeoutMs: timeoutMs = CONNECT_TIMEOUT_MS_DEFAULT } = options;
+    const socket = openSocket(host, port, security, addresses && routeOver(addresses, timeoutMs));
     this.events = events;
     this.link = new SocketLink(socket);
     this.connection = new ClientConnection(
@@ -40,8 +57,9 @@ class SocketChannel implements Channel, ClientOwner {
       this.link,
       this,
     );
-    const timeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS_DEFAULT;
-    this.connectTimeout = setTimeout(() => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs).unref();
+    this.endTimeout = whenLate(timeoutMs, () => {
+      socket.destroy(Object.assign(new Error(`no answer within ${timeoutMs} ms`), { code: socket.connecting ? UNREACHED : TOO_SLOW }));
+    });
     this.keepsProcessAlive = options.keepsProcessAlive ?? true;
     this.busy(true);
     socket.on("error", (error: NodeJS.ErrnoException) => {
@@ -94,7 +112,7 @@ class SocketChannel implements Channel, ClientOwner {
 
   connected(): void {
     this.isConnected = true;
-    clearTimeout(this.connectTimeout);
+    this.endTimeout();
     if (!this.silent) {
       this.events.onConnected();
     }
@@ -107,7 +125,7 @@ class SocketChannel implements Channel, ClientOwner {
   }
 
   over(reason: string): void {
-    clearTimeout(this.connectTimeout);
+    this.endTimeout();
     this.link.defer(() => this.report(reason));
   }
 

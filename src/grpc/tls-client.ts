@@ -1,5 +1,5 @@
 /** Opens the socket to a server: in plain text, with a secret that both know, or by certificates. Must never send a byte to a server that failed to prove itself. */
-import { createConnection, isIP, type Socket } from "node:net";
+import { createConnection, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
 import type { PeerCertificate } from "node:tls";
 import { isLoopback } from "../base/address.js";
 import { commonSecret, differentSecrets, SECRET_CIPHER, type Secret } from "./secret.js";
@@ -32,23 +32,28 @@ const CLOSED_EARLY = /disconnected before secure TLS connection/;
 /** Loaded on demand: Node's TLS takes longer to load than the whole npm client. */
 const tls = () => process.getBuiltinModule("node:tls");
 
-export function openSocket(host: string, port: number, security: Security | undefined): Socket {
+/** How the host's addresses are found and tried. */
+export type Route = Pick<TcpNetConnectOpts, "lookup" | "autoSelectFamilyAttemptTimeout">;
+type Target = Route & { readonly host: string; readonly port: number };
+
+export function openSocket(host: string, port: number, security: Security | undefined, route: Route = {}): Socket {
+  const target = { host, port, ...route };
   switch (security?.kind) {
     case undefined:
-      return createConnection({ host, port });
+      return createConnection(target);
     case "secret":
-      return withSecret(host, port, security.secrets);
+      return withSecret(target, security.secrets);
     case "certificate":
-      return withCertificate(host, port, security);
+      return withCertificate(target, security);
   }
 }
 
-function withCertificate(host: string, port: number, security: Security & { readonly kind: "certificate" }): Socket {
+function withCertificate(target: Target, security: Security & { readonly kind: "certificate" }): Socket {
   const { checkServerIdentity, connect } = tls();
   const { ca, own, serverName, trustsAnyone = false } = security;
-  const expected = serverName ?? host;
+  const expected = serverName ?? target.host;
   const servername = isIP(expected) === 0 ? expected : undefined;
-  const options = { host, port, ca, servername, ...own, rejectUnauthorized: !trustsAnyone, minVersion: "TLSv1.2" } as const;
+  const options = { ...target, ca, servername, ...own, rejectUnauthorized: !trustsAnyone, minVersion: "TLSv1.2" } as const;
   const identity = (_name: string, certificate: PeerCertificate): Error | undefined => {
     const problem = checkServerIdentity(expected, certificate);
     // An endpoint localhost is dialled as 127.0.0.1, and its certificate may have the name alone.
@@ -62,11 +67,10 @@ function withCertificate(host: string, port: number, security: Security & { read
   });
 }
 
-function withSecret(host: string, port: number, secrets: readonly Secret[]): Socket {
+function withSecret(target: Target, secrets: readonly Secret[]): Socket {
   let difference: string | undefined;
   const socket = tls().connect({
-    host,
-    port,
+    ...target,
     ca: [], // otherwise Node parses all public authorities
     ciphers: SECRET_CIPHER,
     minVersion: "TLSv1.2",

@@ -16,8 +16,8 @@ import { type Certificates, CLIENT_SETTINGS, expiryText, PEER_SETTINGS, readCert
 import { type Following, type FollowOptions, follow } from "./follow.js";
 import { openSecretFile, readSecretFile } from "./secret-file.js";
 
-/** The time limit of a TLS handshake. */
-const HANDSHAKE_MS_MAX = 10_000;
+/** The time limit of a TLS handshake, enough for a starved caller. Unfinished ones are the first to go when room or memory is needed. */
+const HANDSHAKE_MS_MAX = 120_000;
 /** The interval between checks for expiring certificates. */
 const EXPIRY_EVERY_MS = 24 * 3_600_000;
 
