@@ -109,6 +109,9 @@ export function barAt(admission: Admission): NonNullable<GrpcServices["bar"]> {
     if (lack !== undefined) {
       return { status: GRPC_STATUS.UNAUTHENTICATED, message: `${lack} Nothing was changed.` };
     }
+    if (caller.isGuest === true && !FOR_GUESTS.test(path)) {
+      return { status: GRPC_STATUS.UNAVAILABLE, message: NO_PLACE };
+    }
     const rule = RULES.get(path) ?? SERVICE_RULES.get(path.slice(0, path.lastIndexOf("/")));
     if (rule !== undefined && isAllowed(rule, caller)) {
       return undefined;
@@ -119,6 +122,10 @@ export function barAt(admission: Admission): NonNullable<GrpcServices["bar"]> {
     return { status: lacksProof ? GRPC_STATUS.UNAUTHENTICATED : GRPC_STATUS.PERMISSION_DENIED, message };
   };
 }
+
+/** The services of probes and operators. */
+const FOR_GUESTS = /^\/(synod\.Admin|etcdserverpb\.(Maintenance|Cluster)|grpc\.health\.v1\.Health)\//;
+const NO_PLACE = "This server has max_connections busy connections: use another server, or raise that limit. Nothing was changed.";
 
 /** The reason why `caller` may not make any call at all, with the remedy. */
 function lackOf(admission: Admission, { isEncrypted, isExempt, proof, flaw }: Caller): string | undefined {

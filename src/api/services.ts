@@ -81,6 +81,11 @@ function admissionOf({ clientCertificate, plainText }: ServerConfig): Admission 
   return plainText ? "anybody" : "encrypted";
 }
 
+/** Places for probes and operators beyond max_connections. They count towards the open files that a server keeps for itself. */
+const GUESTS_MAX = 8;
+/** A starved server may take long to say anything. Silent strangers are the first to lose their places. */
+const PEER_FIRST_BYTES_MS = 120_000;
+
 export type ClientServices = GrpcServices & { readonly counts: CallCounts };
 
 /** The services on my_addr. */
@@ -113,6 +118,7 @@ export function clientServices({ server, config, random, memoryBytes, call, tria
     limits: {
       messageBytesMax: config.maxRequestBytes + ENVELOPE_BYTES,
       connectionsMax: config.maxConnections,
+      guestsMax: GUESTS_MAX,
       idleMsMax: config.idleTimeoutMs,
     },
     unhandled: unhandled(config),
@@ -138,7 +144,7 @@ export function paxosServices(
       [`${MULTI_PAXOS}/DeletePair`, del],
     ]),
     streaming: new Map([[`${MULTI_PAXOS}/Exchange`, peers.exchange]]),
-    limits: { messageBytesMax: peers.messageBytesMax, connectionsMax: REPLICAS_MAX },
+    limits: { messageBytesMax: peers.messageBytesMax, connectionsMax: REPLICAS_MAX, firstBytesMsMax: PEER_FIRST_BYTES_MS },
     unhandled: unhandled(config),
     bar: barAt("anybody"),
     noMethod: elsewhere(

@@ -21,6 +21,8 @@ export type Caller = {
   readonly isEncrypted: boolean;
   /** Whether it came to an address that the operator has exempted from TLS and certificates. */
   readonly isExempt?: boolean;
+  /** Whether it came while all connections were busy, and holds one of the places that are reserved for probes and operators. */
+  readonly isGuest?: boolean;
   /** Null: it proved nothing. */
   readonly proof: Proof | null;
   /** Why its certificate was not accepted. The text completes a sentence that begins "The certificate". */

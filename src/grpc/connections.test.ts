@@ -104,7 +104,7 @@ test("a full house of idle connections shuts nobody out: the one that was idle l
   assert.equal(await client(t, port).echo("let in"), "let in");
   assert.equal(await idle[0]?.ended, ERROR.NO_ERROR);
   assert.equal(server.connections, 4);
-  assert.deepEqual(await pressure, { idleEnded: 1, refused: 0, heaviestEnded: 0 });
+  assert.deepEqual(await pressure, { idleEnded: 1, busyEnded: 0, refused: 0, heaviestEnded: 0 });
 });
 
 test("an address that opens connections without end pays with its own, although others were idle longer", linuxOnly, async (t) => {
@@ -133,8 +133,18 @@ test("connections whose calls wait for the server are not ended for a newcomer",
   const late = createConnection({ port, host: "127.0.0.1" });
   late.on("error", () => {});
   await new Promise((resolve) => late.once("close", resolve));
-  assert.deepEqual(await pressure, { idleEnded: 0, refused: 1, heaviestEnded: 0 });
+  assert.deepEqual(await pressure, { idleEnded: 0, busyEnded: 0, refused: 1, heaviestEnded: 0 });
   assert.equal(log.held.length, 1);
+});
+
+test("guests make room for each other, and are asked to leave", async (t) => {
+  const { port, server } = await start(t, { connectionsMax: 1, guestsMax: 1 });
+  await Raw.open(t, port, ...calls("Hold", u32(1)));
+  const first = await Raw.open(t, port, ...calls("Hold", u32(1)));
+  const second = await Raw.open(t, port);
+  assert.equal(await first.ended, ERROR.NO_ERROR);
+  assert.equal(server.connections <= 2, true);
+  assert.equal(await second.ended, ERROR.NO_ERROR);
 });
 
 test("TLS handshakes that never end count for the memory they cost: the oldest make room, and a new client gets in", async (t) => {

@@ -1,6 +1,7 @@
 /**
  * Limits the number and the total memory of a server's connections.
- * At the connection limit it closes an idle connection of the address that has the most.
+ * At the connection limit it closes an idle connection of the address that has the most. If all are busy, a port with places for guests
+ * takes one from an address that has more than its share, or else lets the newcomer in as a guest.
  * At the memory limit it closes the connection that holds the most. It never evicts the newcomer or another server of the cluster.
  */
 import type { Socket } from "node:net";
@@ -32,7 +33,9 @@ export interface Conversation {
 export type Pressure = {
   /** Idle connections that made room for new ones. */
   readonly idleEnded: number;
-  /** New connections that were closed, because none was idle. */
+  /** Busy connections of the address with the most, which made room for another address. */
+  readonly busyEnded: number;
+  /** New connections that were closed or became guests, because none was idle. */
   readonly refused: number;
   /** Connections that held most when the memory was used up. */
   readonly heaviestEnded: number;
@@ -50,6 +53,9 @@ const CHECK_INTERVAL_MS = 1000;
 /** How long a client may take to acknowledge a GOAWAY. */
 const GOODBYE_MS = 5000;
 const IDLE = "idle for too long";
+const FULL = "max_connections is reached";
+/** After this long a guest is asked to leave, so that its client dials again for a regular place. Calls that are open go on. */
+const GUEST_MS = 1000;
 /** For this long after a flood, new connections from the same origin start with almost no flood budget. */
 const DISTRUST_MS = 60_000;
 /** The minimum time between two reports. */
@@ -67,6 +73,8 @@ const HANDSHAKE_BYTES = 128 * 1024;
 
 type Entry = {
   readonly origin: string;
+  /** When it came as a guest; undefined in a regular place. */
+  readonly guestSince: number | undefined;
   /** Its weight until its protocol is known, bytes. */
   entryBytes: number;
   /** Undefined until its protocol is known. */
@@ -80,6 +88,7 @@ type Entry = {
 export class Connections {
   private readonly options: ConnectionsOptions;
   private readonly entries = new Map<Socket, Entry>();
+  private readonly guests = new Set<Socket>();
   private readonly timer: NodeJS.Timeout;
   /** Bytes by which memory may grow before it is checked. */
   private growthLeft: number;
@@ -106,18 +115,28 @@ export class Connections {
     }
   }
 
-  /** Adds a connection, evicting idle ones if necessary. Returns false if there is no room and none is idle. */
-  add(socket: Socket): boolean {
-    const { connectionsMax } = this.options.limits;
-    if (this.entries.size >= connectionsMax) {
+  /** Adds a connection, evicting others if necessary. Returns the place that it got, or null if there is none. */
+  add(socket: Socket): "regular" | "guest" | null {
+    const { connectionsMax, guestsMax } = this.options.limits;
+    const isFull = (): boolean => this.entries.size - this.guests.size >= connectionsMax;
+    const origin = originOf(socket);
+    if (isFull()) {
       this.makeRoom();
     }
-    if (this.entries.size >= connectionsMax) {
-      this.pressure = { ...this.pressure, refused: this.pressure.refused + 1 };
-      return false;
+    if (isFull() && guestsMax > 0) {
+      this.shareWith(origin);
     }
-    this.entries.set(socket, { origin: originOf(socket), entryBytes: 0, state: undefined, call: 0, idleSince: performance.now() });
-    return true;
+    const now = performance.now();
+    const guestSince = isFull() ? now : undefined;
+    if (guestSince !== undefined) {
+      this.pressure = { ...this.pressure, refused: this.pressure.refused + 1 };
+      if (guestsMax === 0) {
+        return null;
+      }
+      this.addGuest(socket);
+    }
+    this.entries.set(socket, { origin, guestSince, entryBytes: 0, state: undefined, call: 0, idleSince: now });
+    return guestSince === undefined ? "regular" : "guest";
   }
 
   /** The callbacks through which an added connection reports growth and floods. */
@@ -147,6 +166,7 @@ export class Connections {
   }
 
   delete(socket: Socket): void {
+    this.guests.delete(socket);
     this.entries.delete(socket);
   }
 
@@ -176,6 +196,8 @@ export class Connections {
         this.end(socket, entry, ERROR.NO_ERROR, IDLE);
       } else if (late >= 0) {
         entry.state?.connection.drain(IDLE); // a call that is under way to us is still taken
+      } else if (now - (entry.guestSince ?? now) >= GUEST_MS) {
+        entry.state?.connection.drain(FULL);
       }
     }
     for (const [origin, at] of this.flooders) {
@@ -209,22 +231,45 @@ export class Connections {
    */
   private makeRoom(): void {
     const now = performance.now();
-    const idle: (readonly [Socket, Entry])[] = [];
-    const counts = new Map<string, number>();
-    const countOf = ({ origin }: Entry): number => counts.get(origin) ?? 0;
-    for (const [socket, entry] of this.entries) {
+    for (const entry of this.entries.values()) {
       this.noteCalls(entry, now);
-      if (entry.state?.connection.busy !== true && !this.isPeer(entry)) {
-        idle.push([socket, entry]);
-        counts.set(entry.origin, countOf(entry) + 1);
-      }
     }
-    idle.sort(([, one], [, other]) => countOf(other) - countOf(one) || one.idleSince - other.idleSince);
+    const idle = greediestFirst(this.regulars().filter(([, entry]) => !isBusy(entry)));
     const ended = idle.slice(0, Math.ceil(this.options.limits.connectionsMax * ROOM_SHARE));
     for (const [socket, entry] of ended) {
       this.end(socket, entry, ERROR.NO_ERROR, "idle, and others need the place");
     }
     this.pressure = { ...this.pressure, idleEnded: this.pressure.idleEnded + ended.length };
+  }
+
+  /** Ends a connection of the address that has the most, unless the newcomer's would then have more. */
+  private shareWith(origin: string): void {
+    const regulars = this.regulars();
+    const counts = countByOrigin(regulars);
+    const most = [...counts.values()].reduce((max, count) => Math.max(max, count), 0);
+    const victim = most > (counts.get(origin) ?? 0) + 1 ? regulars.findLast(([, entry]) => counts.get(entry.origin) === most) : undefined;
+    if (victim !== undefined) {
+      this.end(...victim, ERROR.NO_ERROR, `${FULL}, and this address has the most`);
+      this.pressure = { ...this.pressure, busyEnded: this.pressure.busyEnded + 1 };
+    }
+  }
+
+  /** Guests make room for each other, so that none can keep the reserved places. */
+  private addGuest(socket: Socket): void {
+    if (this.guests.size >= this.options.limits.guestsMax) {
+      const guests = [...this.entries].filter(([, { guestSince }]) => guestSince !== undefined);
+      const idle = guests.filter(([, entry]) => !isBusy(entry));
+      const [victim] = greediestFirst(idle.length > 0 ? idle : guests);
+      if (victim !== undefined) {
+        this.end(...victim, ERROR.NO_ERROR, FULL);
+      }
+    }
+    this.guests.add(socket);
+  }
+
+  /** The connections in regular places that may be ended. */
+  private regulars(): readonly Placed[] {
+    return [...this.entries].filter(([, entry]) => entry.guestSince === undefined && !this.isPeer(entry));
   }
 
   /** Adds up what all connections hold, and ends the heaviest until it is allowed. */
@@ -252,7 +297,7 @@ export class Connections {
 
   /** Says goodbye and closes at once: its place and its memory are needed now. */
   private end(socket: Socket, { state }: Entry, code: number, text: string): void {
-    this.entries.delete(socket);
+    this.delete(socket);
     if (state === undefined) {
       socket.destroy();
       return;
@@ -262,7 +307,26 @@ export class Connections {
   }
 }
 
-const NO_PRESSURE: Pressure = { idleEnded: 0, refused: 0, heaviestEnded: 0 };
+const NO_PRESSURE: Pressure = { idleEnded: 0, busyEnded: 0, refused: 0, heaviestEnded: 0 };
+
+type Placed = readonly [Socket, Entry];
+
+const isBusy = ({ state }: Entry): boolean => state?.connection.busy === true;
+
+function countByOrigin(placed: readonly Placed[]): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  for (const [, { origin }] of placed) {
+    counts.set(origin, (counts.get(origin) ?? 0) + 1);
+  }
+  return counts;
+}
+
+/** Those of the address that has the most come first, and among them the one that was idle longest. */
+function greediestFirst(placed: readonly Placed[]): readonly Placed[] {
+  const counts = countByOrigin(placed);
+  const countOf = ({ origin }: Entry): number => counts.get(origin) ?? 0;
+  return [...placed].sort(([, one], [, other]) => countOf(other) - countOf(one) || one.idleSince - other.idleSince);
+}
 
 function weightOf({ state, entryBytes }: Entry): number {
   return state === undefined ? entryBytes : state.connection.held + state.socket.writableLength;

@@ -15,6 +15,8 @@ export interface GrpcLimits extends HandshakeLimits {
   readonly concurrentStreamsMax: number;
   /** Connections of a server. A new one beyond them takes the place of the one that was idle longest. Default 16,384. */
   readonly connectionsMax: number;
+  /** Places beyond connectionsMax, for callers that `isGuest` marks and that are soon asked to leave. Default 0. */
+  readonly guestsMax: number;
   /** Milliseconds without a call after which a connection is ended; its client dials again when it has one. Default 0: never. */
   readonly idleMsMax: number;
   /** Bytes held for all connections together, requests and answers; beyond them the connection that holds most is ended. Default: an eighth of the memory that this process may use, at most 256 MiB. */
@@ -39,6 +41,7 @@ export const DEFAULT_LIMITS: GrpcLimits = {
   headerListBytesMax: 16 * 1024,
   concurrentStreamsMax: 4096,
   connectionsMax: 16_384,
+  guestsMax: 0,
   idleMsMax: 0,
   heldBytesMax: Math.min(256 * 1024 * 1024, Math.floor(memoryBytes() / 8)),
   firstBytesMsMax: 10_000,

@@ -11,6 +11,7 @@ import { type Caller, callerOf, originOf } from "./caller.js";
 import { Connections, type Conversation, type Pressure } from "./connections.js";
 import { HandshakePace } from "./handshake-pace.js";
 import { DEFAULT_LIMITS, type GrpcLimits } from "./limits.js";
+import { whenLate } from "./patience.js";
 import { ServerConnection } from "./server-connection.js";
 import type { GrpcServices } from "./service.js";
 import type { TlsServer } from "./tls-server.js";
@@ -77,7 +78,7 @@ export class GrpcServer {
   listen(host: string, port: number, traits: Pick<Caller, "isExempt"> = {}): Promise<{ readonly port: number }> {
     const listener = createServer((socket) => this.onSocket(socket, { ...callerOf(socket), ...traits }));
     // One more than allowed: the newcomer for which another makes room.
-    listener.maxConnections = this.limits.connectionsMax + 1;
+    listener.maxConnections = this.limits.connectionsMax + this.limits.guestsMax + 1;
     this.listeners.push(listener);
     return new Promise((resolve, reject) => {
       listener.once("error", reject);
@@ -152,14 +153,15 @@ export class GrpcServer {
   }
 
   private onSocket(socket: Socket, caller: Caller): void {
-    if (!this.open.add(socket)) {
+    const place = this.open.add(socket);
+    if (place === null) {
       socket.destroy();
       return;
     }
     // The reason arrives with "close"; without a listener an error would end the process.
     socket.on("error", () => {});
     socket.on("close", () => this.letGo(socket));
-    this.awaitProtocol(socket, socket, caller);
+    this.awaitProtocol(socket, socket, place === "guest" ? { ...caller, isGuest: true } : caller);
   }
 
   private letGo(socket: Socket): void {
@@ -173,9 +175,9 @@ export class GrpcServer {
    */
   private awaitProtocol(socket: Socket, wire: Socket, caller: Caller, securedBy?: TlsServer): void {
     let first: Buffer = Buffer.alloc(0);
-    const timeout = setTimeout(() => socket.destroy(), this.limits.firstBytesMsMax);
+    const endTimeout = whenLate(this.limits.firstBytesMsMax, () => socket.destroy());
     const stop = () => {
-      clearTimeout(timeout);
+      endTimeout();
       socket.removeListener("data", onData);
       socket.removeListener("close", stop);
     };

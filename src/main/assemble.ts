@@ -3,6 +3,7 @@
  * It must never handle a signal, end the process, or make a decision that tests of the layers below cannot see.
  */
 import { GrpcPeerNetwork } from "../adapters/grpc-peer-network.js";
+import { lookUp } from "../adapters/name-lookup.js";
 import { NodeClock } from "../adapters/node-clock.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import { PEER_MESSAGE_BYTES_MAX } from "../adapters/peer-link.js";
@@ -79,7 +80,14 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
     ended = resolve;
   });
   const clock = new NodeClock();
-  const network = new GrpcPeerNetwork({ connect, security: () => credentials.security, clock, suspectMs: config.suspectMs });
+  const network = new GrpcPeerNetwork({
+    connect,
+    security: () => credentials.security,
+    clock,
+    suspectMs: config.suspectMs,
+    lookUp,
+    onLookup: (isFailing, text) => log.log(isFailing ? "warn" : "info", "dns", text),
+  });
   const server = new Server({
     config,
     clock,
@@ -215,10 +223,11 @@ function metricsPort(options: Pick<GatewayOptions, "server" | "config" | "pages"
 }
 
 /** The log message for a port that reached its limits. */
-function pressureText(port: string, { idleEnded, refused, heaviestEnded }: Pressure): string {
+function pressureText(port: string, { idleEnded, busyEnded, refused, heaviestEnded }: Pressure): string {
   const parts = [
     idleEnded > 0 ? `${idleEnded} idle connections were ended to make room for new ones` : "",
-    refused > 0 ? `${refused} new connections were refused, since all others are busy` : "",
+    busyEnded > 0 ? `${busyEnded} busy connections of the addresses with the most were ended for other clients` : "",
+    refused > 0 ? `${refused} new connections were refused or only served probes and operators, since all others are busy` : "",
     heaviestEnded > 0 ? `${heaviestEnded} connections were ended for holding too much memory` : "",
   ];
   return `The connections on ${port} reached their limits: ${parts.filter((part) => part !== "").join("; ")}.`;

@@ -4,6 +4,7 @@
  */
 import { createServer, type Server as HttpServer, type IncomingHttpHeaders, type IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { Watch } from "../../gen/etcd/rpc_pb.js";
 import type { Caller } from "../../grpc/caller.js";
 import type { Conversation } from "../../grpc/connections.js";
 import { DEFAULT_LIMITS, type GrpcLimits } from "../../grpc/limits.js";
@@ -12,6 +13,8 @@ import type { Secret } from "../../grpc/secret.js";
 import type { Newcomer } from "../../grpc/server.js";
 import type { GrpcServices } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
+import { formatClusterId } from "../../paxos/terms/ids.js";
+import type { Server } from "../../server/server.js";
 import type { Failure } from "../calls.js";
 import { Turns } from "../etcd/turns.js";
 import { failure, NOT_FOUND, sendFailure, sendStatus } from "./answers.js";
@@ -36,6 +39,7 @@ const METHOD_NOT_ALLOWED = 405;
 const BEARER = /^Bearer (\S+)$/i;
 
 export type GatewayOptions = SiteOptions & {
+  readonly server: Pick<Server, "identity" | "watches">;
   readonly services: GrpcServices;
   /** The secrets that are currently valid. */
   readonly secrets: () => readonly Secret[];
@@ -46,6 +50,7 @@ export type GatewayOptions = SiteOptions & {
 };
 
 export class Gateway {
+  private readonly server: GatewayOptions["server"];
   private readonly services: GrpcServices;
   private readonly secrets: GatewayOptions["secrets"];
   private readonly limits: GrpcLimits;
@@ -58,6 +63,7 @@ export class Gateway {
   private readonly pages: ReadonlyMap<string, Page>;
 
   constructor({ services, secrets, pages = new Map(), webFolder, ...site }: GatewayOptions) {
+    this.server = site.server;
     this.services = services;
     this.secrets = secrets;
     this.limits = { ...DEFAULT_LIMITS, ...services.limits };
@@ -119,7 +125,8 @@ export class Gateway {
       sendStatus(response, METHOD_NOT_ALLOWED);
     } else {
       const caller = this.callerOf(connection, headers);
-      const barred = this.services.bar?.(pathOf(method), caller);
+      // Pages are for probes and operators, and so for guests.
+      const barred = this.services.bar?.(pathOf(method), page === undefined ? caller : { ...caller, isGuest: false });
       const { messageBytesMax, streamQueueBytesMax: queueBytesMax } = this.limits;
       const bodyBytesMax = messageBytesMax * JSON_SHARE;
       readBody(incoming, { connection, response, bytesMax: bodyBytesMax }, (body) => {
@@ -160,14 +167,17 @@ export class Gateway {
         );
       } else {
         const options = { caller, metadata: metadataOf(headers), queueBytesMax: this.limits.streamQueueBytesMax };
-        this.webSockets.begin(incoming, head, { method, handler, connection, options });
+        const isWaiting = (): boolean => method !== Watch.method.watch || this.server.watches.has(caller);
+        this.webSockets.begin(incoming, head, { method, handler, connection, isWaiting, options });
       }
     }
   }
 
   private callerOf({ caller }: HttpConnection, { origin, authorization = "", ...others }: IncomingHttpHeaders): Caller {
     const [, token = ""] = BEARER.exec(authorization) ?? [];
-    const secret = secretBehind(token, this.secrets(), Date.now());
+    const { identity } = this.server;
+    const clusterId = identity === null ? "" : formatClusterId(identity.clusterId);
+    const secret = secretBehind(token, { secrets: this.secrets(), clusterId }, Date.now());
     // Only browsers send sec-fetch-site. It identifies them even when they omit Origin from a form's request.
     const isPage = origin !== undefined || others["sec-fetch-site"] !== undefined;
     return { ...caller, isPage, ...(secret !== undefined && { token: secret.fingerprint }) };

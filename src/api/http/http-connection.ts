@@ -25,7 +25,8 @@ export class HttpConnection implements Conversation {
   private readonly waiting: Turn[] = [];
   private running: ServerResponse | undefined;
   private isLeaving = false;
-  private isTaken = false;
+  /** Whether the call that has taken the connection over is at work; undefined without such a call. */
+  private isAtWork: (() => boolean) | undefined;
   private unanswered = 0;
 
   constructor({ socket, caller, grew }: Newcomer) {
@@ -37,7 +38,7 @@ export class HttpConnection implements Conversation {
   }
 
   get busy(): boolean {
-    return this.running !== undefined || this.isTaken;
+    return this.running !== undefined || this.isAtWork?.() === true;
   }
 
   /** Whether every request that has begun is answered, those included whose bodies are still on their way. */
@@ -52,8 +53,8 @@ export class HttpConnection implements Conversation {
   }
 
   /** A call has the whole connection from now on, until both end. */
-  takeOver(): void {
-    this.isTaken = true;
+  takeOver(isAtWork: () => boolean): void {
+    this.isAtWork = isAtWork;
     this.lastCall++;
   }
 

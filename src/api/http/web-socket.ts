@@ -19,6 +19,8 @@ export type WebSocketCall = {
   readonly method: DescMethod;
   readonly handler: StreamHandler;
   readonly connection: HttpConnection;
+  /** Whether the client waits for anything, once it has sent a request. Otherwise its connection is idle. */
+  readonly isWaiting: () => boolean;
   readonly options: Omit<StreamCallOptions, "output" | "onAnswer">;
 };
 
@@ -36,7 +38,6 @@ export class WebSockets {
 
   /** Makes the call that `incoming`, whose first bytes behind the headers are `head`, asks for. */
   begin(incoming: IncomingMessage, head: Buffer, call: WebSocketCall): void {
-    call.connection.takeOver();
     this.server ??= new (ws().WebSocketServer)({ noServer: true, clientTracking: false, maxPayload: this.messageBytesMax });
     this.server.handleUpgrade(incoming, incoming.socket, head, (client) => converse(client, incoming.socket, call));
   }
@@ -59,7 +60,7 @@ export function withoutUpgrade({ method, url, rawHeaders }: IncomingMessage): Bu
   return Buffer.from(`${lines.join("\r\n")}\r\n\r\n`, "latin1");
 }
 
-function converse(client: WebSocket, socket: Duplex, { method, handler, connection, options }: WebSocketCall): void {
+function converse(client: WebSocket, socket: Duplex, { method, handler, connection, isWaiting, options }: WebSocketCall): void {
   const line = {
     get waitingBytes(): number {
       return client.bufferedAmount;
@@ -72,6 +73,8 @@ function converse(client: WebSocket, socket: Duplex, { method, handler, connecti
   };
   const call = new StreamCall(line, { ...options, output: method.output, onAnswer: (bytes) => connection.answered(bytes) });
   let arrivingBytes = 0;
+  let hasAsked = false;
+  connection.takeOver(() => hasAsked && isWaiting());
   socket.on("data", (chunk: Buffer) => {
     arrivingBytes += chunk.length;
     connection.hold(chunk.length);
@@ -82,6 +85,7 @@ function converse(client: WebSocket, socket: Duplex, { method, handler, connecti
   client.on("message", (data: Buffer) => {
     connection.release(arrivingBytes);
     arrivingBytes = 0;
+    hasAsked = true;
     const message = messageOfJson(method, data.toString());
     if (message instanceof Uint8Array) {
       call.take(message);

@@ -139,6 +139,11 @@ export class WatchHub {
     }
   }
 
+  /** Whether `owner` has a watcher. */
+  has(owner: object): boolean {
+    return this.bytesOf.has(owner);
+  }
+
   private count(owner: object, bytes: number): void {
     this.bytes += bytes;
     const ofOwner = (this.bytesOf.get(owner) ?? 0) + bytes;
