@@ -1,6 +1,7 @@
 /** A call with JSON request and responses. It runs the gRPC handler, which never sees the difference. */
 import { gunzipSync } from "node:zlib";
 import type { DescMethod } from "@bufbuild/protobuf";
+import { asUtf8 } from "../../base/encoding.js";
 import { pathOf } from "../../grpc/path.js";
 import type { GrpcServices } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
@@ -8,7 +9,7 @@ import type { Failure } from "../calls.js";
 import { refusal } from "../etcd/errors.js";
 import type { Turns } from "../etcd/turns.js";
 import { ANSWER_BYTES_MAX, failure, JSON_TYPE, OK, sendFailure, sendJson, TOO_LONG } from "./answers.js";
-import { bytesOfJson, jsonOfBytes } from "./json.js";
+import { bytesOfEachJson, bytesOfJson, jsonOfBytes } from "./json.js";
 import { SHORT_BYTES, sendLong } from "./long-answer.js";
 import type { HttpRequest } from "./request.js";
 import { StreamCall } from "./stream-call.js";
@@ -31,18 +32,20 @@ export type JsonCallOptions = {
 export function callByJson(method: DescMethod, body: Buffer | null, request: HttpRequest, options: JsonCallOptions): void {
   const { unary, streaming } = options.services;
   const path = pathOf(method);
-  const message = messageOf(method, body, { encoding: request.headers["content-encoding"], bytesMax: options.bodyBytesMax });
+  const messages = messagesOf(method, body, { encoding: request.headers["content-encoding"], bytesMax: options.bodyBytesMax });
   const onUnary = unary.get(path);
   const onStream = streaming.get(path);
   const { response } = request;
-  if (!(message instanceof Uint8Array)) {
-    sendFailure(response, message);
+  if ("status" in messages) {
+    sendFailure(response, messages);
   } else if (onUnary !== undefined) {
-    onUnary(message, unaryCall(method, request, options.turns), 1);
+    onUnary(messages[0] ?? new Uint8Array(), unaryCall(method, request, options.turns), 1);
   } else if (onStream !== undefined) {
     const call = streamCall(method, request, options.queueBytesMax);
     onStream(call);
-    call.take(message);
+    for (const message of messages) {
+      call.take(message);
+    }
     call.halfClose();
   } else {
     sendFailure(response, noMethod(path, options.services));
@@ -85,7 +88,7 @@ function streamCall({ output }: DescMethod, { connection, caller, metadata, resp
     },
     write: (text: string): void => void response.write(`${text}\n`),
     end: (): void => void response.end(),
-    pause: (): void => {}, // the only request has already arrived
+    pause: (): void => {}, // the requests have already arrived
     resume: (): void => {},
   };
   const call = new StreamCall(line, { caller, metadata, output, queueBytesMax, onAnswer: (bytes) => connection.answered(bytes) });
@@ -94,18 +97,27 @@ function streamCall({ output }: DescMethod, { connection, caller, metadata, resp
   return call;
 }
 
-function messageOf(method: DescMethod, body: Buffer | null, packing: Packing): Uint8Array | Failure {
-  const text = body === null ? null : textOf(body, packing);
-  if (text === null) {
-    return refusal("value-too-large").failure;
+/** Only a call that streams its requests may have several. */
+function messagesOf({ input, methodKind }: DescMethod, body: Buffer | null, packing: Packing): readonly Uint8Array[] | Failure {
+  const bytes = body === null ? null : unpacked(body, packing);
+  if (!(bytes instanceof Uint8Array)) {
+    return bytes ?? refusal("value-too-large").failure;
   }
-  return typeof text === "string" ? messageOfJson(method, text) : text;
+  return orFailure(() => {
+    const utf8 = asUtf8(bytes);
+    const text = Buffer.from(utf8.buffer, utf8.byteOffset, utf8.length).toString();
+    return methodKind === "bidi_streaming" ? bytesOfEachJson(input, text) : [bytesOfJson(input, text)];
+  });
 }
 
 /** The request of a call that `text` describes, or why it describes none. */
 export function messageOfJson(method: DescMethod, text: string): Uint8Array | Failure {
+  return orFailure(() => bytesOfJson(method.input, text));
+}
+
+function orFailure<T>(read: () => T): T | Failure {
   try {
-    return bytesOfJson(method.input, text);
+    return read();
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     return failure(GRPC_STATUS.INVALID_ARGUMENT, reason.slice(0, REASON_CHARS_MAX));
@@ -115,17 +127,17 @@ export function messageOfJson(method: DescMethod, text: string): Uint8Array | Fa
 type Packing = { readonly encoding: string | undefined; readonly bytesMax: number };
 
 /**
- * The body as text; null if it is too long. It is unpacked only now, because it can expand a thousandfold and must not wait in that form.
+ * The plain body; null if it is too long. It is unpacked only now, because it can expand a thousandfold and must not wait in that form.
  */
-function textOf(body: Buffer, { encoding = "identity", bytesMax }: Packing): string | Failure | null {
+function unpacked(body: Buffer, { encoding = "identity", bytesMax }: Packing): Uint8Array | Failure | null {
   if (encoding === "identity") {
-    return body.toString();
+    return body;
   }
   if (encoding !== "gzip") {
     return failure(GRPC_STATUS.INVALID_ARGUMENT, `content-encoding is '${encoding}'; expected gzip or no encoding`);
   }
   try {
-    return gunzipSync(body, { maxOutputLength: bytesMax }).toString();
+    return gunzipSync(body, { maxOutputLength: bytesMax });
   } catch (error) {
     const isTooLong = error instanceof Error && "code" in error && error.code === "ERR_BUFFER_TOO_LARGE";
     return isTooLong ? null : failure(GRPC_STATUS.INVALID_ARGUMENT, "the body is not gzip, although its content-encoding says so");

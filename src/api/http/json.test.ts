@@ -2,6 +2,7 @@
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary, toJson } from "@bufbuild/protobuf";
+import fc from "fast-check";
 import * as wire from "../../gen/etcd/rpc_pb.js";
 import { TXN_OPERATIONS_MAX } from "../../kv/limits.js";
 import { bytesOfJson, jsonOfBytes } from "./json.js";
@@ -68,4 +69,31 @@ test("answers are those of protobuf's own JSON", () => {
   agree(wire.TxnResponseSchema, { responses: [{ response: { case: "responseRange", value: { kvs: [kv], count: 0n } } }] });
   agree(wire.StatusResponseSchema, { header: { revision: 3n }, errors: ["a\n"], isLearner: true });
   agree(wire.AlarmResponseSchema, { alarms: [{ alarm: 1 }, { alarm: 9 as wire.AlarmType }] });
+});
+
+test("property: base64 gives the same bytes with line ends, in either alphabet, with or without padding", () => {
+  const forms = fc.tuple(
+    fc.uint8Array(),
+    fc.constantFrom("base64", "base64url"),
+    fc.constantFrom("", "\n", "\r\n"),
+    fc.integer({ min: 1, max: 9 }),
+  );
+  fc.assert(
+    fc.property(forms, ([bytes, alphabet, end, width]) => {
+      const key = Buffer.from(bytes)
+        .toString(alphabet)
+        .replace(new RegExp(`.{1,${width}}`, "g"), `$&${end}`);
+      deepEqual([...read(wire.DeleteRangeRequestSchema, JSON.stringify({ key })).key], [...bytes]);
+    }),
+    { seed: 1, numRuns: 500 },
+  );
+});
+
+test("padding ends a value, and too much of it costs no byte", () => {
+  throws(() => read(wire.PutRequestSchema, '{"value":"aA==aA=="}'), /value goes on after its padding/);
+  deepEqual([...read(wire.PutRequestSchema, '{"key":"YWI=="}').key], [0x61, 0x62]);
+});
+
+test("deep nesting is refused with its limit", () => {
+  throws(() => read(wire.TxnRequestSchema, '{"success":[{"request_txn":'.repeat(2000)), /nested deeper than 500 levels/);
 });
