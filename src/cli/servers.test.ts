@@ -29,9 +29,10 @@ class Running {
   stdout = "";
   stderr = "";
 
-  constructor(args: readonly string[]) {
+  constructor(args: readonly string[], input?: string) {
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(SYNOD|ETCDCTL)_/.test(name)));
-    this.child = spawn(process.execPath, [LAUNCHER, ...args], { cwd: folder, env, stdio: ["ignore", "pipe", "pipe"] });
+    this.child = spawn(process.execPath, [LAUNCHER, ...args], { cwd: folder, env });
+    this.child.stdin?.end(input);
     this.child.stdout?.setEncoding("utf8").on("data", (text: string) => {
       this.stdout += text;
     });
@@ -117,7 +118,7 @@ test("up without a terminal: ready, refused twice, a death reported, stopped, re
   const flags = ["--data-dir", "up", "--port", String(await freePort()), "--paxos-port", String(await freePort())];
   const up = synod(["up", "1", ...flags]);
   await up.saw(/Running\. Press Ctrl-C or send SIGTERM to stop\./);
-  assert.match(up.stdout, /Starting 1 server with new data in up\n[\s\S]*Ready\. The coordinator is 127\.0\.0\.1:\d+\.\n/);
+  assert.match(up.stdout, /Starting 1 server with new data in up\n[\s\S]*Ready\. The coordinator is server 1\.\n/);
   const client = /synod status --endpoints (\S+)/.exec(up.stdout)?.[1] ?? "";
   assert.equal(await synod(["put", "k", "v", "--endpoints", client]).exit, 0);
 
@@ -128,6 +129,11 @@ test("up without a terminal: ready, refused twice, a death reported, stopped, re
   up.child.kill("SIGTERM");
   assert.equal(await up.exit, 0);
   assert.match(up.stdout, /Stopped\. The data is kept in up\.\n {2}Start again: .*synod up --data-dir up\n/);
+
+  const piped = new Running(["up", "--data-dir", "up"], "PUT a b\nGET a\nWRONG\nEXIT\n");
+  started.push(piped);
+  assert.equal(await piped.exit, 3);
+  assert.match(piped.stdout, /\nOK\nb\nStopping 1 server/);
 
   const orphaning = synod(["up", "--data-dir", "up"]);
   await orphaning.saw(/Running\. Press/);

@@ -105,8 +105,8 @@ test("export and import carry any bytes, beyond the size of one transaction", as
 
 test("import leaves other keys alone, and writes nothing if a line is wrong", async () => {
   await user.fill({ "in/same": "1", "in/other": "2" });
-  await refused("import in/", 3, /^Error: line 2 is not understood/, { input: '"a": "1"\nb: 2\n' });
-  await refused("import in/", 3, /the value of 'b' in the JSON is not a string/, { input: '{"a": "1", "b": 2}' });
+  await refused("import in/", 3, /^Error: line 2: this is not valid YAML/, { input: '"a": "1"\nb: c: 2\n' });
+  await refused("import in/", 3, /line 1: the value of 'b' is a list/, { input: '{"a": "1", "b": [2]}' });
   equal(await user.output("import in/", { input: '{"same": "1", "new": "3"}' }), "+ in/new = 3\n");
   deepEqual(await user.stored("in/"), { new: "3", other: "2", same: "1" });
 });

@@ -3,10 +3,11 @@
  * must never print a verdict on a history that it did not read to the end.
  */
 import { createReadStream, writeFileSync } from "node:fs";
-import type { Readable } from "node:stream";
 import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { decodeLines } from "../../../packages/client/src/ctl/input/decode.js";
 import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
+import { strayAt } from "../../../packages/client/src/ctl/output/text.js";
 import { byKey, checkHistory } from "../../linearizability/check.js";
 import { explain } from "../../linearizability/explain.js";
 import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "../../linearizability/history-format.js";
@@ -20,6 +21,8 @@ const LISTED_MAX = 50;
 /** The number of operations between two progress notes. */
 const NOTE_EVERY = 50_000;
 const STDIN = "-";
+/** UTF-8 has up to three bytes for each unit of a string. */
+const LINE_BYTES_MAX = 3 * LINE_CHARS_MAX;
 
 /**
  * Resolves to 0 if the history is linearizable, 1 if it is not, 7 if the search gave up. Throws `CliError` if the file is not a history.
@@ -117,9 +120,13 @@ function summary(operations: readonly Operation[]): string {
 
 async function readHistory(file: string, name: string, progress: Progress): Promise<History> {
   const reader = new HistoryReader();
-  let last = 0;
+  let [last, number] = [0, 0];
   try {
-    for await (const line of linesOf(file === STDIN ? process.stdin : createReadStream(file))) {
+    for await (const line of decodeLines(file === STDIN ? process.stdin : createReadStream(file), name, LINE_BYTES_MAX)) {
+      number++;
+      if (strayAt(line) >= 0) {
+        throw new Error(`line ${number} is not UTF-8 text`);
+      }
       reader.add(line);
       if (reader.count >= last + NOTE_EVERY) {
         last = reader.count;
@@ -129,10 +136,13 @@ async function readHistory(file: string, name: string, progress: Progress): Prom
     return reader.finish();
   } catch (error) {
     progress.end();
+    if (error instanceof CliError) {
+      throw error;
+    }
     if (error instanceof HistoryError) {
       throw new CliError(`${name}, ${error.message}`, { exitCode: EXIT.invalidInput, hint: error.remedy, cause: error });
     }
-    const reason = error instanceof TypeError ? "it is not UTF-8 text" : isDirectory(error) ? "it is a directory" : messageOf(error);
+    const reason = isDirectory(error) ? "it is a directory" : messageOf(error);
     throw new CliError(`${name} could not be read: ${reason}`, {
       exitCode: EXIT.io,
       hint: "synod check-history FILE, or - for stdin",
@@ -147,25 +157,6 @@ function isDirectory(error: unknown): boolean {
 
 function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
-}
-
-/** The lines of a stream, without their ends. An overlong line is cut just above the limit, so the reader still refuses it. */
-async function* linesOf(stream: Readable): AsyncGenerator<string> {
-  const decoder = new TextDecoder("utf-8", { fatal: true });
-  let rest = "";
-  for await (const chunk of stream) {
-    const lines = (rest + decoder.decode(chunk as Uint8Array, { stream: true })).split("\n");
-    rest = lines.pop() ?? "";
-    yield* lines;
-    if (rest.length > LINE_CHARS_MAX) {
-      yield rest;
-      return;
-    }
-  }
-  rest += decoder.decode();
-  if (rest !== "") {
-    yield rest;
-  }
 }
 
 /** A progress line that is overwritten in place. It is shown on a terminal only. */

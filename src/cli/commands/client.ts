@@ -1,7 +1,8 @@
-/** `synod client`: the prompt on a terminal, the same commands from a pipe without one. */
+/** `synod client`: the prompt on a terminal, the same commands from a pipe without one. There a watch outlives the input, unless EXIT ends it. */
 
 import { badArgument, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
+import { readLine } from "../../../packages/client/src/ctl/frame/stdin.js";
 import { clientOptions } from "../client-options.js";
 import { historyPath } from "../repl/history.js";
 import { Interpreter } from "../repl/interpreter.js";
@@ -29,9 +30,12 @@ export async function runClient(address: string | undefined, tour: string | unde
     return exitCode;
   }
   if (process.stdin.isTTY !== true) {
-    const streams = { input: process.stdin, output: process.stdout, errors: process.stderr };
-    const pipedCode = await runPiped(interpreter, streams, interrupted.signal);
-    return exitCode === EXIT.ok ? pipedCode : exitCode;
+    const streams = { nextLine: readLine, output: process.stdout, errors: process.stderr };
+    const piped = await runPiped(interpreter, streams, interrupted.signal);
+    if (!piped.isExit) {
+      await interpreter.watch?.ended;
+    }
+    return exitCode === EXIT.ok ? piped.exitCode : exitCode;
   }
   process.stdout.write(`Synod at ${options.endpoints.join(", ")}. HELP lists the commands, EXIT ends the prompt.\n`);
   const prompt = new Prompt(interpreter, {

@@ -1,11 +1,12 @@
 /**
- * `synod up`: several servers on this machine and a prompt to use and break them; without a terminal it runs until it is stopped.
+ * `synod up`: several servers on this machine and a prompt to use and break them; without a terminal it runs the commands on stdin.
  * It must never leave a server running when it ends, and never remove data.
  */
 
 import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { CliError, EXIT, renderError } from "../../../packages/client/src/ctl/frame/errors.js";
 import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
+import { readLine } from "../../../packages/client/src/ctl/frame/stdin.js";
 import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import { webAddress } from "../../main/web-address.js";
 import { judge } from "../../operator/health.js";
@@ -13,6 +14,7 @@ import { AdminClient, type AdminOptions } from "../admin-client.js";
 import { dataDirFlag } from "../local-cluster.js";
 import { historyPath } from "../repl/history.js";
 import { Interpreter } from "../repl/interpreter.js";
+import { runPiped } from "../repl/piped.js";
 import { Prompt } from "../repl/prompt.js";
 import { openStore } from "../repl/store.js";
 import { waitForAgreement } from "../up/agreement.js";
@@ -59,6 +61,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
   const trial = new Trial(cluster, options);
   cluster.answer = trial.answer;
   let endedAlone = false;
+  let exitCode: number = EXIT.ok;
   try {
     process.stdout.write(`${intro(plan, isResumed)}\n`);
     cluster.startAll(secret.plainText ? "" : "https://");
@@ -66,7 +69,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
       webAddress(`${secret.plainText ? "http" : "https"}://${options.endpoints[0]}`, secret.text, clusterId);
     await reportAgreement(cluster, { ...options, web }, AbortSignal.any([stops.asked.signal, ended.signal]));
     if (!stops.asked.signal.aborted && !ended.signal.aborted) {
-      await serve(cluster, options, { trial, stops, ended: ended.signal, reports });
+      exitCode = await serve(cluster, options, { trial, stops, ended: ended.signal, reports });
     }
     endedAlone = ended.signal.aborted && !stops.asked.signal.aborted;
   } finally {
@@ -79,7 +82,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
   if (endedAlone) {
     throw new CliError("no server is left running", { exitCode: EXIT.error, hint: `the logs, such as ${plan.servers[0]?.logFile}` });
   }
-  return EXIT.ok;
+  return exitCode;
 }
 
 type ServeContext = {
@@ -89,17 +92,15 @@ type ServeContext = {
   readonly reports: { announce: (text: string) => void };
 };
 
-/** Runs the prompt on a terminal. Without one, waits for a signal. */
-async function serve(cluster: Cluster, options: AdminOptions, context: ServeContext): Promise<void> {
+/** Runs the prompt, or the commands of a pipe. Resolves to the exit status. */
+async function serve(cluster: Cluster, options: AdminOptions, context: ServeContext): Promise<number> {
   const stop = AbortSignal.any([context.stops.asked.signal, ...(process.stdin.isTTY ? [] : [context.ended])]);
-  if (!process.stdin.isTTY) {
-    process.stdout.write("Running. Press Ctrl-C or send SIGTERM to stop.\n");
-    await new Promise<void>((resolve) => stop.addEventListener("abort", () => resolve(), { once: true }));
-    return;
-  }
   using admin = new AdminClient(options);
   await using store = openStore(options);
   const interpreter = new Interpreter(store, clusterCommands(cluster, admin, context.trial));
+  if (!process.stdin.isTTY) {
+    return await servePipe(interpreter, stop);
+  }
   process.stdout.write(
     "Try PUT city Paris, then KILL 1 and GET city. HELP lists all commands. EXIT stops the servers and keeps their data.\n",
   );
@@ -113,6 +114,17 @@ async function serve(cluster: Cluster, options: AdminOptions, context: ServeCont
   stop.addEventListener("abort", () => prompt.close(), { once: true });
   await prompt.done;
   context.reports.announce = (text) => void process.stdout.write(`${text}\n`);
+  return EXIT.ok;
+}
+
+/** Only EXIT or `stop` ends the servers. The input may be closed or unreadable, as under nohup or a service manager. */
+async function servePipe(interpreter: Interpreter, stop: AbortSignal): Promise<number> {
+  process.stdout.write("Running. Press Ctrl-C or send SIGTERM to stop.\n");
+  const stopped = new Promise<number>((resolve) => stop.addEventListener("abort", () => resolve(EXIT.ok), { once: true }));
+  const nextLine = (): Promise<string | undefined> =>
+    readLine().catch((error: unknown) => void (error instanceof CliError && process.stderr.write(renderError(error, false))));
+  const piped = runPiped(interpreter, { nextLine, output: process.stdout, errors: process.stderr }, stop);
+  return await Promise.race([stopped, piped.then(({ isExit, exitCode }) => (isExit ? exitCode : stopped))]);
 }
 
 type AgreementOptions = AdminOptions & { readonly web: (clusterId: string) => string };
@@ -167,7 +179,9 @@ function listenForStops(): Stops {
     stops.asked.abort();
   };
   process.on("SIGHUP", hangUp);
-  process.stdin.on("error", hangUp);
+  if (process.stdin.isTTY) {
+    process.stdin.on("error", hangUp);
+  }
   process.stdout.removeAllListeners("error").on("error", hangUp);
   return stops;
 }

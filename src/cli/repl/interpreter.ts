@@ -2,10 +2,15 @@
  * The language of the prompt: finds the command of a line, checks its words, runs it. Both the prompt and the piped mode use it,
  * and `synod up` adds its own commands. It must never read from a terminal.
  */
-import type { Store } from "../../../packages/client/src/api.js";
+import type { StoreClient } from "../../../packages/client/src/client.js";
 import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import type { Line } from "../../../packages/client/src/ctl/output/print.js";
+import { bytesOf, printable } from "../../../packages/client/src/ctl/output/text.js";
+import { levelLines, readLevel } from "../../../packages/client/src/ctl/tools/browse.js";
+import { KV } from "../../../packages/client/src/wire/etcd.js";
 import { toCliError } from "../failures.js";
 import { parseLine } from "./parse.js";
+import { PromptWatch } from "./watch.js";
 
 /** A command of the prompt. */
 export type ReplCommand = {
@@ -18,14 +23,14 @@ export type ReplCommand = {
   readonly summary: string;
   readonly wordsMin: number;
   readonly wordsMax: number;
-  /** Runs it; resolves to the lines for stdout. Rejects with `CliError` or `StoreError`. */
-  readonly run: (words: readonly string[], signal: AbortSignal) => Promise<string>;
+  /** Runs it; resolves to the lines for stdout, or the bytes of a value. Rejects with `CliError` or `StoreError`. */
+  readonly run: (words: readonly string[], signal: AbortSignal) => Promise<Line>;
 };
 
 /** The result of a line: its output, if any, and its error, if it failed. */
 export type LineResult = {
   /** An empty text is a result too: the value may be empty. */
-  readonly output: string | undefined;
+  readonly output: Line | undefined;
   readonly error: CliError | undefined;
   /** Whether the line asks to leave. */
   readonly isExit: boolean;
@@ -36,13 +41,17 @@ export const KEYS_REMEMBERED_MAX = 10_000;
 
 const NOTHING: LineResult = { output: undefined, error: undefined, isExit: false };
 
-/** GET, PUT and DELETE over `client`, HELP and EXIT, and `more`. */
+/** The commands for keys over `client`, HELP and EXIT, and `more`. */
 export class Interpreter {
   readonly commands: readonly ReplCommand[];
+  /** Shows a line that belongs to no command, such as a watched change. Set by whoever shows the results. */
+  announce: (line: string) => void = () => undefined;
+  /** The prompt has one watch at a time. */
+  watch: PromptWatch | undefined;
   private readonly keys = new Set<string>();
 
-  constructor(client: Store<string>, more: readonly ReplCommand[] = []) {
-    this.commands = [...this.storeCommands(client), ...more, this.helpCommand(), EXIT_COMMAND];
+  constructor(client: StoreClient, more: readonly ReplCommand[] = []) {
+    this.commands = [...this.keyCommands(client), ...this.prefixCommands(client), ...more, this.helpCommand(), EXIT_COMMAND];
   }
 
   /** Runs one line. Never rejects for a person's mistake or a server's answer. */
@@ -80,7 +89,7 @@ export class Interpreter {
       const matches = this.commands.map((command) => command.name).filter((name) => name.startsWith(last.toUpperCase()));
       return [matches.map((name) => `${last !== "" && last === last.toLowerCase() ? name.toLowerCase() : name} `), last];
     }
-    const takesKey = words.length === 2 && ["GET", "PUT", "DELETE", "DEL"].includes((words[0] ?? "").toUpperCase());
+    const takesKey = words.length === 2 && ["GET", "PUT", "DELETE", "DEL", "LS", "WATCH"].includes((words[0] ?? "").toUpperCase());
     return [
       takesKey
         ? [...this.keys]
@@ -94,7 +103,7 @@ export class Interpreter {
 
   /** Remembers a key for completion. */
   seen(key: string): void {
-    if (this.keys.size < KEYS_REMEMBERED_MAX && !/[\s'"]/.test(key)) {
+    if (this.keys.size < KEYS_REMEMBERED_MAX && !/[\s'"]/.test(key) && printable(key) === key) {
       this.keys.add(key);
     }
   }
@@ -110,7 +119,8 @@ export class Interpreter {
     return new CliError(message, { exitCode: EXIT.invalidInput, hint: valid });
   }
 
-  private storeCommands(client: Store<string>): readonly ReplCommand[] {
+  private keyCommands(client: StoreClient): readonly ReplCommand[] {
+    const { caller } = client.core;
     return [
       {
         name: "GET",
@@ -119,7 +129,7 @@ export class Interpreter {
         wordsMin: 1,
         wordsMax: 1,
         run: async ([key = ""], signal) => {
-          const value = await client.get(key, { signal });
+          const value = (await caller.read(KV.range, { key: bytesOf(key) }, { signal })).kvs[0]?.value;
           if (value !== undefined) {
             this.seen(key);
           }
@@ -133,7 +143,8 @@ export class Interpreter {
         wordsMin: 2,
         wordsMax: 2,
         run: async ([key = "", value = ""], signal) => {
-          await client.put(key, value, { signal });
+          const { header } = await caller.write(KV.put, { key: bytesOf(key), value: bytesOf(value) }, { signal });
+          await this.watch?.shown(key, header.revision, signal);
           this.seen(key);
           return "OK";
         },
@@ -146,8 +157,53 @@ export class Interpreter {
         wordsMin: 1,
         wordsMax: 1,
         run: async ([key = ""], signal) => {
-          await client.delete(key, { signal });
+          const { header, deleted } = await caller.write(KV.deleteRange, { key: bytesOf(key) }, { signal });
+          await this.watch?.shown(key, deleted > 0 ? header.revision : 0, signal);
           this.keys.delete(key);
+          return "OK";
+        },
+      },
+    ];
+  }
+
+  private prefixCommands(client: StoreClient): readonly ReplCommand[] {
+    return [
+      {
+        name: "LS",
+        aliases: ["LIST"],
+        usage: "LS [prefix]",
+        summary: "list keys and folders",
+        wordsMin: 0,
+        wordsMax: 1,
+        run: async ([prefix = ""], signal) => {
+          const level = await readLevel(client.core.caller, prefix, { signal });
+          for (const key of [...level.keys()].filter((path) => !path.endsWith("/"))) {
+            this.seen(key);
+          }
+          return (await levelLines(level, prefix)).join("\n") || "No keys.";
+        },
+      },
+      {
+        name: "WATCH",
+        usage: "WATCH [prefix]",
+        summary: "show changes of keys as they happen, while you go on typing",
+        wordsMin: 0,
+        wordsMax: 1,
+        run: async ([prefix = ""], signal) => {
+          const revision = await client.revision({ signal });
+          this.watch?.stop();
+          this.watch = new PromptWatch(client, prefix, revision, (line) => this.announce(line));
+          return `Watching ${prefix === "" ? "all keys" : `the keys that begin with ${printable(prefix)}`}. UNWATCH ends it.`;
+        },
+      },
+      {
+        name: "UNWATCH",
+        usage: "UNWATCH",
+        summary: "stop showing changes",
+        wordsMin: 0,
+        wordsMax: 0,
+        run: async () => {
+          this.watch?.stop();
           return "OK";
         },
       },

@@ -1,40 +1,15 @@
 /** A line typed at the prompt, split into words. Quotes hold spaces together. It must never know a command. */
-
-export type ParsedLine = { readonly words: readonly string[] } | { readonly problem: string };
+import { type ParsedLine, splitWords } from "../../../packages/client/src/ctl/input/words.js";
 
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", t: "\t", r: "\r", "\\": "\\", '"': '"', "'": "'" };
 
 /**
- * Splits at spaces; a `#` that stands alone begins a comment. Text in single quotes is taken as it stands; in double quotes `\"`, `\\`, `\n`, `\t` and `\r` are escapes.
- * Outside of quotes a backslash is a plain character: paths and patterns are typed often, escapes are not.
+ * A `#` that stands alone begins a comment. In double quotes `\"`, `\'`, `\\`, `\n`, `\t` and `\r` are escapes. Any other backslash is a
+ * plain character: paths and patterns are typed often, escapes are not.
  */
 export function parseLine(line: string): ParsedLine {
-  const words: string[] = [];
-  let word: string | undefined;
-  let at = 0;
-  while (at < line.length) {
-    const character = line[at] ?? "";
-    if (/\s/.test(character)) {
-      if (word !== undefined) {
-        words.push(word);
-      }
-      word = undefined;
-      at++;
-    } else if (character === "#" && word === undefined && /^#(\s|$)/.test(line.slice(at))) {
-      return { words };
-    } else if (character === "'" || character === '"') {
-      const quoted = readQuoted(line, at);
-      if (quoted === undefined) {
-        return { problem: `the ${character} at column ${at + 1} is never closed` };
-      }
-      word = (word ?? "") + quoted.text;
-      at = quoted.end;
-    } else {
-      word = (word ?? "") + character;
-      at++;
-    }
-  }
-  return { words: word === undefined ? words : [...words, word] };
+  const unquote = (literal: string): string => literal.slice(1, -1).replace(/\\(.)/g, (whole, letter: string) => ESCAPES[letter] ?? whole);
+  return splitWords(line, { unquote, hasComments: true });
 }
 
 /** `word` so that `parseLine` reads it as one word again. */
@@ -47,20 +22,4 @@ export function quoteWord(word: string): string {
   }
   const escaped = word.replace(/[\\"]/g, "\\$&").replaceAll("\n", "\\n").replaceAll("\t", "\\t").replaceAll("\r", "\\r");
   return `"${escaped}"`;
-}
-
-function readQuoted(line: string, start: number): { readonly text: string; readonly end: number } | undefined {
-  const quote = line[start];
-  let text = "";
-  let at = start + 1;
-  while (at < line.length) {
-    const character = line[at] ?? "";
-    if (character === quote) {
-      return { text, end: at + 1 };
-    }
-    const escaped = quote === '"' && character === "\\" ? ESCAPES[line[at + 1] ?? ""] : undefined;
-    text += escaped ?? character;
-    at += escaped === undefined ? 1 : 2;
-  }
-  return undefined;
 }

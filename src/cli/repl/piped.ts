@@ -1,28 +1,38 @@
 /** Runs commands from a pipe or file, one per line, with results on stdout and errors on stderr. It must never continue after EXIT. */
-import { createInterface } from "node:readline";
-import type { Readable, Writable } from "node:stream";
+import type { Writable } from "node:stream";
 import { EXIT, renderHint } from "../../../packages/client/src/ctl/frame/errors.js";
+import { bytesFor, type Line } from "../../../packages/client/src/ctl/output/print.js";
+import { harmless } from "../../../packages/client/src/ctl/output/text.js";
 import type { Interpreter } from "./interpreter.js";
 
-export type PipedStreams = { readonly input: Readable; readonly output: Writable; readonly errors: Writable };
+export type PipedStreams = {
+  /** Gives undefined at the end of the input. */
+  readonly nextLine: () => Promise<string | undefined>;
+  readonly output: Writable & { readonly isTTY?: boolean };
+  readonly errors: Writable;
+};
 
-/** Runs every line of `input` in order, even after a failure. Resolves to 0, or the exit status of the first line that failed. */
-export async function runPiped(interpreter: Interpreter, streams: PipedStreams, signal: AbortSignal): Promise<number> {
+/** `exitCode` is 0, or the exit status of the first line that failed. `isExit` tells EXIT from the end of the input. */
+export type PipedResult = { readonly exitCode: number; readonly isExit: boolean };
+
+/** Runs every line in order, even after a failure. */
+export async function runPiped(interpreter: Interpreter, streams: PipedStreams, signal: AbortSignal): Promise<PipedResult> {
+  const { nextLine, output, errors } = streams;
+  const print = (line: Line): void => void output.write(Buffer.concat([bytesFor(output, line), Buffer.from("\n")]));
+  interpreter.announce = print;
   let exitCode: number = EXIT.ok;
-  let number = 0;
-  for await (const line of createInterface({ input: streams.input, crlfDelay: Number.POSITIVE_INFINITY })) {
-    number++;
+  for (let number = 1, line = await nextLine(); line !== undefined && !signal.aborted; number++, line = await nextLine()) {
     const result = await interpreter.run(line, signal);
     if (result.output !== undefined) {
-      streams.output.write(`${result.output}\n`);
+      print(result.output);
     }
     if (result.error !== undefined) {
-      streams.errors.write(`Error: line ${number}: ${result.error.message}\n${renderHint(result.error)}`);
+      errors.write(`Error: line ${number}: ${harmless(result.error.message)}\n${renderHint(result.error)}`);
       exitCode = exitCode === EXIT.ok ? result.error.exitCode : exitCode;
     }
-    if (result.isExit || signal.aborted) {
-      break;
+    if (result.isExit) {
+      return { exitCode, isExit: true };
     }
   }
-  return exitCode;
+  return { exitCode, isExit: false };
 }

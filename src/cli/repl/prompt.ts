@@ -4,6 +4,7 @@
  */
 import { clearLine, createInterface, cursorTo, type Interface } from "node:readline";
 import { renderError } from "../../../packages/client/src/ctl/frame/errors.js";
+import { bytesFor } from "../../../packages/client/src/ctl/output/print.js";
 import { HISTORY_MAX, loadHistory, saveHistory } from "./history.js";
 import type { Interpreter } from "./interpreter.js";
 
@@ -12,7 +13,7 @@ export type PromptOptions = {
   /** Path of the history file. */
   readonly history: string;
   readonly input: NodeJS.ReadableStream;
-  readonly output: NodeJS.WritableStream;
+  readonly output: NodeJS.WritableStream & { readonly isTTY?: boolean };
 };
 
 /** A prompt on a terminal. `done` resolves when the user has left. */
@@ -29,6 +30,7 @@ export class Prompt {
   constructor(interpreter: Interpreter, options: PromptOptions) {
     this.interpreter = interpreter;
     this.options = options;
+    interpreter.announce = (line) => this.announce(line);
     this.lines = loadHistory(options.history);
     this.readline = createInterface({
       input: options.input,
@@ -100,7 +102,7 @@ export class Prompt {
   private async runLine(line: string, signal: AbortSignal): Promise<void> {
     const { output, error, isExit } = await this.interpreter.run(line, signal);
     if (output !== undefined) {
-      this.options.output.write(`${output}\n`);
+      this.options.output.write(Buffer.concat([bytesFor(this.options.output, output), Buffer.from("\n")]));
     }
     if (error !== undefined) {
       const isInvalid = error.message.startsWith("Invalid command.");

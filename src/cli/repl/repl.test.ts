@@ -7,6 +7,7 @@ import { PassThrough, Readable } from "node:stream";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
 import fc from "fast-check";
+import { decodeLines } from "../../../packages/client/src/ctl/input/decode.js";
 import { type FakeBehaviour, FakeFailure, type FakeServer, startFakeServer } from "../../../packages/client/src/testing/fake-server.js";
 import { Interpreter, type ReplCommand } from "./interpreter.js";
 import { parseLine, quoteWord } from "./parse.js";
@@ -38,7 +39,7 @@ const NEVER = new AbortController().signal;
 
 async function say(interpreter: Interpreter, line: string): Promise<string> {
   const { output, error, isExit } = await interpreter.run(line, NEVER);
-  return isExit ? "<exit>" : (error?.message ?? output ?? "<nothing>");
+  return isExit ? "<exit>" : (error?.message ?? (output === undefined ? "<nothing>" : Buffer.from(output).toString()));
 }
 
 const LINES: ReadonlyArray<readonly [line: string, words: readonly string[] | string]> = [
@@ -49,7 +50,13 @@ const LINES: ReadonlyArray<readonly [line: string, words: readonly string[] | st
   ["PUT city 'New York'", ["PUT", "city", "New York"]],
   ['PUT city "New York"', ["PUT", "city", "New York"]],
   ["PUT a ''", ["PUT", "a", ""]],
-  ["PUT a x'y z'w", ["PUT", "a", "xy zw"]],
+  ['PUT user {"name":"Ada"}', ["PUT", "user", '{"name":"Ada"}']],
+  ["PUT n O'Brien", ["PUT", "n", "O'Brien"]],
+  ["PUT r rock'n'roll", ["PUT", "r", "rock'n'roll"]],
+  [`PUT a 'it'"'"'s'`, ["PUT", "a", "it's"]],
+  ["PUT a 10\u00a0000", ["PUT", "a", "10\u00a0000"]],
+  ['PUT a "C:\\x41\\dir"', ["PUT", "a", "C:\\x41\\dir"]],
+  ['PUT a "x","y"', 'text follows the closing " at column 9; put quotes around the whole word'],
   ['PUT a "say \\"hi\\" \\\\ \\n\\t"', ["PUT", "a", 'say "hi" \\ \n\t']],
   ["PUT a 'no \\n escape'", ["PUT", "a", "no \\n escape"]],
   ["GET a # why", ["GET", "a"]],
@@ -110,7 +117,7 @@ for (const [line, message] of INVALID) {
     const { error } = await interpreter.run(line, NEVER);
     assert.equal(error?.message, message);
     assert.equal(error?.exitCode, 3);
-    assert.equal(error?.hint, "GET key, PUT key value, DELETE key, HELP, EXIT");
+    assert.equal(error?.hint, "GET key, PUT key value, DELETE key, LS [prefix], WATCH [prefix], UNWATCH, HELP, EXIT");
     assert.deepEqual(fake.calls, []);
   });
 }
@@ -141,7 +148,7 @@ test("completion: commands in the case that was begun, keys that were seen", asy
   const { interpreter } = await start();
   assert.deepEqual(interpreter.complete("p"), [["put "], "p"]);
   assert.deepEqual(interpreter.complete("D"), [["DELETE "], "D"]);
-  assert.deepEqual(interpreter.complete(""), [["GET ", "PUT ", "DELETE ", "HELP ", "EXIT "], ""]);
+  assert.deepEqual(interpreter.complete(""), [["GET ", "PUT ", "DELETE ", "LS ", "WATCH ", "UNWATCH ", "HELP ", "EXIT "], ""]);
   await say(interpreter, "PUT pear 1");
   await say(interpreter, "PUT peach 1");
   await say(interpreter, "PUT 'two words' 1");
@@ -153,7 +160,8 @@ test("completion: commands in the case that was begun, keys that were seen", asy
 async function piped(interpreter: Interpreter, text: string) {
   const output = new PassThrough();
   const errors = new PassThrough();
-  const exitCode = await runPiped(interpreter, { input: Readable.from([text]), output, errors }, NEVER);
+  const lines = decodeLines(Readable.from([Buffer.from(text)]), "stdin");
+  const { exitCode } = await runPiped(interpreter, { nextLine: async () => (await lines.next()).value, output, errors }, NEVER);
   return { exitCode, output: String(output.read() ?? ""), errors: String(errors.read() ?? "") };
 }
 
@@ -170,8 +178,8 @@ test("piped: the first failure gives the status, later lines run all the same, E
   assert.equal(result.output, "OK\n1\n");
   assert.equal(
     result.errors,
-    "Error: line 2: Invalid command.\ntry: GET key, PUT key value, DELETE key, HELP, EXIT\n" +
-      "Error: line 3: Invalid command. Usage: PUT key value\ntry: GET key, PUT key value, DELETE key, HELP, EXIT\n",
+    "Error: line 2: Invalid command.\ntry: GET key, PUT key value, DELETE key, LS [prefix], WATCH [prefix], UNWATCH, HELP, EXIT\n" +
+      "Error: line 3: Invalid command. Usage: PUT key value\ntry: GET key, PUT key value, DELETE key, LS [prefix], WATCH [prefix], UNWATCH, HELP, EXIT\n",
   );
   assert.deepEqual(fake.calls, ["put a=1", "get a"]);
 });

@@ -1,6 +1,7 @@
 /** The tour of `synod client ADDR true`: fills the store with sample pairs, then shows DELETE, GET and PUT, each with its result. */
 import type { Writable } from "node:stream";
 import { EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { bytesFor } from "../../../packages/client/src/ctl/output/print.js";
 import type { Interpreter } from "./interpreter.js";
 import { quoteWord } from "./parse.js";
 
@@ -49,7 +50,8 @@ export async function runTour(interpreter: Interpreter, output: Writable, signal
       return EXIT.unhealthy;
     }
     const result = await interpreter.run(line, signal);
-    output.write(`> ${line}\n${result.error === undefined ? result.output : `Error: ${result.error.message}`}\n`);
+    const answer = bytesFor({ isTTY: true }, result.error === undefined ? (result.output ?? "") : `Error: ${result.error.message}`);
+    output.write(`> ${line}\n${Buffer.from(answer)}\n`);
     if (result.error !== undefined && exitCode === EXIT.ok) {
       exitCode = result.error.exitCode;
     }

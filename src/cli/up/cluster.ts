@@ -202,5 +202,7 @@ export function describeFailedStart(server: PlannedServer, ending: Ending): stri
 export function describeReady(coordinator: string, web: string, { servers, dataDirShown }: UpPlan): string {
   const endpoints = servers.map((server) => server.clientAddress).join(",");
   const flag = dataDirShown === DEFAULT_DATA_DIR ? "" : ` --endpoints ${endpoints}`;
-  return `Ready. The coordinator is ${coordinator}.\nIn a browser:\n  ${web}\nIn another terminal, in this directory:\n  synod put city Paris${flag}\n  synod status${flag}\n`;
+  const server = servers.find(({ paxosAddress }) => paxosAddress === coordinator);
+  const who = server === undefined ? coordinator : `server ${server.number}`;
+  return `Ready. The coordinator is ${who}.\nIn a browser:\n  ${web}\nIn another terminal, in this directory:\n  synod put city Paris${flag}\n  synod status${flag}\n`;
 }

@@ -2,6 +2,7 @@
 import { dirname, join } from "node:path";
 import { badArgument, CliError, EXIT, reasonOf } from "../frame/errors.js";
 import { type Environment, variable } from "../frame/flags.js";
+import { decodeText } from "../input/decode.js";
 
 const { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } = process.getBuiltinModule("node:fs");
 
@@ -20,7 +21,7 @@ export function readContexts(environment: Environment): Contexts {
     return { contexts: new Map() };
   }
   try {
-    const file = JSON.parse(readFileSync(path, "utf8")) as { current?: string; contexts: Record<string, Context> };
+    const file = JSON.parse(decodeText(readFileSync(path), "the file")) as { current?: string; contexts: Record<string, Context> };
     if (Object.values(file.contexts).some((context) => typeof context["endpoints"] !== "string")) {
       throw new Error("a context has no endpoints");
     }

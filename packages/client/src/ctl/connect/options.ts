@@ -7,6 +7,9 @@ import { type CallerOptions, DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS } from 
 import { badArgument, reasonOf } from "../frame/errors.js";
 import { camelCase, type Environment, type Flags, parseSwitch, parseTimeout, textFlag, variable } from "../frame/flags.js";
 import { readPassword } from "../frame/stdin.js";
+import { decodeText } from "../input/decode.js";
+import { readPath } from "../input/path.js";
+import { warn } from "../output/print.js";
 import { CONTEXT_SETTINGS, contextNamed, readContexts } from "./contexts.js";
 
 /** The flags of every command that talks to servers. All but --context are etcdctl's. */
@@ -127,7 +130,7 @@ export function tlsOf(lookup: Lookup): CallerOptions["tls"] {
 
 function readPem({ text, where }: Given): string {
   try {
-    return process.getBuiltinModule("node:fs").readFileSync(text, "utf8");
+    return decodeText(process.getBuiltinModule("node:fs").readFileSync(readPath(text, where, warn)), "the file");
   } catch (error) {
     throw badArgument(`the file '${text}' (${where}) cannot be read: ${reasonOf(error)}`, "a file in PEM form that this user may read");
   }

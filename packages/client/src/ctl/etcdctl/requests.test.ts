@@ -24,13 +24,13 @@ test("flags", () => {
 
 const TXNS: ReadonlyArray<readonly [text: string, message: RegExp]> = [
   ["\nput a 1\n", /^the transaction is not complete; an empty line ends each of its three parts$/],
-  ["value(a) ~ 1", /^in the line 'value\(a\) ~ 1': expected a comparison$/],
+  ["value(a) ~ 1", /^line 1, 'value\(a\) ~ 1': expected a comparison$/],
   ["value(a) >= 1", /: expected a comparison$/],
   ["size(a) = 1", /: expected a comparison$/],
   ["value(a = 1", /: expected a comparison$/],
   ["mod(a) = one", /: the mod is 'one'; expected a whole number$/],
   ["\nput a 1 --ttl 5", /: unknown option '--ttl'$/],
-  ["\nput a 'b", /: a quote is not closed$/],
+  ["\nput a 'b", /^line 2, .*: the ' at column 7 is never closed$/],
   ["\nput a", /: the value is missing$/],
   ["\nput a b c", /: too many arguments/],
   ["\nmove a b", /: expected a request$/],

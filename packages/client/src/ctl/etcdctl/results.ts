@@ -13,7 +13,7 @@ import { encode } from "../../wire/protobuf.js";
 import { type Flags, isSet } from "../frame/flags.js";
 import { fieldLines, goMessage, headerLines } from "../output/go.js";
 import type { Line, Result } from "../output/print.js";
-import { renderTable } from "../output/table.js";
+import { renderTextTable } from "../output/table.js";
 import { hexOf, printable, textOf } from "../output/text.js";
 
 /** The formats of every result in this file. */
@@ -30,7 +30,7 @@ export function rangeResult(response: RangeResponse, flags: Flags): Result {
     simple: () => (isSet(flags, "countOnly") ? [String(count)] : pairLines(kvs, flags)),
     json: () => goMessage(response),
     fields: () => [...headerLines(header), ...pairFields(kvs), ...fieldLines({ More: more, Count: count })],
-    table: () => [isSet(flags, "countOnly") ? String(count) : renderTable(["KEY", "VALUE"], rows()).trimEnd()],
+    table: async () => [isSet(flags, "countOnly") ? String(count) : (await renderTextTable(["KEY", "VALUE"], rows())).trimEnd()],
     protobuf: () => encode(RangeResponse, response),
   };
 }

@@ -7,13 +7,15 @@ import type { Command, Input } from "../frame/command.js";
 import { badInput, CliError } from "../frame/errors.js";
 import { wholeNumber } from "../frame/flags.js";
 import { checkArgs, parseWords } from "../frame/parse.js";
-import { bytesOf, unquote } from "../output/text.js";
+import { quoteEnd, splitWords } from "../input/words.js";
+import { bytesOf, printable, unquote } from "../output/text.js";
 import { DEL, deleteOf, GET, leaseOf, PUT, putOf, rangeOf } from "./requests.js";
 
 type NextLine = () => Promise<string | undefined>;
 
-const QUOTED = String.raw`"(?:[^"\\]|\\.)*"|'[^']*'`;
-const COMPARISON = String.raw`^(\w+)\((${QUOTED}|[^\s"')]+)\)\s*(!?=|<|>)\s*(${QUOTED}|[^\s"'=]+)$`;
+const DIALECT = { unquote, hasComments: false };
+/** An error quotes this many characters of its line. */
+const QUOTED_LENGTH_MAX = 80;
 const RESULTS: Readonly<Record<string, number>> = {
   "=": COMPARE_RESULT.equal,
   "!=": COMPARE_RESULT.notEqual,
@@ -23,22 +25,23 @@ const RESULTS: Readonly<Record<string, number>> = {
 
 /** Reads no further than to the end of the transaction. `prompt` gets the heading of each part. */
 export async function readTxn(nextLine: NextLine, prompt: (heading: string) => unknown): Promise<TxnRequest> {
+  let number = 0;
+  const next = async () => ({ line: (await nextLine())?.trim(), number: ++number });
   prompt("compares:");
-  const compare = await readPart(nextLine, compareOf);
+  const compare = await readPart(next, compareOf);
   prompt("success requests (get, put, del):");
-  const success = await readPart(nextLine, requestOf);
+  const success = await readPart(next, requestOf);
   prompt("failure requests (get, put, del):");
-  return { compare, success, failure: await readPart(nextLine, requestOf) };
+  return { compare, success, failure: await readPart(next, requestOf) };
 }
 
-/** Reads the words after a line's first one. Quotes count only at the start of a word, so `{"a":1}` keeps its own. */
+/** Reads the words after a line's first one. Double quotes have the escapes of Go. */
 export function parseRequestLine(line: string, command: Pick<Command, "args" | "flags">): Input {
-  const [name, ...words] = Array.from(line.matchAll(new RegExp(`(${QUOTED})|\\S+`, "g")), ([word, quoted]) => {
-    if (quoted === undefined && /^["']/.test(word)) {
-      throw badInput("a quote is not closed", `${word[0]} at the end of the word`);
-    }
-    return unquoted(word);
-  });
+  const parsed = splitWords(line, DIALECT);
+  if ("problem" in parsed) {
+    throw badInput(parsed.problem, '"WORD"\nwith \\" for each quote inside of it');
+  }
+  const [name, ...words] = parsed.words;
   const syntax = { ...command, path: `synod ${name}` };
   const input = parseWords(syntax, words);
   checkArgs(syntax, input);
@@ -46,26 +49,36 @@ export function parseRequestLine(line: string, command: Pick<Command, "args" | "
 }
 
 /** The end of the input does not end a part, because its writer may have failed halfway. */
-async function readPart<T>(nextLine: NextLine, parse: (line: string) => T): Promise<T[]> {
+async function readPart<T>(next: () => Promise<{ line: string | undefined; number: number }>, parse: (line: string) => T): Promise<T[]> {
   const part: T[] = [];
-  for (let line = await nextLine(); line !== undefined; line = await nextLine()) {
-    if (line.trim() === "") {
+  for (let { line, number } = await next(); line !== undefined; { line, number } = await next()) {
+    if (line === "") {
       return part;
     }
     try {
-      part.push(parse(line.trim()));
+      part.push(parse(line));
     } catch (error) {
-      throw error instanceof CliError
-        ? badInput(`in the line '${line.trim()}': ${error.message}`, error.hint ?? "synod txn --help")
-        : error;
+      const shown = printable(line.length > QUOTED_LENGTH_MAX ? `${line.slice(0, QUOTED_LENGTH_MAX)}...` : line);
+      throw error instanceof CliError ? badInput(`line ${number}, '${shown}': ${error.message}`, error.hint ?? "synod txn --help") : error;
     }
   }
   throw badInput("the transaction is not complete; an empty line ends each of its three parts", "synod txn --help\nhas an example");
 }
 
+/** Reads `target(key) operator operand`. */
 function compareOf(line: string): Compare {
-  const [, target, key = "", operator = "", operand = ""] = new RegExp(COMPARISON).exec(line) ?? [];
-  return { key: bytesOf(unquoted(key)), result: RESULTS[operator], ...targetOf(target, unquoted(operand)) };
+  const [opening = "", target] = /^(\w+)\(/.exec(line) ?? [];
+  const key = leadingWord(line.slice(opening.length), /^[^ \t)]*/);
+  const rest = line.slice(opening.length + key.length);
+  const [middle = "", operator = ""] = /^\)\s*(!?=|<|>)\s*/.exec(rest) ?? [];
+  const operand = leadingWord(rest.slice(middle.length), /^(?!=)[^ \t]*/);
+  const isComplete = key !== "" && middle !== "" && operand !== "" && middle.length + operand.length === rest.length;
+  return { key: bytesOf(unquoted(key)), result: RESULTS[operator], ...targetOf(isComplete ? target : undefined, unquoted(operand)) };
+}
+
+/** The quoted word at the start of `text`, or else the match of `bare`. Empty if there is none. */
+function leadingWord(text: string, bare: RegExp): string {
+  return /^["']/.test(text) ? text.slice(0, quoteEnd(text, 0) ?? 0) : (bare.exec(text)?.[0] ?? "");
 }
 
 function targetOf(target: string | undefined, operand: string): Compare {

@@ -77,7 +77,7 @@ function argsFromVariables(): readonly string[] {
 }
 
 /** The time is that of the arrival, because the store keeps none. */
-function readableLine(event: Event): string {
+export function readableLine(event: Event): string {
   const { kv, prevKv } = event;
   const before = prevKv === undefined ? (kv.version > 1 ? "(compacted)" : undefined) : textOf(prevKv.value);
   const after = typeOf(event) === "PUT" ? textOf(kv.value) : undefined;

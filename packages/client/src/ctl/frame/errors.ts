@@ -1,5 +1,6 @@
 /** A failure as the user sees it: one sentence, one thing to try, one exit status. It must never show a stack for a user's mistake. */
 import { StoreError } from "../../error.js";
+import { harmless } from "../output/text.js";
 import { asTyped } from "./as-typed.js";
 
 /** Exit statuses, with the numbers of etcd's tools. Scripts rely on them. */
@@ -77,10 +78,10 @@ export function renderError(error: CliError, json: boolean): string {
       try: error.hint && asTyped(error.hint),
     })}\n`;
   }
-  return `Error: ${error.message}\n${renderHint(error)}`;
+  return `Error: ${harmless(error.message)}\n${renderHint(error)}`;
 }
 
 /** The "try:" lines of an error, if it has a hint. */
 export function renderHint({ hint }: CliError): string {
-  return hint === undefined ? "" : `try: ${asTyped(hint).replaceAll("\n", "\n     ")}\n`;
+  return hint === undefined ? "" : `try: ${harmless(asTyped(hint)).replaceAll("\n", "\n     ")}\n`;
 }

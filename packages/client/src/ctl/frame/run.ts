@@ -1,12 +1,14 @@
 /** Runs a command line, and turns any failure into lines on stderr and an exit status. It must never hide the stack of a bug. */
 import { messageOf } from "../../checks.js";
+import { readPath } from "../input/path.js";
+import { warn } from "../output/print.js";
 import { textOf } from "../output/text.js";
 import { nameProgram } from "./as-typed.js";
-import { allFlags, type Program } from "./command.js";
+import { allFlags, type Program, type Terms } from "./command.js";
 import { CliError, EXIT, renderError } from "./errors.js";
-import { type Flags, isSet, oneOf, textFlag, variable } from "./flags.js";
+import { camelCase, type Flags, isSet, oneOf, textFlag, variable } from "./flags.js";
 import { renderHelp } from "./help.js";
-import { checkArgs, findCommand, leadingFlags, parseWords } from "./parse.js";
+import { checkArgs, findCommand, leadingFlags, parseWords, syntaxOf } from "./parse.js";
 
 /** Runs `argv`, which has the form of `process.argv`, and ends the process. */
 export async function runProgram(program: Program, argv: readonly string[]): Promise<void> {
@@ -46,7 +48,20 @@ async function run(program: Program, words: readonly string[]): Promise<number> 
     return EXIT.badArguments;
   }
   checkArgs(syntax, input);
-  return await target.run({ ...input, flags: { ...input.flags, writeOut: formatOf(input.flags, target.formats ?? []) }, program });
+  const flags = { ...input.flags, ...pathFlags(syntax.flags, input.flags), writeOut: formatOf(input.flags, target.formats ?? []) };
+  return await target.run({ ...input, flags, program });
+}
+
+/** The flags that name a file or directory, as `readPath` reads them. */
+function pathFlags(terms: Terms, flags: Flags): Flags {
+  const given = syntaxOf(terms).filter(({ name, value = "" }) => /^(file|dir)/.test(value) && camelCase(name) in flags);
+  return Object.fromEntries(
+    given.map(({ name }) => {
+      const value = flags[camelCase(name)];
+      const read = (text: unknown): string => readPath(String(text), `--${name}`, warn);
+      return [camelCase(name), Array.isArray(value) ? value.map(read) : read(value)];
+    }),
+  );
 }
 
 /** The variable is set for all commands at once, so it counts only where it fits. A command with one format ignores the flag, too. */

@@ -1,5 +1,12 @@
 /** Reads stdin: all of it, line by line, or a password. It must never show a password. */
-import { badArgument, CliError, EXIT, reasonOf } from "./errors.js";
+import { formatBytes } from "../../../../../src/base/quantities.js";
+import { decodeLines, keptBytesWarning } from "../input/decode.js";
+import { warn } from "../output/print.js";
+import { strayAt } from "../output/text.js";
+import { badArgument, badInput, CliError, EXIT, reasonOf } from "./errors.js";
+
+/** A string of Node holds a little less than 512 MiB. */
+const INPUT_BYTES_MAX = 500 * 1024 * 1024;
 
 let lines: AsyncIterator<string, undefined> | undefined;
 
@@ -16,17 +23,48 @@ export async function readStdin(what: string): Promise<Uint8Array> {
   if (process.stdin.isTTY) {
     process.stderr.write(`Type ${what}, then press Ctrl-D.\n`);
   }
+  return await readAll(process.stdin, what, "stdin");
+}
+
+/** Every byte of `stream`, which is called `source`. */
+export async function readAll(stream: AsyncIterable<Uint8Array>, what: string, source: string): Promise<Uint8Array> {
+  const pieces: Uint8Array[] = [];
+  let bytes = 0;
   try {
-    return Buffer.concat(await process.stdin.toArray());
+    for await (const piece of stream) {
+      bytes += piece.length;
+      if (bytes > INPUT_BYTES_MAX) {
+        break;
+      }
+      pieces.push(piece);
+    }
   } catch (error) {
-    throw new CliError(`${what} could not be read from stdin: ${reasonOf(error)}`, { exitCode: EXIT.io, cause: error });
+    throw new CliError(`${what} could not be read from ${source}: ${reasonOf(error)}`, { exitCode: EXIT.io, cause: error });
   }
+  if (bytes > INPUT_BYTES_MAX) {
+    throw badInput(`${what} is larger than ${formatBytes(INPUT_BYTES_MAX)}`, "smaller parts");
+  }
+  return Buffer.concat(pieces);
 }
 
 /** The next line of stdin; undefined at its end. */
 export async function readLine(): Promise<string | undefined> {
-  lines ??= process.getBuiltinModule("node:readline").createInterface({ input: process.stdin })[Symbol.asyncIterator]();
+  lines ??= scriptLines();
   return (await lines.next()).value;
+}
+
+/** Warns at the first line that is not UTF-8. */
+async function* scriptLines(): AsyncGenerator<string, undefined> {
+  let [number, hasWarned] = [0, false];
+  for await (const line of decodeLines(process.stdin, "stdin")) {
+    number++;
+    if (!hasWarned && strayAt(line) >= 0) {
+      hasWarned = true;
+      warn(keptBytesWarning(number));
+    }
+    yield line;
+  }
+  return undefined;
 }
 
 /** Asks on a terminal, or takes the next line of a pipe. */

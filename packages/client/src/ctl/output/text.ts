@@ -34,19 +34,29 @@ export function bytesOf(text: string): Uint8Array {
   );
 }
 
+/** The offset of the first byte in `text` that is not UTF-8, or -1. */
+export function strayAt(text: string): number {
+  return text.search(STRAY);
+}
+
 /** Every byte as `\x41`. */
 export function hexOf(bytes: Uint8Array): string {
   return asBuffer(bytes).toString("hex").replace(/../g, "\\x$&");
 }
 
-/** Escapes all that is not printable, so that stored data stays on one line and cannot send commands to a terminal. */
+/** A key or value on one line, with all that is invisible escaped. That includes a space at either end. */
 export function printable(text: string): string {
-  return text.replace(/[^ -~]/gu, (character) => (/[\p{C}\p{Z}]/u.test(character) ? escapeOf(character) : character));
+  return escapeInvisible(text).replace(/^ | $/g, "\\x20");
+}
+
+/** Escapes only what could send commands to a terminal, or hide or reorder its text. Line ends and tabs stay. */
+export function harmless(text: string): string {
+  return text.replace(/(?!\r?\n|\t)[\p{Cc}\p{Cs}\p{Bidi_C}\p{Zl}\p{Zp}]/gu, escapeOf);
 }
 
 /** A string literal as Go's `%q` prints it. */
 export function quote(text: string): string {
-  return `"${printable(text.replace(/["\\]/g, escapeOf))}"`;
+  return `"${escapeInvisible(text.replace(/["\\]/g, escapeOf))}"`;
 }
 
 /** The text of a string literal of Go. An unknown escape stays as it is. */
@@ -59,6 +69,10 @@ export function unquote(literal: string): string {
     const number = /^\d/.test(code) ? Number.parseInt(code, 8) : Number.parseInt(code.slice(1), 16);
     return /^u/i.test(code) ? String.fromCodePoint(number) : textOf(Uint8Array.of(number));
   });
+}
+
+function escapeInvisible(text: string): string {
+  return text.replace(/[^ -~]/gu, (character) => (/[\p{C}\p{Z}]/u.test(character) ? escapeOf(character) : character));
 }
 
 function escapeOf(character: string): string {

@@ -6,7 +6,7 @@ import { readPairs, type Values, valuesOf } from "../changes.js";
 import { isSet, numberFlag } from "../frame/flags.js";
 import { storeCommand } from "../job.js";
 import { keyCount, print } from "../output/print.js";
-import { renderTable } from "../output/table.js";
+import { renderTextTable } from "../output/table.js";
 import { bytesOf, printable, textOf } from "../output/text.js";
 
 const PAGE_KEYS = 500;
@@ -22,17 +22,23 @@ export const ls = storeCommand({
   flags: REV_FLAG,
   formats: ["simple", "json"],
   async run({ args: [prefix = ""], flags, caller, show }) {
-    const level = [...(await readLevel(caller, prefix, { at: numberFlag(flags, "rev", 1) }))];
-    const rows = level.map(([path, count]) => [
-      printable(path.slice(folderOf(prefix).length) || "."),
-      isFolder(path, prefix) ? keyCount(count) : "",
-    ]);
+    const level = await readLevel(caller, prefix, { at: numberFlag(flags, "rev", 1) });
+    const lines = await levelLines(level, prefix);
     await show({
-      simple: () => (rows[0] === undefined ? [] : [renderTable(rows[0], rows.slice(1)).trimEnd()]),
-      json: () => level.map(([path, count]) => (isFolder(path, prefix) ? { prefix: path, count } : { key: path })),
+      simple: () => lines,
+      json: () => Array.from(level, ([path, count]) => (isFolder(path, prefix) ? { prefix: path, count } : { key: path })),
     });
   },
 });
+
+/** The result of `readLevel` as `ls` shows it. */
+export async function levelLines(level: ReadonlyMap<string, number>, prefix: string): Promise<readonly string[]> {
+  const [first, ...rest] = Array.from(level, ([path, count]) => [
+    printable(path.slice(folderOf(prefix).length) || "."),
+    isFolder(path, prefix) ? keyCount(count) : "",
+  ]);
+  return first === undefined ? [] : [(await renderTextTable(first, rest)).trimEnd()];
+}
 
 /** Reads all keys of the prefix into memory. */
 export const tree = storeCommand({
@@ -51,13 +57,13 @@ export const tree = storeCommand({
 export async function readLevel(
   caller: Caller,
   prefix: string,
-  options: { at?: number | undefined; enough?: number },
+  options: { at?: number | undefined; enough?: number; signal?: AbortSignal },
 ): Promise<Map<string, number>> {
-  const { at, enough = Number.POSITIVE_INFINITY } = options;
+  const { at, enough = Number.POSITIVE_INFINITY, signal } = options;
   const level = new Map<string, number>();
   const request = { ...prefixSpan(bytesOf(prefix)), revision: at, keysOnly: true, limit: PAGE_KEYS };
   while (level.size < enough) {
-    const { header, kvs, more } = await caller.read(KV.range, request);
+    const { header, kvs, more } = await caller.read(KV.range, request, { signal });
     request.revision ??= header.revision;
     const paths = kvs.map(({ key }) => textOf(key)).map((key) => key.slice(0, key.indexOf("/", prefix.length) + 1) || key);
     for (const path of paths) {
@@ -69,7 +75,7 @@ export async function readLevel(
     }
     if (isFolder(last, prefix)) {
       const folder = prefixSpan(bytesOf(last));
-      level.set(last, (await caller.read(KV.range, { ...folder, revision: request.revision, countOnly: true })).count);
+      level.set(last, (await caller.read(KV.range, { ...folder, revision: request.revision, countOnly: true }, { signal })).count);
       request.key = folder.rangeEnd;
     } else {
       request.key = Buffer.concat([bytesOf(last), FIRST_KEY]);
@@ -108,7 +114,7 @@ function* treeLines(root: Node, showsValues: boolean): Generator<string> {
   const open = [{ node: root, branch: "", indent: "" }];
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
     const { node, branch, indent } = next;
-    yield branch + printable(showsValues && node.value !== undefined ? `${node.name} = ${node.value}` : node.name);
+    yield branch + printable(node.name) + (showsValues && node.value !== undefined ? ` = ${printable(node.value)}` : "");
     for (const [fromEnd, child] of [...node.children.values()].reverse().entries()) {
       open.push({ node: child, branch: indent + (fromEnd === 0 ? "└─ " : "├─ "), indent: indent + (fromEnd === 0 ? "   " : "│  ") });
     }

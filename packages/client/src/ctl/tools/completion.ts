@@ -9,7 +9,6 @@ import { EXIT } from "../frame/errors.js";
 import { type Flags, oneOf } from "../frame/flags.js";
 import { findCommand, leadingFlags, parseWords, syntaxOf } from "../frame/parse.js";
 import { print } from "../output/print.js";
-import { printable } from "../output/text.js";
 import { readLevel } from "./browse.js";
 
 const KEYS_MAX = 500;
@@ -73,7 +72,7 @@ export const complete: Command = {
     if (found === "files") {
       return WANTS_FILES;
     }
-    const matches = found.map((word) => flag + word).filter((word) => word.startsWith(last) && printable(word) === word);
+    const matches = found.map((word) => flag + word).filter((word) => word.startsWith(last) && !/(?! )[\p{C}\p{Z}]/u.test(word));
     // A lone backslash at the cursor would cancel the first escape of the ending.
     const kept = replaced?.replace(/(\\.)|\\$/gs, "$1");
     await print(kept === undefined ? matches : matches.flatMap((word) => endingForBash(word, last, isInQuotes)).map((end) => kept + end));

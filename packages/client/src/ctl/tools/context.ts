@@ -6,7 +6,7 @@ import type { Command, Group } from "../frame/command.js";
 import { badArgument, EXIT } from "../frame/errors.js";
 import type { Flags } from "../frame/flags.js";
 import { print } from "../output/print.js";
-import { renderTable } from "../output/table.js";
+import { renderTextTable } from "../output/table.js";
 
 const FILES = ["cacert", "cert", "key"];
 
@@ -46,7 +46,7 @@ const list: Command = {
       endpoints,
       user,
     ]);
-    await print([renderTable(["  NAME", "ENDPOINTS", "USER"], rows).trimEnd()]);
+    await print([(await renderTextTable(["  NAME", "ENDPOINTS", "USER"], rows)).trimEnd()]);
     return EXIT.ok;
   },
 };

@@ -9,14 +9,14 @@ import { isSet, variable } from "../frame/flags.js";
 import { runChild } from "../frame/processes.js";
 import { type Job, storeCommand } from "../job.js";
 import { changeLine, DRY_RUN_FLAG, showDryRun } from "../output/change.js";
-import { keyCount, note, print } from "../output/print.js";
+import { keyCount, note, print, warn } from "../output/print.js";
 import { bytesOf, textOf } from "../output/text.js";
-import { documentLine, parseDocument } from "./document.js";
+import { documentLine, readDocument } from "./document.js";
 
 const { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } = process.getBuiltinModule("node:fs");
 
 /** The file for the editor, and the way from its edited text back to values. */
-type Draft = { readonly name: string; readonly text: string; readonly parse: (edited: string) => Values };
+type Draft = { readonly name: string; readonly text: string; readonly parse: (edited: Uint8Array) => Values | Promise<Values> };
 
 /** Keeps the edited file if anything fails. */
 export const edit = storeCommand({
@@ -37,7 +37,7 @@ Nothing is written if another client has changed one of the edited keys meanwhil
     writeFileSync(path, bytesOf(draft.text));
     try {
       await runEditor(path);
-      await replaceIfUnchanged(job, pairs, draft.parse(textOf(readFileSync(path))));
+      await replaceIfUnchanged(job, pairs, await draft.parse(readFileSync(path)));
     } catch (error) {
       if (existsSync(path) && textOf(readFileSync(path)) !== draft.text) {
         note(`Your text is kept in ${path}`);
@@ -69,14 +69,16 @@ export async function replaceIfUnchanged({ caller, flags }: Job, pairs: Pairs, w
 function folderDraft(prefix: string, values: Values): Draft {
   const lines = Array.from(values, ([key, value]) => `${documentLine(key.slice(prefix.length), value)}\n`);
   const text = `# One "key": "value" on each line. Removing a line deletes its key. An empty file changes nothing.\n${lines.join("")}`;
-  return { name: "keys.yaml", text, parse: (edited) => (edited.trim() === "" ? values : parseDocument(edited, prefix)) };
+  return { name: "keys.yaml", text, parse: async (edited) => (await readDocument(edited, prefix, warn)) ?? values };
 }
 
 /** Editors end a file with a newline. It becomes part of the value only if the old value ended with one. */
 function valueDraft(key: string, values: Values): Draft {
   const text = values.get(key) ?? "";
-  const parse = (edited: string): Values =>
-    edited === text ? values : new Map([[key, text.endsWith("\n") ? edited : edited.replace(/\n$/, "")]]);
+  const parse = (bytes: Uint8Array): Values => {
+    const edited = textOf(bytes);
+    return edited === text ? values : new Map([[key, text.endsWith("\n") ? edited : edited.replace(/\n$/, "")]]);
+  };
   return { name: `value${/\.\w{1,8}$/.exec(key)?.[0] ?? ".txt"}`, text, parse };
 }
 

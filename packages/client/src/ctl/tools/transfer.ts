@@ -3,20 +3,20 @@ import { readPages } from "../../store/reads.js";
 import { prefixSpan } from "../../wire/keys.js";
 import { changesBetween, readPairs, writeInBatches } from "../changes.js";
 import { isSet, numberFlag, oneOf, textFlag } from "../frame/flags.js";
-import { readStdin } from "../frame/stdin.js";
+import { readAll, readStdin } from "../frame/stdin.js";
 import { storeCommand } from "../job.js";
 import { changeLine, DRY_RUN_FLAG, showDryRun } from "../output/change.js";
-import { keyCount, note, print } from "../output/print.js";
+import { keyCount, note, print, warn } from "../output/print.js";
 import { bytesOf, textOf } from "../output/text.js";
 import { REV_FLAG } from "./browse.js";
-import { documentLine, parseDocument } from "./document.js";
+import { documentLine, readDocument } from "./document.js";
 
 const NOTES = `
 Keys in the file are relative to the prefix. Leases and revisions are not part of it.
 
 Examples:
   synod export app/ > app.json
-  synod import app/ --dry-run < app.json
+  synod import app/ app.json --dry-run
   synod export app/ | synod import copy-of-app/`;
 
 /** Prints page by page, so the keys need not fit into memory. */
@@ -43,12 +43,22 @@ export const exportKeys = storeCommand({
 /** Writes only the keys that differ, so a second run completes an interrupted one. */
 export const importKeys = storeCommand({
   name: "import",
-  summary: "store the keys and values of an export from stdin",
-  args: { "<prefix>": "text to put before each key; '' for none" },
+  summary: "store the keys and values of a JSON or YAML file",
+  args: {
+    "<prefix>": "text to put before each key; '' for none",
+    "[file]": "an export, or any JSON or YAML without lists (default: stdin)",
+  },
   flags: DRY_RUN_FLAG,
-  notes: `Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${NOTES}`,
-  async run({ args: [prefix = ""], flags, caller }) {
-    const wanted = parseDocument(textOf(await readStdin("the JSON or YAML")), prefix);
+  notes: `Values are stored as they are written, and nested maps become folders: db: {host: x} is db/host = x.
+Other keys stay as they are. Each transaction writes up to 128 keys or 1 MiB.${NOTES}`,
+  async run({ args: [prefix = "", file = "-"], flags, caller }) {
+    const what = "the JSON or YAML";
+    const { createReadStream } = process.getBuiltinModule("node:fs");
+    const bytes = await (file === "-" ? readStdin(what) : readAll(createReadStream(file), what, `'${file}'`));
+    const wanted = (await readDocument(bytes, prefix, warn)) ?? new Map<string, string>();
+    if (wanted.size === 0) {
+      warn("the input is empty: it has no keys");
+    }
     const changes = changesBetween(await readPairs(caller, prefixSpan(bytesOf(prefix))), wanted).filter(({ key }) => wanted.has(key));
     if (isSet(flags, "dryRun")) {
       return await showDryRun(changes);

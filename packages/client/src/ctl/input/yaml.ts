@@ -1,0 +1,150 @@
+/**
+ * Reads YAML, and so JSON, as a flat list of values with their lines. Every scalar stays the text that was written.
+ * Import this file dynamically: the library takes a while to load.
+ */
+import { Composer, type Document, isAlias, isMap, isNode, isScalar, isSeq, Lexer, LineCounter, type Pair, Parser, visit } from "yaml";
+import { printable } from "../output/text.js";
+
+/** `isPlain`: written without quotes or a tag, so that YAML would give it a type. */
+export type YamlScalar = { readonly text: string; readonly isPlain: boolean };
+/** A scalar or a list of them, with the keys of the maps that lead to it. */
+export type YamlEntry = { readonly keys: readonly string[]; readonly line: number; readonly value: YamlScalar | YamlScalar[] };
+
+/** Text that is not the YAML that was expected. The message is a sentence without the line. */
+export class YamlError extends Error {
+  override readonly name = "YamlError";
+  readonly line: number;
+
+  constructor(message: string, line: number) {
+    super(message);
+    this.line = line;
+  }
+}
+
+const DEPTH_MAX = 64;
+/** Aliases of aliases let a few lines stand for billions of values. */
+const ALIASED_VALUES_MAX = 100_000;
+/** The tags that leave the text of a value as it is. */
+const TEXT_TAG = /^(!|tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|map|seq|merge))$/;
+
+/** The entries of each document that has any, in order. A key may come twice. Throws `YamlError`. */
+export function readYaml(text: string): ReadonlyArray<readonly YamlEntry[]> {
+  const lines = new LineCounter();
+  const lineAt = (offset: number): number => lines.linePos(offset).line;
+  const composer = new Composer({ schema: "failsafe", resolveKnownTags: false, merge: false, uniqueKeys: false });
+  const budget = { values: text.length + ALIASED_VALUES_MAX };
+  const documents = Array.from(composer.compose(tokensOf(text, lines), true, text.length), (document) => {
+    const [error] = document.errors;
+    if (error !== undefined) {
+      throw new YamlError(`this is not valid YAML: ${error.message}`, lineAt(Math.min(error.pos[0], text.trimEnd().length)));
+    }
+    return new Flattener(document, lineAt, budget).entries;
+  });
+  return documents.filter((entries) => entries.length > 0);
+}
+
+/** Stops at the first level too many, before the library's recursion meets it. */
+function* tokensOf(text: string, lines: LineCounter): ReturnType<Parser["parse"]> {
+  const parser = new Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  for (const lexeme of new Lexer().lex(text)) {
+    yield* parser.next(lexeme);
+    if (parser.stack.length > DEPTH_MAX + 2) {
+      throw tooDeep(lines.linePos(parser.offset).line); // the stack also holds the document and a scalar
+    }
+  }
+  yield* parser.end();
+}
+
+function tooDeep(line: number): YamlError {
+  return new YamlError(`nested deeper than ${DEPTH_MAX} levels`, line);
+}
+
+/** Walks one document, following aliases and merge keys. Its recursion is bounded by `DEPTH_MAX`. */
+class Flattener {
+  readonly entries: YamlEntry[] = [];
+  private readonly lineAt: (offset: number) => number;
+  private readonly budget: { values: number };
+  /** The node that each alias stands for. The library would search the whole document for each. */
+  private readonly targets = new Map<unknown, unknown>();
+
+  constructor(document: Document, lineAt: (offset: number) => number, budget: { values: number }) {
+    this.lineAt = lineAt;
+    this.budget = budget;
+    const anchors = new Map<string | undefined, unknown>();
+    visit(document, {
+      Node: (_, node) => void (isAlias(node) ? this.targets.set(node, anchors.get(node.source)) : anchors.set(node.anchor, node)),
+    });
+    const top = this.resolved(document.contents);
+    if (top !== null && !(isScalar(top) && top.source === "")) {
+      this.addMap(top, [], 1);
+    }
+  }
+
+  private addMap(map: unknown, outer: readonly string[], depth: number): void {
+    for (const pair of this.pairsOf(map, depth)) {
+      const keys = [...outer, this.scalar(pair.key, "a key").text];
+      const node = this.resolved(pair.value);
+      if (isMap(node)) {
+        this.addMap(node, keys, depth + 1);
+      } else {
+        const what = `an item of '${printable(keys.at(-1) ?? "")}'`;
+        const value = isSeq(node) ? node.items.map((item) => this.scalar(item, what)) : this.scalar(node, "a value");
+        this.entries.push({ keys, line: this.lineOf(pair.key), value });
+      }
+    }
+  }
+
+  /** A map's own pairs beat those that `<<` brings in, and earlier merged ones beat later ones. */
+  private pairsOf(map: unknown, depth: number): readonly Pair[] {
+    if (!isMap(map)) {
+      throw new YamlError("expected keys with values, such as 'key: value'", this.lineOf(map));
+    }
+    if (depth > DEPTH_MAX) {
+      throw tooDeep(this.lineOf(map));
+    }
+    const isMerge = ({ key }: Pair): boolean => isScalar(key) && key.type === "PLAIN" && key.source === "<<";
+    const nameOf = ({ key }: Pair): string => this.scalar(key, "a key").text;
+    const pairs = map.items.filter((pair) => !isMerge(pair));
+    const names = new Set(pairs.map(nameOf));
+    const sources = map.items.filter(isMerge).map(({ value }) => this.resolved(value));
+    for (const source of sources.flatMap((node) => (isSeq(node) ? node.items : [node]))) {
+      for (const pair of this.pairsOf(this.resolved(source), depth + 1).filter((merged) => !names.has(nameOf(merged)))) {
+        pairs.push(pair);
+        names.add(nameOf(pair));
+      }
+    }
+    return pairs;
+  }
+
+  private scalar(written: unknown, what: string): YamlScalar {
+    const node = this.resolved(written);
+    if (isScalar(node)) {
+      return { text: node.source ?? "", isPlain: node.type === "PLAIN" && !node.tag?.endsWith(":str") };
+    }
+    if (node !== null) {
+      throw new YamlError(`${what} is a list or a map; expected text`, this.lineOf(written));
+    }
+    return { text: "", isPlain: true };
+  }
+
+  private resolved(written: unknown): unknown {
+    const node = isAlias(written) ? this.targets.get(written) : written;
+    this.budget.values -= isAlias(written) && (isMap(node) || isSeq(node)) ? node.items.length : 0;
+    if (--this.budget.values < 0) {
+      throw new YamlError(`the aliases stand for more than ${ALIASED_VALUES_MAX} values`, this.lineOf(written));
+    }
+    if (isAlias(written) && node === undefined) {
+      throw new YamlError(`*${written.source} names no anchor; text that begins with * needs quotes`, this.lineOf(written));
+    }
+    if (isNode(node) && node.tag !== undefined && !TEXT_TAG.test(node.tag)) {
+      const tag = node.tag.replace("tag:yaml.org,2002:", "!!");
+      throw new YamlError(`the tag ${tag} is not supported; text that begins with ! needs quotes`, this.lineOf(node));
+    }
+    return node;
+  }
+
+  private lineOf(node: unknown): number {
+    return this.lineAt(isNode(node) ? (node.range?.[0] ?? 0) : 0);
+  }
+}
