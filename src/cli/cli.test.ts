@@ -215,12 +215,12 @@ test("exit statuses, and one thing to try", async () => {
     ],
     [["handover", "2", ...at], 3, /^Error: '2' is not a member/],
     [["backup"], 128, /^Error: missing required argument 'file'\ntry: bin\/synod backup --help/],
-    [["backup", "/no/such/b", ...at], 1, /^Error: \/no\/such: there is no such directory \[foreign\]\.\ntry: Check the path\.\n$/],
-    [["backup", "--verify", "/"], 1, /^Error: \/: this is a directory, not a backup \[foreign\]\.\ntry: Check the path\.\n$/],
-    [["backup", "--verify", "package.json"], 1, /package\.json: this is not a backup of Synod \[foreign\]\.\ntry: Check the path\.\n$/],
+    [["backup", "/no/such/b", ...at], 1, /^Error: \/no\/such: there is no such directory\.\ntry: Check the path\.\n$/],
+    [["backup", "--verify", "/"], 1, /^Error: \/: this is a directory, not a backup\.\ntry: Check the path\.\n$/],
+    [["backup", "--verify", "package.json"], 1, /package\.json: this is not a backup of Synod\.\ntry: Check the path\.\n$/],
     [["restore", "b"], 128, /^Error: --to is missing: a directory that does not exist yet\ntry: --to /],
     [["restore", "b", "--to", "d"], 128, /^Error: --address is missing: the my_paxos of the server that will run on it\ntry: --address /],
-    [["restore", "/no/b", "--to", "/no/d", "--address", "a:9000"], 1, /^Error: \/no\/b: there is no such file \[foreign\]\.\ntry: /],
+    [["restore", "/no/b", "--to", "/no/d", "--address", "a:9000"], 1, /^Error: \/no\/b: there is no such file\.\ntry: /],
     [["recover", "--from", "d", "--address", "a:9000"], 128, /^Error: --to is missing: a directory that does not exist yet\ntry: --to /],
     [["gett", "k"], 128, /^Error: unknown command 'gett'\ntry: bin\/synod get\n$/],
     [["mutex", "--help"], 128, /^Error: unknown command 'mutex'\ntry: bin\/synod --help\n$/],
@@ -266,7 +266,10 @@ test("client: piped commands, results only on stdout, status of the first failur
   assert.deepEqual(good, { code: 0, stdout: "OK\nx y\nKey not found.\nOK\n", stderr: "" });
   const bad = await synod(["client", server.endpoint], { input: "NOPE\nPUT a 1\n" });
   assert.deepEqual([bad.code, bad.stdout], [3, "OK\n"]);
-  assert.match(bad.stderr, /^Error: line 1: Invalid command\.\ntry: GET key, PUT key value, DELETE key, HELP, EXIT\n$/);
+  assert.match(
+    bad.stderr,
+    /^Error: line 1: Invalid command\.\ntry: GET key, PUT key value, DELETE key, LS \[prefix\], WATCH \[prefix\], UNWATCH, HELP, EXIT\n$/,
+  );
 });
 
 test("client: failover between addresses", async () => {

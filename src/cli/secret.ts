@@ -1,8 +1,10 @@
 /** Finds the cluster's secret on this machine, for servers and for operators' commands. It must never use a file that others can read. */
-import { readFileSync } from "node:fs";
-import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
+import { badArgument, badInput, reasonOf } from "../../packages/client/src/ctl/frame/errors.js";
 import { type Environment, type Flags, textFlag, variable } from "../../packages/client/src/ctl/frame/flags.js";
-import { isOpenToOthers, usualSecretFile } from "../main/secret-file.js";
+import { readPath } from "../../packages/client/src/ctl/input/path.js";
+import { warn } from "../../packages/client/src/ctl/output/print.js";
+import { parseSecrets } from "../grpc/secret.js";
+import { isOpenToOthers, readSecretText, usualSecretFile } from "../main/secret-file.js";
 
 /** The variable that holds the secret itself, in place of a file. */
 export const SECRET_VARIABLE = "SYNOD_SECRET";
@@ -15,21 +17,33 @@ export function operatorSecret(flags: Flags, environment: Environment): string |
   const flag = textFlag(flags, "secretFile");
   const text = flag === undefined ? variable(environment, SECRET_VARIABLE) : undefined;
   if (text !== undefined) {
-    return text;
+    return checked(text, SECRET_VARIABLE);
   }
   const named = flag ?? variable(environment, "SYNOD_SECRET_FILE");
-  const path = named ?? usualSecretFile();
+  const where = flag === undefined ? "SYNOD_SECRET_FILE" : "--secret-file";
+  const path = named === undefined ? usualSecretFile() : readPath(named, where, warn);
+  let content: string | undefined;
   try {
-    if (!isOpenToOthers(path)) {
-      return readFileSync(path, "utf8");
-    }
+    content = isOpenToOthers(path) ? undefined : readSecretText(path);
   } catch (error) {
     if (named === undefined) {
       return undefined;
     }
-    const reason = error instanceof Error && "code" in error ? String(error.code) : String(error);
-    const where = flag === undefined ? "SYNOD_SECRET_FILE" : "--secret-file";
-    throw badArgument(`the secret file '${named}' (${where}) cannot be read: ${reason}`, "the file of a server's user, or a copy of it");
+    throw badArgument(
+      `the secret file '${named}' (${where}) cannot be read: ${reasonOf(error)}`,
+      "the file of a server's user, or a copy of it",
+    );
   }
-  throw badArgument(`other users of this machine may read the secret file '${path}'`, `chmod 600 ${path}`);
+  if (content === undefined) {
+    throw badArgument(`other users of this machine may read the secret file '${path}'`, `chmod 600 ${path}`);
+  }
+  return checked(content, `the secret file '${path}'`);
+}
+
+function checked(text: string, source: string): string {
+  const problem = parseSecrets(text);
+  if (typeof problem === "string") {
+    throw badInput(`${source} cannot be used: ${problem}`, "a new copy of the secret file of a server that works");
+  }
+  return text;
 }

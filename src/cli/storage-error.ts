@@ -10,7 +10,7 @@ export function storageError(error: unknown): CliError | undefined {
   }
   const remedy = String(error.remedy);
   const isAboutUse = error.kind === "locked" || error.kind === "foreign" || error.kind === "newer-format";
-  return new CliError(error.message.replace(remedy, "").trimEnd(), {
+  return new CliError(error.message.replace(remedy, "").replace(" [foreign].", ".").trimEnd(), {
     exitCode: isAboutUse ? EXIT_STATUS.startup : EXIT_STATUS.storage,
     hint: remedy,
     cause: error,

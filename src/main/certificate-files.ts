@@ -5,6 +5,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
+import { asUtf8 } from "../base/encoding.js";
 import type { KeyPair } from "../grpc/tls-client.js";
 import type { CertificateFiles } from "../server/config.js";
 import { StorageFailure } from "../storage/storage-failure.js";
@@ -71,7 +72,7 @@ class PemFile {
     this.setting = setting;
     this.path = path;
     this.text = this.attempt(
-      () => readFileSync(path, "utf8"),
+      () => Buffer.from(asUtf8(readFileSync(path))).toString(),
       `Give this user the right to read it, or name another file with ${setting}.`,
     );
   }

@@ -2,9 +2,10 @@
  * The file with the secrets that a user's servers share. The first server makes it, so that servers of one machine need no configuration.
  * Must never write over a file, nor go on with one that other users may read.
  */
-import { linkSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, linkSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
+import { asUtf8 } from "../base/encoding.js";
 import { parseSecrets, SECRET_BYTES, type Secret } from "../grpc/secret.js";
 import { StorageFailure } from "../storage/storage-failure.js";
 
@@ -21,7 +22,7 @@ export function usualSecretFile(): string {
 
 /** The secrets in `path`. Throws StorageFailure. */
 export function readSecretFile(path: string): readonly Secret[] {
-  const text = attempt(path, () => readFileSync(path, "utf8"));
+  const text = attempt(path, () => readSecretText(path));
   if (attempt(path, () => isOpenToOthers(path))) {
     throw unusable(path, "other users of this machine may read it", `Run chmod 600 ${path}.`);
   }
@@ -30,6 +31,13 @@ export function readSecretFile(path: string): readonly Secret[] {
     throw unusable(path, secrets, "Copy it again from a machine where it works.");
   }
   return secrets;
+}
+
+/** The text of a secret file, however an editor has saved it. */
+export function readSecretText(path: string): string {
+  return Buffer.from(asUtf8(readFileSync(path)))
+    .toString()
+    .replace(/\r\n?/g, "\n");
 }
 
 /** Whether every user of this machine may read or change the file. A group may: that is how several users run one cluster. */
@@ -72,6 +80,10 @@ function attempt<T>(path: string, work: () => T): T {
 
 function refusedBySystem(path: string, error: unknown): StorageFailure {
   const reason = error instanceof Error && "code" in error ? String(error.code) : String(error);
+  if (reason === "ENOENT") {
+    const missing = existsSync(dirname(path)) ? "it" : `the directory ${dirname(path)}`;
+    return unusable(path, `${missing} does not exist`, "Create it, or name another file with secret_file (SYNOD_SECRET_FILE).");
+  }
   return unusable(path, reason, "Give this user the right to it, or name another file with secret_file.");
 }
 

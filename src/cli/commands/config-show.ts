@@ -2,32 +2,33 @@
 
 import { badArgument, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { bytesFor, warn } from "../../../packages/client/src/ctl/output/print.js";
 import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import { SettingError } from "../../main/config/raw-settings.js";
 import { meaningOf, resolveServerConfig, type ShownSetting, showSettings } from "../../main/config/server-config.js";
 import { readVersion } from "../../main/package.js";
-import { readSources } from "../config/read-sources.js";
+import { loadSources, type Sources } from "../config/read-sources.js";
 import { quoteText } from "../config/text-format.js";
 
 /** A server needs one of these settings. */
 const MEMBER_LISTS = ["replica", "join"];
 
 /** Prints the settings. If a server could not start with them, it says why and the status is 128. */
-export function runConfigShow(text: string | undefined, flags: Flags): number {
-  const sources = readSources(text, flags);
+export async function runConfigShow(text: string | undefined, flags: Flags): Promise<number> {
+  const sources = await loadSources(text, flags);
   const shown = showSettings({ ...sources, workingDir: process.cwd() });
   const format = textFlag(flags, "writeOut");
-  process.stdout.write(renderShown(shown, format));
+  process.stdout.write(bytesFor(process.stdout, renderShown(shown, format)));
   const { config } = resolve(sources);
   if (format === "table") {
     for (const warning of [...sources.notes, ...config.warnings]) {
-      process.stderr.write(`Warning: ${warning}\n`);
+      warn(warning);
     }
   }
   return EXIT.ok;
 }
 
-function resolve(sources: ReturnType<typeof readSources>) {
+function resolve(sources: Sources) {
   try {
     return resolveServerConfig({ ...sources, version: readVersion(), workingDir: process.cwd() });
   } catch (error) {

@@ -11,7 +11,7 @@ import { resolveServerConfig } from "../../main/config/server-config.js";
 import { readVersion } from "../../main/package.js";
 import type { ServerConfig } from "../../server/config.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
-import { readSources } from "../config/read-sources.js";
+import { loadSources } from "../config/read-sources.js";
 import { storageError } from "../storage-error.js";
 
 /** Shells report a death by signal as 128 plus the signal's number. */
@@ -24,7 +24,7 @@ export async function runServerCommand(text: string | undefined, flags: Flags): 
     process.stdout.write(`etcd Version: ${ETCD_VERSION}\nSynod Version: ${readVersion()}\n`); // scripts parse the first line
     return 0;
   }
-  const sources = { ...readSources(text, flags), version: readVersion(), workingDir: process.cwd() };
+  const sources = { ...(await loadSources(text, flags)), version: readVersion(), workingDir: process.cwd() };
   const { config } = resolveServerConfig(sources);
   const configFor = (owner: string | null) => resolveServerConfig({ ...sources, layers: sources.layersFor(owner) }).config;
   const { runServer } = await import("../../main/main.js");

@@ -1,10 +1,19 @@
 /** Gathers the layers of a server's configuration from the process: flags, argument, environment, file. It must never judge a value. */
 import { type Environment, type Flags, textFlag, variable } from "../../../packages/client/src/ctl/frame/flags.js";
+import { decodeText } from "../../../packages/client/src/ctl/input/decode.js";
+import { isInUse, readPath } from "../../../packages/client/src/ctl/input/path.js";
+import { strayAt } from "../../../packages/client/src/ctl/output/text.js";
+import { assert } from "../../base/assert.js";
 import { openFilesMax } from "../../main/config/open-files.js";
-import { merge, type RawSettings } from "../../main/config/raw-settings.js";
+import { merge, type RawSettings, type RawValue } from "../../main/config/raw-settings.js";
+import { showSettings } from "../../main/config/server-config.js";
+import { settingNamed } from "../../main/config/settings.js";
 import { SECRET_VARIABLE } from "../secret.js";
+import { parseFormerYaml } from "./etcd/former-yaml.js";
+import { etcdFile, type Given, type Value } from "./etcd/given.js";
 import { etcdTranslator } from "./etcd/translate.js";
-import { fromEnvironment, fromFile, fromFlags, fromText, readConfigFile } from "./sources.js";
+import { readConfigFile } from "./files.js";
+import { fromEnvironment, fromFile, fromFlags, fromText } from "./sources.js";
 
 export type Sources = {
   readonly layers: readonly RawSettings[];
@@ -19,23 +28,108 @@ export type Sources = {
   readonly openFiles: number;
 };
 
-/** Reads all sources, etcd's included. Throws `CliError` or `SettingError`, also where the file cannot be read. */
-export function readSources(text: string | undefined, flags: Flags, environment: Environment = process.env): Sources {
+type Warn = (sentence: string) => void;
+type Input = { readonly text: string | undefined; readonly flags: Flags; readonly environment: Environment };
+/** A way from the bytes of files to their settings. */
+type Reading = {
+  readonly decode: (bytes: Buffer, path: string) => string;
+  readonly yaml: (text: string, path: string, warn: Warn) => Given;
+};
+
+/** How version 0.1.0 read files. */
+const FORMER: Reading = {
+  decode: (bytes) => bytes.toString(),
+  yaml: (text, path, warn) => etcdFile(parseFormerYaml(text, path), path, warn),
+};
+
+/** The sources of this process. Only etcd's file makes it load the YAML library. */
+export async function loadSources(text: string | undefined, flags: Flags): Promise<Sources> {
+  const hasYaml = (textFlag(flags, "configFile") ?? variable(process.env, "ETCD_CONFIG_FILE")) !== undefined;
+  return readSources(text, flags, process.env, hasYaml ? (await import("./etcd/yaml.js")).readEtcdFile : undefined);
+}
+
+/**
+ * Reads all sources, etcd's included. Throws `CliError` or `SettingError`, also where a file cannot be read.
+ * A server that has its store where version 0.1.0 misread its file keeps that reading: with the right one it would start empty.
+ */
+export function readSources(text: string | undefined, flags: Flags, environment: Environment, yaml?: Reading["yaml"]): Sources {
+  const files = new Map<string, Buffer>(); // each is read once, because it may be a pipe
+  const read = (reading: Reading): Sources => gather({ text, flags, environment }, reading, files);
+  const current: Reading = {
+    decode: decodeText,
+    yaml: (...file) => {
+      assert(yaml !== undefined, "etcd's file needs the YAML reader");
+      return yaml(...file);
+    },
+  };
+  const now = attempt(() => read(current));
+  const former = files.size === 0 ? now : attempt(() => read(FORMER));
+  const [store, dataDir] = former === now ? [] : [former, now].map(dataDirOf);
+  if (!(former instanceof Error) && store !== undefined && store !== dataDir && isInUse(store)) {
+    const change = now instanceof Error ? now.message : dataDir === undefined ? "a value is refused" : `the data directory is '${dataDir}'`;
+    const kept = `${[...files.keys()].join(" and ")} is read as version 0.1.0 misread it, because '${store}' exists`;
+    return { ...former, warnings: [...former.warnings, `${kept}: correct the file, or move the store. Read as written, ${change}`] };
+  }
+  if (now instanceof Error) {
+    throw now;
+  }
+  return now;
+}
+
+function gather({ text, flags, environment }: Input, reading: Reading, files: Map<string, Buffer>): Sources {
   const fromVariables = fromEnvironment(environment);
+  const warnings = new Set(fromVariables.warnings);
+  const warn: Warn = (sentence) => void warnings.add(sentence);
+  const textAt = (path: string, where: string): string => {
+    const bytes = files.get(path) ?? readConfigFile(readPath(path, where, warn), where);
+    files.set(path, bytes);
+    return reading.decode(bytes, path);
+  };
   const layers = [fromFlags(flags), text === undefined ? new Map() : fromText(text, "argument", "argument"), fromVariables.settings];
   const flag = textFlag(flags, "config");
   const path = flag ?? variable(environment, "SYNOD_CONFIG");
   if (path !== undefined) {
-    layers.push(fromFile(readConfigFile(path, flag === undefined ? "SYNOD_CONFIG" : "--config"), path));
+    layers.push(fromFile(textAt(path, flag === undefined ? "SYNOD_CONFIG" : "--config"), path, warn));
   }
-  const translate = etcdTranslator(merge(layers), flags, environment);
+  const readEtcdFile = (file: Value): Given => reading.yaml(textAt(file.text, file.origin.where), file.text, warn);
+  const translate = etcdTranslator(merge(layers), flags, environment, readEtcdFile);
   const { settings, notes } = translate(undefined);
   return {
-    layers: [settings],
-    layersFor: (owner) => [translate(owner).settings],
+    layers: [withPaths(settings, warn)],
+    layersFor: (owner) => [withPaths(translate(owner).settings, warn)],
     notes,
-    warnings: fromVariables.warnings,
+    warnings: [...warnings],
     secret: variable(environment, SECRET_VARIABLE),
     openFiles: openFilesMax(),
   };
+}
+
+/** Reads the paths among `settings`. In other settings, such as a name, bytes that are not UTF-8 do no harm. */
+function withPaths(settings: RawSettings, warn: Warn): RawSettings {
+  const read = (name: string, raw: RawValue): RawValue => {
+    const { value, origin } = raw;
+    if (typeof value === "string" && settingNamed(name)?.kind === "path") {
+      return { ...raw, value: readPath(value, origin.where, warn) };
+    }
+    if (typeof value === "string" && strayAt(value) >= 0) {
+      warn(`${name} (${origin.where}) is not UTF-8; U+FFFD replaces its other bytes`);
+      return { ...raw, value: Buffer.from(value).toString() };
+    }
+    return raw;
+  };
+  return new Map(Array.from(settings, ([name, values]) => [name, values.map((raw) => read(name, raw))]));
+}
+
+/** Undefined if the settings are refused. */
+function dataDirOf(sources: Sources | Error): string | undefined {
+  const shown = sources instanceof Error ? [] : attempt(() => showSettings({ ...sources, workingDir: process.cwd() }));
+  return shown instanceof Error ? undefined : shown.find(({ setting }) => setting.name === "data_dir")?.value?.toString();
+}
+
+function attempt<T>(work: () => T): T | Error {
+  try {
+    return work();
+  } catch (error) {
+    return error instanceof Error ? error : new Error(String(error));
+  }
 }

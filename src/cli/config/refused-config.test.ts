@@ -120,7 +120,7 @@ const WRONG: ReadonlyArray<readonly [what: string, input: Input, message: string
   [
     "a message for an address",
     { text: "my_addr {host:'a'}" },
-    "my_addr (argument 1:9) is a message in braces; it takes a plain value | my_addr:'127.0.0.1:8000'",
+    `my_addr: expected ':' after 'my_addr', not '{' (argument 1:9) | the whole argument in double quotes, each text in single quotes: synod server "my_addr:'127.0.0.1:8000' ..."`,
   ],
   [
     "fail_rate 1",

@@ -3,13 +3,15 @@
  * that remember their origin. It must never decide whether a value is allowed; server-config.ts does, after the layers are merged.
  */
 
-import { readFileSync } from "node:fs";
-import { badArgument, type CliError } from "../../../packages/client/src/ctl/frame/errors.js";
+import { messageOf } from "../../../packages/client/src/checks.js";
+import { badArgument, CliError } from "../../../packages/client/src/ctl/frame/errors.js";
+import { lineFinder } from "../../../packages/client/src/ctl/input/decode.js";
 import { nearest } from "../../base/suggest.js";
 import type { Layer, Origin, RawSettings, RawValue } from "../../main/config/raw-settings.js";
 import { flagOf, optionOf, SETTING_NAMES, SETTINGS, type Setting, settingNamed, variableOf } from "../../main/config/settings.js";
 import { SECRET_VARIABLE } from "../secret.js";
-import { parseTextFormat, type TextField, TextFormatError, type TextValue } from "./text-format.js";
+import { ETCD_FLAGS } from "./etcd/flags.js";
+import { parseTextFormat, TEXT_LENGTH_MAX, type TextField, TextFormatError, type TextValue } from "./text-format.js";
 
 /** Variables that belong to the command, not to a server's settings. */
 const OTHER_VARIABLES: readonly string[] = [
@@ -95,51 +97,62 @@ export function fromFlags(flags: Readonly<Record<string, unknown>>): RawSettings
   return settings;
 }
 
-/** The text of the file that the flag or variable `where` names. Throws `CliError`. */
-export function readConfigFile(path: string, where: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch (error) {
-    const reason = error instanceof Error && "code" in error ? String(error.code) : String(error);
-    throw badArgument(
-      `the configuration file '${path}' (${where}) cannot be read: ${reason}`,
-      "the path of a file that this user may read",
-    );
-  }
-}
-
 /** Reads a configuration file: JSON where it begins with a brace, text format otherwise. */
-export function fromFile(text: string, name: string): RawSettings {
-  return /^\s*\{/.test(text) ? fromJson(text, name) : fromText(text, "file", name);
+export function fromFile(text: string, name: string, warn: (sentence: string) => void): RawSettings {
+  try {
+    return /^\s*\{/.test(text) ? fromJson(text, name, warn) : fromText(text, "file", name);
+  } catch (error) {
+    const isOfEtcd =
+      /\.ya?ml$/.test(name) || ETCD_FLAGS.some((flag) => flag.name.includes("-") && new RegExp(`(^|")${flag.name}"?:`, "m").test(text));
+    throw error instanceof CliError && isOfEtcd
+      ? error.with({ hint: `--config-file ${name}\nreads etcd's file; --config reads Synod's own` })
+      : error;
+  }
 }
 
-function fromJson(text: string, name: string): RawSettings {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(text);
-  } catch (error) {
-    throw badArgument(`${name} is not valid JSON: ${error instanceof Error ? error.message : String(error)}`, "correcting the file");
+/** Warns about repeated names, of which `JSON.parse` keeps the last. */
+function parseJson(text: string, name: string, warn: (sentence: string) => void): object {
+  if (text.length > TEXT_LENGTH_MAX) {
+    throw badArgument(`${name} is longer than ${TEXT_LENGTH_MAX} characters`, "the path of a file with settings");
   }
+  const lineAt = lineFinder(text);
+  const seen = new Set<string>();
+  for (const { 1: field = "", 2: colon, index } of text.matchAll(/"((?:[^"\\]|\\.?)*)"?(\s*:)?/g)) {
+    if (colon !== undefined && seen.size === seen.add(field).size) {
+      warn(`${name} ${lineAt(index)}: ${field} is given twice; the last value counts`);
+    }
+  }
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    const reason = messageOf(error).replace(/ at position (\d+).*/s, (_, offset: string) => ` in line ${lineAt(Number(offset))}`);
+    throw badArgument(`${name} is not valid JSON: ${reason}`, "correcting the file");
+  }
+}
+
+function fromJson(text: string, name: string, warn: (sentence: string) => void): RawSettings {
+  const parsed = parseJson(text, name, warn);
   const settings = new Map<string, RawValue[]>();
-  for (const [field, value] of Object.entries(parsed as Readonly<Record<string, unknown>>)) {
+  for (const [field, value] of Object.entries(parsed)) {
     const setting = settingNamed(field);
     if (setting === undefined) {
       throw unknownField(field, name);
     }
+    const origin: Origin = { layer: "file", where: name, prefix: `"${field}": ` };
     const items: readonly unknown[] = Array.isArray(value) && setting.kind === "addresses" ? value : [value];
     settings.set(
       setting.name,
       items.map((item) => {
         if (typeof item === "boolean" && setting.choices?.includes(String(item)) === true) {
-          return { value: String(item), isQuoted: false, origin: { layer: "file", where: name } };
+          return { value: String(item), isQuoted: false, origin };
         }
         if (typeof item !== "string" && typeof item !== "number") {
           throw badArgument(
-            `${field} (${name}) is ${JSON.stringify(item)}; it takes text or a number`,
+            `${field} (${name}) is ${item instanceof Object ? "a list or an object" : item}; it takes text or a number`,
             `"${field}": ${jsonExample(setting)}`,
           );
         }
-        return { value: item, isQuoted: typeof item === "string", origin: { layer: "file", where: name } };
+        return { value: item, isQuoted: typeof item === "string", origin };
       }),
     );
   }
@@ -167,8 +180,6 @@ function rawValue(setting: Setting, value: TextValue, layer: Layer, name: string
         `${setting.name} (${where}) is the word ${value.text}; it takes ${isNumeric(setting) ? "a number" : "text in quotes"}`,
         `${setting.name}:${isNumeric(setting) ? setting.example : `'${value.text}'`}`,
       );
-    case "message":
-      throw badArgument(`${setting.name} (${where}) is a message in braces; it takes a plain value`, `${setting.name}:${setting.example}`);
   }
 }
 

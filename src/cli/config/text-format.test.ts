@@ -5,17 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import {
-  parseTextFormat,
-  quoteText,
-  TEXT_DEPTH_MAX,
-  TEXT_LENGTH_MAX,
-  type TextField,
-  TextFormatError,
-  type TextValue,
-} from "./text-format.js";
+import { parseTextFormat, quoteText, TEXT_LENGTH_MAX, type TextField, TextFormatError, type TextValue } from "./text-format.js";
 
-/** `name=value` for each field, messages in braces, lists in brackets: short enough for a table. */
+/** `name=value` for each field, lists in brackets: short enough for a table. */
 function show(fields: readonly TextField[]): string {
   return fields
     .map((field) => `${field.name}=${field.isList ? `[${field.values.map(showValue).join(" ")}]` : field.values.map(showValue).join(" ")}`)
@@ -30,8 +22,6 @@ function showValue(value: TextValue): string {
       return `${value.value}`;
     case "word":
       return value.text;
-    case "message":
-      return `{${show(value.fields)}}`;
   }
 }
 
@@ -55,11 +45,6 @@ const GOOD: ReadonlyArray<readonly [text: string, meaning: string]> = [
   ["a:0.3 b:.5 c:1. d:1e3 e:1.5E-2 f:2f g:1.5F", "a=0.3 b=0.5 c=1 d=1000 e=0.015 f=2 g=1.5"],
   ["a:inf b:-Infinity c:nan", "a=Infinity b=-Infinity c=NaN"],
   ["a:true b:INFO_2", "a=true b=INFO_2"],
-  ["m { a:1 } n: < b:'x' >", 'm={a=1} n={b="x"}'],
-  ["m { n { o: 1 } p: 2 };", "m={n={o=1} p=2}"],
-  ["m [ {a:1}, <a:2> ]", "m=[{a=1} {a=2}]"],
-  ["m: [ {a:1} ] m {}", "m=[{a=1}] m={}"],
-  ["[my.ext] : 1 [type.googleapis.com/a.B] { c: 1 }", "[my.ext]=1 [type.googleapis.com/a.B]={c=1}"],
   ["a:'\\n\\t\\\\\\'\\\"\\?\\a\\b\\f\\v\\r'", 'a="\\n\\t\\\\\'\\"?\\u0007\\b\\f\\u000b\\r"'],
   ["a:'\\101\\x42\\x4a'", 'a="ABJ"'],
   ["a:'\\303\\244 \\xc3\\xa4 \\u00e4 \\U000000e4 ä'", 'a="ä ä ä ä ä"'],
@@ -126,11 +111,11 @@ const BAD: ReadonlyArray<readonly [text: string, error: string]> = [
   ["a:[1", "1:3 a the '[' is never closed"],
   ["a:[1,", "1:6 a expected a value after 'a', not the end"],
   ["a:[,1]", "1:4 a expected a value after 'a', not ','"],
-  ["a ['x']", "1:3 a expected ':' before a list of plain values"],
-  ["m { a:1", "1:3 a the '{' is never closed"],
-  ["m { a:1 >", "1:9 - expected a field name, not '>'"],
-  ["m < a:1 }", "1:9 - expected a field name, not '}'"],
-  ["[a.b: 1", "1:1 - expected a name in '[...]'"],
+  ["a ['x']", "1:3 a expected ':' after 'a', not '['"],
+  ["m { a:1 }", "1:3 m expected ':' after 'm', not '{'"],
+  ["m: { a:1 }", "1:4 m expected a value after 'm', not '{'"],
+  ["m: [[1]]", "1:5 m expected a value after 'm', not '['"],
+  ["[a.b]: 1", "1:1 - expected a field name, not '['"],
   ["a:1\n  b:2\n  c 3", "3:5 c expected ':' after 'c', not '3'"],
   ["# c\na:'x' b", "2:8 b expected ':' after 'b', not the end"],
   ["a:1 § b:2", "1:5 - expected a field name, not '§'"],
@@ -151,12 +136,6 @@ for (const [text, expected] of BAD) {
 
 test("there are at least 40 wrong inputs", () => {
   assert.ok(BAD.length >= 40);
-});
-
-test("nesting is bounded", () => {
-  const nested = (levels: number): string => `${"m{".repeat(levels)}${"}".repeat(levels)}`;
-  assert.ok(parseTextFormat(nested(TEXT_DEPTH_MAX - 1)));
-  assert.throws(() => parseTextFormat(nested(TEXT_DEPTH_MAX)), /nested deeper than 32 levels/);
 });
 
 test("the length is bounded", () => {

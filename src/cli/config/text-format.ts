@@ -1,10 +1,11 @@
 /**
- * Parses protobuf text format without a schema. Names and values keep their positions, so the caller can point at a mistake. It covers the
- * whole language: both quotes, all escapes, adjacent strings, lists, nested messages in either bracket, extension names, every form of
- * number, comments, optional separators. It must never know a field.
+ * Parses protobuf text format without a schema. Names and values keep their positions, so the caller can point at a mistake. It covers
+ * what settings need: both quotes, all escapes, adjacent strings, lists, every form of number, comments and optional separators, but no
+ * nested messages. It must never know a field.
  * Source: the text format language specification at protobuf.dev.
  */
-import { utf8Decode, utf8Encode } from "../../base/utf8.js";
+import { bytesOf, strayAt, textOf } from "../../../packages/client/src/ctl/output/text.js";
+import { utf8Encode } from "../../base/utf8.js";
 
 /** Counted from 1, in UTF-16 units. */
 export type Position = { readonly line: number; readonly column: number };
@@ -14,8 +15,7 @@ export type TextValue =
   /** `text` is as written, with its sign. */
   | { readonly kind: "number"; readonly text: string; readonly value: number; readonly at: Position }
   /** A bare word: true, false, or the name of an enum value. */
-  | { readonly kind: "word"; readonly text: string; readonly at: Position }
-  | { readonly kind: "message"; readonly fields: readonly TextField[]; readonly at: Position };
+  | { readonly kind: "word"; readonly text: string; readonly at: Position };
 
 /** One field as written. `[a, b]` gives several values and `isList`. */
 export type TextField = { readonly name: string; readonly at: Position; readonly values: readonly TextValue[]; readonly isList: boolean };
@@ -36,23 +36,14 @@ export class TextFormatError extends Error {
 
 /** Longer input is refused unread. UTF-16 units. */
 export const TEXT_LENGTH_MAX = 64 * 1024;
-/** How deep messages and lists may nest. */
-export const TEXT_DEPTH_MAX = 32;
-
-type MutableField = { name: string; at: Position; values: TextValue[]; isList: boolean };
-type Frame =
-  | { readonly kind: "message"; readonly fields: TextField[]; readonly open: string; readonly at: Position }
-  | { readonly kind: "list"; readonly field: MutableField; readonly at: Position; readonly messagesOnly: boolean };
 
 const NAME = /[A-Za-z_][A-Za-z0-9_]*/y;
 const BLANK = /(?:[ \t\r\n\f\v]|#[^\n]*)*/y;
 /** Matches a value without quotes or brackets, up to the next punctuation. */
 const BARE = /[^\s,;#{}<>[\]'"]+/y;
-const EXTENSION = /\[\s*([A-Za-z0-9_.%/-]+)\s*\]/y;
 const INTEGER = /^(0|[1-9][0-9]*|0[0-7]+|0[xX][0-9a-fA-F]+)$/;
 const FLOAT = /^(([0-9]|[1-9][0-9]*)\.[0-9]*|\.[0-9]+|(0|[1-9][0-9]*))([eE][+-]?[0-9]+)?[fF]?$/;
 const SPECIAL = /^(inf|infinity|nan)f?$/i;
-const CLOSERS: Readonly<Record<string, string>> = { "{": "}", "<": ">" };
 
 /** The fields of `text`, in order. Throws `TextFormatError`. */
 export function parseTextFormat(text: string): readonly TextField[] {
@@ -79,7 +70,6 @@ class Parser {
   private readonly text: string;
   private offset = 0;
   private field: string | undefined;
-  private readonly frames: Frame[] = [];
 
   constructor(text: string) {
     this.text = text;
@@ -89,126 +79,56 @@ class Parser {
     if (this.text.length > TEXT_LENGTH_MAX) {
       throw new TextFormatError(`the text is longer than ${TEXT_LENGTH_MAX} characters`, { line: 1, column: 1 }, undefined);
     }
-    const root: TextField[] = [];
-    this.frames.push({ kind: "message", fields: root, open: "", at: this.position() });
-    for (let frame = this.frames.at(-1); frame !== undefined; frame = this.frames.at(-1)) {
-      if (frame.kind === "message") {
-        this.messageStep(frame);
-      } else {
-        this.listStep(frame);
-      }
+    const fields: TextField[] = [];
+    for (this.skipBlank(); this.peek() !== ""; this.skipBlank()) {
+      fields.push(this.nextField());
+      this.skipBlank();
+      this.match(/[,;]/y);
     }
-    return root;
+    return fields;
   }
 
-  /** One field of a message, or its end. */
-  private messageStep(frame: Frame & { readonly kind: "message" }): void {
-    this.skipBlank();
-    const next = this.peek();
-    if (next === "") {
-      if (frame.open !== "") {
-        this.fail(`the '${frame.open}' is never closed`, frame.at);
-      }
-      this.frames.pop();
-      return;
-    }
-    if (frame.open !== "" && next === CLOSERS[frame.open]) {
-      this.offset++;
-      this.frames.pop();
-      this.afterValue();
-      return;
-    }
+  private nextField(): TextField {
     this.field = undefined;
     const at = this.position();
-    const field: MutableField = { name: this.fieldName(), at, values: [], isList: false };
-    this.field = field.name;
-    frame.fields.push(field);
+    const name = this.fieldName();
+    this.field = name;
     this.skipBlank();
-    const hasColon = this.take(":");
+    if (!this.take(":")) {
+      this.fail(`expected ':' after '${name}'${this.found()}`, this.position());
+    }
     this.skipBlank();
-    this.firstValue(field, hasColon);
+    const isList = this.peek() === "[";
+    return { name, at, values: isList ? this.list() : [this.value()], isList };
   }
 
-  /** Reads the part after a field's name: a value, or the start of a list. */
-  private firstValue(field: MutableField, hasColon: boolean): void {
+  private list(): readonly TextValue[] {
     const at = this.position();
-    if (this.take("[")) {
-      field.isList = true;
-      this.push({ kind: "list", field, at, messagesOnly: !hasColon });
-      return;
-    }
-    const isMessage = this.peek() === "{" || this.peek() === "<";
-    if (!hasColon && !isMessage) {
-      this.fail(`expected ':' after '${field.name}'${this.found()}`, at);
-    }
-    this.value(field);
-  }
-
-  /** One value of a list, or its end. */
-  private listStep(frame: Frame & { readonly kind: "list" }): void {
-    this.skipBlank();
-    if (this.peek() === "") {
-      this.fail("the '[' is never closed", frame.at);
-    }
-    const isFirst = frame.field.values.length === 0;
-    if (this.take("]")) {
-      this.frames.pop();
-      this.afterValue();
-      return;
-    }
-    if (!isFirst && !this.take(",")) {
-      this.fail(`expected ',' or ']' in the list${this.found()}`, this.position());
-    }
-    this.skipBlank();
-    if (this.peek() === "]") {
-      this.fail("expected a value after ',' in the list, not ']'", this.position());
-    }
-    if (frame.messagesOnly && this.peek() !== "{" && this.peek() !== "<") {
-      this.fail(`expected ':' before a list of plain values`, frame.at);
-    }
-    this.value(frame.field);
-  }
-
-  /** Reads one value into `field`: a message opens a frame, anything else is read to its end. */
-  private value(field: MutableField): void {
-    const at = this.position();
-    const next = this.peek();
-    if (next === "{" || next === "<") {
-      this.offset++;
-      const fields: TextField[] = [];
-      field.values.push({ kind: "message", fields, at });
-      this.push({ kind: "message", fields, open: next, at });
-      return;
-    }
-    field.values.push(next === "'" || next === '"' ? { kind: "string", text: this.strings(), at } : this.bare(at));
-    if (this.frames.at(-1)?.kind === "message") {
-      this.afterValue();
-    }
-  }
-
-  /** A separator may follow a field of a message, but not a value of a list. */
-  private afterValue(): void {
-    if (this.frames.at(-1)?.kind === "message") {
-      this.skipBlank();
-      if (!this.take(",")) {
-        this.take(";");
+    const values: TextValue[] = [];
+    this.offset++;
+    for (this.skipBlank(); !this.take("]"); this.skipBlank()) {
+      if (this.peek() === "") {
+        this.fail("the '[' is never closed", at);
       }
+      if (values.length > 0 && !this.take(",")) {
+        this.fail(`expected ',' or ']' in the list${this.found()}`, this.position());
+      }
+      this.skipBlank();
+      if (this.peek() === "]") {
+        this.fail("expected a value after ',' in the list, not ']'", this.position());
+      }
+      values.push(this.value());
     }
+    return values;
   }
 
-  private push(frame: Frame): void {
-    if (this.frames.length >= TEXT_DEPTH_MAX) {
-      this.fail(`nested deeper than ${TEXT_DEPTH_MAX} levels`, frame.at);
-    }
-    this.frames.push(frame);
+  private value(): TextValue {
+    const at = this.position();
+    return this.peek() === "'" || this.peek() === '"' ? { kind: "string", text: this.strings(), at } : this.bare(at);
   }
 
   private fieldName(): string {
     const at = this.position();
-    if (this.peek() === "[") {
-      const extension = this.match(EXTENSION);
-      return extension === undefined ? this.fail("expected a name in '[...]'", at) : extension.replace(/\s/g, "");
-    }
     const name = this.match(NAME);
     if (name === undefined) {
       return this.fail(`expected a field name${this.found()}`, at);
@@ -244,16 +164,18 @@ class Parser {
     return this.fail(`'${sign}${text}' is neither a number nor a word; text goes in quotes: ${this.field}:${quoteText(sign + text)}`, at);
   }
 
-  /** One or more string literals in a row, joined. Escapes may write any bytes; together they must be UTF-8. */
+  /** One or more string literals in a row, joined. Escapes may write any bytes; together they must be UTF-8. Raw bytes are left to the caller. */
   private strings(): string {
     const at = this.position();
+    const from = this.offset;
     const bytes: number[] = [];
     while (this.peek() === "'" || this.peek() === '"') {
       this.literal(bytes);
       this.skipBlank();
     }
-    const text = utf8Decode(Uint8Array.from(bytes));
-    return text ?? this.fail("the text's escapes do not make valid UTF-8", at);
+    const text = textOf(Uint8Array.from(bytes));
+    const isByEscapes = strayAt(text) >= 0 && strayAt(this.text.slice(from, this.offset)) < 0;
+    return isByEscapes ? this.fail("the text's escapes do not make valid UTF-8", at) : text;
   }
 
   private literal(bytes: number[]): void {
@@ -273,7 +195,7 @@ class Parser {
         this.escape(bytes);
       } else {
         this.offset += character.length;
-        bytes.push(...utf8Encode(character));
+        bytes.push(...bytesOf(character));
       }
     }
   }

@@ -3,10 +3,9 @@
  * it.
  */
 import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { resolveServerConfig } from "../../main/config/server-config.js";
 import { readVersion } from "../../main/package.js";
-import { readSources } from "../config/read-sources.js";
+import { loadSources } from "../config/read-sources.js";
 import { storageError } from "../storage-error.js";
 import type { UpPlan } from "./plan.js";
 
@@ -18,16 +17,16 @@ export type UpSecret = {
 
 /** Creates the secret if there is none. Settings that are not in the plan come from the environment. */
 export async function secretFor({ servers }: UpPlan): Promise<UpSecret> {
-  const sources = readSources(servers[0]?.argument, {});
+  const sources = await loadSources(servers[0]?.argument, {});
   const { plainText, secret, secretFile } = resolveServerConfig({ ...sources, version: readVersion(), workingDir: process.cwd() }).config;
   if (secret !== null) {
     return { text: secret, plainText };
   }
-  const { openSecretFile } = await import("../../main/secret-file.js");
+  const { openSecretFile, readSecretText } = await import("../../main/secret-file.js");
   try {
     openSecretFile(secretFile, randomBytes); // created now, because the first server would create it too late for us
   } catch (error) {
     throw storageError(error) ?? error;
   }
-  return { text: readFileSync(secretFile, "utf8"), plainText };
+  return { text: readSecretText(secretFile), plainText };
 }

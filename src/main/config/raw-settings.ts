@@ -11,6 +11,8 @@ export type Origin = {
   readonly layer: Layer;
   /** For error messages: `--fail-rate`, `argument 1:30`, `SYNOD_FAIL_RATE`, `synod.conf 3:1`. */
   readonly where: string;
+  /** For hints: what stands before a value there, where that is not Synod's own form. `data-dir: ` in etcd's file, for example. */
+  readonly prefix?: string;
 };
 
 /** A value as written, not yet checked. */
@@ -22,6 +24,13 @@ export type RawSettings = ReadonlyMap<string, readonly RawValue[]>;
 /** The values that win among `layers`, of which the first is the strongest. */
 export function merge(layers: readonly RawSettings[]): RawSettings {
   return new Map(layers.toReversed().flatMap((layer) => [...layer]));
+}
+
+/** How to give the setting `name` a value in the source of `origin`. `value` is written as in the text format. */
+export function spelled(name: string, value: string | number, origin: Origin | undefined): string {
+  const isBare = origin?.layer === "flag" || origin?.layer === "environment";
+  const prefix = origin?.prefix ?? (isBare ? `${origin.where}=` : undefined);
+  return prefix === undefined ? `${name}:${value}` : prefix + String(value).replaceAll("'", prefix.startsWith('"') ? '"' : "");
 }
 
 /** A setting is wrong. The message names it and says what is allowed. */

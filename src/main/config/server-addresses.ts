@@ -4,7 +4,7 @@
  */
 import { type Address, isLoopback, isWildcard, joinAddress, parseAddress } from "../../base/address.js";
 import { type ListenAddress, REPLICAS_MAX, type ServerConfig } from "../../server/config.js";
-import { type RawValue, SettingError } from "./raw-settings.js";
+import { type Origin, type RawValue, SettingError, spelled } from "./raw-settings.js";
 import { settingNamed } from "./settings.js";
 
 /** The addresses as `ServerConfig` holds them. */
@@ -13,7 +13,13 @@ export type ServerAddresses = Pick<
   "clientListen" | "clientAddress" | "paxosListen" | "paxosAddress" | "plainListen" | "metricsListen" | "replicas" | "join" | "warnings"
 >;
 
-type Written = { readonly field: string; readonly text: string; readonly address: Address; readonly where: string };
+type Written = {
+  readonly field: string;
+  readonly text: string;
+  readonly address: Address;
+  readonly where: string;
+  readonly origin: Origin;
+};
 
 export type RawAddresses = {
   readonly client: RawValue;
@@ -34,7 +40,7 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
   if (client.address.port === paxos.address.port && sharesHost(client.address, paxos.address)) {
     throw new SettingError(
       `my_addr '${client.text}' and my_paxos '${paxos.text}' are the same address; clients and servers need a port each`,
-      `another port for one of them, such as my_addr:'${joinAddress(client.address.host, otherPort(client.address.port))}'`,
+      `another port for one of them, such as ${changed(client, joinAddress(client.address.host, otherPort(client.address.port)))}`,
     );
   }
   if (join.length > 0) {
@@ -82,14 +88,14 @@ function checkJoin(paxos: Written, join: readonly Written[]): void {
   if (own !== undefined) {
     throw new SettingError(
       `join '${own.text}' (${own.where}) is this server's own my_paxos; expected addresses of running servers`,
-      `join:${exampleFor("join")}, the my_paxos of a running server`,
+      `${spelled("join", exampleFor("join"), own.origin)}, the my_paxos of a running server`,
     );
   }
   const remote = join.find((member) => !isLoopback(member.address.host) && !isWildcard(member.address.host));
   if (remote !== undefined && (isLoopback(paxos.address.host) || isWildcard(paxos.address.host))) {
     throw new SettingError(
       `my_paxos '${paxos.text}' is known to other servers as ${paxos.address.canonical}, a loopback address, while '${remote.text}' is on a network; expected an address by which they reach this server`,
-      `my_paxos:'${joinAddress("10.0.0.4", paxos.address.port)}', with this machine's address`,
+      `${changed(paxos, joinAddress("10.0.0.4", paxos.address.port))}, with this machine's address`,
     );
   }
 }
@@ -100,10 +106,15 @@ function written(field: string, raw: RawValue): Written {
   if ("problem" in address) {
     throw new SettingError(
       `${field} '${text}' ${address.problem} (${raw.origin.where}); expected ${address.allowed}`,
-      `${field}:${exampleFor(field)}`,
+      spelled(field, exampleFor(field), raw.origin),
     );
   }
-  return { field, text, address, where: raw.origin.where };
+  return { field, text, address, where: raw.origin.where, origin: raw.origin };
+}
+
+/** The setting with another address, in the form of its source. */
+function changed({ field, origin }: Written, address: string): string {
+  return spelled(field, `'${address}'`, origin);
 }
 
 function exampleFor(field: string): string {
@@ -157,13 +168,15 @@ function checkMembership(paxos: Written, replicas: readonly Written[]): void {
   if (isWildcard(paxos.address.host) && samePort !== undefined && !sameHost) {
     throw new SettingError(
       `my_paxos '${paxos.text}' is known to other servers as ${paxos.address.canonical}, which is not among the replicas (${list}); 0.0.0.0 is not an address that others can dial`,
-      `my_paxos:'${samePort.text}', the address by which the others reach this server`,
+      `${changed(paxos, samePort.text)}, the address by which the others reach this server`,
     );
   }
   const known = paxos.text === paxos.address.canonical ? "" : ` (${paxos.address.canonical})`;
   throw new SettingError(
     `my_paxos '${paxos.text}'${known} is not among the replicas (${list}); expected one of them`,
-    samePort === undefined ? `adding replica:'${paxos.text}' to the list of every server` : `my_paxos:'${samePort.text}'`,
+    samePort === undefined
+      ? `adding ${spelled("replica", `'${paxos.text}'`, replicas[0]?.origin)} to the list of every server`
+      : changed(paxos, samePort.text),
   );
 }
 

@@ -8,7 +8,7 @@ import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../ba
 import { type CertificateFiles, LIMITS, NAME_BYTES_MAX, type ScalarSettings, type ServerConfig } from "../../server/config.js";
 import { usualSecretFile } from "../secret-file.js";
 import { connectionsWithin } from "./open-files.js";
-import { merge, type Origin, type RawSettings, type RawValue, SettingError } from "./raw-settings.js";
+import { merge, type Origin, type RawSettings, type RawValue, SettingError, spelled } from "./raw-settings.js";
 import { serverAddresses } from "./server-addresses.js";
 import { allowedFor, SETTINGS, type Setting, settingNamed } from "./settings.js";
 
@@ -44,7 +44,7 @@ const DATA_DIR_PARENT = "synod-data";
 export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
   const merged = merge(options.layers);
   const scalars = checkScalars(merged, options.openFiles);
-  const crossWarnings = checkTogether(scalars);
+  const crossWarnings = checkTogether(scalars, (name, value) => spelled(name, value, merged.get(name)?.[0]?.origin));
   const addresses = serverAddresses({
     client: required(merged, "my_addr"),
     paxos: required(merged, "my_paxos"),
@@ -144,9 +144,7 @@ function converted(setting: Setting, raw: RawValue): string | number {
 function notAllowed(setting: Setting, raw: RawValue) {
   return new SettingError(
     `${setting.name} (${raw.origin.where}) is ${quoted(raw)}; expected ${allowedFor(setting)}`,
-    raw.origin.layer === "flag" || raw.origin.layer === "environment"
-      ? `${raw.origin.where}=${setting.example.replaceAll("'", "")}`
-      : `${setting.name}:${setting.example}`,
+    spelled(setting.name, setting.example, raw.origin),
   );
 }
 
@@ -155,25 +153,25 @@ function quoted(raw: RawValue): string {
 }
 
 /** Refuses values that conflict with each other. Returns warnings for combinations that are allowed but unwise. */
-function checkTogether(scalars: ScalarSettings): readonly string[] {
+function checkTogether(scalars: ScalarSettings, hint: (name: string, value: number) => string): readonly string[] {
   const { maxKeyBytes, maxRequestBytes, batchMaxBytes, segmentBytes, windowBytes, pingMs, suspectMs, grantMs } = scalars;
   if (maxKeyBytes > maxRequestBytes) {
     throw new SettingError(
       `max_key_bytes is ${maxKeyBytes}, more than max_request_bytes ${maxRequestBytes}; expected a key that fits into a request`,
-      `max_request_bytes:${maxKeyBytes * 2}`,
+      hint("max_request_bytes", maxKeyBytes * 2),
     );
   }
   const largest = Math.max(batchMaxBytes, maxRequestBytes);
   if (segmentBytes < 2 * largest) {
     throw new SettingError(
       `segment_bytes is ${segmentBytes}; expected at least twice the larger of batch_max_bytes ${batchMaxBytes} and max_request_bytes ${maxRequestBytes}`,
-      `segment_bytes:${2 * largest}`,
+      hint("segment_bytes", 2 * largest),
     );
   }
   if (windowBytes < largest) {
     throw new SettingError(
       `window_bytes is ${windowBytes}; expected at least the larger of batch_max_bytes ${batchMaxBytes} and max_request_bytes ${maxRequestBytes}`,
-      `window_bytes:${largest}`,
+      hint("window_bytes", largest),
     );
   }
   const warnings: string[] = [];
@@ -269,8 +267,11 @@ function pathOf(merged: RawSettings, name: string, workingDir: string): string |
   }
   const path = String(raw.value);
   if (!raw.isQuoted || path === "" || path.includes("\0")) {
-    const example = SETTINGS.find((setting) => setting.name === name)?.example;
-    throw new SettingError(`${name} (${raw.origin.where}) is '${path}'; expected a path in quotes, not empty`, `${name}:${example}`);
+    const example = SETTINGS.find((setting) => setting.name === name)?.example ?? "";
+    throw new SettingError(
+      `${name} (${raw.origin.where}) is '${path}'; expected a path in quotes, not empty`,
+      spelled(name, example, raw.origin),
+    );
   }
   return resolve(workingDir, path);
 }

@@ -1,9 +1,10 @@
 /** Collects the values of etcd's flags from the command line, the ETCD_* variables and etcd's file. It must never translate one. */
+import { CliError } from "../../../../packages/client/src/ctl/frame/errors.js";
 import { camelCase, type Environment, type Flags, parseSwitch } from "../../../../packages/client/src/ctl/frame/flags.js";
 import { nearest } from "../../../base/suggest.js";
 import { type Origin, SettingError } from "../../../main/config/raw-settings.js";
+import { settingNamed } from "../../../main/config/settings.js";
 import { ETCD_FLAGS, type EtcdFlag, spellingsOf } from "./flags.js";
-import { parseYaml } from "./yaml.js";
 
 /** A value with the place that it came from. */
 export type Value = { readonly text: string; readonly origin: Origin };
@@ -11,11 +12,17 @@ export type Value = { readonly text: string; readonly origin: Origin };
 /** The values that one source gives, by the name of their flag. */
 export type Given = ReadonlyMap<string, Value & EtcdFlag>;
 
+/** A key of etcd's file, as `section.key` within a section. The items of a list are joined by commas, as in a flag. */
+export type FileEntry = { readonly key: string; readonly text: string; readonly line: number; readonly isPlain: boolean };
+
+/** The flags that Synod reads and that are numbers in the file. */
+const NUMBER_FLAG = /(heartbeat-interval|election-timeout|-bytes|catchup-entries|notify-interval|max-txn-ops)$/;
+
 /** Reads flags as the parser hands them over. */
 export function etcdFlags(flags: Flags): Given {
   return collect((name) => {
     const value = flags[camelCase(name)];
-    return value === undefined ? undefined : { text: String(value), origin: { layer: "flag", where: `--${name}` } };
+    return value === undefined ? undefined : { text: String(value), origin: { layer: "flag", where: `--${name}`, prefix: `--${name}=` } };
   });
 }
 
@@ -24,31 +31,54 @@ export function etcdVariables(environment: Environment): Given {
   return collect((name) => {
     const where = `ETCD_${name.toUpperCase().replaceAll("-", "_")}`;
     const text = environment[where];
-    return text ? { text, origin: { layer: "environment", where } } : undefined;
+    return text ? { text, origin: { layer: "environment", where, prefix: `${where}=` } } : undefined;
   });
 }
 
-/** Reads the text of a --config-file. An unknown key is an error, because it may be a misspelt protection. */
-export function etcdFile(yaml: string, path: string): Given {
-  const known = ETCD_FLAGS.flatMap(spellingsOf);
+/** Reads the entries of a --config-file. An unknown key is an error, because it may be a misspelt protection. */
+export function etcdFile(entries: readonly FileEntry[], path: string, warn: (sentence: string) => void): Given {
+  const known = new Map(ETCD_FLAGS.flatMap((flag) => spellingsOf(flag).map((name) => [name, flag] as const)));
   const values = new Map<string, Value>();
-  for (const { key, text, line } of parseYaml(yaml, path).filter((entry) => entry.text !== "")) {
-    const name = flagOfKey(key);
+  for (const { key, text, line, isPlain } of entries.filter((entry) => entry.text !== "")) {
+    const name = flagOfKey(key.toLowerCase());
     const where = `${path} ${line}: ${key}`;
-    if (!known.includes(name)) {
-      throw new SettingError(`${where} is not a setting of etcd`, nearest(name, known) ?? "leaving it out");
+    const flag = known.get(name);
+    if (flag === undefined) {
+      const own = settingNamed(key) === undefined ? "" : "\na file in Synod's own format goes to --config";
+      throw new SettingError(`${where} is not a setting of etcd`, `${nearest(name, [...known.keys()]) ?? "leaving it out"}${own}`);
     }
+    if (values.has(name)) {
+      warn(`${where} is given twice; the last value counts`);
+    }
+    const typed = isPlain ? typedText(text, flag) : text;
     // The file has Go's durations as numbers of nanoseconds.
-    const unit = name.endsWith("watch-progress-notify-interval") && /^[1-9]\d*$/.test(text) ? "ns" : "";
-    values.set(name, { text: `${text}${unit}`, origin: { layer: "file", where } });
+    const unit = name.endsWith("watch-progress-notify-interval") && /^[1-9]\d*$/.test(typed) ? "ns" : "";
+    values.set(name, { text: `${typed}${unit}`, origin: { layer: "file", where, prefix: `${key.split(".").at(-1)}: ` } });
   }
   return collect((name) => values.get(name));
+}
+
+/** etcd reads YAML 1.1, where `no` is false and `1_000`, `1e3` and `01750` are the same number. Names and paths stay as written. */
+function typedText(text: string, { name, isSwitch }: EtcdFlag): string {
+  if (isSwitch) {
+    return text.replace(/^(y|yes|on)$/i, "true").replace(/^(n|no|off)$/i, "false");
+  }
+  const number = Number(text.replaceAll("_", "").replace(/^0(?=[0-7]+$)/, "0o"));
+  return NUMBER_FLAG.test(name) && /\d/.test(text) && Number.isSafeInteger(number) ? String(number) : text;
 }
 
 /** Merges sources, and spells each switch `true` or `false`. An empty flag cancels the weaker values, as `--wal-dir=` does. */
 export function mergeGiven(weaker: Given, stronger: Given): Given {
   const values = [...new Map([...weaker, ...stronger]).values()].filter(({ text }) => text !== "");
-  return new Map(values.map((one) => [one.name, one.isSwitch ? { ...one, text: String(parseSwitch(one.text, one.origin.where)) } : one]));
+  return new Map(values.map((one) => [one.name, one.isSwitch ? { ...one, text: switchText(one) } : one]));
+}
+
+function switchText({ text, origin }: Value): string {
+  try {
+    return String(parseSwitch(text, origin.where));
+  } catch (error) {
+    throw error instanceof CliError ? error.with({ hint: `${origin.prefix}true` }) : error;
+  }
 }
 
 function flagOfKey(key: string): string {

@@ -7,6 +7,7 @@ import { LIMITS, type ServerConfig } from "../../../server/config.js";
 import { SYNOD } from "../../program.js";
 import { readSources } from "../read-sources.js";
 import { refusal, resolve, THREE, temporaryFile } from "../testing/resolve.js";
+import { readEtcdFile } from "./yaml.js";
 
 const MIB = 1024 ** 2;
 const HTTPS = "--listen-client-urls https://10.0.0.1:2379 --cert-file c --key-file k";
@@ -17,7 +18,7 @@ function input(line: string, env: Environment = {}) {
   return { flags: parseWords({ ...target, path }, words).flags, env };
 }
 
-const sourcesOf = (line: string, env: Environment = {}) => readSources(undefined, input(line).flags, env);
+const sourcesOf = (line: string, env: Environment = {}) => readSources(undefined, input(line).flags, env, readEtcdFile);
 const fileFlag = (yaml: string): string => `--config-file ${temporaryFile("etcd.yml", yaml)}`;
 const at = (port: number, ...hosts: readonly string[]) => hosts.map((host) => ({ host, port }));
 
@@ -180,8 +181,8 @@ watch-progress-notify-interval: 7000000000`;
 
 test("no line of a configuration file is skipped", () => {
   const refusalOf = (yaml: string): string => refusal(input(fileFlag(`name: a\n${yaml}`)));
-  for (const yaml of ["client-transport-security: {cert-file: c}", "data-dir: *d", "data-dir: >\n  d", "  continued", '{"name": "a"}']) {
-    assert.match(refusalOf(yaml), /etcd.yml 2: Synod does not read this form of YAML/);
+  for (const yaml of ["data-dir: *d", "data-dir: !env D", "data-dir: [[d]]", "data-dir: 'd", '{"name": "a"}']) {
+    assert.match(refusalOf(yaml), /etcd.yml 2: /);
   }
   assert.match(refusalOf("client-transport-security:\n  trusted-ca-fil: ca"), /3: .* is not a setting of etcd \| trusted-ca-file$/);
   assert.match(refusalOf("peer-transport-security:\n  allowed-cn:\n  - a"), /accepts every certificate/);

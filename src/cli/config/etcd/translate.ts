@@ -7,8 +7,7 @@ import { parseBytes, parseDuration } from "../../../base/quantities.js";
 import { type RawSettings, SettingError } from "../../../main/config/raw-settings.js";
 import { flagOf, SETTINGS } from "../../../main/config/settings.js";
 import { LIMITS } from "../../../server/config.js";
-import { readConfigFile } from "../sources.js";
-import { etcdFile, etcdFlags, etcdVariables, type Given, mergeGiven, type Value } from "./given.js";
+import { etcdFlags, etcdVariables, type Given, mergeGiven, type Value } from "./given.js";
 import { ETCD_DEFAULT, Translation } from "./translation.js";
 import { type Owner, translateClientUrls, translateMetricsUrls, translatePeerUrls } from "./urls.js";
 
@@ -22,14 +21,19 @@ const OWN_ADDRESSES = ["my_addr", "my_paxos", "replica", "join"];
  * Reads etcd's sources. The result adds them to `own`; it needs the data directory's owner, because etcd's initial-* flags count only for
  * a new server. Both steps throw `SettingError`.
  */
-export function etcdTranslator(own: RawSettings, flags: Flags, environment: Environment): (owner: Owner) => Translated {
+export function etcdTranslator(
+  own: RawSettings,
+  flags: Flags,
+  environment: Environment,
+  readFile: (path: Value) => Given,
+): (owner: Owner) => Translated {
   const direct: Given = new Map([...etcdVariables(environment), ...etcdFlags(flags)]);
   const address = OWN_ADDRESSES.find((name) => own.has(name));
   if (address !== undefined || direct.size === 0) {
     return () => untranslated(new Translation(direct, own), address);
   }
   const path = direct.get("config-file");
-  const file: Given = path?.text ? etcdFile(readConfigFile(path.text, path.origin.where), path.text) : new Map();
+  const file: Given = path?.text ? readFile(path) : new Map();
   const overridden = [...file].flatMap(([name, value]) => ((direct.get(name) ?? value).text === value.text ? [] : [value]));
   const given = mergeGiven(file, direct);
   return (owner) => {
@@ -98,7 +102,7 @@ function translateCompaction(to: Translation): void {
   if (mode.text === "revision") {
     to.ignore([mode], "because Synod bounds history by age and size (history_max_bytes), not by revisions");
   } else if (mode.text !== "periodic") {
-    throw new SettingError(`${mode.origin.where} is '${mode.text}'; expected periodic or revision`, `${mode.origin.where}=periodic`);
+    throw new SettingError(`${mode.origin.where} is '${mode.text}'; expected periodic or revision`, `${mode.origin.prefix}periodic`);
   } else if (parseDuration(retention.text, { bareIsMs: false }) !== 0) {
     to.set("history_max_age_ms", { ...retention, text: retention.text.replace(/^[\d.]+$/, "$&h") });
   }

@@ -70,20 +70,42 @@ export function translatePeerUrls(to: Translation, owner: Owner): void {
   const stored: Value | undefined = owner ? { text: owner, origin: { layer: "default", where: "data directory" } } : undefined;
   const named = members.get(String(to.settings.get("name")?.[0]?.value));
   const advertised = to.given.get("initial-advertise-peer-urls");
-  const self = advertised === undefined ? (stored ?? named ?? lowest(listen)) : lowest(urlsOf(advertised));
+  const self = advertised === undefined ? (stored ?? lowest(named ?? listen)) : lowest(urlsOf(advertised));
   to.set("paxos_listen", ...listen);
   to.set("my_paxos", self);
-  translateMembers(to, self, [...members.values()], owner === null);
+  if (owner === null) {
+    checkNames(to, members, advertised === undefined ? [self] : urlsOf(advertised));
+  }
+  translateMembers(to, self, [...members.values()].map(lowest), owner === null);
 
   const auth = to.valueOr("peer-client-cert-auth", "false");
   to.ignore(auth.text === "true" && !to.settings.has("peer_ca") ? [auth] : [], "because the cluster's secret authenticates servers");
+}
+
+/**
+ * URLs with the same name are one server. If this server advertises only some of them, or they leave nobody to join, then two servers
+ * have kept the same name, and each would take itself for both.
+ */
+function checkNames(to: Translation, members: ReadonlyMap<string, readonly Url[]>, own: readonly Value[]): void {
+  const isSure =
+    to.given.has("initial-advertise-peer-urls") || (members.size === 1 && to.given.get("initial-cluster-state")?.text === "existing");
+  const isOwn = (url: Url): boolean => own.some(({ text }) => text === url.text);
+  for (const [name, urls] of members) {
+    const other = urls.find((url) => !isOwn(url));
+    if (isSure && other !== undefined && urls.some(isOwn)) {
+      throw new SettingError(
+        `${other.origin.where} repeats the name '${name}', for this server and for ${other.text}`,
+        "another --name for each server, in its own flags and in that list\nif both URLs are this server's, add both to --initial-advertise-peer-urls",
+      );
+    }
+  }
 }
 
 /** Only a new server needs a correct list. Later its data directory names the members, and the list may be stale. */
 function translateMembers(to: Translation, self: Value, members: readonly Url[], isNew: boolean): void {
   const state = to.valueOr("initial-cluster-state", "new");
   if (state.text !== "new" && state.text !== "existing") {
-    throw new SettingError(`${state.origin.where} is '${state.text}'; expected new or existing`, `${state.origin.where}=new`);
+    throw new SettingError(`${state.origin.where} is '${state.text}'; expected new or existing`, `${state.origin.prefix}new`);
   }
   const others = members.filter(({ text }) => text !== self.text);
   if (state.text === "existing" && others.length > 0) {
@@ -106,15 +128,15 @@ function translateMembers(to: Translation, self: Value, members: readonly Url[],
 }
 
 /** Reads `name=url,name=url`. A name may appear with several URLs. */
-function membersOf(list: Value | undefined): ReadonlyMap<string, Url> {
-  const members = new Map<string, Url>();
+function membersOf(list: Value | undefined): ReadonlyMap<string, readonly Url[]> {
+  const members = new Map<string, readonly Url[]>();
   for (const { text, origin } of itemsOf(list)) {
     const [name = "", written] = text.split("=");
     if (written === undefined) {
-      throw new SettingError(`${origin.where} has '${text}'; expected name=URL`, `${origin.where}=node1=http://10.0.0.1:2380`);
+      throw new SettingError(`${origin.where} has '${text}'; expected name=URL`, `${origin.prefix}node1=http://10.0.0.1:2380`);
     }
-    const url = urlOf({ text: written, origin });
-    members.set(name, lowest([url, members.get(name) ?? url]));
+    const url = urlOf({ text: written, origin: { ...origin, prefix: `${origin.prefix}${name}=` } });
+    members.set(name, [...(members.get(name) ?? []), url]);
   }
   return members;
 }
@@ -147,7 +169,7 @@ function urlOf({ text, origin }: Value): Url {
   // Go listens on 127.0.0.1 for localhost, where Node may pick ::1.
   return {
     text: address.host === "localhost" ? address.canonical : joinAddress(address.host, address.port),
-    origin,
+    origin: origin.prefix === undefined ? origin : { ...origin, prefix: `${origin.prefix}${asksForTls(text) ? "https" : "http"}://` },
     isTls: asksForTls(text),
   };
 }

@@ -1,36 +1,42 @@
-/**
- * Reads the part of YAML that etcd's configuration files use: keys with a scalar or a list, in at most one level of sections.
- * It must never guess: any other line is an error.
- */
+/** Reads a --config-file as etcd reads it. Import this file dynamically, since it loads the YAML library. */
+import { readYaml, type YamlEntry, YamlError } from "../../../../packages/client/src/ctl/input/yaml.js";
 import { SettingError } from "../../../main/config/raw-settings.js";
+import { parseFormerYaml } from "./former-yaml.js";
+import { etcdFile, type FileEntry, type Given } from "./given.js";
 
-/** A key, as `section.key` within a section. The items of a list are joined by commas, as in a flag. */
-export type YamlEntry = { readonly key: string; readonly text: string; readonly line: number };
-
-const QUOTED_OR_COMMENT = /('[^'\n]*'|"[^"\n]*")|(?<=^|\s)#.*/gm;
-/** After the key comes a list in brackets, a list with dashes, or the rest of the line. */
-const ENTRY = /^( *)([\w-]+):(?=\s|$) *(?:\[((?:'[^']*'|"[^"]*"|[^\]'"])*)\] *$|((?:\s*\n *- .*)+)|(.*))|^(?!--- *$).*\S/gm;
-/** Leaves out escapes, anchors, tags, blocks and maps in braces. */
-const SCALAR = /^(?:~|null|'([^']*)'|"([^"\\]*)"|([^'"&*!|>{[].*)?)$/;
+const NULL = /^(~|null|Null|NULL)$/;
 
 /** Throws `SettingError`, which names `path` and the line. */
-export function parseYaml(yaml: string, path: string): readonly YamlEntry[] {
-  const text = yaml.replaceAll("\r", "").replace(QUOTED_OR_COMMENT, "$1");
-  const entries: YamlEntry[] = [];
-  let section = "";
-  for (const match of text.matchAll(ENTRY)) {
-    const [, indent, key, inBrackets, withDashes, single = ""] = match;
-    const line = text.slice(0, match.index).split("\n").length;
-    const items = (inBrackets?.split(",") ?? withDashes?.split(/\n *- /) ?? [single]).map(scalarOf);
-    if (key === undefined || items.includes(undefined)) {
-      throw new SettingError(`${path} ${line}: Synod does not read this form of YAML`, "key: 'value' on one line");
+export function readEtcdFile(text: string, path: string, warn: (sentence: string) => void): Given {
+  try {
+    const [entries = [], second] = readYaml(text);
+    if (second !== undefined) {
+      const problem = `${path} ${second[0]?.line}: a second YAML document begins here, and etcd reads only the first`;
+      throw new SettingError(problem, "leaving out that document, or the line --- before it");
     }
-    section = indent === "" ? key : section;
-    entries.push({ key: indent === "" ? key : `${section}.${key}`, text: items.filter((item) => item !== "").join(","), line });
+    // By custom, keys that begin with x- only hold anchors.
+    return etcdFile(entries.filter(({ keys }) => !keys[0]?.startsWith("x-")).map(fileEntry), path, warn);
+  } catch (error) {
+    if (!(error instanceof YamlError)) {
+      throw error;
+    }
+    return lineByLine(text, path, `${path} ${error.line}: ${error.message}`, warn);
   }
-  return entries;
 }
 
-function scalarOf(text: string): string | undefined {
-  return SCALAR.exec(text.trim())?.slice(1).join("");
+/** Version 0.1.0 started from some files that are not valid YAML, such as those with a tab or uneven indentation. */
+function lineByLine(text: string, path: string, problem: string, warn: (sentence: string) => void): Given {
+  try {
+    const given = etcdFile(parseFormerYaml(text, path), path, warn);
+    warn(`${problem}; the file is read line by line, but etcd would refuse it`);
+    return given;
+  } catch {
+    throw new SettingError(problem, "key: 'value' on each line; a file in Synod's own format goes to --config");
+  }
+}
+
+/** The line end after a block scalar is no part of a setting. */
+function fileEntry({ keys, line, value }: YamlEntry): FileEntry {
+  const texts = [value].flat().map(({ text, isPlain }) => (isPlain && NULL.test(text) ? "" : text.replace(/\n$/, "")));
+  return { key: keys.join("."), line, text: texts.filter((text) => text !== "").join(","), isPlain: "isPlain" in value && value.isPlain };
 }

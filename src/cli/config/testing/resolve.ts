@@ -6,12 +6,13 @@ import { join } from "node:path";
 import type { Environment, Flags } from "../../../../packages/client/src/ctl/frame/flags.js";
 import { resolveServerConfig } from "../../../main/config/server-config.js";
 import { toCliError } from "../../failures.js";
+import { readEtcdFile } from "../etcd/yaml.js";
 import { readSources } from "../read-sources.js";
 
 export type Input = { readonly text?: string; readonly flags?: Flags; readonly env?: Environment; readonly openFiles?: number };
 
 export function resolve({ text, flags = {}, env = {}, openFiles = 100_000 }: Input) {
-  return resolveServerConfig({ ...readSources(text, flags, env), openFiles, version: "1.2.3", workingDir: "/w" });
+  return resolveServerConfig({ ...readSources(text, flags, env, readEtcdFile), openFiles, version: "1.2.3", workingDir: "/w" });
 }
 
 export function refusal(input: Input): string {
@@ -28,7 +29,7 @@ export function refusal(input: Input): string {
 export const THREE =
   "my_addr:'127.0.0.1:8000' my_paxos:'127.0.0.1:9000' replica:'127.0.0.1:9000' replica:'127.0.0.1:9001' replica:'127.0.0.1:9002'";
 
-export function temporaryFile(name: string, text: string): string {
+export function temporaryFile(name: string, text: string | Uint8Array): string {
   const path = join(mkdtempSync(join(tmpdir(), "synod-config-")), name);
   writeFileSync(path, text);
   return path;
