@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file clients.proto.
  */
 export const file_clients: GenFile = /*@__PURE__*/
-  fileDesc("Cg1jbGllbnRzLnByb3RvEgVzeW5vZCIqChJMaXN0Q2xpZW50c1JlcXVlc3QSFAoMd2F0Y2hlc19vbmx5GAEgASgIIrsBChNMaXN0Q2xpZW50c1Jlc3BvbnNlEiIKB3dhdGNoZXMYASADKAsyES5zeW5vZC5XYXRjaEVudHJ5EhMKC3dhdGNoX2NvdW50GAIgASgEEiEKBmxlYXNlcxgDIAMoCzIRLnN5bm9kLkxlYXNlRW50cnkSEwoLbGVhc2VfY291bnQYBCABKAQSHwoFbG9ja3MYBSADKAsyEC5zeW5vZC5Mb2NrRW50cnkSEgoKbW9yZV9sb2NrcxgGIAEoCCJbCgpXYXRjaEVudHJ5EgsKA2tleRgBIAEoDBIRCglyYW5nZV9lbmQYAiABKAwSDgoGY2xpZW50GAMgASgJEg4KBmJlaGluZBgEIAEoBBINCgVzdGF0ZRgFIAEoCSJ6CgpMZWFzZUVudHJ5EgoKAmlkGAEgASgDEhMKC3R0bF9zZWNvbmRzGAIgASgEEhkKDHNlY29uZHNfbGVmdBgDIAEoBEgAiAEBEgwKBGtleXMYBCADKAwSEQoJa2V5X2NvdW50GAUgASgEQg8KDV9zZWNvbmRzX2xlZnQicgoJTG9ja0VudHJ5EgwKBG5hbWUYASABKAwSIAoGY2xhaW1zGAIgAygLMhAuc3lub2QuTG9ja0NsYWltEhMKC2NsYWltX2NvdW50GAMgASgEEiAKBWxlYXNlGAQgASgLMhEuc3lub2QuTGVhc2VFbnRyeSIpCglMb2NrQ2xhaW0SDQoFbGVhc2UYASABKAMSDQoFdmFsdWUYAiABKAwySAoHQ2xpZW50cxI9CgRMaXN0Ehkuc3lub2QuTGlzdENsaWVudHNSZXF1ZXN0Ghouc3lub2QuTGlzdENsaWVudHNSZXNwb25zZWIGcHJvdG8z");
+  fileDesc("Cg1jbGllbnRzLnByb3RvEgVzeW5vZCIqChJMaXN0Q2xpZW50c1JlcXVlc3QSFAoMd2F0Y2hlc19vbmx5GAEgASgIIuIBChNMaXN0Q2xpZW50c1Jlc3BvbnNlEiIKB3dhdGNoZXMYASADKAsyES5zeW5vZC5XYXRjaEVudHJ5EhMKC3dhdGNoX2NvdW50GAIgASgEEiEKBmxlYXNlcxgDIAMoCzIRLnN5bm9kLkxlYXNlRW50cnkSEwoLbGVhc2VfY291bnQYBCABKAQSHwoFbG9ja3MYBSADKAsyEC5zeW5vZC5Mb2NrRW50cnkSEgoKbW9yZV9sb2NrcxgGIAEoCBIlCgtsZWFzZV91c2VycxgHIAMoCzIQLnN5bm9kLkxlYXNlVXNlciI6CglMZWFzZVVzZXISDQoFbGVhc2UYASABKAMSDgoGY2xpZW50GAIgASgJEg4KBmFnb19tcxgDIAEoBCJbCgpXYXRjaEVudHJ5EgsKA2tleRgBIAEoDBIRCglyYW5nZV9lbmQYAiABKAwSDgoGY2xpZW50GAMgASgJEg4KBmJlaGluZBgEIAEoBBINCgVzdGF0ZRgFIAEoCSJ6CgpMZWFzZUVudHJ5EgoKAmlkGAEgASgDEhMKC3R0bF9zZWNvbmRzGAIgASgEEhkKDHNlY29uZHNfbGVmdBgDIAEoBEgAiAEBEgwKBGtleXMYBCADKAwSEQoJa2V5X2NvdW50GAUgASgEQg8KDV9zZWNvbmRzX2xlZnQicgoJTG9ja0VudHJ5EgwKBG5hbWUYASABKAwSIAoGY2xhaW1zGAIgAygLMhAuc3lub2QuTG9ja0NsYWltEhMKC2NsYWltX2NvdW50GAMgASgEEiAKBWxlYXNlGAQgASgLMhEuc3lub2QuTGVhc2VFbnRyeSIpCglMb2NrQ2xhaW0SDQoFbGVhc2UYASABKAMSDQoFdmFsdWUYAiABKAwySAoHQ2xpZW50cxI9CgRMaXN0Ehkuc3lub2QuTGlzdENsaWVudHNSZXF1ZXN0Ghouc3lub2QuTGlzdENsaWVudHNSZXNwb25zZWIGcHJvdG8z");
 
 /**
  * @generated from message synod.ListClientsRequest
@@ -78,6 +78,13 @@ export type ListClientsResponse = Message<"synod.ListClientsResponse"> & {
    * @generated from field: bool more_locks = 6;
    */
   moreLocks: boolean;
+
+  /**
+   * The clients that most recently got or renewed a lease at this server. Sent also with watches_only.
+   *
+   * @generated from field: repeated synod.LeaseUser lease_users = 7;
+   */
+  leaseUsers: LeaseUser[];
 };
 
 /**
@@ -86,6 +93,37 @@ export type ListClientsResponse = Message<"synod.ListClientsResponse"> & {
  */
 export const ListClientsResponseSchema: GenMessage<ListClientsResponse> = /*@__PURE__*/
   messageDesc(file_clients, 1);
+
+/**
+ * @generated from message synod.LeaseUser
+ */
+export type LeaseUser = Message<"synod.LeaseUser"> & {
+  /**
+   * @generated from field: int64 lease = 1;
+   */
+  lease: bigint;
+
+  /**
+   * `address:port` of the client.
+   *
+   * @generated from field: string client = 2;
+   */
+  client: string;
+
+  /**
+   * Since when this server has known it at that address. A client may move to another server: the newest entry counts.
+   *
+   * @generated from field: uint64 ago_ms = 3;
+   */
+  agoMs: bigint;
+};
+
+/**
+ * Describes the message synod.LeaseUser.
+ * Use `create(LeaseUserSchema)` to create a new message.
+ */
+export const LeaseUserSchema: GenMessage<LeaseUser> = /*@__PURE__*/
+  messageDesc(file_clients, 2);
 
 /**
  * @generated from message synod.WatchEntry
@@ -130,7 +168,7 @@ export type WatchEntry = Message<"synod.WatchEntry"> & {
  * Use `create(WatchEntrySchema)` to create a new message.
  */
 export const WatchEntrySchema: GenMessage<WatchEntry> = /*@__PURE__*/
-  messageDesc(file_clients, 2);
+  messageDesc(file_clients, 3);
 
 /**
  * @generated from message synod.LeaseEntry
@@ -171,7 +209,7 @@ export type LeaseEntry = Message<"synod.LeaseEntry"> & {
  * Use `create(LeaseEntrySchema)` to create a new message.
  */
 export const LeaseEntrySchema: GenMessage<LeaseEntry> = /*@__PURE__*/
-  messageDesc(file_clients, 3);
+  messageDesc(file_clients, 4);
 
 /**
  * A lock or election, as etcd's clients make them: each contender creates the key NAME/LEASE, with the lease in hex.
@@ -209,7 +247,7 @@ export type LockEntry = Message<"synod.LockEntry"> & {
  * Use `create(LockEntrySchema)` to create a new message.
  */
 export const LockEntrySchema: GenMessage<LockEntry> = /*@__PURE__*/
-  messageDesc(file_clients, 4);
+  messageDesc(file_clients, 5);
 
 /**
  * @generated from message synod.LockClaim
@@ -233,7 +271,7 @@ export type LockClaim = Message<"synod.LockClaim"> & {
  * Use `create(LockClaimSchema)` to create a new message.
  */
 export const LockClaimSchema: GenMessage<LockClaim> = /*@__PURE__*/
-  messageDesc(file_clients, 5);
+  messageDesc(file_clients, 6);
 
 /**
  * @generated from service synod.Clients

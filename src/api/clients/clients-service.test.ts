@@ -7,6 +7,7 @@ import { leaseId, revision } from "../../kv/model.js";
 import { Watcher } from "../../server/watch/watcher.js";
 import { callUnary, StoreBackend } from "../etcd/testing/store-backend.js";
 import { clientsHandlers } from "./clients-service.js";
+import { noteLeaseUser } from "./lease-users.js";
 
 const { list } = Clients.method;
 const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
@@ -110,4 +111,17 @@ test("watches that lag come first; a server asked for watches only tells of no l
     ],
   );
   deepEqual([leases, leaseCount], [[], 0n]);
+});
+
+test("the last user of each lease that exists is named, also beside the watches alone", async () => {
+  const kit = new Kit();
+  kit.grant(1n);
+  noteLeaseUser(kit, leaseId(1n), "10.0.0.9:1");
+  noteLeaseUser(kit, leaseId(1n), "10.0.0.9:2");
+  noteLeaseUser(kit, leaseId(2n), "10.0.0.9:3");
+  const { leaseUsers } = await kit.ask({ watchesOnly: true });
+  deepEqual(
+    leaseUsers.map(({ lease, client }) => [lease, client]),
+    [[1n, "10.0.0.9:2"]],
+  );
 });

@@ -1,6 +1,6 @@
 /**
  * The service Clients: lists this server's watches, and the leases and locks. It only reads, from memory, and in slices between other
- * requests: there may be a million of each. Nothing is kept for it while nobody asks.
+ * requests: there may be a million of each.
  */
 import { Clients } from "../../gen/clients_pb.js";
 import { pathOf } from "../../grpc/path.js";
@@ -9,6 +9,7 @@ import { GRPC_STATUS } from "../../grpc/status.js";
 import { decodeOr, encode } from "../etcd/messages.js";
 import { Turns } from "../etcd/turns.js";
 import { type LeaseBackend, LeaseList } from "./lease-list.js";
+import { leaseUsers } from "./lease-users.js";
 import { type WatchBackend, watchList } from "./watch-list.js";
 
 /** Handlers by path. */
@@ -29,7 +30,10 @@ export function clientsHandlers(server: LeaseBackend & WatchBackend): ReadonlyMa
       }
       const isDone = leases?.step() ?? true;
       if (isDone) {
-        responder.replyParts(stream, [encode(list.output, watchList(server)), ...(leases?.parts ?? [])]);
+        responder.replyParts(stream, [
+          encode(list.output, { ...watchList(server), leaseUsers: leaseUsers(server) }),
+          ...(leases?.parts ?? []),
+        ]);
       }
       return isDone;
     });
