@@ -239,8 +239,14 @@ export class Elections {
     if (now - Math.max(wonAt, (before ?? 0) + gap) < (isAwaited ? PATIENCE_MICROS : CONCLUDED_MICROS)) {
       return false;
     }
+    const isOwn = ballot.replica === this.options.replica.durable.replica;
+    // A winner that has lost its office already took over nothing. It may only be taking its next ballot, so that is awaited.
+    const isInOffice = this.former === null && this.followed?.replica === ballot.replica;
+    if (isOwn && this.former !== null && now - wonAt < PATIENCE_MICROS) {
+      return false;
+    }
     election.trace = this.traceOf(election);
-    if (ballot.replica === this.options.replica.durable.replica) {
+    if (isOwn && isInOffice) {
       this.options.tell(takeOverText(ballot.replica, former, gap));
     }
     return true;

@@ -33,3 +33,9 @@ test("numbers rise although the clock stands still, and the oldest happening goe
   equal(first?.text, "1");
   equal(happenings.after(5000 + HAPPENINGS_MAX - 1).length, 1);
 });
+
+test("a missing quorum is told as the view of the server that misses it", () => {
+  const { happenings } = harness();
+  happenings.log("warn", "blocked", "Only 1 of 5 voters answers.");
+  equal(happenings.after(0)[0]?.text, "Server 3 reports: Only 1 of 5 voters answers.");
+});

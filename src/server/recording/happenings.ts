@@ -1,5 +1,5 @@
 /**
- * Keeps the recent log lines about the cluster, with their times, for people who did not watch the log. It adds no text of its own.
+ * Keeps the recent log lines about the cluster, with their times, for people who did not watch the log.
  * The lists of several servers are shown merged, so "this server" is replaced by the ReplicaId.
  */
 import type { ReplicaId } from "../../paxos/terms/ids.js";
@@ -22,6 +22,9 @@ const TOLD: ReadonlySet<string> = new Set([
   "snapshot-taken",
   "snapshot-loaded",
 ]);
+
+/** Lines that sound like facts about the cluster, but are one server's view: after a restart it has heard of nobody yet. */
+const VIEWS: ReadonlySet<string> = new Set(["blocked", "unblocked"]);
 
 export type Happening = {
   /** Rises from one to the next, through restarts too: the wall clock, or one more than the last. */
@@ -46,7 +49,7 @@ export class Happenings implements Logger {
   log(level: Parameters<Logger["log"]>[0], code: string, text: string, fields?: LogFields): void {
     this.next.log(level, code, text, fields);
     if (level === "error" || TOLD.has(code)) {
-      this.add(text);
+      this.add(VIEWS.has(code) ? `This server reports: ${text}` : text);
     }
   }
 
