@@ -149,7 +149,8 @@ function countedOnce(rows: readonly ServerRow[]): ServerRow[] {
   return rows.filter((row) => !isNobodys(row)).map((row) => (row.error === NOT_HEARD ? { ...row, error: `${NOT_HEARD}; ${which}` } : row));
 }
 
-function compareRows(a: ServerRow, b: ServerRow): number {
+/** By replica, unknown servers last. */
+export function compareRows(a: ServerRow, b: ServerRow): number {
   const rank = (row: ServerRow): number => (row.replicaId === 0 ? Number.POSITIVE_INFINITY : row.replicaId);
   if (rank(a) !== rank(b)) {
     return rank(a) - rank(b);

@@ -1,4 +1,5 @@
 /** The command that starts a further server of a cluster. It must hold for the cluster as it is now: addresses of servers that answer. */
+import { isLoopback, splitAddress } from "../base/address.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
 import { membersOf } from "./members.js";
 
@@ -7,13 +8,30 @@ const JOIN_ADDRESSES_SHOWN = 3;
 const PORTS_APART = 1000;
 const PORT_MAX = 65_535;
 
-/** The command to run on the new machine. */
+/** Whether the servers can be reached only from their own machine, as those of `synod up`. */
+export function isLocal(view: StatusResponse): boolean {
+  return isLoopback(splitAddress(view.paxosAddress).host);
+}
+
+/** The command to run on the new server's machine. */
 export function joinCommand(view: StatusResponse, address: string | undefined, staysObserver: boolean): string {
   const live = membersOf(view).filter((member) => member.live && member.paxosAddress !== address);
   const join = live.slice(0, JOIN_ADDRESSES_SHOWN).map((member) => member.paxosAddress);
-  const paxos = address ?? "THIS_MACHINE:9000";
+  const portsApart = portOf(view.clientAddress) - portOf(view.paxosAddress);
+  const paxos = address ?? (isLocal(view) ? nextAddress(view, portsApart) : "THIS_MACHINE:9000");
+  const quorum = view.quorum === "majority" ? " --quorum majority" : "";
   const observer = staysObserver ? " --electable false" : "";
-  return `synod server --join ${join.join(",")} --my-paxos ${paxos} --my-addr ${clientAddressBeside(paxos, portOf(view.clientAddress) - portOf(view.paxosAddress))}${observer}`;
+  return `synod server --join ${join.join(",")} --my-paxos ${paxos} --my-addr ${clientAddressBeside(paxos, portsApart)}${quorum}${observer}`;
+}
+
+/** The next Paxos address on this machine for which neither port is a member's. */
+function nextAddress({ members, paxosAddress }: StatusResponse, portsApart: number): string {
+  const taken = new Set(members.flatMap((member) => [portOf(member.paxosAddress), portOf(member.clientAddress)]));
+  let port = Math.max(portOf(paxosAddress), ...members.map((member) => portOf(member.paxosAddress))) + 1;
+  while (taken.has(port) || taken.has(port + portsApart)) {
+    port++;
+  }
+  return `${paxosAddress.slice(0, paxosAddress.lastIndexOf(":"))}:${port}`;
 }
 
 function portOf(address: string): number {

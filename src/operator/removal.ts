@@ -21,6 +21,7 @@ export function removalLines(
     ...(votes && view.removeAfterMs > 0n
       ? ["Is it only off for a while? Then do nothing: it loses its vote by itself, and gets it back."]
       : []),
+    ...(votes && view.quorum === "majority" ? ["Is it only off for a while? Then do nothing: it keeps its vote, and catches up."] : []),
   ];
 }
 
