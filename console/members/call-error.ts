@@ -9,10 +9,16 @@ export class CallError extends Error {
   readonly code: number;
   /** Whether a server answered. Without an answer, a write may have happened. */
   readonly isAnswered: boolean;
+  /** Whether the page gave up waiting. */
+  readonly isLate: boolean;
 
-  constructor(message: string, options: { readonly code: number; readonly isAnswered: boolean; readonly cause?: unknown }) {
+  constructor(
+    message: string,
+    options: { readonly code: number; readonly isAnswered: boolean; readonly isLate?: boolean; readonly cause?: unknown },
+  ) {
     super(message, { cause: options.cause });
     this.code = options.code;
     this.isAnswered = options.isAnswered;
+    this.isLate = options.isLate ?? false;
   }
 }

@@ -10,29 +10,27 @@ import {
 } from "@bufbuild/protobuf";
 import { CallError, CODE } from "./call-error.js";
 import { pathOf } from "./paths.js";
+import { afterRunning } from "./patience.js";
 
 export type CallOptions = {
-  /** How long the answer may take. Milliseconds. */
+  /** How long the answer may take at least; `Members` adds to it for a slow server. Milliseconds. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
 };
-
-const TIMEOUT_MS = 5000;
 
 /** Calls `method` at `origin` (`http://127.0.0.1:8000`). Rejects with a CallError. */
 export async function callAt<I extends DescMessage, O extends DescMessage>(
   { origin, token }: { readonly origin: string; readonly token: string },
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,
-  options: CallOptions = {},
+  { timeoutMs, signal }: CallOptions & { readonly timeoutMs: number },
 ): Promise<MessageShape<O>> {
+  const late = new AbortController();
+  const cancel = afterRunning(timeoutMs, () => late.abort(new DOMException("no answer in time", "TimeoutError")));
   const response = await post(`${origin}${pathOf(method)}`, {
     ...contentOf(method.input, request, token),
-    signal: AbortSignal.any([
-      AbortSignal.timeout(options.timeoutMs ?? TIMEOUT_MS),
-      ...(options.signal === undefined ? [] : [options.signal]),
-    ]),
-  });
+    signal: signal === undefined ? late.signal : AbortSignal.any([late.signal, signal]),
+  }).finally(cancel);
   if (!response.ok) {
     throw refusal(response);
   }
@@ -64,6 +62,7 @@ async function post(url: string, init: RequestInit): Promise<Answer> {
     throw new CallError(isLate ? `${host} does not answer` : `no connection to ${host}`, {
       code: CODE.unavailable,
       isAnswered: false,
+      isLate,
       cause,
     });
   }

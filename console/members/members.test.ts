@@ -4,11 +4,13 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { create, toJson } from "@bufbuild/protobuf";
-import { Admin, StatusResponseSchema } from "../../src/gen/admin_pb.js";
+import { Admin, type StatusResponse, StatusResponseSchema } from "../../src/gen/admin_pb.js";
 import { answer, type Init, row, silent } from "../../src/operator/testing/answers.js";
 import { CallError, CODE } from "./call-error.js";
 import { inOrder } from "./choose.js";
 import { Members } from "./members.js";
+import { afterRunning, Patience } from "./patience.js";
+import { Statuses } from "./statuses.js";
 import { takeToken } from "./token.js";
 
 type Played = { readonly endpoint: string; readonly asked: IncomingMessage[]; readonly end: () => void };
@@ -92,4 +94,78 @@ test("the token leaves the address bar, and the tab keeps it", () => {
   equal(takeToken({ hash: "#token=a%2Fb" }, history, storage), "a/b");
   deepEqual(shown, ["#"]);
   equal(takeToken({ hash: "#keys" }, history, storage), "a/b");
+});
+
+test("servers that stop answering keep their names, and a removed one leaves the page", async (t) => {
+  const members: Array<{ replicaId: bigint; paxosAddress: string; clientAddress: string; kind: string; live: boolean }> = [];
+  const servers = await Promise.all([1, 2, 3].map((id) => play(t, () => statusOf(id, { members, voters: members, breakable: true }))));
+  for (const [index, { endpoint }] of servers.entries()) {
+    members.push({
+      replicaId: BigInt(index + 1),
+      paxosAddress: `10.0.0.${index + 1}:9000`,
+      clientAddress: endpoint,
+      kind: "voter",
+      live: true,
+    });
+  }
+  const page = new Members({ home: servers[1]?.endpoint ?? "", scheme: "http:", token: "" });
+  const ids = async () => (await page.gather()).rows.map(({ replicaId, status }) => (status === undefined ? -replicaId : replicaId));
+  deepEqual(await ids(), [1, 2, 3]);
+  members.pop();
+  servers[2]?.end();
+  deepEqual(await ids(), [1, 2]);
+  servers[0]?.end();
+  servers[1]?.end();
+  deepEqual(await ids(), [-1, -2]);
+  equal((await page.gather()).isBreakable, true);
+});
+
+test("a late server keeps its status until its request fails, or the coordinator has lost it", async (t) => {
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  const requests = new Map<string, (outcome: Promise<StatusResponse>) => void>();
+  const statuses = new Statuses((endpoint) => new Promise((resolve) => requests.set(endpoint, resolve)));
+  const status = (live: boolean) =>
+    Promise.resolve(create(StatusResponseSchema, answer(1, { role: "coordinator", members: [{ clientAddress: "b", live }] })));
+  const timeout = () => Promise.reject(new CallError("late", { code: CODE.unavailable, isAnswered: false, isLate: true }));
+  /** One round, in which the request ends with `outcome`, or goes on. */
+  const round = (endpoint: string, outcome?: Promise<StatusResponse>): Promise<string> => {
+    const asked = statuses.of(endpoint);
+    if (outcome === undefined) {
+      t.mock.timers.tick(1000);
+    } else {
+      requests.get(endpoint)?.(outcome);
+    }
+    return asked.then(
+      () => (statuses.isSlow(endpoint) ? "slow" : "up"),
+      () => "down",
+    );
+  };
+  deepEqual([await round("a", status(true)), await round("b", status(true))], ["up", "up"]);
+  deepEqual([await round("a"), await round("b"), await round("a"), await round("b")], ["slow", "slow", "slow", "slow"]);
+  statuses.heard("a");
+  deepEqual([await round("a", timeout()), await round("b", timeout())], ["slow", "down"]);
+  deepEqual([await round("b", status(true)), await round("b", status(true))], ["slow", "up"]);
+  deepEqual([await round("a", status(false)), await round("b")], ["slow", "down"]);
+});
+
+test("waits grow with missed and slow answers, and shrink with fast ones", () => {
+  const patience = new Patience();
+  patience.missed(1000);
+  patience.missed(2000);
+  equal(patience.extraMs, 3000);
+  patience.answered(3500);
+  equal(patience.extraMs, 14_000);
+  for (let round = 0; round < 100; round++) {
+    patience.answered(5);
+  }
+  equal(patience.extraMs, 20);
+});
+
+test("a stall of the page does not count as waiting", async () => {
+  const order: string[] = [];
+  const over = new Promise<void>((resolve) => afterRunning(300, resolve)).then(() => order.push("timeout"));
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
+  setTimeout(() => order.push("answer"));
+  await over;
+  deepEqual(order, ["answer", "timeout"]);
 });

@@ -5,28 +5,35 @@
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { parseAddress } from "../../src/base/address.js";
 import { Admin } from "../../src/gen/admin_pb.js";
-import { gatherStatus, type ServerRow } from "../../src/operator/gather.js";
+import { compareRows, gatherStatus, type ServerRow } from "../../src/operator/gather.js";
 import { type Health, judge } from "../../src/operator/health.js";
+import { membersOf } from "../../src/operator/members.js";
 import { CallError, CODE } from "./call-error.js";
 import { inOrder } from "./choose.js";
 import { type CallOptions, callAt } from "./http-call.js";
 import { type StreamMethod, streamAt } from "./http-stream.js";
+import { Patience } from "./patience.js";
+import { Statuses } from "./statuses.js";
 
 /** The statuses of all servers, asked for at the same time. */
 export type Cluster = {
   /** One for each server, answered or not. */
   readonly rows: readonly ServerRow[];
   readonly health: Health;
+  /** The endpoints that answer slowly. Their rows may be from an earlier round. */
+  readonly slow: readonly string[];
+  /** Whether `synod up` started the servers, so that the page may cause faults. */
+  readonly isBreakable: boolean;
   /** The server that the page talks to, as `host:port`. */
   readonly via: string;
   /** When they were asked, by this browser's clock. */
   readonly atMs: number;
 };
 
-/** A server that is silent for this long counts as not answering. */
-const STATUS_MS_MAX = 1000;
-/** A read tries the next server after this. */
-const READ_MS_MAX = 2000;
+/** How long a call waits at least. A server that is silent for this long counts as not answering. */
+const CALL_MS_MIN = 8000;
+/** A read waits at least this long before it tries the next server. */
+const READ_MS_MIN = 2000;
 /** A frozen server does not end its streams, so the page checks this often whether it has moved to another server. */
 const LOOK_EVERY_MS = 250;
 
@@ -37,6 +44,10 @@ export class Members {
   private readonly token: string;
   /** All that can be asked, the best first. */
   private endpoints: readonly string[];
+  private last: Cluster | undefined;
+  private readonly statuses = new Statuses((endpoint) => this.askAt(endpoint, Admin.method.status, {}));
+  /** By endpoint and method. */
+  private readonly patience = new Map<string, Patience>();
 
   /** `home`: the server that the page came from, as the address bar names it; `scheme`: "http:" or "https:". */
   constructor({ home, scheme, token }: { readonly home: string; readonly scheme: string; readonly token: string }) {
@@ -60,11 +71,13 @@ export class Members {
   /** Asks every server for its status, and moves to a better one where there is one. */
   async gather(): Promise<Cluster> {
     const atMs = Date.now();
-    const status = ({ endpoint }: { readonly endpoint: string }) =>
-      this.askAt(endpoint, Admin.method.status, {}, { timeoutMs: STATUS_MS_MAX });
-    const rows = await gatherStatus({ status }, this.endpoints);
+    const gathered = await gatherStatus({ status: ({ endpoint }) => this.statuses.of(endpoint) }, this.endpoints);
+    const rows = remembered(gathered, this.last?.rows ?? []);
+    const slow = rows.flatMap(({ endpoint, status }) => (status !== undefined && this.statuses.isSlow(endpoint) ? [endpoint] : []));
+    const isBreakable = this.last?.isBreakable === true || rows.some(({ status }) => status?.breakable);
     this.endpoints = inOrder(rows, this.via);
-    return { rows, health: judge(rows), via: this.via, atMs };
+    this.last = { rows, health: judge(rows), slow, isBreakable, via: this.via, atMs };
+    return this.last;
   }
 
   /** A call that changes nothing: where a server does not answer, the next one is asked. */
@@ -76,7 +89,7 @@ export class Members {
     let last: unknown;
     for (const endpoint of this.endpoints) {
       try {
-        return await this.askAt(endpoint, method, request, { timeoutMs: READ_MS_MAX, ...options });
+        return await this.askAt(endpoint, method, request, { timeoutMs: READ_MS_MIN, ...options });
       } catch (error) {
         if (!(error instanceof CallError && error.code === CODE.unavailable) || options.signal?.aborted === true) {
           throw error;
@@ -97,13 +110,28 @@ export class Members {
   }
 
   /** A call to the server at `endpoint`, and to no other. */
-  askAt<I extends DescMessage, O extends DescMessage>(
+  async askAt<I extends DescMessage, O extends DescMessage>(
     endpoint: string,
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
     options: CallOptions = {},
   ): Promise<MessageShape<O>> {
-    return callAt({ origin: this.originOf(endpoint), token: this.token }, method, request, options);
+    const kind = `${endpoint} ${method.parent.name}.${method.name}`;
+    const patience = this.patience.get(kind) ?? new Patience();
+    this.patience.set(kind, patience);
+    const timeoutMs = (options.timeoutMs ?? CALL_MS_MIN) + patience.extraMs;
+    const askedAt = performance.now();
+    try {
+      const answer = await callAt({ origin: this.originOf(endpoint), token: this.token }, method, request, { ...options, timeoutMs });
+      patience.answered(performance.now() - askedAt);
+      this.statuses.heard(endpoint);
+      return answer;
+    } catch (error) {
+      if (error instanceof CallError && error.isLate) {
+        patience.missed(timeoutMs);
+      }
+      throw error;
+    }
   }
 
   /**
@@ -129,4 +157,16 @@ export class Members {
   originOf(endpoint: string): string {
     return endpoint === this.home ? this.homeOrigin : `${this.scheme}//${endpoint}`;
   }
+}
+
+/** A silent server keeps the name that it had in the `earlier` rows, and leaves the page once the coordinator no longer has it as a member. */
+function remembered(rows: readonly ServerRow[], earlier: readonly ServerRow[]): readonly ServerRow[] {
+  const view = rows.find(({ status }) => status?.role === "coordinator" && status.blocked === "")?.status;
+  const isRemoved = ({ status, paxosAddress }: ServerRow): boolean =>
+    view !== undefined && status === undefined && paxosAddress !== "" && !membersOf(view).some((one) => one.paxosAddress === paxosAddress);
+  const named = rows.map((row) => {
+    const before = row.status === undefined && row.replicaId === 0 ? earlier.find(({ endpoint }) => endpoint === row.endpoint) : undefined;
+    return before === undefined ? row : { ...row, replicaId: before.replicaId, paxosAddress: before.paxosAddress };
+  });
+  return named.filter((row) => !isRemoved(row)).sort(compareRows);
 }

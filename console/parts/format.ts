@@ -7,19 +7,8 @@ export function countText(count: number | bigint): string {
   return COUNT.format(count);
 }
 
-const UNITS = ["B", "kB", "MB", "GB", "TB"];
-const STEP = 1000;
-
-/** `867 B`, `1.2 MB`, `212 MB`: two digits at least. */
-export function sizeText(bytes: number): string {
-  let size = bytes;
-  let unit = 0;
-  while (size >= STEP && unit < UNITS.length - 1) {
-    size /= STEP;
-    unit++;
-  }
-  return `${unit > 0 && size < 10 ? size.toFixed(1) : Math.round(size)} ${UNITS[unit]}`;
-}
+/** `867 B`, `1.2 MiB`: as the command line writes sizes. */
+export { formatBytes as sizeText } from "../../src/base/quantities.js";
 
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;

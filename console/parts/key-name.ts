@@ -35,32 +35,39 @@ export function foldersOf(name: KeyName): readonly KeyName[] {
   return [...name.matchAll(/\//g)].map(({ index }) => name.slice(0, index + 1) as KeyName);
 }
 
-/** The key as people read it: text, with `\x00` for each byte that is not text, and `\\` for a backslash. */
+/**
+ * The key as people read it: text, with `\x00` for each byte that is not text, and `\\` for a backslash. What cannot be seen or would
+ * reorder the text is escaped as in `synod ls`, such as `\u202e`, and `\x20` for a space at either end.
+ */
 export function textOf(name: KeyName): string {
   const text = utf8Decode(bytesOf(name));
-  if (text !== undefined) {
-    return text.replace(UNSHOWN, (character) => (character === "\\" ? "\\\\" : escaped(character)));
-  }
-  return name.replace(NO_ASCII, (character) => (character === "\\" ? "\\\\" : escaped(character)));
+  const shown = text?.replace(UNSHOWN, (one) => escaped(one, one > "\x7f")) ?? name.replace(NO_ASCII, (one) => escaped(one, false));
+  return shown.replace(UNSHOWN_SPACE, "\\x20");
 }
 
 /** The key that a person means by `text`: the inverse of `textOf`. */
 export function nameOfText(text: string): KeyName {
-  const parts = text.split(/(\\\\|\\x[0-9a-f]{2})/i);
-  const names = parts.map((part, index) => {
-    if (index % 2 === 0) {
-      return nameOf(utf8Encode(part));
+  const names = text.split(ESCAPE).map((part, index) => {
+    if (index % 2 === 0 || part === "\\\\") {
+      return index % 2 === 0 ? nameOf(utf8Encode(part)) : "\\";
     }
-    return part === "\\\\" ? "\\" : String.fromCharCode(Number.parseInt(part.slice(2), 16));
+    const code = Number.parseInt(part.slice(2), 16);
+    return /^\\x/i.test(part) ? String.fromCharCode(code) : nameOf(utf8Encode(String.fromCodePoint(code)));
   });
   return names.join("") as KeyName;
 }
 
-/** Backslashes, and characters of one byte that cannot be seen. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for
-const UNSHOWN = /[\\\u0000-\u001f\u007f]/g;
+/** Backslashes, and characters that cannot be seen. */
+const UNSHOWN = /(?! )[\\\p{C}\p{Z}]/gu;
+/** A page also hides a space that follows another. */
+const UNSHOWN_SPACE = /^ | $|(?<= ) /g;
 const NO_ASCII = /[^\u0020-\u005b\u005d-\u007e]/g;
+const ESCAPE = /(\\\\|\\[xX][\da-fA-F]{2}|\\u(?![dD][89a-fA-F])[\da-fA-F]{4}|\\U00(?:0[1-9a-fA-F]|10)[\da-fA-F]{4})/;
 
-function escaped(character: string): string {
-  return `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`;
+function escaped(character: string, isUnicode: boolean): string {
+  const hex = (character.codePointAt(0) ?? 0).toString(16);
+  if (!isUnicode) {
+    return character === "\\" ? "\\\\" : `\\x${hex.padStart(2, "0")}`;
+  }
+  return hex.length > 4 ? `\\U${hex.padStart(8, "0")}` : `\\u${hex.padStart(4, "0")}`;
 }

@@ -72,7 +72,7 @@ function ClusterState(): JSX.Element | null {
   if (cluster === undefined) {
     return null;
   }
-  const { rows, via } = cluster;
+  const { rows, via, slow } = cluster;
   const view = rows.find(({ endpoint }) => endpoint === via)?.status;
   const voters = view?.voters ?? [];
   return (
@@ -83,6 +83,7 @@ function ClusterState(): JSX.Element | null {
       <a class="state small" href="#cluster">
         <Pebbles have={voters.filter(({ live }) => live).length} of={voters.length} />
         <span class={state === "healthy" ? "soft" : "fire strong"}>{state}</span>
+        {slow.length > 0 && <span class="soft">(slow)</span>}
       </a>
     </>
   );

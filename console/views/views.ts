@@ -17,14 +17,9 @@ export type View = {
   readonly isOffered?: (cluster: Cluster | undefined) => boolean;
 };
 
-/** Only servers that `synod up` started can be broken from here. */
-function isBreakable(cluster: Cluster | undefined): boolean {
-  return cluster?.rows.some(({ status }) => status?.breakable) ?? false;
-}
-
 export const VIEWS: readonly View[] = [
   { id: "cluster", title: "Cluster", Component: ClusterView },
-  { id: "break-it", title: "Break it", Component: BreakItView, isOffered: isBreakable },
+  { id: "break-it", title: "Break it", Component: BreakItView, isOffered: (cluster) => cluster?.isBreakable === true },
   { id: "keys", title: "Keys", Component: KeysView },
   { id: "clients", title: "Clients", Component: ClientsView },
   { id: "members", title: "Members", Component: MembersView },

@@ -11,6 +11,8 @@ const SIZE = 5;
 const VIEWS = 4;
 /** No poll that has begun takes longer; and each begins within this time. */
 const UNDER_WAY_MS = 2500;
+/** Longer than two rounds of statuses. */
+const SLOW_MS = 2500;
 
 /** Waits for the sentence that the page begins with. */
 function begins(page: Page, sentence: RegExp): Promise<void> {
@@ -81,12 +83,23 @@ test("the console", { skip: LACKS_BROWSER }, async (t) => {
       await page.context().close();
     });
 
-    await t.test("while no server answers, the diagram has no lines and is left out", async () => {
+    await t.test("slow answers raise no alarm, and servers keep their names when none answers", async () => {
       const page = await open({ width: 390 });
-      const diagram = page.locator(".space-time svg");
-      await diagram.waitFor({ timeout: PATIENCE_MS });
+      await begins(page, /^All is well\.$/);
+      await page.route(/Admin\/Status/, (route) => pause(SLOW_MS).then(() => route.continue().catch(() => undefined)));
+      await begins(page, /^Answers are slow\.$/);
+      await page.waitForResponse(/Admin\/Status/);
+      equal(await page.title(), "Synod");
+      await page.unrouteAll({ behavior: "ignoreErrors" });
       await page.context().setOffline(true);
-      await diagram.waitFor({ state: "detached", timeout: PATIENCE_MS });
+      await begins(page, /^No server answers\.$/);
+      equal(
+        await page
+          .locator(".servers")
+          .getByText(/^Server \d$/)
+          .count(),
+        SIZE,
+      );
       await page.context().close();
     });
 

@@ -173,7 +173,7 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
     await t.test("a value of a megabyte is shown in part", async () => {
       await put(cluster, ["big", "x".repeat(1_000_000)]);
       const page = await look("keys=big");
-      await page.getByText("This is the beginning of 1.0 MB.").waitFor();
+      await page.getByText("This is the beginning of 977 KiB.").waitFor();
       ok(((await shownValue(page).textContent()) ?? "").length < 100_000);
       ok(await button(page, "Edit").isDisabled(), "a browser would stand still");
       await button(page, "Delete …").click();

@@ -15,8 +15,8 @@ import { Servers } from "./servers.js";
 import "./break-it.css";
 
 const EVERY_MS = 250;
-/** Timeout after which the next server is tried. */
-const ANSWER_MS_MAX = 500;
+/** The next server is tried after this at the earliest. */
+const ANSWER_MS_MIN = 500;
 
 export function BreakItView(): JSX.Element {
   const { isOperator } = useMembers();
@@ -39,7 +39,7 @@ function Trials(): JSX.Element | null {
   const [problem, setProblem] = useState("");
   const { value: now, error } = usePoll(EVERY_MS, async () => {
     const after = BigInt(Math.max(0, latencies.current.end - 1));
-    const told = await members.read(Trial.method.progress, { after }, { timeoutMs: ANSWER_MS_MAX });
+    const told = await members.read(Trial.method.progress, { after }, { timeoutMs: ANSWER_MS_MIN });
     latencies.current = added(latencies.current, told);
     toldAt.current = performance.now();
     return told;

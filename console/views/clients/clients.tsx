@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { Clients } from "../../../src/gen/clients_pb.js";
 import { useCluster, useMembers } from "../../members/context.js";
-import { usePoll } from "../../members/poll.js";
+import { useNews } from "../../members/news.js";
 import { coordinatorOf } from "../../parts/server-glyph.js";
 import { joined } from "./joined.js";
 import { Leases } from "./leases.js";
@@ -14,27 +14,21 @@ const EVERY_MS = 1000;
 
 export function ClientsView(): JSX.Element {
   const members = useMembers();
-  const rows = useCluster()?.rows;
-  const { value: now } = usePoll(
-    EVERY_MS,
-    async (signal) => {
-      const answering = rows?.filter(({ status }) => status !== undefined) ?? [];
-      // Only the coordinator knows how much time leases have left.
-      const first = coordinatorOf(answering)?.endpoint ?? members.via;
-      const answers = answering.map(({ endpoint }) =>
-        members.askAt(endpoint, Clients.method.list, { watchesOnly: endpoint !== first }, { timeoutMs: EVERY_MS, signal }).then(
-          (answer) => [{ endpoint, answer }],
-          () => [], // it died a moment ago; the next status says so
-        ),
-      );
-      return joined((await Promise.all(answers)).flat());
-    },
-    rows === undefined ? "" : "known",
-  );
+  const answering = useCluster()?.rows.filter(({ status }) => status !== undefined) ?? [];
+  // Only the coordinator knows how much time leases have left.
+  const first = coordinatorOf(answering)?.endpoint ?? members.via;
+  const news = useNews(EVERY_MS, async (endpoint) => {
+    const watchesOnly = endpoint !== first;
+    return { endpoint, watchesOnly, answer: await members.askAt(endpoint, Clients.method.list, { watchesOnly }) };
+  });
+  const told = answering.flatMap(({ endpoint }) => news.get(endpoint) ?? []);
+  const full = told.filter(({ watchesOnly }) => !watchesOnly);
+  const source = full.find(({ endpoint }) => endpoint === first) ?? full[0];
+  const now = source && joined(told, source.answer);
   return (
     <div class="wrap clients">
       <h1>Clients: locks, watches, leases</h1>
-      {now !== undefined && rows !== undefined && (
+      {now !== undefined && (
         <>
           <Locks now={now} />
           <Watches now={now} />

@@ -13,21 +13,25 @@ export type ClientsNow = {
   readonly leaseCount: number;
   readonly locks: readonly LockEntry[];
   readonly moreLocks: boolean;
+  /** The address of the client that granted or last renewed each lease, as far as a server knows it. */
+  readonly addresses: ReadonlyMap<bigint, string>;
 };
 
 type Told = { readonly endpoint: string; readonly answer: ListClientsResponse };
 
-/** Leases and locks are taken from one answer: they are the same everywhere. */
-export function joined(all: readonly Told[]): ClientsNow {
+/** Leases and locks are taken from the answer `full`: they are the same everywhere. */
+export function joined(all: readonly Told[], full: ListClientsResponse): ClientsNow {
   const watches = all.flatMap(({ endpoint, answer }) => answer.watches.map((watch) => ({ ...watch, endpoint })));
   const answers = all.map(({ answer }) => answer);
+  const users = answers.flatMap(({ leaseUsers }) => leaseUsers).sort((a, b) => Number(b.agoMs - a.agoMs));
   return {
     watches: watches.sort((a, b) => Number(b.behind - a.behind)),
     watchCount: answers.reduce((sum, { watchCount }) => sum + Number(watchCount), 0),
-    leases: answers.flatMap(({ leases }) => leases),
-    leaseCount: answers.reduce((sum, { leaseCount }) => sum + Number(leaseCount), 0),
-    locks: answers.flatMap(({ locks }) => locks),
-    moreLocks: answers.some(({ moreLocks }) => moreLocks),
+    leases: full.leases,
+    leaseCount: Number(full.leaseCount),
+    locks: full.locks,
+    moreLocks: full.moreLocks,
+    addresses: new Map(users.map(({ lease, client }) => [lease, client])),
   };
 }
 
@@ -52,14 +56,17 @@ export function leaseText(lease: bigint): string {
   return BigInt.asUintN(64, lease).toString(16);
 }
 
-/** Election candidates give their names. For a lock's client, only the lease is known. */
-export function claimText({ lease, value }: Pick<LockClaim, "lease" | "value">): string {
-  return value.length === 0 ? `lease ${leaseText(lease)}` : bytesText(value);
+/** Election candidates give their names. A lock's client is known by its address, or at least by its lease. */
+export function claimText({ lease, value }: Pick<LockClaim, "lease" | "value">, addresses: ClientsNow["addresses"]): string {
+  return value.length === 0 ? (addresses.get(lease) ?? `lease ${leaseText(lease)}`) : bytesText(value);
 }
 
 /** `worker-2, then worker-9 and 5 more`, `nobody`. */
-export function waitingText({ claims, claimCount }: Pick<LockEntry, "claims" | "claimCount">): string {
+export function waitingText({ claims, claimCount }: Pick<LockEntry, "claims" | "claimCount">, addresses: ClientsNow["addresses"]): string {
   const more = Number(claimCount) - claims.length;
-  const named = claims.slice(1).map(claimText).join(", then ");
+  const named = claims
+    .slice(1)
+    .map((claim) => claimText(claim, addresses))
+    .join(", then ");
   return named === "" ? "nobody" : `${named}${more > 0 ? ` and ${countText(more)} more` : ""}`;
 }

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { bytesText, type ClientsNow, claimText, waitingText } from "./joined.js";
 import { TimeLeft } from "./time-left.js";
 
-export function Locks({ now: { locks, moreLocks } }: { readonly now: ClientsNow }): JSX.Element {
+export function Locks({ now: { locks, moreLocks, addresses } }: { readonly now: ClientsNow }): JSX.Element {
   return (
     <section aria-labelledby="locks">
       <h2 id="locks">Locks</h2>
@@ -26,11 +26,11 @@ export function Locks({ now: { locks, moreLocks } }: { readonly now: ClientsNow 
               return (
                 <tr key={name}>
                   <td class="mono">{name}</td>
-                  <td>{holder === undefined ? "nobody" : claimText(holder)}</td>
+                  <td>{holder === undefined ? "nobody" : claimText(holder, addresses)}</td>
                   <td>
                     <TimeLeft lease={lock.lease} />
                   </td>
-                  <td>{waitingText(lock)}</td>
+                  <td>{waitingText(lock, addresses)}</td>
                 </tr>
               );
             })}

@@ -23,3 +23,14 @@ test("an event that several servers report is listed once, and again an hour lat
   );
   deepEqual(newestOf(lists, 1).length, 1);
 });
+
+test("what servers report as their own view names them, in one line", () => {
+  const lists = [
+    [at(1000, "Server 2 reports: Too few answer.")],
+    [at(1200, "Server 1 reports: Too few answer."), at(9000, "Server 1 reports: Enough.")],
+  ];
+  deepEqual(
+    newestOf(lists, 8).map(({ text }) => text),
+    ["Server 1 reports: Enough.", "Servers 1, 2 report: Too few answer."],
+  );
+});

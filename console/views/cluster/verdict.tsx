@@ -19,9 +19,9 @@ export function VerdictView({ cluster }: { readonly cluster: Cluster }): JSX.Ele
     const who = coordinator === undefined ? "" : ` Server ${coordinator.replicaId} coordinates.`;
     return (
       <div class="verdict">
-        <h1>{headline}</h1>
+        <h1>{cluster.slow.length > 0 ? "Answers are slow." : headline}</h1>
         <p class="soft">
-          {answering} of {rows.length} servers answer.{who} {data}
+          {answering} of {rows.length} servers answer.{who} {data} {slowText(cluster)}
         </p>
       </div>
     );
@@ -45,8 +45,18 @@ export function VerdictView({ cluster }: { readonly cluster: Cluster }): JSX.Ele
           {otherwise !== "" && <p class="soft">{otherwise}</p>}
         </dd>
       </dl>
+      {cluster.slow.length > 0 && <p class="soft">{slowText(cluster)}</p>}
     </div>
   );
+}
+
+function slowText({ rows, slow }: Cluster): string {
+  const ids = rows.flatMap(({ endpoint, replicaId }) => (slow.includes(endpoint) ? [replicaId] : []));
+  if (ids.length === 0) {
+    return "";
+  }
+  const who = ids.length === 1 ? `Server ${ids[0]} answers` : `Servers ${ids.join(", ")} answer`;
+  return `${who} this page slowly: it shows the last known state.`;
 }
 
 /** When `headline` first appeared; undefined if it already applied when the page was opened. */

@@ -16,6 +16,9 @@ test("a key of any bytes has a text, and the text leads back to it", () => {
     [bytes("a\\x00b"), "a\\\\x00b"],
     [Uint8Array.of(0x61, 0, 0x0a), "a\\x00\\x0a"],
     [Uint8Array.of(0x61, 0xff, 0xc3, 0xbc), "a\\xff\\xc3\\xbc"],
+    [bytes("rtl\u202egnp.exe"), "rtl\\u202egnp.exe"],
+    [bytes("a\u00a0\u{e0041}\\u202e"), "a\\u00a0\\U000e0041\\\\u202e"],
+    [bytes(" a b  c "), "\\x20a b \\x20c\\x20"],
     [all, undefined],
   ] as const) {
     const name = nameOf(key);

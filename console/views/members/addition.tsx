@@ -2,11 +2,13 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { StatusResponse } from "../../../src/gen/admin_pb.js";
-import { joinCommand } from "../../../src/operator/join-command.js";
+import { isLocal, joinCommand } from "../../../src/operator/join-command.js";
+import { promotesByItself } from "../../../src/operator/members.js";
 
 export function Addition({ view }: { readonly view: StatusResponse }): JSX.Element {
   const [copied, setCopied] = useState("");
   const command = joinCommand(view, undefined, false);
+  const votes = promotesByItself(view) ? ", then votes by itself" : ", and votes once you promote it";
   const copy = (): void => {
     navigator.clipboard.writeText(command).then(
       () => setCopied(command),
@@ -16,9 +18,16 @@ export function Addition({ view }: { readonly view: StatusResponse }): JSX.Eleme
   return (
     <section aria-labelledby="addition">
       <h2 id="addition">Add a server</h2>
-      <p>
-        Copy <code>~/.synod_secret</code> to the new machine, and run this there with its address. It copies the data, then votes by itself.
-      </p>
+      {isLocal(view) ? (
+        <p>
+          These servers listen only on their own machine. Run this there in another terminal; in a checkout the command is{" "}
+          <code>bin/synod</code>. The new server copies the data{votes}.
+        </p>
+      ) : (
+        <p>
+          Copy <code>~/.synod_secret</code> to the new machine, and run this there with its address. It copies the data{votes}.
+        </p>
+      )}
       <div class="command">
         <code>{command}</code>
         <button type="button" onClick={copy}>

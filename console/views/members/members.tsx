@@ -16,7 +16,8 @@ import { useChanges } from "./use-changes.js";
 import "./members.css";
 
 export function MembersView(): JSX.Element {
-  const rows = useCluster()?.rows ?? [];
+  const cluster = useCluster();
+  const rows = cluster?.rows ?? [];
   const coordinator = coordinatorOf(rows);
   const view = coordinator?.status ?? newest(rows.flatMap(({ status }) => status ?? []));
   const changes = useChanges(view);
@@ -27,7 +28,9 @@ export function MembersView(): JSX.Element {
       <h1>Members</h1>
       <ReadOnly />
       {view === undefined ? (
-        <p class="note hot">No server answers. Start one.</p>
+        <p class={cluster === undefined ? "soft" : "note hot"}>
+          {cluster === undefined ? "Asking the servers ..." : "No server answers. Start one."}
+        </p>
       ) : (
         <>
           <Servers {...{ rows, coordinator, view, changes, leaving, onLeave: setLeaving }} />

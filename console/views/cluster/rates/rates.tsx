@@ -5,11 +5,13 @@ import { useMembers } from "../../../members/context.js";
 import { useNews } from "../../../members/news.js";
 import { countText, duration } from "../../../parts/format.js";
 import { useCalm } from "../../../parts/use-calm.js";
-import { added, lastSecond, seriesOf, type Told } from "./series.js";
+import { added, lastSecond, ratesOf, seriesOf, type Told } from "./series.js";
 import { nameOfLatency, nameOfRate, Strip } from "./strip.js";
 
 /** Lines move this often, numbers once a second. */
 const EVERY_MS = 250;
+/** After this long without an answer, the latency of earlier writes would mislead. */
+const WAITS_MS = 1000;
 
 /** `elections`: when they were. */
 export function Rates({ elections }: { readonly elections: readonly number[] }): JSX.Element {
@@ -20,7 +22,7 @@ export function Rates({ elections }: { readonly elections: readonly number[] }):
   const told = [...news.values()];
   const { points, endMs, pauses } = seriesOf(told);
   const { writes, medianUs, p99Us } = useCalm(lastSecond(told), endMs);
-  const isWaiting = pauses.some(({ isOpen }) => isOpen);
+  const isWaiting = pauses.some(({ isOpen, fromMs }) => isOpen && (medianUs === undefined || endMs - fromMs >= WAITS_MS));
   const shared = { endMs, pauses, elections };
   return (
     <section aria-label="The last two minutes" class="rates">
@@ -28,15 +30,15 @@ export function Rates({ elections }: { readonly elections: readonly number[] }):
         <p>
           <span class="small soft">Writes</span>
           <br />
-          <b>{countText(writes)}</b> <span class="soft">a second</span>
+          <b>{countText(writes < 1 ? writes : Math.round(writes))}</b> <span class="soft">a second</span>
         </p>
-        <Strip {...shared} label="Writes a second" lines={[points.map((point) => point.writes * 4)]} nameOf={nameOfRate} namesGaps />
+        <Strip {...shared} label="Writes a second" lines={[ratesOf(points)]} nameOf={nameOfRate} namesGaps />
       </div>
       <div class="strip">
         <p>
           <span class="small soft">Write latency</span>
           <br />
-          {medianUs === undefined || p99Us === undefined ? (
+          {isWaiting || medianUs === undefined || p99Us === undefined ? (
             <b class={isWaiting ? "fire" : "soft"}>{isWaiting ? "waits" : "–"}</b>
           ) : (
             <>

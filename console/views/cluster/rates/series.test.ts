@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { ObserveResponseSchema } from "../../../../src/gen/recording_pb.js";
-import { added, lastSecond, pointOf, seriesOf } from "./series.js";
+import { added, lastSecond, pointOf, ratesOf, seriesOf } from "./series.js";
 
 const observed = (init: MessageInitShape<typeof ObserveResponseSchema>) => create(ObserveResponseSchema, init);
 const NEWEST = 1000n;
@@ -24,7 +24,7 @@ test("the servers' writes are one line, and what a server told is kept when it d
   equal(endMs, END_MS);
   deepEqual([points.at(-1)?.writes, points.at(-2)?.writes, points.at(-9)?.writes], [5, 0, 10]);
   equal(points.at(-2)?.medianUs, undefined);
-  equal(lastSecond([one, later]).writes, 5);
+  equal(lastSecond([one, later]).writes, 3, "15 writes in five seconds");
 });
 
 test("latency: one slow write among a hundred moves the 99th percentile, not the median", () => {
@@ -86,4 +86,15 @@ test("where every write takes long, its time is not a gap", () => {
     pauses.map(({ fromMs, endMs }) => endMs - fromMs),
     [400],
   );
+});
+
+test("few writes have a steady rate, and many that of the last second, also at a server that answers late", () => {
+  const told = (newest: bigint, writes: number, every: number) => {
+    const numbers = Array.from({ length: 40 / every }, (_, index) => newest - BigInt(index * every + every - 1));
+    return added(undefined, observed({ newest, pieces: numbers.map((number) => ({ number, writes, latencies: [writes] })) }));
+  };
+  const few = [told(NEWEST, 1, 2)];
+  equal(lastSecond(few).writes, 2);
+  deepEqual(new Set(ratesOf(seriesOf(few).points).slice(-20)), new Set([2]));
+  equal(lastSecond([told(NEWEST, 50, 1), told(NEWEST - 6n, 25, 1)]).writes, 300);
 });

@@ -20,6 +20,12 @@ const PAUSES_MAX = 5;
 /** Clients try a refused write again within this time. */
 const RETRY_MS = 1000;
 
+/** Few writes are counted over a longer time, or their rate would jump between 0 and twice its value. */
+const QUIET_PIECES = 5 * PIECES_A_SECOND;
+const QUIET_WRITES_MAX = 100;
+/** A server whose answers end earlier than this before the newest is taken for dead. */
+const BEHIND_PIECES_MAX = 3 * PIECES_A_SECOND;
+
 /** All answers of one server, joined. */
 export type Told = {
   readonly pieces: readonly Piece[];
@@ -75,10 +81,22 @@ export function pointOf(pieces: readonly Piece[]): Point {
   return { writes, medianUs: quantile(pieces, HALF), p99Us: quantile(pieces, P99) };
 }
 
-/** The last second of all servers, for the numbers. */
+/** Writes a second at each point. */
+export function ratesOf(points: readonly Point[]): readonly number[] {
+  return points.map(({ writes }, index) => {
+    const lately = points.slice(Math.max(0, index + 1 - QUIET_PIECES), index + 1).reduce((sum, point) => sum + point.writes, 0);
+    return (lately > QUIET_WRITES_MAX ? writes : lately / QUIET_PIECES) * PIECES_A_SECOND;
+  });
+}
+
+/** The last second of all servers, for the numbers; with few writes, the last five. `writes` is the rate. */
 export function lastSecond(lists: readonly Told[]): Point {
   const newest = lists.reduce((most, one) => (one.newest > most ? one.newest : most), 0n);
-  return pointOf(lists.flatMap(({ pieces }) => pieces.filter(({ number }) => newest - number < PIECES_A_SECOND)));
+  // Each server by its own newest piece: one that answers late has not stopped writing.
+  const living = lists.filter((one) => newest - one.newest <= BEHIND_PIECES_MAX);
+  const last = (count: number): Point => pointOf(living.flatMap((one) => one.pieces.filter(({ number }) => one.newest - number < count)));
+  const quiet = last(QUIET_PIECES);
+  return quiet.writes > QUIET_WRITES_MAX ? last(PIECES_A_SECOND) : { ...quiet, writes: (quiet.writes * PIECES_A_SECOND) / QUIET_PIECES };
 }
 
 /** The latency below which `share` of the writes lie, interpolated within a bucket. */

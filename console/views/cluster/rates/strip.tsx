@@ -17,6 +17,8 @@ const GAP_WIDTH_LINE = 8;
 /** About the width of one letter of a gap's name. */
 const LETTER = 7;
 const MINUTE_S = 60;
+/** A line joins values that are up to two seconds apart. */
+const BRIDGED_PIECES = 8;
 
 export type Line = ReadonlyArray<number | undefined>;
 
@@ -130,15 +132,16 @@ function Times({ width, seconds }: { readonly width: number; readonly seconds: n
   );
 }
 
-/** Interrupted where there is no value. */
+/** Interrupted where there is no value for a while. A value that stands alone is a dot. */
 function pathOf(line: Line, step: number, yOf: (value: number) => number): string {
   let path = "";
-  let isDown = false;
+  let last = Number.NEGATIVE_INFINITY;
   line.forEach((value, index) => {
     if (value !== undefined) {
-      path += `${isDown ? "L" : "M"}${((index + 0.5) * step).toFixed(1)} ${yOf(value).toFixed(1)}`;
+      const place = `${((index + 0.5) * step).toFixed(1)} ${yOf(value).toFixed(1)}`;
+      path += index - last <= BRIDGED_PIECES ? `L${place}` : `M${place}h0.5`;
+      last = index;
     }
-    isDown = value !== undefined;
   });
   return path;
 }

@@ -1,6 +1,6 @@
 /** Follows one write or one election through the servers: what to follow, the diagram beside the table of servers, and a sentence for each step. */
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { present } from "../../../../src/base/assert.js";
 import { useCluster, useMembers } from "../../../members/context.js";
 import { usePoll } from "../../../members/poll.js";
@@ -14,6 +14,7 @@ import type { Picture } from "./picture.js";
 import { type Playback, usePlayback } from "./playback.js";
 import { pictureOf, type Subject } from "./records.js";
 import { SpaceTime } from "./space-time.js";
+import { TestWrite } from "./test-write.js";
 
 const LOOK_MS = 1000;
 /** The slowest write and the last election change rarely. */
@@ -25,6 +26,8 @@ export function Follow({ onElection }: { readonly onElection: (atMs: number) => 
   const cluster = useCluster();
   const [subject, setSubject] = useState<Subject>("newest");
   const [picture, setPicture] = useState<Picture>();
+  /** The picture has played to its end. It stays until there is a newer write. */
+  const [isPlayed, setPlayed] = useState(false);
   const { value: kept } = usePoll(KEPT_EVERY_MS, async () => {
     const now = present(cluster, "this is drawn once the servers answered");
     const [slowest, election] = await Promise.all([pictureOf(members, now, "slowest"), pictureOf(members, now, "election")]);
@@ -33,14 +36,23 @@ export function Follow({ onElection }: { readonly onElection: (atMs: number) => 
     }
     return { slowest, election };
   });
-  const { error } = usePoll(LOOK_MS, async () => {
-    if (subject === "newest" && picture === undefined && cluster !== undefined) {
-      setPicture(await pictureOf(members, cluster, "newest"));
+  const { value: newest, error } = usePoll(LOOK_MS, async () =>
+    subject === "newest" && (picture === undefined || isPlayed) && cluster !== undefined
+      ? await pictureOf(members, cluster, "newest")
+      : undefined,
+  );
+  const show = (next: Picture | undefined): void => {
+    setPicture(next);
+    setPlayed(false);
+  };
+  useEffect(() => {
+    if (subject === "newest" && newest !== undefined && newest.totalUs !== picture?.totalUs) {
+      show(newest);
     }
-  });
+  }, [newest]);
   const follow = (wanted: Subject): void => {
     setSubject(wanted);
-    setPicture(wanted === "newest" ? undefined : kept?.[wanted]);
+    show(wanted === "newest" ? undefined : kept?.[wanted]);
   };
   const choices = [
     { id: "newest", text: "newest write", isThere: true },
@@ -63,11 +75,7 @@ export function Follow({ onElection }: { readonly onElection: (atMs: number) => 
       {picture === undefined ? (
         <Nothing flaw={error instanceof Error ? error.message : ""} />
       ) : (
-        <Playing
-          key={`${picture.kind} ${picture.atMs} ${picture.totalUs}`}
-          picture={picture}
-          onEnd={() => subject === "newest" && setPicture(undefined)}
-        />
+        <Playing key={`${picture.kind} ${picture.atMs} ${picture.totalUs}`} picture={picture} onEnd={() => setPlayed(true)} />
       )}
     </section>
   );
@@ -80,12 +88,15 @@ function lengthOf(picture: Picture | undefined): string {
 /** `flaw`: why the record could not be read; empty where it could. */
 function Nothing({ flaw }: { readonly flaw: string }): JSX.Element {
   const isWorking = coordinatorOf(useCluster()?.rows ?? []) !== undefined;
-  const idle = "No write lately. As soon as a client writes, its way through the servers is drawn here.";
+  const idle = "Servers record writes while this view is open. The next one is drawn here, on its way through the servers.";
   const unread = `The servers' record of the newest write could not be read: ${flaw}`;
   return (
     <div class="time">
       <Servers />
-      <p class="nothing soft">{isWorking ? (flaw === "" ? idle : unread) : "No server coordinates, so no write is under way."}</p>
+      <div class="nothing">
+        <p class="soft">{isWorking ? (flaw === "" ? idle : unread) : "No server coordinates, so no write is under way."}</p>
+        {isWorking && <TestWrite />}
+      </div>
     </div>
   );
 }

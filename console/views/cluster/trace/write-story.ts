@@ -14,7 +14,8 @@ const SLOW_US = 2000;
 export function writeStory(reference: TraceResponse, others: readonly TraceResponse[], voters: readonly bigint[]): Picture | undefined {
   const scene = sceneOf(reference, others);
   const own = (step: string): Seen | undefined => scene.moments.find((one) => one.server === reference.replicaId && one.step === step);
-  const [sent, decided, answered] = [own("sent"), own("decided"), own("answered")];
+  // A lone server sends nothing.
+  const [sent, decided, answered] = [own("sent") ?? own("request"), own("decided"), own("answered")];
   if (sent === undefined || decided === undefined || answered === undefined) {
     return undefined;
   }

@@ -1,0 +1,88 @@
+/**
+ * The newest status of each server. A server that is late keeps its last status, and its request goes on. It counts as down once the request
+ * fails, or once the servers that do answer have lost it too.
+ */
+import type { StatusResponse } from "../../src/gen/admin_pb.js";
+import { CallError, CODE } from "./call-error.js";
+import { atMost } from "./patience.js";
+
+/** A round of statuses waits this long for a server. */
+const ROUND_MS = 1000;
+
+type Known = {
+  /** The last answer or failure; undefined before the first. */
+  last: StatusResponse | Error | undefined;
+  request: Promise<void> | undefined;
+  /** Whether the server has answered any call since the request began. */
+  isHeard: boolean;
+  /** Whether the request has outlasted a round, and whether the one before did. */
+  isLate: boolean;
+  wasLate: boolean;
+};
+
+export class Statuses {
+  private readonly ask: (endpoint: string) => Promise<StatusResponse>;
+  private readonly known = new Map<string, Known>();
+
+  constructor(ask: (endpoint: string) => Promise<StatusResponse>) {
+    this.ask = ask;
+  }
+
+  /** Rejects if the server is down. */
+  async of(endpoint: string): Promise<StatusResponse> {
+    const server = this.known.get(endpoint) ?? { last: undefined, request: undefined, isHeard: false, isLate: false, wasLate: false };
+    this.known.set(endpoint, server);
+    do {
+      server.request ??= this.refresh(endpoint, server);
+      await atMost(ROUND_MS, server.request);
+      server.isLate ||= server.request !== undefined;
+      if (server.isLate && !server.isHeard && this.isLost(endpoint)) {
+        server.last = new CallError(`${endpoint} does not answer`, { code: CODE.unavailable, isAnswered: false });
+      }
+    } while (server.last === undefined);
+    if (server.last instanceof Error) {
+      throw server.last;
+    }
+    return server.last;
+  }
+
+  isSlow(endpoint: string): boolean {
+    const server = this.known.get(endpoint);
+    return server !== undefined && (server.isLate || server.wasLate);
+  }
+
+  /** The server has answered another call. */
+  heard(endpoint: string): void {
+    const server = this.known.get(endpoint);
+    if (server !== undefined) {
+      server.isHeard = true;
+    }
+  }
+
+  private async refresh(endpoint: string, server: Known): Promise<void> {
+    server.isHeard = false;
+    try {
+      server.last = await this.ask(endpoint);
+      server.wasLate = server.isLate;
+      server.isLate = false;
+    } catch (error) {
+      const isOnlySlow = server.isHeard && error instanceof CallError && error.isLate;
+      if (!isOnlySlow) {
+        server.last = error instanceof Error ? error : new Error(String(error));
+      }
+    }
+    server.request = undefined;
+  }
+
+  /** Only a coordinator, or a server without one, knows who else is live. */
+  private isLost(endpoint: string): boolean {
+    return [...this.known.values()].some(
+      ({ last, isLate }) =>
+        !isLate &&
+        last !== undefined &&
+        !(last instanceof Error) &&
+        (last.role === "coordinator" || last.blocked !== "") &&
+        last.members.findLast(({ clientAddress }) => clientAddress === endpoint)?.live === false,
+    );
+  }
+}

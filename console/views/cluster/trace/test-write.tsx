@@ -1,0 +1,48 @@
+/** A button that sends one write through the cluster, so that an idle cluster has something to show. It must never change a key. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { utf8Encode } from "../../../../src/base/utf8.js";
+import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../../src/gen/etcd/rpc_pb.js";
+import { useMembers } from "../../../members/context.js";
+
+const key = utf8Encode("synod-console-test");
+/** A put under a condition that never holds. The servers agree on it as on any write. */
+const HARMLESS = {
+  compare: [
+    {
+      key,
+      target: Compare_CompareTarget.VERSION,
+      result: Compare_CompareResult.LESS,
+      targetUnion: { case: "version" as const, value: 0n },
+    },
+  ],
+  success: [{ request: { case: "requestPut" as const, value: { key } } }],
+};
+
+export function TestWrite(): JSX.Element {
+  const members = useMembers();
+  const [problem, setProblem] = useState("");
+  if (!members.isOperator) {
+    return (
+      <p class="soft">
+        Try <code>synod put city Paris</code>.
+      </p>
+    );
+  }
+  const write = (): void => {
+    members.write(KV.method.txn, HARMLESS).then(
+      () => setProblem(""),
+      (error: unknown) => setProblem(error instanceof Error ? error.message : String(error)),
+    );
+  };
+  return (
+    <p>
+      <button type="button" onClick={write}>
+        Make a test write
+      </button>{" "}
+      <span role="status" class={problem === "" ? "small soft" : "fire"}>
+        {problem === "" ? "It changes no key." : problem}
+      </span>
+    </p>
+  );
+}
