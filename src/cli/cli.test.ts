@@ -301,7 +301,7 @@ test("status: a healthy server is 0, a missing one 5", async () => {
   assert.equal(well.code, 0);
   assert.match(
     well.stdout,
-    /^ID {2}ENDPOINT[\s\S]*coordinator[\s\S]*\nhealthy: 1 of 1 server answers, 127\.0\.0\.1:9000 coordinates; no further server may fail\n$/,
+    /^ID {2}ENDPOINT[\s\S]*coordinator[\s\S]*\nhealthy: 1 of 1 server answers, 127\.0\.0\.1:9000 coordinates; no further server may fail; one disk is a quorum\n$/,
   );
   const missing = await synod(["status", "--endpoints", `${healthy.endpoint},127.0.0.1:${await freePort()}`]);
   assert.equal(missing.code, 5);

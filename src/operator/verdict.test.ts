@@ -127,3 +127,33 @@ test("a disk that takes nothing, a server that catches up, and different data ha
   match(verdictOf(behind).headline, /^Server 4 catches up, and then votes again/);
   match(verdictOf([seen(1, IDS, { stateHash: "0bad" }), ...[2, 3, 4, 5].map((id) => seen(id, IDS))]).headline, /different data/);
 });
+
+const voting = (ids: readonly number[], heard: readonly number[]) =>
+  ids.map((id) => ({ replicaId: BigInt(id), paxosAddress: paxos(id), live: heard.includes(id) }));
+
+test("the tie-break counts under shrinking alone, and the verdict says when one disk is a quorum", () => {
+  const two = (quorum: string) => verdictOf([1, 2].map((id) => seen(id, [1, 2], { quorum, voters: voting([1, 2], [1, 2]) })));
+  match(two("shrinking").data, /One disk is a quorum/);
+  equal(two("majority").data.includes("One disk"), false);
+  const half = { quorum: "majority", role: "replica", blocked: "Only 1 of 2 voters answers", voters: voting([1, 2], [1]) };
+  equal(verdictOf([seen(1, [1], half), silent(2)]).remedy, "Start server 2 (10.0.0.2:8000).");
+});
+
+test("while some servers run without quorum majority, the verdict names them", () => {
+  const rows = IDS.map((id) => seen(id, IDS, { quorum: id < 4 ? "majority" : id === 4 ? "shrinking" : "" }));
+  const expected = "The guarantees of quorum majority do not hold yet: restart 10.0.0.4:8000, 10.0.0.5:8000 with that setting too.";
+  equal(verdictOf(rows).remedy, expected);
+  deepEqual(judge(rows).notes, [`warning: ${expected}`]);
+});
+
+test("a voter that came back with an empty disk is not one to start", () => {
+  const blocked = "10.0.0.1:9000 came back with an empty disk";
+  const empty = { ...row(1, { replicaId: 0n, role: "founding", decidedSlot: 0n, blocked: "joining" }), replicaId: 0 };
+  equal(verdictOf([empty, seen(2, [2], { role: "replica", blocked, voters: voting([1, 2], [2]) })]).remedy, blocked);
+});
+
+test("logs that differ are the headline, although every server answers", () => {
+  const divergence = "10.0.0.1:9000 holds other data than 10.0.0.2:9000.";
+  const { headline, data, urgency } = verdictOf(IDS.map((id) => seen(id, IDS, id === 1 ? { divergence } : {})));
+  deepEqual([headline, urgency, data.includes(divergence)], ["Servers hold different data.", "now", true]);
+});

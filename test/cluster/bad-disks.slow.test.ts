@@ -100,7 +100,7 @@ await networkTest(import.meta.url, "a disk that hangs", 300_000, async () => {
       assert.equal(hung.status, 5);
       // A small write goes to the disk in the server's own thread: one that was under way then hangs all of it, and nobody can ask it.
       if (!hung.stdout.includes("no answer")) {
-        assert.match(hung.stdout, /has no vote, since its disk does not answer: check the hardware/);
+        assert.match(hung.stdout, /has no vote, since its disk is slow or does not answer: check the hardware/);
         assert.match(hung.stdout, /warning: The disk of \/\S*\/mounted\/data has not answered for \d+ s/);
         assert.match((await ask(cluster, "member", "list")).stdout, /its disk does not answer/);
       }

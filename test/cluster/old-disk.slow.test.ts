@@ -31,6 +31,14 @@ async function expectQuarantine(cluster: Cluster, server: ServerProcess, reason:
   assert.ok(stdout.includes(blocked), stdout);
 }
 
+/** One against one, nobody can tell whose log is right. */
+async function expectAlarm(cluster: Cluster, server: ServerProcess): Promise<void> {
+  await cluster.awaitStatus(server.index, "the other log", ({ divergence }) => divergence !== "");
+  const health = await fetch(`http://${server.clientAddress}/health`);
+  assert.deepEqual([health.status, await health.json()], [503, { health: "false", reason: "ALARM CORRUPT" }]);
+  assert.match((await synod(["status", "--endpoints", server.clientAddress])).stdout, /Servers hold different data/);
+}
+
 test("a copy that was taken while the server ran is put back: the server is taken out, and joins again with an empty directory", async () => {
   await withCluster({ size: 3, settings: { remove_after_ms: 1500, stable_ms: 500 } }, async (cluster) => {
     const [old] = cluster.others(await cluster.awaitCoordinator());
@@ -84,8 +92,13 @@ test("nobody remembers, and a write is lost: the server that still has it shows 
     await cluster.awaitCoordinator([first, second]);
     await client.put("kept", "by the majority");
     await client.put("other", "by the majority");
+    await second.kill();
     third.start();
+    await expectAlarm(cluster, first);
+    await expectAlarm(cluster, third);
+    second.start();
     await expectQuarantine(cluster, third, "holds other decided values than the majority's");
+    await cluster.awaitStatus(first.index, "the end of the alarm", ({ divergence }) => divergence === "");
     await third.kill();
     third.start();
     await expectQuarantine(cluster, third, "holds other decided values than the majority's");
