@@ -1,0 +1,71 @@
+/** Earlier commits of Synod as programs that run: built from the repository's history, each with its own dependencies, and kept. */
+import assert from "node:assert/strict";
+import { existsSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { tmpdir, userInfo } from "node:os";
+import { join } from "node:path";
+import { ROOT, runProgram } from "./processes.js";
+
+/** The released commits, oldest first. */
+export const RELEASES = ["8fd0f06", "3278735"] as const;
+
+/** The output of a download that found no network. */
+const OFFLINE = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT/;
+const BUILD_MS_MAX = 600_000;
+
+/** The path of a commit's `bin/synod`, which `node` runs, or the reason to skip a test that needs it. */
+export type Build = { readonly program: string; readonly lack?: undefined } | { readonly program?: undefined; readonly lack: string };
+
+/** Builds `commit`, unless an earlier call on this machine has. Throws if the build fails for another reason than the history or the network. */
+export async function buildOf(commit: string): Promise<Build> {
+  const kept = join(cache(), commit);
+  const program = join(kept, "bin", "synod");
+  if (existsSync(program)) {
+    return { program };
+  }
+  // It is built aside and renamed, so callers at the same time see a whole build or none.
+  const aside = mkdtempSync(`${kept}-`);
+  try {
+    const lack = await build(commit, aside);
+    if (lack !== null) {
+      return { lack };
+    }
+    renameSync(aside, kept);
+  } catch (error) {
+    if (!existsSync(program)) {
+      throw error;
+    }
+  } finally {
+    rmSync(aside, { recursive: true, force: true });
+  }
+  return { program };
+}
+
+function cache(): string {
+  const { uid } = userInfo();
+  const folder = join(tmpdir(), `synod-builds-${uid}`);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  assert.equal(lstatSync(folder).uid, uid, `${folder} belongs to another user, and tests would run what is in it`);
+  return folder;
+}
+
+/** Returns what is lacking, or null when `folder` holds the build. */
+async function build(commit: string, folder: string): Promise<string | null> {
+  const archive = join(folder, "source.tar");
+  const archived = await runProgram("git", ["archive", "--output", archive, commit], { cwd: ROOT }).catch(() => null);
+  if (archived?.status !== 0) {
+    return `commit ${commit} is not in the history here (it needs git and a full clone: git fetch --unshallow)`;
+  }
+  const steps = [
+    ["tar", "-xf", archive],
+    [process.execPath, "scripts/prepare.js"],
+  ] as const;
+  for (const [command, ...args] of steps) {
+    const { status, stdout, stderr } = await runProgram(command, args, { cwd: folder, withinMs: BUILD_MS_MAX });
+    if (status !== 0 && OFFLINE.test(stderr)) {
+      return `the dependencies of commit ${commit} cannot be installed: npm reaches no registry`;
+    }
+    assert.equal(status, 0, `commit ${commit} cannot be built: ${command} ${args.join(" ")}\n${stdout}${stderr}`);
+  }
+  rmSync(archive);
+  return null;
+}
