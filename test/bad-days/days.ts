@@ -176,9 +176,10 @@ export const BAD_DAYS: readonly BadDay[] = [
       await day.found({ size: 1, dataDirOf: () => disk.dataDir });
       await day.writer.putLarge(50, 1_000_000);
       day.writer.readOnly();
-      disk.fill();
+      await pause(AFTER_MS);
       await day.watch(1000, async () => {
         for (let restart = 0; restart < 5; restart++) {
+          disk.fill();
           await day.kill(0);
           day.start(0);
           await day.awaitAnswer();

@@ -26,7 +26,7 @@ export class SmallDisk {
 
   /** Takes what is free, to the last block. */
   fill(): void {
-    const file = openSync(this.filler, "w");
+    const file = openSync(this.filler, "a");
     try {
       for (let bytes = FILL_SLICE_BYTES; bytes >= SMALLEST_SLICE_BYTES; ) {
         bytes = writeZeros(file, bytes) ? bytes : bytes / 2;
