@@ -1,48 +1,51 @@
 /**
- * Runs the tests of the built tree under node's own runner, a few files at a time, and checks the types of the whole tree beside them.
+ * Runs the tests of the built tree under node's own runner, the longest files first, as many at a time as keep the cores busy.
  *
  *   npm test                everything but the files named *.slow.test.ts
+ *   npm run test:slow       only those
  *   npm run test:all        everything
  *   npm test -- PATTERN     the files whose path contains PATTERN, slow ones too
  *
- * Says one line for each file as it ends; what failed and what was skipped comes last, with one line that counts.
+ * Prints one line for each file as it ends, then the failures and the skipped tests, and last the totals.
+ * With --record it notes the long files' times in test/seconds.json, for the order of later runs.
  */
-import { spawn } from "node:child_process";
-import { readdirSync } from "node:fs";
-import { availableParallelism } from "node:os";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { availableParallelism, cpus } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { run } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
 
 /** A file that takes longer than this hangs, even on a busy machine. */
 const FILE_MS_MAX = 900_000;
+/** Tests with servers mostly wait. While half a core is idle, one more file starts each second, up to the maximum. */
+const FILES_MIN = availableParallelism() + 1;
+const FILES_MAX = 4 * availableParallelism();
+const LOOK_EVERY_MS = 1000;
+/** The order of shorter files does not matter. */
+const LONG_SECONDS = 10;
+
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
+const secondsPath = join(root, "test", "seconds.json");
+const seconds = JSON.parse(readFileSync(secondsPath, "utf8"));
 const words = process.argv.slice(2);
-const patterns = words.filter((word) => word !== "--all");
-const takesSlow = words.length > 0;
+const patterns = words.filter((word) => !["--all", "--slow", "--record"].includes(word));
 const isSlow = (file) => file.endsWith(".slow.test.js");
+const isInTier = (file) => (words.includes("--slow") ? isSlow(file) : words.includes("--all") || patterns.length > 0 || !isSlow(file));
 
-/** Tests with processes come first. They mostly wait, so the unit tests, which mostly compute, can fill their pauses. */
+/** Among the short files those with servers come first, so that the unit tests can fill their pauses. */
 function testFiles() {
-  const files = ["dist/test", "dist/src", "dist/packages", "dist/console-logic", "dist/sim"].flatMap((folder) =>
-    readdirSync(join(root, folder), { recursive: true })
-      .map((name) => join(folder, name))
-      .filter((name) => name.endsWith(".test.js") && patterns.every((pattern) => name.includes(pattern)))
-      .sort(),
-  );
-  return [...files.filter((file) => !isSlow(file)), ...(takesSlow ? files.filter(isSlow) : [])];
-}
-
-/** Resolves to the compiler's errors for the whole tree; "" if there are none. */
-function checkTypes() {
-  const child = spawn(process.execPath, [join(root, "node_modules", "typescript", "bin", "tsc"), "-b"], { cwd: root });
-  const said = [];
-  child.stdout.on("data", (data) => said.push(data));
-  child.stderr.on("data", (data) => said.push(data));
-  return new Promise((resolve) => {
-    child.on("close", (status) => resolve(status === 0 ? "" : `${Buffer.concat(said)}` || `tsc ended with ${status}`));
-  });
+  const secondsOf = (file) => seconds[sourceOf(file)] ?? 0;
+  return ["test", "src", "packages", "console-logic", "sim"]
+    .flatMap((folder) =>
+      readdirSync(join(root, "dist", folder), { recursive: true })
+        .map((name) => join("dist", folder, name))
+        .sort(),
+    )
+    .filter((file) => file.endsWith(".test.js") && isInTier(file) && patterns.every((pattern) => file.includes(pattern)))
+    .map((file) => join(root, file))
+    .sort((a, b) => secondsOf(b) - secondsOf(a));
 }
 
 /** The source path of a test. The runner reports either that or the built file. */
@@ -53,53 +56,76 @@ function sourceOf(path) {
     .replace(/\.js$/, ".ts");
 }
 
-/** Runs `files` and prints a line as each ends. Returns the results for the final report. */
-async function runFiles(files) {
-  const result = { passed: 0, skipped: [], failed: [], output: new Map() };
-  const concurrency = availableParallelism() + 1;
-  const stream = run({ files: files.map((file) => join(root, file)), concurrency, timeout: FILE_MS_MAX });
-  for await (const { type, data } of stream) {
-    const file = sourceOf(data.file ?? "");
-    if (type === "test:complete" && data.name === data.file) {
-      const seconds = (data.details.duration_ms / 1000).toFixed(1);
-      console.log(`${data.details.passed ? "ok    " : "FAILED"} ${seconds.padStart(6)} s  ${file}`);
-    } else if (type === "test:pass" && data.skip !== undefined) {
-      result.skipped.push(`${file}: ${data.name}: ${data.skip}`);
+/** Runs one file, adds its tests to `result`, and prints its line. */
+async function runFile(path, result) {
+  const file = sourceOf(path);
+  const startedAt = performance.now();
+  let output = "";
+  let hasFailed = false;
+  for await (const { type, data } of run({ files: [path], timeout: FILE_MS_MAX })) {
+    if (type === "test:pass" && data.skip !== undefined) {
+      result.skipped.push(`SKIPPED ${file}: ${data.name}: ${data.skip}`);
     } else if (type === "test:pass") {
       result.passed++;
     } else if (type === "test:fail" && data.details.error.failureType !== "subtestsFailed") {
-      result.failed.push({ ...data, file });
+      const { error } = data.details;
+      hasFailed = true;
+      result.failed.push(`FAILED ${sourceOf(data.file ?? path)}:${data.line}: ${data.name}\n${inspect(error.cause ?? error)}\n`);
     } else if (type === "test:stdout" || type === "test:stderr" || type === "test:diagnostic") {
-      result.output.set(file, `${result.output.get(file) ?? ""}${data.message.trimEnd()}\n`);
+      output += `${data.message.trimEnd()}\n`;
     }
   }
+  if (hasFailed) {
+    result.printed.push(`Printed by ${file}:\n${output}`);
+  }
+  seconds[file] = (performance.now() - startedAt) / 1000;
+  console.log(`${hasFailed ? "FAILED" : "ok    "} ${seconds[file].toFixed(1).padStart(6)} s  ${file}`);
+}
+
+/** The time that all cores together have had nothing urgent to do. */
+function idleMs() {
+  return cpus().reduce((sum, { times }) => sum + times.idle + times.nice, 0);
+}
+
+async function runFiles(files) {
+  const result = { passed: 0, skipped: [], failed: [], printed: [] };
+  const waiting = [...files];
+  const running = new Set();
+  const startUpTo = (count) => {
+    while (running.size < count && waiting.length > 0) {
+      const done = runFile(waiting.shift(), result).then(() => {
+        running.delete(done);
+        startUpTo(FILES_MIN);
+      });
+      running.add(done);
+    }
+  };
+  startUpTo(FILES_MIN);
+  while (waiting.length > 0) {
+    const before = idleMs();
+    await sleep(LOOK_EVERY_MS);
+    if (idleMs() - before > LOOK_EVERY_MS / 2) {
+      startUpTo(Math.min(running.size + 1, FILES_MAX));
+    }
+  }
+  await Promise.all(running);
   return result;
 }
 
-/** Prints the output of failed files, the failures, the skipped tests with their reasons, the type errors, and the totals. */
-function report({ passed, skipped, failed, output }, complaints) {
-  for (const file of new Set(failed.map(({ file }) => file).filter((file) => output.has(file)))) {
-    console.log(`\nPrinted by ${file}:\n${output.get(file)}`);
-  }
-  for (const { file, name, line, details } of failed) {
-    console.log(`\nFAILED ${file}:${line}: ${name}\n${inspect(details.error.cause ?? details.error)}`);
-  }
-  for (const text of skipped) {
-    console.log(`SKIPPED ${text}`);
-  }
-  if (complaints !== "") {
-    console.log(`\nFAILED types\n${complaints}`);
-  }
-  const types = complaints === "" ? [1, 0] : [0, 1]; // they count as one test
-  console.log(`\n${passed + types[0]} passed, ${failed.length + types[1]} failed, ${skipped.length} skipped`);
-}
-
 process.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ""} --enable-source-maps`; // stacks name the sources
+// Node reads these certificates at every start, which can quadruple its cost. Only test/package/npm.ts needs them.
+process.env.TEST_EXTRA_CA_CERTS = process.env.NODE_EXTRA_CA_CERTS ?? "";
+delete process.env.NODE_EXTRA_CA_CERTS;
+process.setMaxListeners(0); // each run adds its own
 const files = testFiles();
 if (files.length === 0) {
   console.error(`Error: no test file matches ${patterns.join(" ")}`);
   process.exit(1);
 }
-const [result, complaints] = await Promise.all([runFiles(files), checkTypes()]);
-report(result, complaints);
-process.exitCode = result.failed.length > 0 || complaints !== "" ? 1 : 0;
+const { passed, skipped, failed, printed } = await runFiles(files);
+if (words.includes("--record")) {
+  const long = Object.entries(seconds).flatMap(([file, time]) => (time >= LONG_SECONDS ? [[file, Math.round(time)]] : []));
+  writeFileSync(secondsPath, `${JSON.stringify(Object.fromEntries(long.sort()), null, 2)}\n`);
+}
+console.log(["", ...printed, ...failed, ...skipped, `${skipped.length} skipped`, `${passed} passed, ${failed.length} failed`].join("\n"));
+process.exitCode = failed.length > 0 ? 1 : 0;

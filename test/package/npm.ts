@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 
+// scripts/test.js keeps the machine's own certificates from other tests. The registry may need them.
+process.env["NODE_EXTRA_CA_CERTS"] ??= process.env["TEST_EXTRA_CA_CERTS"] ?? "";
+
 const RUN_MS_MAX = 300_000;
 /** How npm says that no registry can be reached. */
 const OFFLINE = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT/;
