@@ -88,7 +88,7 @@ function lengthOf(picture: Picture | undefined): string {
 /** `flaw`: why the record could not be read; empty where it could. */
 function Nothing({ flaw }: { readonly flaw: string }): JSX.Element {
   const isWorking = coordinatorOf(useCluster()?.rows ?? []) !== undefined;
-  const idle = "Servers record writes while this view is open. The next one is drawn here, on its way through the servers.";
+  const idle = "Servers record writes while this view is open. The next one is drawn here.";
   const unread = `The servers' record of the newest write could not be read: ${flaw}`;
   return (
     <div class="time">
