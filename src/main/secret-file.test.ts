@@ -52,6 +52,10 @@ if (process.send !== undefined) {
     assert.equal(readFileSync(trap, "utf8"), "");
   });
 
+  test("a missing directory is named as such", (context) => {
+    assert.throws(() => openSecretFile(join(folder(context), "home", "secret"), filled(1)), /the directory .*home does not exist/);
+  });
+
   test("a file that cannot be used is refused with its name and what helps, and is never written over", (context) => {
     const path = join(folder(context), "secret");
     const failure = (work: () => unknown): string => {

@@ -9,7 +9,7 @@ const ESCAPES: Readonly<Record<string, string>> = { n: "\n", t: "\t", r: "\r", "
  */
 export function parseLine(line: string): ParsedLine {
   const unquote = (literal: string): string => literal.slice(1, -1).replace(/\\(.)/g, (whole, letter: string) => ESCAPES[letter] ?? whole);
-  return splitWords(line, { unquote, hasComments: true });
+  return splitWords(line, { unquote, bareWord: /\S*/y, hasComments: true });
 }
 
 /** `word` so that `parseLine` reads it as one word again. */

@@ -54,7 +54,7 @@ const LINES: ReadonlyArray<readonly [line: string, words: readonly string[] | st
   ["PUT n O'Brien", ["PUT", "n", "O'Brien"]],
   ["PUT r rock'n'roll", ["PUT", "r", "rock'n'roll"]],
   [`PUT a 'it'"'"'s'`, ["PUT", "a", "it's"]],
-  ["PUT a 10\u00a0000", ["PUT", "a", "10\u00a0000"]],
+  ["PUT\u00a0a '10\u00a0000'", ["PUT", "a", "10\u00a0000"]],
   ['PUT a "C:\\x41\\dir"', ["PUT", "a", "C:\\x41\\dir"]],
   ['PUT a "x","y"', 'text follows the closing " at column 9; put quotes around the whole word'],
   ['PUT a "say \\"hi\\" \\\\ \\n\\t"', ["PUT", "a", 'say "hi" \\ \n\t']],

@@ -13,7 +13,8 @@ import { DEL, deleteOf, GET, leaseOf, PUT, putOf, rangeOf } from "./requests.js"
 
 type NextLine = () => Promise<string | undefined>;
 
-const DIALECT = { unquote, hasComments: false };
+/** As in etcdctl, only ASCII separates words: a no-break space is text. */
+const DIALECT = { unquote, bareWord: /[^ \t\f\v]*/y, hasComments: false };
 /** An error quotes this many characters of its line. */
 const QUOTED_LENGTH_MAX = 80;
 const RESULTS: Readonly<Record<string, number>> = {

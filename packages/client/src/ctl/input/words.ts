@@ -4,17 +4,16 @@
 export type Dialect = {
   /** The text of a string in double quotes, which are part of the argument. */
   readonly unquote: (literal: string) => string;
+  /** Matches, with the flag `y`, the text up to the next separator. */
+  readonly bareWord: RegExp;
   /** A `#` that stands alone ends the line. */
   readonly hasComments: boolean;
 };
 
 export type ParsedLine = { readonly words: readonly string[] } | { readonly problem: string };
 
-/** Only ASCII separates words: a no-break space or an ideographic one is part of the text. */
-const BARE = /[^ \t\n\r\f\v]*/y;
-
 /** Text in single quotes is taken as it stands. Quoted parts that touch form one word, as in `'it'"'"'s'`. */
-export function splitWords(line: string, { unquote, hasComments }: Dialect): ParsedLine {
+export function splitWords(line: string, { unquote, bareWord, hasComments }: Dialect): ParsedLine {
   const words: string[] = [];
   for (let at = 0; at < line.length; at++) {
     const from = at;
@@ -27,8 +26,8 @@ export function splitWords(line: string, { unquote, hasComments }: Dialect): Par
       quoted += line[at] === '"' ? unquote(line.slice(at, end)) : line.slice(at + 1, end - 1);
       at = end;
     }
-    BARE.lastIndex = at;
-    const bare = BARE.exec(line)?.[0] ?? "";
+    bareWord.lastIndex = at;
+    const bare = bareWord.exec(line)?.[0] ?? "";
     if (at > from && bare !== "") {
       return { problem: `text follows the closing ${line[at - 1]} at column ${at}; put quotes around the whole word` };
     }

@@ -36,7 +36,8 @@ export function readYaml(text: string): ReadonlyArray<readonly YamlEntry[]> {
   const documents = Array.from(composer.compose(tokensOf(text, lines), true, text.length), (document) => {
     const [error] = document.errors;
     if (error !== undefined) {
-      throw new YamlError(`this is not valid YAML: ${error.message}`, lineAt(Math.min(error.pos[0], text.trimEnd().length)));
+      const cause = /[:\n]\u00a0/.test(text) ? " (the file has no-break spaces where YAML needs plain ones)" : "";
+      throw new YamlError(`this is not valid YAML: ${error.message}${cause}`, lineAt(Math.min(error.pos[0], text.trimEnd().length)));
     }
     return new Flattener(document, lineAt, budget).entries;
   });
@@ -103,6 +104,9 @@ class Flattener {
     if (depth > DEPTH_MAX) {
       throw tooDeep(this.lineOf(map));
     }
+    if (map.flow === true) {
+      this.checkBraces(map.items);
+    }
     const isMerge = ({ key }: Pair): boolean => isScalar(key) && key.type === "PLAIN" && key.source === "<<";
     const nameOf = ({ key }: Pair): string => this.scalar(key, "a key").text;
     const pairs = map.items.filter((pair) => !isMerge(pair));
@@ -115,6 +119,19 @@ class Flattener {
       }
     }
     return pairs;
+  }
+
+  /** These mistakes in JSON are valid YAML with another meaning: `{a:1}` is one key without a value, and a comment is text. */
+  private checkBraces(pairs: readonly Pair[]): void {
+    for (const { key, value } of pairs) {
+      const comment = [key, value].find((node) => isScalar(node) && node.type === "PLAIN" && /(^|\s)\/[/*]/.test(node.source ?? ""));
+      if (comment !== undefined) {
+        throw new YamlError("JSON has no comments; text with // or /* needs quotes here", this.lineOf(comment));
+      }
+      if (value === null) {
+        throw new YamlError("a key in braces has no value; expected a colon and a space after it", this.lineOf(key));
+      }
+    }
   }
 
   private scalar(written: unknown, what: string): YamlScalar {
