@@ -103,6 +103,10 @@ export class GrpcPeerNetwork implements PeerNetwork {
           const isNewStream = peer === null;
           peer = message.address;
           link = this.links.get(peer);
+          if (link?.admits(`${message.diskId} ${message.boot} ${message.beginning.start}`) === false) {
+            this.refuseClone(stream, peer);
+            return;
+          }
           link?.greeted(isNewStream);
         }
         link ??= peer === null ? undefined : this.links.get(peer);
@@ -131,6 +135,12 @@ export class GrpcPeerNetwork implements PeerNetwork {
         this.options.clock.after(FLUSH_MS, resolve);
       });
     }
+  }
+
+  private refuseClone(stream: ServerStream, peer: Address): void {
+    const reason = `a second server calls itself ${peer}, where the first still answers. Stop the copy, or give it addresses of its own`;
+    stream.end(GRPC_STATUS.FAILED_PRECONDITION, reason);
+    this.turnedAway(stream.caller.address, reason);
   }
 
   private refuse(stream: ServerStream, peer: Address | null, reason: string): void {

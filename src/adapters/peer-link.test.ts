@@ -291,3 +291,24 @@ test("a connection to an address that the name has lost is replaced", async () =
   await answer("10.0.0.2");
   deepEqual([seen.slice(-3), lookups], [["DNS gives an address for peer.test now.", "abort", "dial 10.0.0.2 9001"], []]);
 });
+
+test("a new run of the peer is a clone while the old one answers at its address, and is admitted once that is silent or closed", () => {
+  for (const ending of ["silent", "closed"]) {
+    const { clock, last, link } = harness();
+    last().onConnected();
+    equal(link.admits("first"), true);
+    for (let checks = 0; checks < SILENCE_CHECKS; checks++) {
+      link.heard(1);
+      clock.next();
+    }
+    deepEqual([link.admits("second"), link.admits("first")], [false, true]);
+    if (ending === "closed") {
+      last().onClosed("reset");
+      clock.next();
+      last().onConnected();
+    } else {
+      clock.next();
+    }
+    equal(link.admits("second"), true, ending);
+  }
+});

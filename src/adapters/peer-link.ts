@@ -76,6 +76,10 @@ export class PeerLink {
   private readonly name: PeerName | null;
   private patience = 1;
   private calmChecks = 0;
+  /** Checks since our stream was opened. */
+  private age = 0;
+  /** The last two runs of the peer that were admitted. */
+  private lives: readonly string[] = [];
   private watch: TimerHandle | null = null;
   /** Checks since the peer was last heard. They are counted, not timed, so that our own pause does not look like the peer's silence. */
   private silentChecks = 0;
@@ -129,6 +133,20 @@ export class PeerLink {
       onClosed: (reason, code) => (code === NOT_PROVED ? this.onAuthenticationFailed(reason) : this.onClosed(code)),
     });
     this.channel = channel;
+  }
+
+  /**
+   * Whether a run of a server may speak as this peer. A new one may not while our connection stands and the peer is heard: the process at
+   * the address has not changed then, so the new one runs elsewhere, on a copy of its disk or settings.
+   */
+  admits(life: string): boolean {
+    if (!this.lives.includes(life)) {
+      if (this.lives.length > 0 && this.connected && this.age >= SILENCE_CHECKS && this.silentChecks < DEAF_CHECKS) {
+        return false;
+      }
+      this.lives = [...this.lives.slice(-1), life];
+    }
+    return true;
   }
 
   /** A message of the peer came, on its own stream. */
@@ -199,6 +217,7 @@ export class PeerLink {
         }
       },
     });
+    this.age = 0;
     this.look(0);
     this.options.onConnected();
   }
@@ -249,6 +268,7 @@ export class PeerLink {
   private look(silentChecks: number): void {
     this.silentChecks = silentChecks;
     this.watch = this.options.clock.after(this.timeoutMs / SILENCE_CHECKS, () => {
+      this.age++;
       this.calmChecks = this.silentChecks === 0 ? this.calmChecks + 1 : 0;
       if (this.calmChecks >= CALM_CHECKS) {
         this.calmChecks = 0;
