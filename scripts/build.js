@@ -62,7 +62,11 @@ async function bundle(entryPoints, outdir) {
   writeFileSync(join(root, outdir, "LICENSES.txt"), licencesOf(metafile));
 }
 
-/** esbuild declares a bundle's constants with `var`, which V8 must load and check at each use. With `const` it folds them into the code. */
+/**
+ * esbuild declares a bundle's constants with `var`, which V8 must load and check at each use. With `const` it folds them into the code.
+ * That saves 6 % of the instructions for 15,000 puts and as many gets: 10.1 in place of 10.7 billion, by cachegrind, for a server in memory
+ * and its client in one process of Node 20.
+ */
 function restoreConstants(outdir) {
   for (const name of readdirSync(join(root, outdir)).filter((one) => one.endsWith(".js"))) {
     const path = join(root, outdir, name);
