@@ -124,7 +124,7 @@ function embed(folder: string): void {
   for (const source of sources) {
     const printed = run(folder, process.execPath, source.replace(/ts$/, "js"));
     assert.match(printed, /^red\nSettingError: log_level /, "classes keep their names");
-    assert.match(printed, /\bat (async )?startServer \(/, "so do functions");
+    assert.match(printed, /\bat resolveServerConfig \(/, "so do functions");
   }
 }
 
