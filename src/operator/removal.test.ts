@@ -29,3 +29,9 @@ test("doing nothing is advised only where the vote comes back by itself", () => 
   assert.match(removalLines(viewOf({ removeAfterMs: 60_000n }), voter(1)).join(" "), advice);
   assert.doesNotMatch(removalLines(viewOf(), voter(1)).join(" "), advice);
 });
+
+test("under quorum majority a vote stays, and half of the voters can remove nobody", () => {
+  assert.match(removalLines(viewOf({ quorum: "majority" }), voter(1)).join(" "), /it keeps its vote/);
+  const voters = [1, 2].map((id) => ({ replicaId: BigInt(id), paxosAddress: paxos(id), live: id === 2 }));
+  assert.match(removalLines(viewOf({ quorum: "majority", voters }), voter(1)).join(" "), /^Too few voters answer/);
+});

@@ -1,6 +1,7 @@
 /** Describes the consequences of removing a member. The coordinator decides whether the removal is allowed. */
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
 import { spareOf } from "./health.js";
+import { isQuorumIn } from "./members.js";
 
 /** Sentences, the most important first. `view`: what the coordinator said. */
 export function removalLines(
@@ -10,6 +11,9 @@ export function removalLines(
   const others = view.voters.filter((voter) => voter.replicaId !== replicaId);
   if (others.length === 0) {
     return ["It is the only voter, and a cluster needs one. Add a server first."];
+  }
+  if (!isQuorumIn(view, ({ live }) => live)) {
+    return ["Too few voters answer for a quorum, and a removal needs one. Start the missing servers first."];
   }
   const votes = kind === "voter";
   return [

@@ -9,8 +9,5 @@ export function timeText(micros: number): string {
   return `${millis < 10 ? millis.toFixed(1) : Math.round(millis)} ms`;
 }
 
-/** `0.2 MB`, `41 MB`: millions of bytes. */
-export function sizeText(bytes: number): string {
-  const millions = bytes / 1_000_000;
-  return `${millions < 10 ? millions.toFixed(1) : Math.round(millions)} MB`;
-}
+/** `1.5 MiB`: as the command line and the console write sizes. */
+export { formatBytes as sizeText } from "../../base/quantities.js";
