@@ -93,8 +93,16 @@ export const SETTING_TABLE = {
   logFormat: choice(["auto", "json", "pretty"], "auto", "log format; auto: pretty on a terminal, json elsewhere"),
   pingMs: number("duration", [10, 100, MINUTE], "heartbeat interval"),
   grantMs: number("duration", [50, 600, 10 * MINUTE], "coordinator lease: no other server takes over within this time after a heartbeat"),
-  suspectMs: number("duration", [50, 600, 10 * MINUTE], "heartbeat timeout: a silent server counts as down after this time"),
-  requestTimeoutMs: number("duration", [10, 5000, 10 * MINUTE], "timeout of requests that have none of their own"),
+  suspectMs: number(
+    "duration",
+    [50, 600, 10 * MINUTE],
+    "heartbeat timeout: a silent server counts as down after this time; grows for a slow one",
+  ),
+  requestTimeoutMs: number(
+    "duration",
+    [10, 5000, 10 * MINUTE],
+    "time without a coordinator after which calls of etcd's API fail; default timeout of Synod's own API",
+  ),
   maxKeyBytes: number("bytes", [1, 4 * KIB, 64 * KIB], "maximum size of a key in the KeyValueStore service"),
   maxRequestBytes: number("bytes", [KIB, 1.5 * MIB, 64 * MIB], "maximum size of a request"),
   batchMaxBytes: number("bytes", [KIB, MIB, 16 * MIB], "maximum size of a batch"),
