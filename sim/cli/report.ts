@@ -110,7 +110,7 @@ function schedule(scenario: Scenario): readonly string[] {
     ...(lines.length === 0 ? ["  no faults"] : lines),
     ...(faults.length > FAULTS_LISTED ? [`  and ${faults.length - FAULTS_LISTED} more`] : []),
     ...slowness.map((slow) => `  at ${describeTime(slow.at * 1000)} s for good: ${describeSlowness(slow)}`),
-    ...describePolicies(scenario),
     ...(left.length === 0 ? [] : [`  in the healing ${nameServers(left)} stay away; ${nameServers(core)} must be healthy`]),
+    ...describePolicies(scenario),
   ];
 }

@@ -21,6 +21,9 @@ import { Host } from "../engine/host.js";
 import type { Tally } from "../engine/tally.js";
 import { Violation } from "../observer.js";
 
+/** A wall clock that is set, in 2027: the tool takes the next revision from it. */
+const WALL_MICROS = 1_800_000_000_000_000;
+
 /** The files of a data directory, by name. */
 export type Files = ReadonlyMap<string, Uint8Array>;
 
@@ -79,7 +82,7 @@ class Tool {
     this.bench = bench;
     this.task = task;
     this.disk = new SimDisk({ engine, tally, prng: splitPrng(prng), speeds: SPEEDS });
-    this.clock = new MachineClock(engine, { mono: 0, wall: 0 });
+    this.clock = new MachineClock(engine, { mono: 0, wall: WALL_MICROS });
     this.random = { bytes: (count) => Uint8Array.from({ length: count }, () => nextU32(prng) & 0xff) };
     this.run = this.begin();
     for (const [path, files] of task.from) {
