@@ -37,6 +37,8 @@ export interface Receiver {
 export class Connection {
   /** The stream that dialled it. */
   readonly stream: Dialler;
+  /** Whether the dial has reached a machine where a process listens, which may be paused. */
+  hasReached = false;
   /** The life that took it; null before. */
   receiver: Receiver | null = null;
   /** Whether the Hello was written. Random loss spares it, because a stream without one is useless. */

@@ -309,6 +309,7 @@ export class Link implements PipeEnd {
       }
       this.answer(connection, () => connection.stream.onRefused(connection));
     } else {
+      connection.hasReached = true;
       // The connection counts as open with the first words of the process, which may be paused.
       listener.host.enter(() => {
         connection.receiver = listener;

@@ -13,12 +13,15 @@ import type { Link } from "./link.js";
 export const REDIAL_MS_FIRST = 20;
 /** The longest wait before dialling again. */
 export const REDIAL_MS_LAST = 500;
-/** From dialling to an answer. */
-export const CONNECT_TIMEOUT_MS = 2000;
-/** The shortest silence after which a peer's stream is replaced. */
+/** The shortest silence after which a peer's stream is replaced, and the shortest time from dialling to an answer. */
 export const SILENCE_MS_MIN = 2000;
 /** The same limit, as a multiple of `suspectMs`. */
 export const SUSPECTS_SILENT = 3;
+/** The greatest factor on that limit, and the same while the peer's machine does not answer at all. */
+const PATIENCE_MAX = 32;
+const PATIENCE_UNREACHED = 2;
+/** The factor is halved after this many checks in a row have heard the peer. */
+const CALM_CHECKS = 8;
 /** The number of checks within that limit. */
 export const SILENCE_CHECKS = 4;
 /** After this many silent checks, a new stream from the peer means that ours is dead. */
@@ -39,7 +42,8 @@ export type PeerStreamOptions = {
 export class PeerStream implements Dialler, ReturnStream {
   readonly host: Host;
   private readonly options: PeerStreamOptions;
-  private readonly checkMs: number;
+  private patience = 1;
+  private calmChecks = 0;
   /** Dialled or open. */
   private connection: Connection | null = null;
   private isOpen = false;
@@ -57,7 +61,10 @@ export class PeerStream implements Dialler, ReturnStream {
   constructor(options: PeerStreamOptions) {
     this.options = options;
     this.host = options.host;
-    this.checkMs = Math.max(SILENCE_MS_MIN, SUSPECTS_SILENT * options.suspectMs) / SILENCE_CHECKS;
+  }
+
+  private get timeoutMs(): number {
+    return this.patience * Math.max(SILENCE_MS_MIN, SUSPECTS_SILENT * this.options.suspectMs);
   }
 
   dial(): void {
@@ -66,7 +73,7 @@ export class PeerStream implements Dialler, ReturnStream {
     }
     const connection = new Connection(this);
     this.connection = connection;
-    this.wait(CONNECT_TIMEOUT_MS, () => this.leave(connection));
+    this.wait(this.timeoutMs, () => this.leave(connection));
     this.options.link.dial(connection);
   }
 
@@ -142,6 +149,7 @@ export class PeerStream implements Dialler, ReturnStream {
 
   /** No answer came in time. */
   private leave(connection: Connection): void {
+    this.beMorePatient(connection.hasReached ? PATIENCE_MAX : PATIENCE_UNREACHED);
     this.options.link.abort(connection);
     this.onLost(false);
   }
@@ -149,16 +157,27 @@ export class PeerStream implements Dialler, ReturnStream {
   /** Drops a connection whose peer is silent, and dials again at once. */
   private giveUp(connection: Connection): void {
     this.options.tally.add("net given up");
+    this.beMorePatient(PATIENCE_MAX);
     this.options.link.abort(connection);
     this.redialMs = REDIAL_MS_FIRST;
     this.onLost(false);
   }
 
+  private beMorePatient(max: number): void {
+    this.patience = Math.min(2 * this.patience, max);
+    this.calmChecks = 0;
+  }
+
   private checkSilence(silentChecks: number): void {
     this.silentChecks = silentChecks;
-    const watch = this.host.after(this.checkMs * MICROS_A_MILLI, () => {
+    const watch = this.host.after((this.timeoutMs / SILENCE_CHECKS) * MICROS_A_MILLI, () => {
       if (this.watch !== watch || this.connection === null) {
         return;
+      }
+      this.calmChecks = this.silentChecks === 0 ? this.calmChecks + 1 : 0;
+      if (this.calmChecks >= CALM_CHECKS) {
+        this.calmChecks = 0;
+        this.patience = Math.max(1, this.patience / 2);
       }
       if (this.silentChecks >= SILENCE_CHECKS) {
         this.giveUp(this.connection);

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import * as waits from "./peer-stream.js";
-import { CONNECT_TIMEOUT_MS, REDIAL_MS_LAST, SILENCE_MS_MIN } from "./peer-stream.js";
+import { REDIAL_MS_LAST, SILENCE_MS_MIN } from "./peer-stream.js";
 import { FAREWELL_MICROS } from "./port.js";
 import { bulk, connected, HEADER, numbers, pair, ping, TestNetwork } from "./testing/test-network.js";
 
@@ -169,7 +169,7 @@ test("a long pause has the others give up their streams, but finds nobody gone",
   ok(world.tally.of("net given up") >= 2);
   world.log.length = 0;
   world.host(2).resume();
-  await world.run(CONNECT_TIMEOUT_MS + REDIAL_MS_LAST);
+  await world.run(2 * SILENCE_MS_MIN + REDIAL_MS_LAST);
   ok(world.heard(2, 0).length >= 20, "what came before the stream was given up is heard, and what is sent now");
   deepEqual(world.of(0, "connected"), ["connected 2"]);
   ok(world.heard(0, 2).length > 0);
