@@ -17,11 +17,12 @@ export const REDIAL_MS_LAST = 500;
 export const SILENCE_MS_MIN = 2000;
 /** The same limit, as a multiple of `suspectMs`. */
 export const SUSPECTS_SILENT = 3;
-/** The greatest factor on that limit, and the same while the peer's machine does not answer at all. */
-const PATIENCE_MAX = 32;
-const PATIENCE_UNREACHED = 2;
+/** The greatest factor on that limit. */
+export const PATIENCE_MAX = 32;
+/** The same while the peer's machine does not answer at all. */
+export const PATIENCE_UNREACHED = 2;
 /** The factor is halved after this many checks in a row have heard the peer. */
-const CALM_CHECKS = 8;
+export const CALM_CHECKS = 8;
 /** The number of checks within that limit. */
 export const SILENCE_CHECKS = 4;
 /** After this many silent checks, a new stream from the peer means that ours is dead. */

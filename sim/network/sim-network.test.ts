@@ -238,7 +238,7 @@ test("faults of one link move nothing on another", async () => {
 test("the waits are those of production", () => {
   const production = readFileSync(new URL("../../../src/adapters/peer-link.ts", import.meta.url), "utf8");
   const names = Object.entries(waits).filter(([, value]) => typeof value === "number");
-  equal(names.length, 7);
+  equal(names.length, 9);
   for (const [name, value] of names) {
     ok(production.includes(`export const ${name} = ${value};`), name);
   }
