@@ -80,6 +80,12 @@ export function isMajorityOutvoted({ census }: Cluster, servers: readonly number
   return census.mayRunWith("majority") && !census.isQuorum(({ index }) => servers.includes(index));
 }
 
+/** Elections so far, without the one that each configuration entry needs. */
+export function electionsOf({ protocol, tally }: Cluster): number {
+  const { configurations, staleEntries } = protocol.history;
+  return tally.of("election won") - configurations.length - staleEntries;
+}
+
 /** Starts every server that is down and not left behind. */
 export function startAll({ cluster, left }: HealingContext): void {
   for (const machine of cluster.machines) {

@@ -17,6 +17,7 @@ import { LEFT_DEAD } from "./census.js";
 import type { Cluster } from "./cluster.js";
 import {
   coreOf,
+  electionsOf,
   type HealingContext,
   healingMs,
   introduce,
@@ -237,18 +238,12 @@ async function demandCalm({ cluster, scenario }: HealingContext, replayed: numbe
   const waitMicros = (scenario.settings.grantMs + SPREAD_MS) * MICROS_A_MILLI;
   await cluster.run(engine.now + REST_WAITS * waitMicros);
   // A configuration entry that was just decided still needs its election.
-  const before = ballotsDue() + (cluster.coordinator() === null ? 1 : 0);
+  const before = electionsOf(cluster) + (cluster.coordinator() === null ? 1 : 0);
   await cluster.run(engine.now + CALM_WAITS * waitMicros);
-  const won = ballotsDue() - before;
+  const won = electionsOf(cluster) - before;
   // Two faults outlast the healing and can cause elections: replays for up to two minutes, and acceptors that fail at random.
   if (won > 0 && tally.of("net replay") === replayed && scenario.settings.failRate === 0) {
     monitor.fail(new Violation("liveness", `${won} elections in ${CALM_WAITS} election waits although nothing fails any more`));
-  }
-
-  /** Elections so far, without the one that each configuration entry needs. */
-  function ballotsDue(): number {
-    const { configurations, staleEntries } = cluster.protocol.history;
-    return tally.of("election won") - configurations.length - staleEntries;
   }
 }
 

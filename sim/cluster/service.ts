@@ -10,18 +10,20 @@ import { pick, shuffled } from "../scenario/random.js";
 import type { Scenario } from "../scenario/scenario.js";
 import { stepMs } from "../scenario/slowness.js";
 import { LEFT_DEAD } from "./census.js";
-import { coreOf, type HealingContext, healingMs, isMajorityOutvoted } from "./healing-goals.js";
+import { coreOf, electionsOf, type HealingContext, healingMs, isMajorityOutvoted } from "./healing-goals.js";
 import type { Machine } from "./machine.js";
 import { applyFate } from "./survivors.js";
 
 /** A write and a read may take this long together, plus this many steps. With fast disks among the others, a slow one adds nothing. */
 const PACE_MS = 500;
 const PACE_STEPS = 5;
-/** So many writes and reads in a row must keep the pace, so that a cluster which serves only between elections fails. */
-const IN_A_ROW = 6;
+/** The pace must be kept for this many steps, so that a cluster fails which serves only between two syncs or two elections. */
+const STEADY_STEPS = 8;
+/** A server is asked at most this often in that time. */
+const PROBES_MAX = 40;
 
-/** What a group of servers must achieve: each answers `inARow` writes and reads in time. */
-type Demand = { readonly check: string; readonly servers: readonly number[]; readonly paceMs: number; readonly inARow: number };
+/** Each of `servers` must answer a write and a read. For `steadyMs` it must go on to do so, each time in `paceMs`. */
+type Demand = { readonly check: string; readonly servers: readonly number[]; readonly paceMs: number; readonly steadyMs: number };
 
 /** A healthy but slow cluster must come to answer steadily, through each of its servers. */
 export async function demandPace(context: HealingContext): Promise<boolean> {
@@ -29,7 +31,7 @@ export async function demandPace(context: HealingContext): Promise<boolean> {
   const servers = coreOf(context);
   const isMasked = left.length === 0 && hasOneSlowDisk(scenario) && servers.length >= 3 && scenario.spares === 0;
   const paceMs = PACE_MS + (isMasked ? 0 : PACE_STEPS * stepMs(scenario));
-  const isServed = await demandService(context, { check: "pace", servers, paceMs, inARow: IN_A_ROW });
+  const isServed = await demandService(context, { check: "pace", servers, paceMs, steadyMs: STEADY_STEPS * stepMs(scenario) });
   if (isServed) {
     cluster.tally.add(isMasked ? "slow disk not felt" : "served while slow");
   }
@@ -65,7 +67,7 @@ export async function demandAnyMajority(context: HealingContext, prng: Prng): Pr
       machine.start();
     }
   }
-  if (!(await demandService(context, { check: "availability", servers, paceMs: Number.POSITIVE_INFINITY, inARow: 1 }))) {
+  if (!(await demandService(context, { check: "availability", servers, paceMs: Number.POSITIVE_INFINITY, steadyMs: 0 }))) {
     return [];
   }
   tally.add("served by a bare majority");
@@ -81,32 +83,33 @@ function lose({ cluster }: HealingContext, machine: Machine, prng: Prng): void {
   applyFate(cluster, machine, fate === "cut off" ? fate : "dead");
 }
 
-async function demandService(context: HealingContext, { check, servers, paceMs, inARow }: Demand): Promise<boolean> {
+async function demandService(context: HealingContext, { check, servers, paceMs, steadyMs }: Demand): Promise<boolean> {
   const { cluster, clients } = context;
   const { engine, monitor, tally } = cluster;
   const waiting = new Set(servers);
-  const probe = (server: number, kept: number): void => {
-    const began = engine.now;
+  const probe = (server: number, steadySince: number): void => {
+    const [began, elections] = [engine.now, electionsOf(cluster)];
     clients.writeAndRead(server, () => {
-      const inTime = engine.now - began <= paceMs * MICROS_A_MILLI ? kept + 1 : 0;
-      if (inTime < inARow) {
-        engine.after(1, () => probe(server, inTime));
-      } else {
+      const isSteady = engine.now - began <= paceMs * MICROS_A_MILLI && electionsOf(cluster) <= elections;
+      const since = isSteady ? steadySince : engine.now;
+      if (engine.now - since >= steadyMs * MICROS_A_MILLI) {
         waiting.delete(server);
+      } else {
+        engine.after((steadyMs * MICROS_A_MILLI) / PROBES_MAX, () => probe(server, since));
       }
     });
   };
   for (const server of servers) {
-    probe(server, 0);
+    probe(server, engine.now);
   }
-  const boundMs = healingMs(context) + (inARow > 1 ? inARow * paceMs : 0);
+  const boundMs = healingMs(context) + steadyMs;
   await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => waiting.size === 0);
   if (waiting.size > 0 && isMajorityOutvoted(cluster, servers)) {
     tally.add("nothing demanded");
   } else if (waiting.size > 0) {
-    const what = inARow > 1 ? `${inARow} writes and reads in a row, each pair in ${paceMs} ms,` : "a write and a read";
-    const text = `${nameServers(servers)} run and reach each other, and ${nameServers([...waiting])} did not answer ${what} within ${boundMs} ms`;
-    monitor.fail(new Violation(check, text));
+    const how = steadyMs > 0 ? ` in ${paceMs} ms, again and again for ${steadyMs} ms without an election,` : "";
+    const text = `${nameServers([...waiting])} did not answer a write and a read${how} within ${boundMs} ms`;
+    monitor.fail(new Violation(check, `${nameServers(servers)} run and reach each other, but ${text}`));
   }
   return waiting.size === 0;
 }
