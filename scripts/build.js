@@ -11,7 +11,8 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 /** For every bundle and every file that is built. */
 export const COMMON = { absWorkingDir: root, format: "esm", platform: "node", target: "node20", logLevel: "warning" };
 /** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
-const MODULES = { index: "src/embedded/index.ts", client: "packages/client/src/index.ts" };
+const MODULES = { index: "src/embedded/index.ts", client: "src/cli/legacy/index.ts" };
+const CLIENT = "packages/client/src/index.ts";
 const CLIENT_DIST = "packages/client/dist";
 
 /**
@@ -41,7 +42,7 @@ export async function buildCommand() {
 
 /** Makes packages/client/dist: the library, and the program behind `synodctl`. */
 export async function buildClient() {
-  await bundle({ index: MODULES.client, ctl: "packages/client/src/ctl/main.ts" }, CLIENT_DIST);
+  await bundle({ index: CLIENT, ctl: "packages/client/src/ctl/main.ts" }, CLIENT_DIST);
   cpSync(join(root, "LICENSE"), join(root, CLIENT_DIST, "LICENSE"));
 }
 
@@ -81,7 +82,7 @@ export async function declareModules() {
 
 /** Adds the types of the library to packages/client/dist. */
 export async function declareClient() {
-  await declare(MODULES.client, `${CLIENT_DIST}/index`);
+  await declare(CLIENT, `${CLIENT_DIST}/index`);
 }
 
 /**
@@ -90,10 +91,13 @@ export async function declareClient() {
  */
 async function declare(entry, stem) {
   const { default: ts } = await import("typescript");
-  const declarationOf = (path) => ts.transpileDeclaration(readFileSync(join(root, path), "utf8"), {}).outputText;
-  const own = declarationOf(entry);
-  const parts = [...own.matchAll(/\* from "(.+)\.js"/g)].map(([, name]) => declarationOf(join(dirname(entry), `${name}.ts`)));
-  const text = [...parts, own].join("").replace(/^(import|export) .* from "\..*";\n/gm, "");
+  const declarationsOf = (path) => {
+    const own = ts.transpileDeclaration(readFileSync(join(root, path), "utf8"), {}).outputText;
+    return [...[...own.matchAll(/\* from "(.+)\.js"/g)].flatMap(([, name]) => declarationsOf(join(dirname(path), `${name}.ts`))), own];
+  };
+  const text = declarationsOf(entry)
+    .join("")
+    .replace(/^(import|export) .* from "\..*";\n/gm, "");
   writeFileSync(join(root, `${stem}.d.cts`), text);
   writeFileSync(join(root, `${stem}.d.ts`), `export * from "./${basename(stem)}.cjs";\n`);
 }

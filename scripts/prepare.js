@@ -4,6 +4,7 @@
  *   --all      also builds every source, test and benchmark
  *   --package  builds the contents of the package synod; npm runs this when it packs, or installs from git
  *   --client   builds the contents of the package synod-client
+ *   --sim      builds only the simulator, for `synod sim`
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, realpathSync, statSync, unlinkSync } from "node:fs";
@@ -74,6 +75,8 @@ const build = await import("./build.js"); // imported late, because it needs the
 if (mode === "--client") {
   await build.buildClient();
   await build.declareClient();
+} else if (mode === "--sim") {
+  await build.buildSimulator();
 } else {
   await Promise.all([build.buildCommand(), build.buildConsole()]);
 }

@@ -278,6 +278,13 @@ const checkHistory: Command = {
   run: async ({ args: [file = ""], flags }) => (await tools()).runCheckHistory(file, flags),
 };
 
+const sim: Command = {
+  name: "sim",
+  summary: "run simulated clusters under faults (in a checkout only)",
+  isRaw: true,
+  run: async ({ args }) => (await tools()).runSim(args),
+};
+
 /** The whole command line. */
 export const SYNOD: Program = {
   name: "synod",
@@ -288,7 +295,7 @@ export const SYNOD: Program = {
     "Use a store": [client, ...COMMANDS.use],
     "Browse and edit": COMMANDS.browse,
     "Operate servers": [status, webConsole, server, config, member, handover, backup, restore, recover, ...COMMANDS.operate],
-    Test: [...COMMANDS.test, checkHistory],
+    Test: [...COMMANDS.test, checkHistory, sim],
     "Set up": COMMANDS.setUp,
   },
   connectionFlags: {

@@ -10,5 +10,6 @@ export { runConsole } from "./console.js";
 export { runDown } from "./down.js";
 export * from "./member.js";
 export { runRecover } from "./recover.js";
+export { runSim } from "./sim.js";
 export { runStatus } from "./status.js";
 export { runUp } from "./up.js";

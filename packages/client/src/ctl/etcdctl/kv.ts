@@ -8,7 +8,7 @@ import { storeCommand } from "../job.js";
 import { DRY_RUN_FLAG, showDryRun } from "../output/change.js";
 import { note, print } from "../output/print.js";
 import { DEL, deleteOf, GET, PUT, putOf, rangeOf, spanOf } from "./requests.js";
-import { deleteResult, FORMATS, HEX_FLAG, putResult, rangeResult, txnResult } from "./results.js";
+import { deleteResult, FORMATS, HEX_FLAG, putResult, rangeResult, txnResult, withTable } from "./results.js";
 import { readTxn } from "./txn-text.js";
 
 /** A missing key is not an error. */
@@ -36,10 +36,10 @@ export const put = storeCommand({
   summary: "store a value",
   args: PUT.args,
   flags: { ...PUT.flags, ...HEX_FLAG },
-  formats: FORMATS,
+  formats: [...FORMATS, "table"],
   async run({ args, flags, caller, show }) {
     const stdin = args.length === 1 && !isSet(flags, "ignoreValue") ? await readStdin("the value") : undefined;
-    await show(putResult(await caller.write(KV.put, putOf({ args, flags }, stdin)), flags));
+    await show(withTable(putResult(await caller.write(KV.put, putOf({ args, flags }, stdin)), flags), caller.endpoint));
   },
 });
 
@@ -50,12 +50,12 @@ export const del = storeCommand({
   summary: "delete keys and print how many were deleted",
   args: DEL.args,
   flags: { ...DEL.flags, ...DRY_RUN_FLAG, ...HEX_FLAG },
-  formats: FORMATS,
+  formats: [...FORMATS, "table"],
   async run({ args, flags, caller, show }) {
     if (isSet(flags, "dryRun")) {
       await showDryRun(changesBetween(await readPairs(caller, spanOf({ args, flags })), new Map()));
     } else {
-      await show(deleteResult(await caller.write(KV.deleteRange, deleteOf({ args, flags })), flags));
+      await show(withTable(deleteResult(await caller.write(KV.deleteRange, deleteOf({ args, flags })), flags), caller.endpoint));
     }
   },
 });

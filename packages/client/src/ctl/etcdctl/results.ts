@@ -56,6 +56,11 @@ export function deleteResult(response: DeleteRangeResponse, flags: Flags): Resul
   };
 }
 
+/** Gives the result of a write the format `table`, which etcdctl lacks. */
+export function withTable(result: Result, endpoint: string): Result {
+  return { ...result, table: async () => [(await renderTextTable(["RESULT", "ENDPOINT"], [["OK", endpoint]])).trimEnd()] };
+}
+
 /** SUCCESS or FAILURE, then the result of each request that ran. */
 export function txnResult(response: TxnResponse, flags: Flags): Result {
   const { header, succeeded, responses } = response;
