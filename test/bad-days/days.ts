@@ -176,13 +176,15 @@ export const BAD_DAYS: readonly BadDay[] = [
       await day.found({ size: 1, dataDirOf: () => disk.dataDir });
       await day.writer.putLarge(50, 1_000_000);
       day.writer.readOnly();
-      await pause(AFTER_MS);
+      await day.kill(0); // before a snapshot frees segments of the log
+      disk.fill();
       await day.watch(1000, async () => {
-        for (let restart = 0; restart < 5; restart++) {
-          disk.fill();
+        let isServing = true;
+        for (let restart = 0; restart < 12 && isServing; restart++) {
           await day.kill(0);
+          disk.fill();
           day.start(0);
-          await day.awaitAnswer();
+          isServing = await day.awaitAnswer();
         }
       });
     },
