@@ -45,6 +45,8 @@ export type Figures = {
 type Cluster = { readonly system: System; readonly servers: Servers };
 
 const ATTEMPTS_MAX = 3;
+/** Fewer than for a load, because each turn needs a new cluster. */
+const FAULT_ROUNDS = 3;
 const WARM_VALUE_BYTES = 256;
 /** How long a new cluster is left alone before its idle time counts. */
 const SETTLE_MS = 5000;
@@ -72,14 +74,17 @@ export class Contest {
     if (kind === "load") {
       return await this.withClusters(row, systems, (clusters) => this.inTurns(clusters, (cluster) => this.load(row, cluster)));
     }
-    return await this.inTurns(systems, (system) =>
-      this.withClusters(row, [system], ([cluster]) => this.disturb(row, kind, cluster as Cluster)),
-    );
+    const trial = (system: System) => this.withClusters(row, [system], ([cluster]) => this.disturb(row, kind, cluster as Cluster));
+    return await this.inTurns(systems, trial, FAULT_ROUNDS);
   }
 
-  private async inTurns<Side>(sides: readonly Side[], measure: (side: Side) => Promise<Figures>): Promise<Figures[][]> {
+  private async inTurns<Side>(
+    sides: readonly Side[],
+    measure: (side: Side) => Promise<Figures>,
+    rounds = this.pace.rounds,
+  ): Promise<Figures[][]> {
     const figures: Figures[][] = sides.map(() => []);
-    for (let round = 0; round < this.pace.rounds; round++) {
+    for (let round = 0; round < rounds; round++) {
       for (const side of turns(sides.length, round)) {
         figures[side]?.push(await measure(sides[side] as Side));
       }
