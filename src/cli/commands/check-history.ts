@@ -7,7 +7,7 @@ import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/fr
 import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
 import { decodeLines } from "../../../packages/client/src/ctl/input/decode.js";
 import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
-import { strayAt } from "../../../packages/client/src/ctl/output/text.js";
+import { harmless, strayAt } from "../../../packages/client/src/ctl/output/text.js";
 import { byKey, checkHistory } from "../../linearizability/check.js";
 import { explain } from "../../linearizability/explain.js";
 import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "../../linearizability/history-format.js";
@@ -92,10 +92,10 @@ function report(name: string, { operations, originNs }: History, { key, contradi
     ]);
   const more = contradiction.length > LISTED_MAX ? `and ${contradiction.length - LISTED_MAX} more\n` : "";
   const origin = originNs === 0n ? "" : `Times are counted from ${originNs} ns.\n`;
-  process.stdout.write(
+  const report =
     `${name}: not linearizable: key ${valueText(key)}, shown by ${contradiction.length} of ${operations.length} operations\n` +
-      `${explanation}.\n\n${renderTable(["CLIENT", "ASKED", "ANSWERED", "OPERATION", "ANSWER"], rows)}${more}${origin}`,
-  );
+    `${explanation}.\n\n${renderTable(["CLIENT", "ASKED", "ANSWERED", "OPERATION", "ANSWER"], rows)}${more}${origin}`;
+  process.stdout.write(harmless(report));
   if (svg === undefined) {
     return;
   }
