@@ -36,7 +36,7 @@ const SERVER: ReadonlyArray<readonly [argument: string, message: RegExp]> = [
   [`my_addr:'300.0.0.1:8000' ${PAXOS} ${REPLICA}`, /'300\.0\.0\.1', which is not an IPv4 address/],
   [`my_addr:'http://localhost:8000' ${PAXOS} ${REPLICA}`, /begins with http:\/\/, which is not part of an address here/],
   [`my_addr:localhost ${PAXOS} ${REPLICA}`, /my_addr \(.*\) is the word localhost; it takes text in quotes/],
-  [`my_addr:{host:'a'} ${PAXOS} ${REPLICA}`, /is a message in braces; it takes a plain value/],
+  [`my_addr:{host:'a'} ${PAXOS} ${REPLICA}`, /expected a value after 'my_addr', not '\{'/],
   [`my_addr:['a:1','b:2'] ${PAXOS} ${REPLICA}`, /my_addr \(.*\) is a list; it takes one value/],
   [`${ADDR} ${GOOD}`, /my_addr is given twice \(argument 1:\d+, then argument 1:26\)/],
   [`my_addr:'0.0.0.0:9000' ${PAXOS} ${REPLICA}`, /my_addr '0\.0\.0\.0:9000' and my_paxos '127\.0\.0\.1:9000' are the same address/],
