@@ -10,6 +10,7 @@ import type { LeaseWaiter } from "../../../server/lease/lease-calls.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import type { Server } from "../../../server/server.js";
 import { deadlines, type Failure } from "../../calls.js";
+import { noteLeaseUser } from "../../clients/lease-users.js";
 import { FieldReader, numberTag } from "../../field-reader.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
 import { answering, type CallOptions } from "../calls.js";
@@ -100,6 +101,7 @@ class Renewals {
   take(message: Uint8Array): void {
     const { server } = this;
     const id = readId(message);
+    noteLeaseUser(server, id, this.stream.caller.address);
     const facts = { deadline: this.deadline(), arrivedAt: server.nowMicros(), revision: server.store.revision };
     const renewal = new Renewal(id, facts, this.send);
     if (this.queue.push(renewal) >= UNDER_WAY_MAX) {

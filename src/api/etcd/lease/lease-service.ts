@@ -15,6 +15,7 @@ import { drawNonce } from "../../../server/draws.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
 import { type CallOf, WriteCall } from "../../calls.js";
+import { noteLeaseUser } from "../../clients/lease-users.js";
 import { SessionTokens } from "../../session-token.js";
 import { type CallOptions, fail, ReadCall, unaryHandlers } from "../calls.js";
 import { ETCD_WORDING, ofStoreError, refusal } from "../errors.js";
@@ -78,6 +79,7 @@ class LeaseService {
       throw refusal("lease-ttl-too-large", LEASE_TTL_SECONDS_MAX);
     }
     const lease = ID === NO_LEASE ? drawLeaseId(this.random) : leaseId(ID);
+    noteLeaseUser(this.server, lease, call.responder.caller.address);
     const encodeReply = (reply: Reply): Uint8Array => {
       const granted = reply.kind === "leaseGranted" ? { ID: reply.lease, TTL: BigInt(reply.ttlSeconds) } : {};
       return encode(wire.LeaseGrantResponseSchema, { header: headerOf(this.server, reply.revision), ...granted });
