@@ -1,4 +1,5 @@
 /** One connection from a server to a peer, from its dial to its end, as both ends and the link between them see it. Plain state. */
+import type { Build } from "../../src/base/levels.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Header, Message } from "../../src/paxos/terms/message.js";
 import type { Host } from "../engine/host.js";
@@ -43,6 +44,8 @@ export class Connection {
   receiver: Receiver | null = null;
   /** Whether the Hello was written. Random loss spares it, because a stream without one is useless. */
   hasSpoken = false;
+  /** The build of the dialler, which travels in the headers of the stream. */
+  build: Build | undefined;
   /** The address that its Hello named, once that arrived. */
   name: Address | null = null;
   /** The receiver's own stream to that address. */

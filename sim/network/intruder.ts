@@ -3,6 +3,7 @@
  * repeats its messages late, some damaged. It must invent nothing that only a member could say (docs/SECURITY.md).
  */
 import { MalformedBytes } from "../../src/base/bytes.js";
+import { LEVEL_MIN } from "../../src/base/levels.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import { decodeEnvelope, type Envelope, encodeEnvelope } from "../../src/paxos/codec/message-codec.js";
 import { type Address, clusterId, diskId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
@@ -93,7 +94,7 @@ export class Intruder {
       case "copy":
         return encodeEnvelope(header, message);
       case "older program":
-        return encodeEnvelope(header, message.kind === "hello" ? { ...message, peerVersion: message.peerVersion - 1 } : message);
+        return encodeEnvelope(header, message.kind === "hello" ? { ...message, peerVersion: LEVEL_MIN - 1 } : message);
       case "other cluster": {
         const forged = { ...header, clusterId: clusterId(BigInt.asUintN(64, ~header.clusterId)) };
         return message.kind === "hello"

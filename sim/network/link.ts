@@ -280,7 +280,8 @@ export class Link implements PipeEnd {
     }
     connection.back?.heard();
     this.delivered++;
-    receiver.deliver(connection.name, header, message);
+    const { build } = connection;
+    receiver.deliver(connection.name, header, message.kind === "hello" && build !== undefined ? { ...message, build } : message);
   }
 
   private name(connection: Connection, receiver: Receiver, address: Address): void {

@@ -2,6 +2,7 @@
  * A server's stream to one peer. It mirrors the waits and rules of src/adapters/peer-link.ts, which needs Node: change both together. It
  * must never repeat or inspect a message.
  */
+import type { Build } from "../../src/base/levels.js";
 import type { Scheduled } from "../engine/engine.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Host } from "../engine/host.js";
@@ -99,8 +100,9 @@ export class PeerStream implements Dialler, ReturnStream {
   }
 
   /** Only while it `takes`. */
-  send(bytes: Uint8Array): void {
+  send(bytes: Uint8Array, build?: Build): void {
     if (this.connection !== null) {
+      this.connection.build ??= build;
       this.helloSent = true;
       this.options.link.send(this.connection, bytes);
     }

@@ -93,7 +93,7 @@ export class SimPort implements PeerNetwork, Receiver {
           return;
         }
         bytes ??= encodeEnvelope(header, message);
-        stream.send(bytes);
+        stream.send(bytes, isHello ? message.build : undefined);
         host.crossed("send");
       }
     }

@@ -9,13 +9,17 @@ import { decodeEnvelope } from "../paxos/codec/message-codec.js";
 import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
 import type { PeerEvents, PeerNetwork } from "../ports/peer-network.js";
+import { buildInHeaders } from "./build-headers.js";
 import { decodePeerFrame, encodePeerFrame, type PeerFrame } from "./peer-frame.js";
 import { PeerLink, type PeerLinkOptions } from "./peer-link.js";
 
 /** How long `stop` lets queued messages leave. */
 const FLUSH_MS = 50;
 
-export type GrpcPeerNetworkOptions = Pick<PeerLinkOptions, "connect" | "security" | "clock" | "suspectMs" | "lookUp" | "onLookup">;
+export type GrpcPeerNetworkOptions = Pick<
+  PeerLinkOptions,
+  "connect" | "metadata" | "security" | "clock" | "suspectMs" | "lookUp" | "onLookup"
+>;
 
 export class GrpcPeerNetwork implements PeerNetwork {
   private readonly options: GrpcPeerNetworkOptions;
@@ -96,6 +100,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
   readonly onExchange: StreamHandler = (stream) => {
     let peer: Address | null = null;
     let link: PeerLink | undefined;
+    const build = buildInHeaders(stream.metadata);
     stream.onMessage((frame) => {
       try {
         const { header, message } = decodeEnvelope(decodePeerFrame(frame));
@@ -114,7 +119,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
         if (peer === null) {
           throw new MalformedBytes("a stream between servers begins with a Hello");
         }
-        this.events?.onMessage(peer, header, message);
+        this.events?.onMessage(peer, header, message.kind === "hello" && build !== undefined ? { ...message, build } : message);
       } catch (error) {
         if (!(error instanceof MalformedBytes)) {
           throw error;

@@ -11,6 +11,7 @@ import { isIP } from "node:net";
 import { splitAddress } from "../base/address.js";
 import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../grpc/channel.js";
 import { TOO_SLOW, UNREACHED } from "../grpc/client.js";
+import { EMPTY_METADATA, type Metadata } from "../grpc/metadata.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 import { NOT_PROVED, type Security } from "../grpc/tls-client.js";
 import type { Address } from "../paxos/terms/ids.js";
@@ -51,6 +52,8 @@ export type Connect = (options: ConnectOptions, events: ChannelEvents) => Channe
 export type PeerLinkOptions = Pick<PeerNameOptions, "lookUp" | "onLookup"> & {
   readonly peer: Address;
   readonly connect: Connect;
+  /** The headers of each stream. */
+  readonly metadata?: Metadata;
   /** How this server and its peers prove who they are; read for each connection. */
   readonly security?: () => Security;
   readonly clock: Clock;
@@ -209,14 +212,18 @@ export class PeerLink {
     this.wasConnected = true;
     this.redialMs = REDIAL_MS_FIRST;
     this.helloSent = false;
-    this.stream = channel.open(EXCHANGE_PATH, {
-      onMessage: () => {}, // the peer speaks on its own stream
-      onEnd: (end) => {
-        if (this.channel === channel) {
-          this.onStreamEnd(end);
-        }
+    this.stream = channel.open(
+      EXCHANGE_PATH,
+      {
+        onMessage: () => {}, // the peer speaks on its own stream
+        onEnd: (end) => {
+          if (this.channel === channel) {
+            this.onStreamEnd(end);
+          }
+        },
       },
-    });
+      { metadata: this.options.metadata ?? EMPTY_METADATA },
+    );
     this.age = 0;
     this.look(0);
     this.options.onConnected();

@@ -1,5 +1,6 @@
 /** The call Status of synod.Admin, for `synod status`. It answers from memory at any time and changes nothing. */
 import { create, toBinary } from "@bufbuild/protobuf";
+import { LEVEL_MAX } from "../base/levels.js";
 import { StatusResponseSchema } from "../gen/admin_pb.js";
 import type { UnaryHandler } from "../grpc/service.js";
 import { formatBallot } from "../paxos/terms/ballot.js";
@@ -53,6 +54,7 @@ export function encodeStatus(status: ServerStatus, { memoryBytes, isBreakable }:
       paxosAddress: member.address,
       clientAddress: member.clientAddress,
       name: member.name,
+      ...member.build,
       kind: member.kind,
       electable: member.electable,
       live: member.live,
@@ -63,6 +65,8 @@ export function encodeStatus(status: ServerStatus, { memoryBytes, isBreakable }:
     failRate: status.failRate,
     removeAfterMs: BigInt(status.removeAfterMs),
     breakable: isBreakable,
+    level: replica.level,
+    levelMax: LEVEL_MAX,
     quorum: replica.quorum,
     divergence: replica.divergence?.text ?? "",
     ...(replica.configuration === null ? {} : { configuration: configurationFields(replica.configuration) }),

@@ -3,6 +3,7 @@
  * decides whether the change would leave a quorum.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { LEVEL_MAX, LEVEL_MIN } from "../base/levels.js";
 import {
   type ChangeMembersRequest,
   ChangeMembersRequestSchema,
@@ -38,7 +39,7 @@ export function memberHandlers(options: MemberServiceOptions): { change: UnaryHa
       const request = decoded(ChangeMembersRequestSchema, message);
       const change = request === undefined ? null : changeOf(request.change);
       if (change === null) {
-        const text = "The request names no change: expected promote, remove or move_tie_break with a ReplicaId above 0.";
+        const text = `The request names no change: expected promote, remove or move_tie_break with a ReplicaId above 0, or raise_level up to ${LEVEL_MAX}.`;
         responder.fail(stream, GRPC_STATUS.INVALID_ARGUMENT, text);
         return;
       }
@@ -106,6 +107,9 @@ function decoded<Schema extends typeof ChangeMembersRequestSchema | typeof Hando
 function changeOf({ case: kind, value }: ChangeMembersRequest["change"]): MembershipChange | null {
   if (kind === undefined || value < 1n || value > BigInt(Number.MAX_SAFE_INTEGER)) {
     return null;
+  }
+  if (kind === "raiseLevel") {
+    return value <= LEVEL_MAX ? { kind, level: Math.max(Number(value), LEVEL_MIN) } : null;
   }
   return { kind, replica: replicaId(Number(value)) };
 }

@@ -28,7 +28,9 @@ export type OperatorRequestOptions = RequestOptions & {
 };
 
 /** One change of membership. `moveTieBreak` makes the voter decide between two equal halves. `replica` is a ReplicaId. */
-export type MemberChange = { readonly kind: "promote" | "remove" | "moveTieBreak"; readonly replica: number };
+export type MemberChange =
+  | { readonly kind: "promote" | "remove" | "moveTieBreak"; readonly replica: number }
+  | { readonly kind: "raiseLevel"; readonly level: number };
 
 /** The client waits this much longer than the server, so that it hears why the server gave up. Milliseconds. */
 const ANSWER_MS = 500;
@@ -59,8 +61,9 @@ export class AdminClient {
   }
 
   /** Resolves with the slot that decided the change, or 0 if nothing had to change. The code `refused` says why it is not safe now. */
-  async changeMembers({ kind, replica }: MemberChange, options: OperatorRequestOptions = {}): Promise<number> {
-    const change = { case: kind, value: BigInt(checkWhole("the id of the member", replica, 1)) };
+  async changeMembers(wanted: MemberChange, options: OperatorRequestOptions = {}): Promise<number> {
+    const value = wanted.kind === "raiseLevel" ? wanted.level : checkWhole("the id of the member", wanted.replica, 1);
+    const change = { case: wanted.kind, value: BigInt(value) };
     const request = { change, target: await this.target(options) };
     return Number((await this.caller.writeOnce(methodOf(Admin.method.changeMembers), request, options)).slot);
   }

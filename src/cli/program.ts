@@ -231,6 +231,20 @@ const handover: Command = {
   run: async ({ args: [name], flags }) => (await tools()).runHandover(name, flags),
 };
 
+const upgrade: Group = {
+  name: "upgrade",
+  summary: "finish an upgrade of the servers",
+  notes: "Restart the servers with the new release, one at a time. Until you finish, you can go back the same way. See docs/UPGRADING.md.",
+  commands: [
+    {
+      ...CHANGE,
+      name: "finish",
+      summary: "raise the cluster's level: new features work, and the earlier release can no longer be started",
+      run: async ({ flags }) => (await tools()).runUpgradeFinish(flags),
+    },
+  ],
+};
+
 const backup: Command = {
   name: "backup",
   summary: "save the whole store to a file, or verify such a file",
@@ -294,7 +308,7 @@ export const SYNOD: Program = {
     "A cluster on this machine": [up, down],
     "Use a store": [client, ...COMMANDS.use],
     "Browse and edit": COMMANDS.browse,
-    "Operate servers": [status, webConsole, server, config, member, handover, backup, restore, recover, ...COMMANDS.operate],
+    "Operate servers": [status, webConsole, server, config, member, handover, upgrade, backup, restore, recover, ...COMMANDS.operate],
     Test: [...COMMANDS.test, checkHistory, sim],
     "Set up": COMMANDS.setUp,
   },

@@ -77,7 +77,7 @@ async function start(prepared: Prepared, replica: readonly string[], undo: Undo)
   const log = isQuiet ? SILENT_LOGGER : createLogger(config, options.onLog);
   const credentials = new Credentials({ config, random: new NodeRandom(), log });
   undo.delete(disk); // the assembly closes it from here on
-  const running = await assemble({ config, log, disk, credentials, beforeListen: releasePorts });
+  const running = await assemble({ config, log, disk, credentials, isLocal: true, beforeListen: releasePorts });
   const server = handleOf(running, config);
   undo.set(server, server.stop);
   if (options.replica === undefined && options.join === undefined) {

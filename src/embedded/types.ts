@@ -46,6 +46,7 @@ export type ClusterOptions = {
   readonly requestTimeoutMs?: Duration;
   readonly maxKeyBytes?: Size;
   readonly maxRequestBytes?: Size;
+  readonly maxTxnOps?: number;
   readonly batchMaxBytes?: Size;
   readonly batchMaxCommands?: number;
   readonly windowSlots?: number;

@@ -129,12 +129,12 @@ export interface KvStore {
   readonly compactedRevision: Revision;
 
   /** Applies a batch of commands to its end, however long that takes. Slots rise. Throws MalformedBytes on a corrupt payload. */
-  applyBatch(slot: number, payload: Uint8Array, sink: ReplySink): void;
+  applyBatch(slot: number, payload: Uint8Array, sink: ReplySink, level?: number): void;
   /**
    * The same in slices: after `startBatch`, call `continueBatch` until it returns true. Between slices reads are allowed and see
    * the state before the command that is under way; other batches and `openReadView` are not.
    */
-  startBatch(slot: number, payload: Uint8Array, sink: ReplySink): void;
+  startBatch(slot: number, payload: Uint8Array, sink: ReplySink, level?: number): void;
   continueBatch(units: number): boolean;
   /** The work that the last `continueBatch` did. */
   readonly spentUnits: number;

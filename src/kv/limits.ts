@@ -1,6 +1,7 @@
 /**
  * Every limit of the state machine by its name. They bound replicated state, so they are the same on every replica and part of
- * the format: changing one changes what the log means. Settings of one server never belong here.
+ * the format: changing one changes what the log means. Those that differ between levels are in base/levels.ts. Settings of one
+ * server never belong here.
  */
 
 const KIB = 1024;
@@ -12,7 +13,7 @@ export const KEY_BYTES_MAX = 64 * KIB;
 /** The longest value the model holds, in bytes; a server may allow less. */
 export const VALUE_BYTES_MAX = 64 * MIB;
 
-/** The most compares, and the most operations in either branch, of one transaction; a nested one has what its parent leaves (etcd's figure). */
+/** The operations of one transaction that every level allows (etcd's default); base/levels.ts has the rest. Also the deepest nesting. */
 export const TXN_OPERATIONS_MAX = 128;
 
 /** The most bytes of pairs one write command may answer with; above it the command fails and changes nothing. */

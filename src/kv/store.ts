@@ -17,9 +17,11 @@
  * - `snapshot-view.ts` and `snapshot-restore.ts` turn the state into chunks and back.
  * - `command.ts`, `operation-codec.ts`, `batch.ts`, `reply.ts` are the formats.
  */
+
 import { assert } from "../base/assert.js";
 import { MalformedBytes } from "../base/bytes.js";
 import type { Hash64 } from "../base/hash64.js";
+import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../base/levels.js";
 import { type KvError, kvError } from "./error.js";
 import type { HistoryReader, KeyVersion, KeyWalk, KvStats, KvStore, LeaseKeys, Leases, RangeScan, ReadView, Restore } from "./kv-store.js";
 import { LeaseKeyScan } from "./leases/lease-keys.js";
@@ -92,7 +94,7 @@ export class Store implements KvStore {
     this.mvcc = mvcc;
     this.sessions = sessions;
     this.applied = slot;
-    this.context = { mvcc, sessions, budget: this.budget, quota, slot };
+    this.context = { mvcc, sessions, budget: this.budget, quota, slot, level: LEVEL_MIN };
     this.reclaimer = new Reclaimer(mvcc);
   }
 
@@ -123,18 +125,19 @@ export class Store implements KvStore {
     return this.batch !== undefined;
   }
 
-  applyBatch(slot: number, payload: Uint8Array, sink: ReplySink): void {
-    this.startBatch(slot, payload, sink);
+  applyBatch(slot: number, payload: Uint8Array, sink: ReplySink, level: number = LEVEL_MIN): void {
+    this.startBatch(slot, payload, sink, level);
     while (!this.continueBatch(Number.MAX_SAFE_INTEGER)) {
       // A slice of this size ends only with the batch.
     }
   }
 
-  startBatch(slot: number, payload: Uint8Array, sink: ReplySink): void {
+  startBatch(slot: number, payload: Uint8Array, sink: ReplySink, level: number = LEVEL_MIN): void {
     assert(!this.busy, "one batch at a time");
     assert(slot > this.applied, "slots rise");
     this.batch = { slot, cursor: new BatchCursor(payload), sink };
     this.context.slot = slot;
+    this.context.level = level;
   }
 
   continueBatch(units: number): boolean {
@@ -209,7 +212,8 @@ export class Store implements KvStore {
 
   readTxn(txn: TxnRequest): TxnResult | KvError {
     assert(!mayWrite(txn), "a transaction that may write goes through the log");
-    return checkTxn(txn) ?? runToEnd(this.readBudget, readTxn(this.mvcc, txn, this.context.quota, this.readBudget));
+    const refused = checkTxn(txn, undefined, rulesOf(LEVEL_MAX).txnOperationsMax); // a read is in no log, so it needs no level
+    return refused ?? runToEnd(this.readBudget, readTxn(this.mvcc, txn, this.context.quota, this.readBudget));
   }
 
   history(from: number, follows = false): HistoryReader {

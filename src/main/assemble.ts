@@ -2,6 +2,7 @@
  * Puts one server together: sockets, peers and services around the server layer. `synod server` and embedded servers share it.
  * It must never handle a signal, end the process, or make a decision that tests of the layers below cannot see.
  */
+import { buildHeaders } from "../adapters/build-headers.js";
 import { GrpcPeerNetwork } from "../adapters/grpc-peer-network.js";
 import { lookUp } from "../adapters/name-lookup.js";
 import { NodeClock } from "../adapters/node-clock.js";
@@ -22,6 +23,7 @@ import type { ServerConfig } from "../server/config.js";
 import { EXIT_STATUS } from "../server/lifecycle/exit-status.js";
 import { until } from "../server/lifecycle/waiting.js";
 import type { Logger } from "../server/logger.js";
+import { buildOf } from "../server/loop/replica-options.js";
 import { Server } from "../server/server.js";
 import { loadStore } from "../server/upkeep/load-store.js";
 import type { Storage } from "../storage/storage.js";
@@ -43,6 +45,8 @@ export type Parts = {
   readonly config: ServerConfig;
   readonly log: Logger;
   readonly disk: Disk;
+  /** Whether the server runs inside another program. Its cluster then finishes an upgrade by itself, as one of `synod up` does. */
+  readonly isLocal?: boolean;
   readonly credentials: Credentials;
   /** The `synod up` that started this process, if one did. */
   readonly supervisor?: Supervisor | null;
@@ -82,6 +86,7 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
   const clock = new NodeClock();
   const network = new GrpcPeerNetwork({
     connect,
+    metadata: buildHeaders(buildOf(config)),
     security: () => credentials.security,
     clock,
     suspectMs: config.suspectMs,
@@ -96,6 +101,7 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
     storage: disk.storage,
     log,
     trace: null,
+    finishesUpgrade: parts.isLocal === true || supervisor != null,
     durable: disk.storage.durable,
     store,
     restore: Store.restore,

@@ -3,9 +3,10 @@
  * expected result, and makes one new directory of them. It must never write to what it reads, and write nothing before it is confirmed.
  */
 
+import { LEVEL_MIN } from "../base/levels.js";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
 import { Store } from "../kv/store.js";
-import { configurationBatch } from "../paxos/terms/batch.js";
+import { configurationBatch, NOOP_BATCH } from "../paxos/terms/batch.js";
 import { MEMBERS_MAX } from "../paxos/terms/configuration.js";
 import { type Address, type ClusterId, type Lineage, type ReplicaId, SLOT_ZERO } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
@@ -18,7 +19,7 @@ import { type ReadDirectory, readDirectory } from "../storage/directory/read-dir
 import { type Merged, mergeSurvivors } from "./merge.js";
 import { onlyVoter, recordsOfNewLife } from "./new-life.js";
 import { type RevisionSkip, revisionSkip, skipRevisions } from "./revision-skip.js";
-import { applyEntries, stateOf } from "./state.js";
+import { applyEntries, levelsOf, stateOf, stopsServers } from "./state.js";
 
 /** The ports needed to create a data directory. */
 export type Tools = { readonly fileSystem: FileSystem; readonly clock: Clock; readonly random: Random; readonly segmentBytes?: number };
@@ -71,11 +72,12 @@ export async function prepareRecovery(options: RecoveryOptions): Promise<Recover
 }
 
 async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): Promise<Omit<Recovery, "release">> {
-  const merged = mergeSurvivors(read.map(({ directory, durable }) => ({ name: directory, durable })));
+  const found = mergeSurvivors(read.map(({ directory, durable }) => ({ name: directory, durable })));
   const differing = read.flatMap(quarantineText);
-  if (merged.kind === "refused") {
-    throw new RecoveryRefused([merged.text, ...differing].join(" "));
+  if (found.kind === "refused") {
+    throw new RecoveryRefused([found.text, ...differing].join(" "));
   }
+  const { merged, dropped } = withoutUnreadable(found);
   refuseOneTooMany(merged, options.address);
   const source = read.find(({ directory }) => directory === merged.base?.survivor.name);
   if (merged.base !== null) {
@@ -89,16 +91,27 @@ async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): P
     clusterId: own.clusterId,
     lineage: own.lineage,
     replica: merged.configuration.nextReplicaId,
-    warnings: [...read.flatMap(({ warnings }) => warnings), ...differing],
+    warnings: [...read.flatMap(({ warnings }) => warnings), ...differing, ...dropped],
     carryOut: () => carryOut(options, { merged, skip }, source),
   };
 }
 
+/** Replaces each batch that would stop the new server by a no-op, and says so. */
+function withoutUnreadable(merged: Merged): { readonly merged: Merged; readonly dropped: readonly string[] } {
+  const levels = levelsOf(merged.baseConfiguration, merged.entries);
+  const entries = merged.entries.map((batch, i) => (stopsServers(batch, levels[i] ?? LEVEL_MIN) ? NOOP_BATCH : batch));
+  const first = merged.last - entries.length + 1;
+  const dropped = entries.flatMap((batch, i) =>
+    batch === merged.entries[i] ? [] : [`Slot ${first + i} holds a command that cannot be read. All writes of that slot are left out.`],
+  );
+  return { merged: { ...merged, entries }, dropped };
+}
+
 /** The revision after everything that is kept. */
-async function revisionOf({ base, entries }: Merged, source: ReadDirectory | undefined): Promise<number> {
+async function revisionOf({ base, baseConfiguration, entries }: Merged, source: ReadDirectory | undefined): Promise<number> {
   try {
     const store = base === null || source === undefined ? Store.empty() : await stateOf(source.chunks(base.snapshot));
-    applyEntries(store, entries);
+    applyEntries(store, entries, levelsOf(baseConfiguration, entries));
     return store.revision;
   } catch (error) {
     throw error instanceof SnapshotFailure

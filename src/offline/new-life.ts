@@ -66,6 +66,7 @@ export function onlyVoter(before: Configuration, address: Address, diskId: DiskI
   const roster = others.map((entry) => ({ ...entry, electable: entry.electable || isVoter(before, entry.replica) }));
   assert(!roster.some((entry) => entry.replica === replica), "an id that nobody had");
   return {
+    ...before,
     epoch: before.epoch + 1,
     prevEpoch: before.epoch,
     voters: [replica],

@@ -1,6 +1,7 @@
 /** Summarises the rows of `synod status` as one sentence plus notes. It must never ask a server. */
 import type { StatusResponse } from "../gen/admin_pb.js";
 import type { ServerRow } from "./gather.js";
+import { upgradeLine } from "./levels.js";
 import { configurationLine, describeMember, isAble, isQuorumIn, memberNote, membersOf, promotesByItself } from "./members.js";
 
 /** `healthy`: all servers answer and agree; `degraded`: work goes on, and something is missing; `blocked`: nothing can be written. */
@@ -28,7 +29,7 @@ export function judge(rows: readonly ServerRow[]): Health {
   }
   const coordinator = answers.find((status) => status.role === "coordinator" && status.blocked === "");
   const view = coordinator ?? newest(answers);
-  const members = memberLines(view);
+  const members = [...memberLines(view), ...[upgradeLine(answers)].filter((line) => line !== null)];
   if (coordinator === undefined) {
     const { why, remedy } = obstacle(answers, view);
     return { state: "blocked", summary: `blocked: ${servers}; ${why}`, members, notes: [...notes, ...remedy] };

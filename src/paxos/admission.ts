@@ -2,6 +2,7 @@
  * Checks each message from a peer before it is handled: is the sender allowed to send it, and is it well-formed (PROTOCOL §1.10)? The
  * handlers rely on these checks. They must never change the state, and an admitted message is still only one member's claim.
  */
+import { isTooOld } from "./membership/upgrade.js";
 import { hasIdentity, isCounted, isKin, lifeOf, sameCluster } from "./safety/peers.js";
 import type { Refusal } from "./safety/refusals.js";
 import { type Ballot, compareBallots, equalBallots, ROUND_LEAP_MAX } from "./terms/ballot.js";
@@ -49,6 +50,8 @@ const SENDERS: Readonly<Record<Message["kind"], Sender>> = {
   nack: "member",
   inform: "member",
   settleAck: "member",
+  pin: "member",
+  pinAck: "member",
   change: "member",
   changeReply: "member",
   handover: "owner",
@@ -60,6 +63,9 @@ const PROMISE_SPAN_MAX = 65_536;
 /** Whether this sender may send this kind of message at all (PROTOCOL §1.3; invariant 28). */
 export function maySay(state: ReplicaState, header: Header, peer: Peer, kind: Message["kind"]): boolean {
   const sender = SENDERS[kind];
+  if (kind !== "hello" && isTooOld(state, peer)) {
+    return false;
+  }
   if (sender === "anyone") {
     return true;
   }

@@ -30,7 +30,15 @@ function victimOf(prng: Prng, isMember: boolean): Victim {
     applyRecord(disk, { kind: "identity", ...HOME, replica: replicaId(1), configuration: genesisConfiguration(MEMBERS) });
   }
   const times = { pingMs: 100, grantMs: 600, suspectMs: 600, removeAfterMs: 5000, stableMs: 3000 };
-  const sizes = { windowSlots: 4, windowBytes: 5000, keepSlots: 3, keepBytes: 5000, minVoters: 1, quorum: "shrinking" } as const;
+  const sizes = {
+    windowSlots: 4,
+    windowBytes: 5000,
+    keepSlots: 3,
+    keepBytes: 5000,
+    minVoters: 1,
+    build: { version: "test", levelMax: PEER_VERSION },
+    quorum: "shrinking",
+  } as const;
   return new Victim(
     prng,
     { ...times, ...sizes, address: SELF, label: { name: "", clientAddress: "" }, list: NAMES, join: [], electable: true, seed: 1 },

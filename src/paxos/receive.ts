@@ -7,12 +7,13 @@ import { renewGrant } from "./liveness/grant.js";
 import { onPing, onPong } from "./liveness/ping-handlers.js";
 import { onReadIndex, onReadIndexReply } from "./liveness/read-index.js";
 import { noteAccepted, onFailing } from "./liveness/resend.js";
-import { onChange, onChangeReply } from "./membership/change-requests.js";
+import { onChange, onChangeReply, pumpChanges } from "./membership/change-requests.js";
 import { onGenesis, onGenesisAck, onHello } from "./membership/founding.js";
 import { onJoin, onJoinReply } from "./membership/joining.js";
 import { hearSettled } from "./membership/reconfiguration.js";
 import { onSettleAck } from "./membership/settling.js";
 import { admitStranger } from "./membership/strangers.js";
+import { onPin, onPinAck } from "./membership/upgrade.js";
 import { onPropose } from "./safety/acceptor.js";
 import { onPromise } from "./safety/candidate.js";
 import { onReminder } from "./safety/disk-memory.js";
@@ -100,6 +101,11 @@ function dispatch(state: ReplicaState, out: Outbox, { peer, header, message }: {
       return onJoin(state, out, peer, message);
     case "settleAck":
       return onSettleAck(state, peer);
+    case "pin":
+      return onPin(state, out, peer, message);
+    case "pinAck":
+      onPinAck(state, peer, message);
+      return pumpChanges(state, out);
     case "change":
       return onChange(state, out, peer, message);
     case "changeReply":

@@ -3,6 +3,8 @@
  * all follow from the table. The server only reads the configuration: src/main/config fills it in and has checked it.
  */
 
+import { LEVEL_MAX, rulesOf } from "../base/levels.js";
+
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;
@@ -105,6 +107,7 @@ export const SETTING_TABLE = {
   ),
   maxKeyBytes: number("bytes", [1, 4 * KIB, 64 * KIB], "maximum size of a key in the KeyValueStore service"),
   maxRequestBytes: number("bytes", [KIB, 1.5 * MIB, 64 * MIB], "maximum size of a request"),
+  maxTxnOps: number("count", [1, 128, rulesOf(LEVEL_MAX).txnOperationsMax], "maximum number of operations in a transaction"),
   batchMaxBytes: number("bytes", [KIB, MIB, 16 * MIB], "maximum size of a batch"),
   batchMaxCommands: number("count", [1, 1000, 100_000], "maximum number of commands in a batch"),
   windowSlots: number("count", [1, 64, 4096], "maximum number of slots in flight"),
@@ -168,6 +171,8 @@ export type CertificateFiles = {
 export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   /** The version of the program, as `synod --version` prints it. */
   readonly version: string;
+  /** The newest cluster level that the server knows. Default: that of this build. The simulator plays older builds with it. */
+  readonly levelMax?: number;
 
   /** The name of this server in lists of members. It is only a label, and may change between starts. Default: `paxosAddress`. */
   readonly name: string;

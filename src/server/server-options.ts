@@ -17,6 +17,8 @@ export type ServerOptions = {
   readonly storage: ServerStorage;
   readonly log: Logger;
   readonly trace: Trace | null;
+  /** Whether the cluster is a local one, which finishes an upgrade by itself when a request needs the new level. Default: false. */
+  readonly finishesUpgrade?: boolean;
   /** The state that recovery read from the log, with its boot raised and synced. */
   readonly durable: Durable;
   /** The state of the newest snapshot, or an empty one. */

@@ -7,20 +7,25 @@
  * `onEffect` is told when the batch is decided, `onApplied` that it is applied. The queue answers the call in between.
  */
 import { unreachable } from "../base/assert.js";
+import { LEVEL_MAX } from "../base/levels.js";
 import { seedPrng } from "../base/prng.js";
 import { MICROS_A_MILLI } from "../base/time.js";
 import type { KvStore } from "../kv/kv-store.js";
-import { type Command, encodeCommand } from "../kv/operations/command.js";
+import { type Command, encodeCommand, levelOfCommand } from "../kv/operations/command.js";
 import {
   blockedSentence,
   CHECKPOINT_SLOTS,
+  configurationAt,
   createReplica,
+  currentLevel,
+  hasIdentity,
   type ReplicaState,
   type ReplicaStatus,
   riskSentence,
   statusOf,
 } from "../paxos/replica.js";
 import { BATCH_PAYLOAD_MAX } from "../paxos/terms/batch.js";
+import { levelOf } from "../paxos/terms/configuration.js";
 import { type Address, type ClusterId, type Lineage, NO_CLUSTER, type ReplicaId, type Slot } from "../paxos/terms/ids.js";
 import type { MembershipChange } from "../paxos/terms/message.js";
 import { drawSeed } from "./draws.js";
@@ -42,6 +47,7 @@ import { Recorder } from "./recording/recorder.js";
 import { Arena } from "./requests/arena.js";
 import { type ChangeOutcome, Changes } from "./requests/changes.js";
 import { whatIsMissing } from "./requests/explain.js";
+import { reachLevel } from "./requests/level-gate.js";
 import { Proposals } from "./requests/proposals.js";
 import { Reads, type ReadWaiter } from "./requests/reads.js";
 import { StoreError } from "./requests/store-error.js";
@@ -101,6 +107,8 @@ export class Server {
   /** Slots and elections, moment by moment. */
   readonly recorder: Recorder;
   readonly happenings: Happenings;
+  /** Why this server applies nothing more; null while it does. */
+  private unreadable: string | null = null;
   /** When this server lost its coordinator, in microseconds; null while it has one. */
   private coordinatorLostAt: number | null = Number.NEGATIVE_INFINITY;
 
@@ -138,6 +146,7 @@ export class Server {
       store,
       sink: this.writes,
       onApplied: (slot, bytes) => this.onApplied(slot, bytes),
+      onUnreadable: (text) => this.onUnreadable(text),
       isHeld: () => this.watches.isBehind,
     });
     this.watches = new WatchHub({ ...loop, applier: this.applier });
@@ -189,7 +198,17 @@ export class Server {
       waiter.fail(new StoreError("too-large", "not-applied", text));
       return;
     }
-    this.writes.submit(encoded, waiter, number);
+    const level = currentLevel(this.driver.replica);
+    const needed = level === LEVEL_MAX ? level : levelOfCommand(command);
+    if (needed <= level) {
+      this.writes.submit(encoded, waiter, number);
+    } else if (hasIdentity(this.driver.replica)) {
+      const gate = { finishesUpgrade: this.options.finishesUpgrade === true, clock: this.options.clock, changes: this.changes };
+      const submit = (): void => (this.serves ? this.writes.submit(encoded, waiter, number) : waiter.fail(this.life.absence()));
+      void reachLevel(gate, { needed, level }, waiter, () => this.life.guard(submit));
+    } else {
+      waiter.fail(new StoreError("unavailable", "not-applied", whatIsMissing(this.replicaStatus())));
+    }
   }
 
   /** The event loop's turn ends: its writes become one batch, or go to the coordinator; its reads share one round. */
@@ -206,7 +225,7 @@ export class Server {
   private onEffect(effect: ServerEffect): void {
     switch (effect.kind) {
       case "apply": // its slot is decided; the state machine's replies go to the queue of writes, which answers the calls
-        return this.applier.add(effect.slot, effect.batch);
+        return this.applier.add(effect.slot, effect.batch, levelOf(configurationAt(this.driver.replica, effect.slot)));
       case "refused":
         return this.proposals.askAgain();
       case "coordination":
@@ -395,7 +414,7 @@ export class Server {
       stateHash: this.store.busy ? null : this.store.stateHash(),
       diskBytes: storage.diskBytes(),
       uptimeMs: Math.floor((this.nowMicros() - this.startedAt) / MICROS_A_MILLI),
-      blocked: replica.blocked === null ? null : (refusals[0] ?? replica.blocked),
+      blocked: this.unreadable ?? (replica.blocked === null ? null : (refusals[0] ?? replica.blocked)),
       warnings: [
         ...refusals,
         ...config.warnings,
@@ -472,6 +491,13 @@ export class Server {
     this.life.refuseRequests(text);
     this.applier.stop();
     this.failAll(text);
+  }
+
+  /** Like a quarantine, but only for this life: another build may be able to go on. The replica falls silent, so it does not coordinate. */
+  private onUnreadable(text: string): void {
+    this.unreadable = text;
+    this.driver.stop();
+    this.onQuarantined(text);
   }
 
   private failAll(why: string): void {

@@ -1,9 +1,13 @@
 /** Every limit and fixed size of the storage layer, with the reason for its value. Numbers that are part of a file format say so. */
+import { LEVEL_MAX, rulesOf } from "../base/levels.js";
+
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** The version in every file this layer writes. A reader refuses a higher one and reads every lower one; a change of any format raises it. */
-export const FORMAT_VERSION = 7;
+/** The newest format that this build reads. A directory or a snapshot file bears the format of its cluster's level. */
+export const FORMAT_VERSION = rulesOf(LEVEL_MAX).format;
+/** The format that last changed the layout of segments and snapshot files. Their heads bear it. */
+export const LAYOUT_VERSION = 7;
 
 /** The alignment of the log (format): a modern disk's sector, so that a write never touches a sector of the previous batch. */
 export const BLOCK_BYTES = 4 * KIB;

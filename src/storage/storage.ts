@@ -4,6 +4,7 @@
  */
 import { assert } from "../base/assert.js";
 import { toHex } from "../base/bytes.js";
+import { LEVEL_MIN } from "../base/levels.js";
 import { diskId } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
 import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../paxos/terms/record.js";
@@ -13,6 +14,7 @@ import type { Random } from "../ports/random.js";
 import type { SnapshotStore } from "../ports/snapshot-store.js";
 import type { Wal } from "../ports/wal.js";
 import { type Inventory, missingFormat, pathIn, snapshotName, takeInventory, writeAt, writeFormat } from "./directory/layout.js";
+import { PinningWal } from "./directory/pinning-wal.js";
 import { SpaceKeeper } from "./directory/space.js";
 import {
   BLOCK_BYTES,
@@ -150,13 +152,15 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
     await writeFormat(fileSystem, directory);
   }
   wal.ready();
+  const level = inventory.kind === "ours" ? inventory.level : LEVEL_MIN;
+  const pinningWal = new PinningWal({ wal, fileSystem, directory, level, onFailure: parts.fail });
   pool.start();
   space.start();
   return {
     durable: found.state,
     isNew: inventory.kind === "empty",
     warnings: found.warnings,
-    wal,
+    wal: pinningWal,
     snapshots,
     logDamage: () => wal.damage(),
     freeBytes: () => space.freeBytes,
@@ -164,6 +168,7 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
     isGone: () => space.isGone,
     diskBytes: () => wal.diskBytes() + snapshots.diskBytes() + space.ballastBytes,
     close: async () => {
+      await pinningWal.drain();
       await wal.close();
       await Promise.all([space.close(), pool.close(), snapshots.close()]);
       await lock.release();

@@ -26,6 +26,7 @@ export function Servers(props: Props): JSX.Element {
           <th>Server</th>
           <th class="wide">Address for servers</th>
           <th>Role</th>
+          <th class="wide">Version</th>
           <th class="number wide">Disk</th>
           <th class="number wide">Memory</th>
           <th class="number wide">Up</th>
@@ -67,6 +68,7 @@ function Server({ member, rows, coordinator, view, changes, leaving, onLeave }: 
         {replicaId === tieBreakOf(view) && ", breaks ties"}
         {note !== "" && <small class="soft">{note}</small>}
       </td>
+      <td class="wide">{status?.version || member.version || "–"}</td>
       <td class="number wide">{status === undefined ? "–" : sizeText(Number(status.diskBytes))}</td>
       <td class="number wide">{status === undefined ? "–" : sizeText(Number(status.memoryBytes))}</td>
       <td class="number wide">{status === undefined ? "–" : spanText(Number(status.uptimeMs))}</td>

@@ -26,11 +26,12 @@ const OF_SESSIONS: ReadonlySet<KvErrorKind> = new Set(["session-expired", "stale
 /** Refusals with a bound that an operator may know and set. */
 const WITH_DETAIL: ReadonlySet<KvErrorKind> = new Set(["quota-exceeded", "key-too-large", "value-too-large", "too-many-leases"]);
 
-const TEXT_OF: Readonly<Record<StoreError["code"], Omit<Failure, "trailers">>> = {
+const TEXT_OF: Readonly<Record<StoreError["code"], Pick<Failure, "status"> & { readonly text?: string }>> = {
   unavailable: { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: request timed out" },
   overloaded: { status: GRPC_STATUS.RESOURCE_EXHAUSTED, text: "etcdserver: too many requests" },
   "too-large": { status: GRPC_STATUS.INVALID_ARGUMENT, text: "etcdserver: request is too large" },
   "no-space": { status: GRPC_STATUS.RESOURCE_EXHAUSTED, text: "etcdserver: mvcc: database space exceeded" },
+  "old-level": { status: GRPC_STATUS.FAILED_PRECONDITION }, // etcd has no such error, so clients get our words with the remedy
   "number-taken": { status: GRPC_STATUS.INVALID_ARGUMENT, text: "another write of this session has this number" },
 };
 
@@ -48,7 +49,7 @@ export function ofKvError(error: KvError, isDoubtful = false): Failure {
 
 /** A failure of the server, with what our own API says of it as detail. */
 export function ofStoreError(error: StoreError): Failure {
-  return { ...TEXT_OF[error.code], trailers: [...OUTCOME_TRAILERS[error.outcome], ...detail(error.message)] };
+  return { text: error.message, ...TEXT_OF[error.code], trailers: [...OUTCOME_TRAILERS[error.outcome], ...detail(error.message)] };
 }
 
 /** For calls that require a leader. Go's client does not retry it, and returns it to its caller. */

@@ -13,3 +13,4 @@ export { runRecover } from "./recover.js";
 export { runSim } from "./sim.js";
 export { runStatus } from "./status.js";
 export { runUp } from "./up.js";
+export { runUpgradeFinish } from "./upgrade.js";

@@ -41,6 +41,13 @@ export class Operator {
     throw failure;
   }
 
+  /** The status of each known server that answers. */
+  async answers(): Promise<readonly StatusResponse[]> {
+    const asked = await Promise.allSettled(this.endpoints.map((endpoint) => this.client.status({ endpoint })));
+    const answers = asked.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
+    return [...new Map(answers.map((status) => [status.paxosAddress, status])).values()];
+  }
+
   /** The id of the server that was named first, which `self` means. */
   async self(): Promise<bigint> {
     return (await this.client.status()).replicaId;

@@ -2,6 +2,7 @@
 
 import { type Paint, renderTable } from "../../../packages/client/src/ctl/output/table.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
+import { levelIn } from "../../operator/levels.js";
 import { configurationLine, memberNote, membersOf, tieBreakOf } from "../../operator/members.js";
 
 export type MembersFormat = "table" | "simple" | "json";
@@ -15,6 +16,7 @@ export function renderMembers(view: StatusResponse, format: MembersFormat, paint
       slot: Number(configuration?.slot ?? 0n),
       tieBreak: Number(configuration?.tieBreak ?? 0n),
       settled: configuration?.settled ?? null,
+      level: levelIn(view),
       quorum: view.quorum || "shrinking",
       blocked: view.blocked,
       members: membersOf(view).map(memberJson),
@@ -55,7 +57,7 @@ function row(view: StatusResponse, member: Member): string[] {
   ];
 }
 
-function memberJson({ replicaId, name, paxosAddress, clientAddress, kind, electable, live, lag }: Member) {
+function memberJson({ replicaId, name, paxosAddress, clientAddress, kind, electable, live, lag, version, levelMax }: Member) {
   return {
     replicaId: Number(replicaId),
     name,
@@ -65,5 +67,7 @@ function memberJson({ replicaId, name, paxosAddress, clientAddress, kind, electa
     electable,
     live,
     lag: lag === undefined ? null : Number(lag),
+    version,
+    levelMax,
   };
 }

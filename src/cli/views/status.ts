@@ -21,7 +21,7 @@ export type StatusView = {
 type Cell = { readonly heading: string; readonly text: string; readonly isNumber?: boolean };
 
 const NOTHING = "-";
-const WHO: ReadonlySet<string> = new Set(["ID", "ENDPOINT", "PAXOS", "ROLE", "BALLOT", "COORDINATOR"]);
+const WHO: ReadonlySet<string> = new Set(["ID", "ENDPOINT", "PAXOS", "ROLE", "BALLOT", "COORDINATOR", "VERSION"]);
 const NUMBERS: ReadonlySet<string> = new Set(["ID", "DECIDED", "APPLIED", "LAG", "DISK", "MEMORY", "UPTIME"]);
 
 /** The lines for stdout. */
@@ -99,6 +99,7 @@ function cells(row: ServerRow, paint: Paint): readonly Cell[] {
     { heading: "DISK", text: show((answer) => formatBytes(Number(answer.diskBytes))) },
     { heading: "MEMORY", text: show((answer) => formatBytes(Number(answer.memoryBytes))) },
     { heading: "UPTIME", text: show((answer) => formatDuration(Number(answer.uptimeMs))) },
+    { heading: "VERSION", text: show((answer) => answer.version) },
   ];
 }
 

@@ -1,5 +1,6 @@
 /** Applies commands; long ones run in slices. `store.ts` has a shortcut for plain puts, and handles each request's session. */
 
+import { rulesOf } from "../../base/levels.js";
 import { kvError } from "../error.js";
 import { applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.js";
 import { type DeleteRangeRequest, type PutRequest, revision, type TxnRequest } from "../model.js";
@@ -86,7 +87,7 @@ function* applyDeleteRange(context: ApplyContext, request: DeleteRangeRequest): 
 
 function* applyTxn(context: ApplyContext, txn: TxnRequest): Sliced<Reply> {
   const { mvcc } = context;
-  const refused = checkTxn(txn);
+  const refused = checkTxn(txn, undefined, rulesOf(context.level).txnOperationsMax);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }

@@ -10,7 +10,7 @@ import type { SessionId } from "../model.js";
 
 /**
  * The format version, which is the first byte of every payload.
- * A new one also needs a new PEER_VERSION and log format: older servers would skip the unreadable commands while newer ones apply them.
+ * A new one needs a new level (base/levels.ts), as does every new command.
  */
 export const BATCH_VERSION = 1;
 /** The most bytes a varint of a safe integer takes. */

@@ -3,8 +3,10 @@
  * on each replica. A plain put is read in place by the applier; this file must stay the only other place that knows the layout. Decoding
  * never trusts a length and throws MalformedBytes.
  */
+
 import { assert, unreachable } from "../../base/assert.js";
 import { ByteReader, ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
+import { LEVEL_MIN } from "../../base/levels.js";
 import { SESSION_SECRET_BYTES } from "../limits.js";
 import {
   type DeleteRangeRequest,
@@ -18,6 +20,7 @@ import {
 } from "../model.js";
 import { BatchCursor } from "./batch.js";
 import { readDeleteRange, readInteger, readPut, readTxn, writeDeleteRange, writePut, writeTxn } from "./operation-codec.js";
+import { levelOfTxn } from "./txn-check.js";
 
 /** A new lease. `ttlSeconds` is the value that its holder is told; the server has already applied its own limits. */
 export type GrantLease = { readonly lease: LeaseId; readonly ttlSeconds: number };
@@ -249,4 +252,9 @@ function checkCommand(payload: Uint8Array, from: number, end: number): void {
   if (payload[from] !== COMMAND_TAG.plainPut || keyLength >= 0x80 || from + 2 + keyLength > end) {
     decodeCommand(payload.subarray(from, end));
   }
+}
+
+/** The lowest level at which `command` may be proposed. One that no level takes is refused when it is applied. */
+export function levelOfCommand(command: Command): number {
+  return (command.kind === "txn" ? levelOfTxn(command) : undefined) ?? LEVEL_MIN;
 }

@@ -14,6 +14,8 @@ export type ApplyContext = {
   readonly quota: Quota;
   /** The slot being applied. */
   slot: number;
+  /** The level of that slot, which fixes what its commands mean. */
+  level: number;
 };
 
 export function refusal(mvcc: Mvcc, error: KvError): Reply {

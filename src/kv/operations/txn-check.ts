@@ -4,6 +4,7 @@
  */
 import { byteString, compareBytes } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
+import { lowestLevel } from "../../base/levels.js";
 import { type KvError, type KvErrorKind, kvError } from "../error.js";
 import { KEY_BYTES_MAX, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX } from "../limits.js";
 import { type DeleteRangeRequest, isOpenEnd, NO_LEASE, type Operation, type PutRequest, type TxnRequest } from "../model.js";
@@ -38,8 +39,13 @@ export type Flaws = ReadonlyMap<Operation, KvErrorKind>;
 const NO_FLAWS: Flaws = new Map();
 
 /** Checks counts and keys, then duplicates. */
-export function checkTxn(txn: TxnRequest, flaws: Flaws = NO_FLAWS): KvError | undefined {
-  return checkShape(txn, TXN_OPERATIONS_MAX, flaws) ?? checkBranches(txn);
+export function checkTxn(txn: TxnRequest, flaws: Flaws = NO_FLAWS, operationsMax: number = TXN_OPERATIONS_MAX): KvError | undefined {
+  return checkShape(txn, operationsMax, flaws) ?? checkBranches(txn);
+}
+
+/** The lowest level at which the state machine takes this transaction. */
+export function levelOfTxn(txn: TxnRequest): number | undefined {
+  return lowestLevel(({ txnOperationsMax }) => checkShape(txn, txnOperationsMax, NO_FLAWS)?.kind !== "too-many-operations");
 }
 
 /** Recursion ends where the budget does: each level takes at least one operation from it. */

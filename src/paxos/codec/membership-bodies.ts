@@ -4,7 +4,7 @@
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { readConfiguration, readReplicaId, writeConfiguration } from "../terms/configuration.js";
+import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.js";
 import type { Change, ChangeReply, JoinReply, MembershipChange } from "../terms/message.js";
 import {
   readAddress,
@@ -18,7 +18,7 @@ import {
 } from "./message-fields.js";
 
 /** The number of each kind of change on the wire. Only add. */
-const CHANGE_KIND = { join: 1, promote: 2, remove: 3, suspend: 4, moveTieBreak: 5, reserve: 6 } as const satisfies Record<
+const CHANGE_KIND = { join: 1, promote: 2, remove: 3, suspend: 4, moveTieBreak: 5, reserve: 6, raiseLevel: 7 } as const satisfies Record<
   MembershipChange["kind"],
   number
 >;
@@ -59,6 +59,9 @@ export function writeChange(writer: ByteWriter, { life, id, change }: Change): v
     case "moveTieBreak":
       writer.varint(change.replica);
       return;
+    case "raiseLevel":
+      writer.varint(change.level);
+      return;
     default:
       unreachable(change);
   }
@@ -85,6 +88,8 @@ function readMembershipChange(reader: ByteReader): MembershipChange {
       return { kind: "suspend", replica: readReplicaId(reader) };
     case CHANGE_KIND.moveTieBreak:
       return { kind: "moveTieBreak", replica: readReplicaId(reader) };
+    case CHANGE_KIND.raiseLevel:
+      return { kind: "raiseLevel", level: readLevel(reader) };
     default:
       throw new MalformedBytes(`change of kind ${kind}`);
   }

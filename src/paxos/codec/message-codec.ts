@@ -5,7 +5,8 @@
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { ByteReader, ByteWriter, concatBytes, MalformedBytes } from "../../base/bytes.js";
-import { readConfiguration, readReplicaId, writeConfiguration } from "../terms/configuration.js";
+import { LEVEL_MIN } from "../../base/levels.js";
+import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.js";
 import { EPOCHS_END } from "../terms/ids.js";
 import { type Header, type Message, PEER_VERSION } from "../terms/message.js";
 import { readChange, readChangeReply, readJoinReply, writeChange, writeChangeReply, writeJoinReply } from "./membership-bodies.js";
@@ -83,6 +84,8 @@ export const MESSAGE_KIND = {
   reminder: 28,
   leaseAsk: 29,
   leaseAnswer: 30,
+  pin: 31,
+  pinAck: 32,
 } as const satisfies Record<Message["kind"], number>;
 
 /** Largest snapshot chunk, in bytes. */
@@ -116,11 +119,11 @@ export function encodeHead(header: Header, message: Message, room: number): Uint
   return writer.finish();
 }
 
-/** The message in `bytes`; payloads are views into them. Throws MalformedBytes, also for the Hello of another version. */
+/** The message in `bytes`; payloads are views into them. Throws MalformedBytes, also for the Hello of an unknown version. */
 export function decodeEnvelope(bytes: Uint8Array): Envelope {
   const version = peekHelloVersion(bytes);
-  if (version !== null && version !== PEER_VERSION) {
-    throw new MalformedBytes(`Hello of protocol version ${version}, this server speaks ${PEER_VERSION}`);
+  if (version !== null && (version < LEVEL_MIN || version > PEER_VERSION)) {
+    throw new MalformedBytes(`Hello of protocol version ${version}, this server speaks ${LEVEL_MIN} to ${PEER_VERSION}`);
   }
   const reader = new ByteReader(bytes);
   const kind = reader.u8();
@@ -202,6 +205,10 @@ function writeMessage(writer: ByteWriter, message: Message): void {
     case "handover":
       writeBallot(writer, message.ballot);
       return;
+    case "pin":
+    case "pinAck":
+      writer.varint(message.level);
+      return;
     case "settleAck":
       writer.varint(message.epoch).varint(message.slot);
       return;
@@ -214,7 +221,22 @@ function writeMessage(writer: ByteWriter, message: Message): void {
 /** The messages outside agreement itself: catch-up, snapshots, forwarding, founding. */
 type OtherMessage = Exclude<
   Message,
-  { kind: "propose" | "accepted" | "ping" | "pong" | "inform" | "prepare" | "promise" | "nack" | "hello" | "handover" | "settleAck" }
+  {
+    kind:
+      | "propose"
+      | "accepted"
+      | "ping"
+      | "pong"
+      | "inform"
+      | "prepare"
+      | "promise"
+      | "nack"
+      | "hello"
+      | "handover"
+      | "settleAck"
+      | "pin"
+      | "pinAck";
+  }
 >;
 
 function writeOther(writer: ByteWriter, message: OtherMessage): void {
@@ -314,6 +336,10 @@ function readMessage(reader: ByteReader, kind: number, peerVersion: number): Mes
       return readHello(reader, peerVersion);
     case MESSAGE_KIND.handover:
       return { kind: "handover", ballot: readBallot(reader) };
+    case MESSAGE_KIND.pin:
+      return { kind: "pin", level: readLevel(reader) };
+    case MESSAGE_KIND.pinAck:
+      return { kind: "pinAck", level: readLevel(reader) };
     case MESSAGE_KIND.settleAck:
       return { kind: "settleAck", epoch: reader.below(EPOCHS_END, "an epoch"), slot: readSlot(reader) };
     default:

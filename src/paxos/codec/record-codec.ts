@@ -5,7 +5,7 @@
  */
 import { unreachable } from "../../base/assert.js";
 import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { readConfiguration, readReplicaId, writeConfiguration } from "../terms/configuration.js";
+import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.js";
 import { BOOTS_END } from "../terms/ids.js";
 import type { QuarantineCause, WalRecord } from "../terms/record.js";
 import {
@@ -37,6 +37,7 @@ export const RECORD_KIND = {
   snapshotInstalled: 8,
   trim: 9,
   quarantine: 12,
+  pin: 13,
 } as const satisfies Record<WalRecord["kind"], number>;
 
 /** Kinds of formats 1 to 3, which are still read: a boot without the number of its start, a quarantine without its cause. */
@@ -90,6 +91,9 @@ export function writeRecord(writer: ByteWriter, record: WalRecord): void {
     case "decided":
       writer.varint(record.slot);
       return;
+    case "pin":
+      writer.varint(record.level);
+      return;
     case "quarantine":
       writer.varint(record.slot);
       writeCause(writer, record.cause);
@@ -138,6 +142,8 @@ export function readRecord(reader: ByteReader): WalRecord {
       return { kind: "snapshotInstalled", meta: readSnapshotMeta(reader) };
     case RECORD_KIND.trim:
       return { kind: "trim", slot: readSlot(reader), chain: readHash(reader), configuration: readConfiguration(reader) };
+    case RECORD_KIND.pin:
+      return { kind: "pin", level: readLevel(reader) };
     case RECORD_KIND.quarantine:
       return { kind: "quarantine", slot: readSlot(reader), cause: readCause(reader) };
     case EARLIER_KIND.quarantine:

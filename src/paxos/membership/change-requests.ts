@@ -7,7 +7,7 @@
 import { REFUSAL_TEXT_MAX } from "../codec/membership-bodies.js";
 import { followedCoordinator } from "../liveness/grant.js";
 import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity, lifeOf, peerOf } from "../safety/peers.js";
+import { currentLevel, hasIdentity, lifeOf, peerOf } from "../safety/peers.js";
 import { propose } from "../safety/proposer.js";
 import { isHeard, isUnresponsive } from "../safety/suspicion.js";
 import { configurationBatch } from "../terms/batch.js";
@@ -21,6 +21,7 @@ import { applyChange } from "./change.js";
 import { hasLiveQuorum, isCaughtUp, mayChange } from "./fitness.js";
 import { withLabels } from "./labels.js";
 import { settlingSlot, unsettledVoters } from "./settling.js";
+import { buildOf, gatherPins, objectionToLevel } from "./upgrade.js";
 
 /** Requests that wait in one server; further ones are refused, or asked again later. */
 export const CHANGES_WAITING_MAX = 64;
@@ -46,6 +47,10 @@ export function onChangeRequest(
       refusal: blockedSentence(state) ?? "This server is not a member of a cluster yet.",
       isOpen: false,
     });
+    return;
+  }
+  if (change.kind === "raiseLevel" && change.level <= currentLevel(state)) {
+    out.push({ kind: "changeDone", id, slot: SLOT_ZERO, refusal: null, isOpen: false }); // the level never falls
     return;
   }
   if (requests.length >= CHANGES_WAITING_MAX) {
@@ -121,11 +126,21 @@ export function pumpChanges(state: ReplicaState, out: Outbox): void {
   }
   while (membership.proposed === null && membership.requests.length > 0 && mayChange(state)) {
     const [request, ...others] = membership.requests;
-    membership.requests = others;
-    if (request !== undefined) {
-      take(state, out, request);
+    if (request === undefined || awaitsPins(state, out, request)) {
+      return;
     }
+    membership.requests = others;
+    take(state, out, request);
   }
+}
+
+/** Whether the request raises the level, nothing stands in its way, and some member's disk is not pinned yet. */
+function awaitsPins(state: ReplicaState, out: Outbox, { change }: ChangeRequest): boolean {
+  return raises(state, change) && objectionToLevel(state, change.level) === null && !gatherPins(state, out, change.level);
+}
+
+function raises(state: ReplicaState, change: MembershipChange): change is Extract<MembershipChange, { kind: "raiseLevel" }> {
+  return change.kind === "raiseLevel" && change.level > currentLevel(state);
 }
 
 function passOnRequests(state: ReplicaState, out: Outbox): void {
@@ -134,7 +149,12 @@ function passOnRequests(state: ReplicaState, out: Outbox): void {
     return;
   }
   for (const request of state.membership.requests) {
-    if (request.from === null && state.now - request.askedAt >= micros(ASK_AGAIN_MS)) {
+    // A coordinator of an older build could not read the request.
+    const hello = state.peers.get(coordinator.address)?.hello;
+    if (request.change.kind === "raiseLevel" && hello != null && buildOf(hello).levelMax < request.change.level) {
+      state.membership.requests = state.membership.requests.filter((other) => other !== request);
+      answer(state, out, request, { refusal: objectionToLevel(state, request.change.level) ?? waitingFor(state) });
+    } else if (request.from === null && state.now - request.askedAt >= micros(ASK_AGAIN_MS)) {
       request.askedAt = state.now;
       request.askedOf = coordinator.address;
       send(state, out, [coordinator.address], { kind: "change", life: lifeOf(state), id: request.id, change: request.change });
@@ -179,6 +199,9 @@ function waitingFor(state: ReplicaState): string {
   }
   if (state.coordinator === null) {
     return "Nothing was changed: no server coordinates at present. Try again.";
+  }
+  if (state.membership.pinning !== null && state.membership.pinning.level > currentLevel(state) && mayChange(state)) {
+    return "The level was not raised: not every member has pinned its disk yet. Try again.";
   }
   const open = settlingSlot(state);
   return open === null
@@ -228,6 +251,9 @@ function take(state: ReplicaState, out: Outbox, request: ChangeRequest): void {
 
 /** Why this change would harm the cluster now, and what to do; null if it would not. */
 function objection(state: ReplicaState, change: MembershipChange, next: Configuration): string | null {
+  if (change.kind === "raiseLevel") {
+    return objectionToLevel(state, change.level);
+  }
   if (change.kind === "promote") {
     const lag = promotionLag(state, change.replica);
     if (lag !== null) {

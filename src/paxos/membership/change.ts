@@ -3,7 +3,16 @@
  * Each change affects the vote of at most one server. Checking that enough voters are alive is left to the coordinator.
  */
 import { assert } from "../../base/assert.js";
-import { type Configuration, isVoter, MEMBERS_MAX, type QuorumPolicy, type RosterEntry, rosterEntry } from "../terms/configuration.js";
+import {
+  atLevel,
+  type Configuration,
+  isVoter,
+  levelOf,
+  MEMBERS_MAX,
+  type QuorumPolicy,
+  type RosterEntry,
+  rosterEntry,
+} from "../terms/configuration.js";
 import { EPOCHS_END, REPLICA_IDS_END, type ReplicaId, replicaId } from "../terms/ids.js";
 import type { MembershipChange } from "../terms/message.js";
 
@@ -35,6 +44,8 @@ export function applyChange(
       return isVoter(current, change.replica) ? withoutVote(current, change.replica, by) : DONE;
     case "moveTieBreak":
       return moveTieBreak(current, change.replica);
+    case "raiseLevel":
+      return change.level <= levelOf(current) ? DONE : next(atLevel(current, change.level), current, by);
   }
 }
 
@@ -157,5 +168,5 @@ function next(current: Configuration, parts: Parts, by: ReplicaId): ChangeResult
     roster: parts.roster,
     nextReplicaId,
   };
-  return { kind: "next", configuration };
+  return { kind: "next", configuration: atLevel(configuration, levelOf(current)) };
 }

@@ -10,16 +10,17 @@ import { voidGrantOfGone } from "../liveness/grant.js";
 import { askEverythingAgain, hastenResend } from "../liveness/resend.js";
 import { hasForgotten, isContinued, isFormerLife, noteDisk, remind } from "../safety/disk-memory.js";
 import { currentConfiguration, resetLog } from "../safety/log.js";
-import { allPeers, hasIdentity, isCounted, sameCluster } from "../safety/peers.js";
-import { type Configuration, FOUNDING_EPOCH, genesisConfiguration, rosterEntry } from "../terms/configuration.js";
+import { allPeers, currentLevel, hasIdentity, isCounted, sameCluster } from "../safety/peers.js";
+import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, rosterEntry } from "../terms/configuration.js";
 import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
-import { type DiskMemory, type Genesis, type Header, type Hello, PEER_VERSION } from "../terms/message.js";
+import type { DiskMemory, Genesis, Header, Hello } from "../terms/message.js";
 import { notice, type Outbox, persist } from "../terms/outbox.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { listDifference, peerWarnings, sorted } from "../views/explain.js";
 import { withLabels } from "./labels.js";
 import { noteConfiguration } from "./reconfiguration.js";
+import { buildOf, isTooOld, tooOldText } from "./upgrade.js";
 import { answerNewServer } from "./welcome.js";
 
 /** Interval at which Hello is repeated, so that a late or lost one does not mislead a peer for long, ms. */
@@ -29,7 +30,8 @@ function ownHello(state: ReplicaState): Hello {
   const { options, durable, beginning } = state;
   return {
     kind: "hello",
-    peerVersion: PEER_VERSION,
+    peerVersion: currentLevel(state),
+    build: options.build,
     diskId: durable.diskId,
     boot: durable.boot,
     beginning,
@@ -85,7 +87,9 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
     tryFound(state, out);
     return;
   }
-  if (header.from === UNASSIGNED) {
+  if (isTooOld(state, peer)) {
+    notice(state, out, "warn", "too-old", `${peer.address} is turned away. It ${tooOldText(buildOf(hello), currentLevel(state))}.`);
+  } else if (header.from === UNASSIGNED) {
     answerNewServer(state, out, peer, hello);
   } else if (!peer.foreign) {
     state.highestRound = Math.max(state.highestRound, hello.highestRound);
@@ -131,6 +135,7 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
     return;
   }
   const members: { address: Address; diskId: DiskId }[] = [];
+  let level = state.options.build.levelMax;
   for (const listed of list) {
     const hello = listed === state.options.address ? ownHello(state) : state.peers.get(listed)?.hello;
     const isNew = listed === state.options.address || state.peers.get(listed)?.replica === UNASSIGNED;
@@ -138,10 +143,12 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
       return;
     }
     members.push({ address: listed, diskId: hello.diskId });
+    level = Math.min(level, buildOf(hello).levelMax);
   }
   const drawn = (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) | 1n;
   const lineage = { number: 1, random: (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) };
-  giveGenesis(state, out, { clusterId: clusterId(drawn), lineage, configuration: withLabels(state, genesisConfiguration(members)) });
+  const configuration = atLevel(withLabels(state, genesisConfiguration(members)), level);
+  giveGenesis(state, out, { clusterId: clusterId(drawn), lineage, configuration });
   notice(state, out, "info", "founded", `Founding a cluster of ${members.length}: ${list.join(", ")}.`);
 }
 

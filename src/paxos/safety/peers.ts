@@ -3,7 +3,8 @@
  * A sender counts towards a quorum only if its replica id and its disk id both match the roster (PROTOCOL §1.3, invariant 19).
  */
 import { assert } from "../../base/assert.js";
-import { type Configuration, isMajority, isQuorum, isVoter, rosterEntry } from "../terms/configuration.js";
+import { LEVEL_MIN } from "../../base/levels.js";
+import { type Configuration, isMajority, isQuorum, isVoter, levelOf, rosterEntry } from "../terms/configuration.js";
 import { type Address, BOOTS_END, type ReplicaId, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf, type Origin } from "../terms/kinship.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
@@ -12,6 +13,11 @@ import { currentConfiguration } from "./log.js";
 /** Whether a cluster has assigned a replica id to this disk. A server on a new disk gets a new id. */
 export function hasIdentity(state: ReplicaState): boolean {
   return state.durable.replica !== UNASSIGNED;
+}
+
+/** The cluster's level as far as this replica knows; the lowest for a new server. */
+export function currentLevel(state: ReplicaState): number {
+  return hasIdentity(state) ? levelOf(currentConfiguration(state)) : LEVEL_MIN;
 }
 
 /**

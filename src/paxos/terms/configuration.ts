@@ -5,6 +5,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { type ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
+import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
 import {
   type Address,
   type DiskId,
@@ -42,7 +43,18 @@ export type Configuration = {
   readonly roster: readonly RosterEntry[];
   /** Ids below it that the roster lacks are removed for good. */
   readonly nextReplicaId: ReplicaId;
+  /** The cluster's level (PROTOCOL §4.10); absent at the lowest. It never falls. */
+  readonly level?: number;
 };
+
+export function levelOf({ level = LEVEL_MIN }: Configuration): number {
+  return level;
+}
+
+/** `configuration`, raised to `level`. */
+export function atLevel(configuration: Configuration, level: number): Configuration {
+  return level > levelOf(configuration) ? { ...configuration, level } : configuration;
+}
 
 /**
  * Which quorums a server uses. Every majority is a quorum under both policies, so the servers of one cluster may differ (PROTOCOL §1.2).
@@ -57,6 +69,9 @@ export const MEMBERS_MAX = 64;
 /** The bits of a roster entry's flags. Formats before 6 have only the first. */
 const ELECTABLE = 1;
 const LABELLED = 2;
+
+/** In place of the epoch, which is never 0: the level and the epoch follow. Level 9 has no such mark. */
+const LEVELLED = 0;
 
 const VOTER_WEIGHT = 2;
 const TIE_BREAK_WEIGHT = 3;
@@ -119,6 +134,9 @@ export function genesisConfiguration(members: ReadonlyArray<{ readonly address: 
 }
 
 export function writeConfiguration(writer: ByteWriter, configuration: Configuration): void {
+  if (configuration.level !== undefined) {
+    writer.varint(LEVELLED).varint(configuration.level);
+  }
   writer.varint(configuration.epoch).varint(configuration.prevEpoch).varint(configuration.voters.length);
   for (const voter of configuration.voters) {
     writer.varint(voter);
@@ -131,7 +149,9 @@ export function writeConfiguration(writer: ByteWriter, configuration: Configurat
 }
 
 export function readConfiguration(reader: ByteReader): Configuration {
-  const epoch = reader.below(EPOCHS_END, "an epoch");
+  const first = reader.below(EPOCHS_END, "an epoch");
+  const level = first === LEVELLED ? readLevel(reader) : LEVEL_MIN;
+  const epoch = first === LEVELLED ? reader.below(EPOCHS_END, "an epoch") : first;
   const prevEpoch = reader.varint();
   const voters = Array.from({ length: readCount(reader) }, () => readReplicaId(reader));
   const tieBreak = readReplicaId(reader);
@@ -141,7 +161,16 @@ export function readConfiguration(reader: ByteReader): Configuration {
   if (!isSound(configuration)) {
     throw new MalformedBytes(`configuration of epoch ${epoch} that contradicts itself`);
   }
-  return configuration;
+  return atLevel(configuration, level);
+}
+
+/** A level above the lowest, which is never written. */
+export function readLevel(reader: ByteReader): number {
+  const level = reader.varint();
+  if (level <= LEVEL_MIN || level > LEVEL_MAX) {
+    throw new MalformedBytes(`level ${level}, this server knows ${LEVEL_MIN} to ${LEVEL_MAX}`);
+  }
+  return level;
 }
 
 /** Whether a configuration is consistent: its epoch follows prevEpoch, its ids are unique, and its voters are members with disks. */

@@ -2,15 +2,17 @@
  * Every message between replicas, with a sentence for each field (PROTOCOL §1.3). The split into pledges and notices, at the end, enforces
  * the rule of durability: a pledge makes a claim about our disk, and is sent only after its record is synced.
  */
+
 import type { Hash64 } from "../../base/hash64.js";
+import { type Build, LEVEL_MAX } from "../../base/levels.js";
 import { BALLOT_ZERO, type Ballot } from "./ballot.js";
 import type { Batch } from "./batch.js";
 import type { Configuration } from "./configuration.js";
 import { type Address, type ClusterId, type DiskId, type Lineage, type ReplicaId, SLOT_ZERO, type Slot } from "./ids.js";
 import type { Label } from "./label.js";
 
-/** The version of this message format; a Hello that names another is refused. It is the first field of every Hello, for ever. */
-export const PEER_VERSION = 9;
+/** The newest version of the protocol that a Hello may name. The version is the level of the sender's cluster. */
+export const PEER_VERSION = LEVEL_MAX;
 
 /** Goes with every message. Fixed in the step that emits the message, never when it leaves. */
 export type Header = {
@@ -45,7 +47,10 @@ export type DiskMemory = Omit<Beginning, "startBefore"> & { readonly diskId: Dis
 /** First on every connection, and again when the sender gets an identity. */
 export type Hello = {
   readonly kind: "hello";
+  /** The level of the sender's cluster; the lowest from a new server. */
   readonly peerVersion: number;
+  /** It travels in the headers of the stream, because a Hello of level 9 cannot grow. Absent from a server of that level's release. */
+  readonly build?: Build;
   readonly diskId: DiskId;
   /** How often the server started on this disk. */
   readonly boot: number;
@@ -291,8 +296,14 @@ export type Reminder = { readonly kind: "reminder" } & DiskMemory;
 /** "My durable decided slot covers the configuration entry at `slot`" (PROTOCOL §4.2). */
 export type SettleAck = { readonly kind: "settleAck"; readonly epoch: number; readonly slot: Slot };
 
+/** The coordinator wants to raise the cluster's level: mark your disk, so that builds which do not know `level` refuse it. */
+export type Pin = { readonly kind: "pin"; readonly level: number };
+
+/** The sender's disk bears that mark. */
+export type PinAck = { readonly kind: "pinAck"; readonly level: number };
+
 /** Statements about our own disk: they leave only once it has them (PROTOCOL §1.1, §1.8). The whole list is here. */
-export type Pledge = Hello | Prepare | PromiseReply | Accepted | GenesisAck | SettleAck | SnapshotAck;
+export type Pledge = Hello | Prepare | PromiseReply | Accepted | GenesisAck | SettleAck | SnapshotAck | PinAck;
 
 /** Statements that hold whatever our disk says. */
 export type Notice =
@@ -318,7 +329,8 @@ export type Notice =
   | JoinReply
   | Change
   | ChangeReply
-  | Reminder;
+  | Reminder
+  | Pin;
 export type Message = Pledge | Notice;
 export type MembershipChange =
   /** The next ReplicaId is set aside for the server that will join at `address`; electable: it may be made a voter without an operator. */
@@ -331,4 +343,6 @@ export type MembershipChange =
   | { readonly kind: "remove"; readonly replica: ReplicaId }
   /** A voter becomes an observer and stays electable. The autopilot does this to a silent or unfit voter. */
   | { readonly kind: "suspend"; readonly replica: ReplicaId }
-  | { readonly kind: "moveTieBreak"; readonly replica: ReplicaId };
+  | { readonly kind: "moveTieBreak"; readonly replica: ReplicaId }
+  /** Ends an upgrade: all members pin their disks, and the cluster goes on at `level`. */
+  | { readonly kind: "raiseLevel"; readonly level: number };

@@ -5,9 +5,10 @@
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { type Hash64, ZERO_HASH } from "../../base/hash64.js";
+import { LEVEL_MIN } from "../../base/levels.js";
 import { BALLOT_ZERO, type Ballot, compareBallots } from "./ballot.js";
 import type { Batch } from "./batch.js";
-import type { Configuration } from "./configuration.js";
+import { type Configuration, levelOf } from "./configuration.js";
 import {
   type ClusterId,
   type DiskId,
@@ -45,6 +46,8 @@ export type WalRecord =
   | { readonly kind: "snapshotInstalled"; readonly meta: SnapshotMeta }
   /** Entries up to `slot` are dropped; chain(slot) = chain, configuration governs slot + 1. */
   | { readonly kind: "trim"; readonly slot: Slot; readonly chain: Hash64; readonly configuration: Configuration }
+  /** From now on, only builds that know `level` may open this disk. The storage sees to that (PROTOCOL §4.10). */
+  | { readonly kind: "pin"; readonly level: number }
   /** The data on this disk after `slot` is wrong, and the disk must not be trusted again (PROTOCOL §6). */
   | { readonly kind: "quarantine"; readonly slot: Slot; readonly cause: QuarantineCause };
 
@@ -87,6 +90,16 @@ export type Durable = {
 /** The size of the batch that a record carries; 0 if it has none. */
 export function payloadBytes(record: WalRecord): number {
   return record.kind === "accept" || record.kind === "learn" ? record.batch.payload.length : 0;
+}
+
+/** The level that a build must know to read all these records. Commands of a level come only after the configuration that has it. */
+export function levelOfRecords(records: readonly WalRecord[]): number {
+  return records.reduce((level, record) => Math.max(level, levelOfRecord(record)), LEVEL_MIN);
+}
+
+function levelOfRecord(record: WalRecord): number {
+  const holder = "batch" in record ? record.batch : "meta" in record ? record.meta : record;
+  return "configuration" in holder ? levelOf(holder.configuration) : "level" in holder ? holder.level : LEVEL_MIN;
 }
 
 /** The state of an empty disk. */
@@ -177,6 +190,8 @@ export function applyRecord(durable: Durable, record: WalRecord): void {
       return;
     case "trim":
       dropUpTo(durable, record.slot, record.chain, record.configuration);
+      return;
+    case "pin":
       return;
     case "quarantine":
       durable.quarantinedAt = record.slot;

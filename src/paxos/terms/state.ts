@@ -4,6 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { type Hash64, ZERO_HASH } from "../../base/hash64.js";
+import type { Build } from "../../base/levels.js";
 import { type Prng, seedPrng } from "../../base/prng.js";
 import { BALLOT_ZERO, type Ballot } from "./ballot.js";
 import type { Batch } from "./batch.js";
@@ -41,6 +42,7 @@ export type ReplicaOptions = {
   /** Our Paxos address, as the lists name it. */
   readonly address: Address;
   readonly label: Label;
+  readonly build: Build;
   /** All servers that found the cluster, this one included, in any order. */
   readonly list: readonly Address[];
   /** Seeds the replica's generator; from true randomness outside tests. */
@@ -228,6 +230,8 @@ export type Membership = {
   requests: ChangeRequest[];
   /** The request whose entry is proposed and not yet decided. */
   proposed: ChangeRequest | null;
+  /** The members that have pinned their disks at `level`. Ours is pinned once `lsn` is synced. Coordinator only. */
+  pinning: { readonly level: number; readonly lsn: number; askedAt: Micros; readonly acks: Set<ReplicaId> } | null;
   /** Set once this replica learns of its removal. It stops only when the removal is settled. */
   removal: { since: Micros; isSettled: boolean } | null;
 };
@@ -480,6 +484,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
       watched: new Map(),
       requests: [],
       proposed: null,
+      pinning: null,
       removal: null,
     },
     refused: new Map(),

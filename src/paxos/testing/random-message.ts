@@ -4,11 +4,12 @@
  */
 import { unreachable } from "../../base/assert.js";
 import { type Hash64, hash64 } from "../../base/hash64.js";
+import { LEVEL_MAX } from "../../base/levels.js";
 import { nextChance, nextInt, nextU32, type Prng } from "../../base/prng.js";
 import { randomBytes } from "../../base/testing/mutation.js";
 import { type Ballot, ballot } from "../terms/ballot.js";
 import { type Batch, commandsBatch, configurationBatch, NOOP_BATCH } from "../terms/batch.js";
-import { type Configuration, genesisConfiguration } from "../terms/configuration.js";
+import { atLevel, type Configuration, genesisConfiguration } from "../terms/configuration.js";
 import {
   type Address,
   address,
@@ -77,12 +78,15 @@ export function randomConfiguration(prng: Prng): Configuration {
   const members = Array.from({ length: nextInt(prng, 1, 8) }, (_, i) => ({ address: address(`h${i}:9000`), diskId: randomDisk(prng) }));
   const first = genesisConfiguration(members);
   const prevEpoch = nextInt(prng, 0, 300);
-  return { ...first, epoch: prevEpoch + 1, prevEpoch };
+  return atLevel({ ...first, epoch: prevEpoch + 1, prevEpoch }, LEVEL_MAX - (prevEpoch % 2));
 }
 
 function randomChange(prng: Prng): MembershipChange {
   const replica = replicaId(nextInt(prng, 0, 9));
-  const kind = pick(prng, ["reserve", "join", "promote", "remove", "suspend", "moveTieBreak"] as const);
+  const kind = pick(prng, ["reserve", "join", "promote", "remove", "suspend", "moveTieBreak", "raiseLevel"] as const);
+  if (kind === "raiseLevel") {
+    return { kind, level: LEVEL_MAX };
+  }
   if (kind === "reserve") {
     return { kind, address: randomAddress(prng), electable: nextChance(prng, 0.5) };
   }
@@ -141,6 +145,9 @@ export function randomMessage(prng: Prng, kind: Message["kind"]): Message {
     case "handover":
     case "settleAck":
       return randomAgreement(prng, kind);
+    case "pin":
+    case "pinAck":
+      return { kind, level: LEVEL_MAX };
     default:
       return randomOther(prng, kind);
   }

@@ -1,5 +1,6 @@
 /** Random log records for the tests of codecs and of storage: any value the types allow, not only those a replica would write. */
 import { hashBytes } from "../../base/hash64.js";
+import { LEVEL_MAX } from "../../base/levels.js";
 import { nextInt, nextU32, type Prng } from "../../base/prng.js";
 import { randomBytes } from "../../base/testing/mutation.js";
 import { ballot } from "../terms/ballot.js";
@@ -19,6 +20,7 @@ export const RECORD_KINDS: ReadonlyArray<WalRecord["kind"]> = [
   "snapshotInstalled",
   "trim",
   "quarantine",
+  "pin",
 ];
 
 const randomSlot = (prng: Prng): Slot => slot(nextInt(prng, 0, 2) === 0 ? nextInt(prng, 0, 300) : nextU32(prng) * 2 ** 20);
@@ -57,6 +59,8 @@ export function randomRecord(prng: Prng, kind: WalRecord["kind"]): WalRecord {
       return { kind, slot: randomSlot(prng), batch: randomBatch(prng) };
     case "decided":
       return { kind, slot: randomSlot(prng) };
+    case "pin":
+      return { kind, level: LEVEL_MAX };
     case "quarantine":
       return { kind, slot: randomSlot(prng), cause: (["state", "past", "log"] as const)[nextInt(prng, 0, 3)] ?? "state" };
     case "snapshot":

@@ -62,7 +62,8 @@ export type ScriptedHooks = {
 const CHUNK_BYTES = 8;
 
 export class ScriptedServer {
-  readonly options: ReplicaOptions;
+  /** Read at each start. */
+  options: ReplicaOptions;
   disk: ScriptedDisk;
   /** The state machine: what it applied, as a hash. */
   machine: { index: Slot; hash: Hash64 };

@@ -1,7 +1,9 @@
 /** Options of a replica whose voters change only when somebody asks for it: for tests about everything else. Decides nothing. */
+import { LEVEL_MAX } from "../../base/levels.js";
 import type { ReplicaOptions } from "../replica.js";
 
-export const STATIC_VOTERS: Pick<ReplicaOptions, "quorum" | "removeAfterMs" | "stableMs" | "minVoters" | "join" | "electable"> = {
+export const STATIC_VOTERS: Pick<ReplicaOptions, "build" | "quorum" | "removeAfterMs" | "stableMs" | "minVoters" | "join" | "electable"> = {
+  build: { version: "test", levelMax: LEVEL_MAX },
   quorum: "shrinking",
   removeAfterMs: 0,
   stableMs: 3000,

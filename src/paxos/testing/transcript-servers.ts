@@ -3,6 +3,7 @@
  * reader need not look them up, unless its `cluster` line says otherwise.
  */
 
+import { rulesOf } from "../../base/levels.js";
 import type { ReplicaOptions } from "../replica.js";
 import { type Address, address } from "../terms/ids.js";
 
@@ -14,6 +15,8 @@ export type Limits = {
   readonly pingMs: number;
   /** How long a grant lasts, and a silent server is not suspected. */
   readonly grantMs: number;
+  /** The newest level that the server knows. */
+  readonly levelMax: number;
   readonly quorum: ReplicaOptions["quorum"];
   /** After how long the autopilot takes a vote and gives it back, ms; 0: it leaves the voters alone. */
   readonly removeAfterMs: number;
@@ -40,6 +43,7 @@ export function optionsOf(name: string, list: readonly string[], limits: Limits)
   return {
     address: addressOf(name),
     label: { name, clientAddress: name },
+    build: { version: rulesOf(limits.levelMax).release, levelMax: limits.levelMax },
     list: list.map(addressOf),
     seed: Number(name.slice(1)),
     pingMs: limits.pingMs,

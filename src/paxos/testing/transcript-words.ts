@@ -68,6 +68,9 @@ export function changeOf([kind = "", name = "", role]: readonly string[]): Membe
   if (kind === "reserve") {
     return { kind, address: addressOf(name), electable: role !== "observer" };
   }
+  if (kind === "raiseLevel") {
+    return { kind, level: Number(name) };
+  }
   if (kind !== "promote" && kind !== "remove" && kind !== "moveTieBreak") {
     throw new Error(`no such change: ${kind}`);
   }

@@ -3,6 +3,7 @@
  * set up disks, hold and lose messages, and let time pass; all that is said below the rule comes from the real core.
  */
 import { assert, present } from "../../base/assert.js";
+import { LEVEL_MAX, rulesOf } from "../../base/levels.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { checkSynced } from "../invariants/cluster.js";
 import { isActiveCoordinator, statusOf } from "../replica.js";
@@ -97,6 +98,7 @@ class Runner {
       keep: numberOf(words, "keep", DEFAULT_KEEP),
       pingMs: numberOf(words, "ping", DEFAULT_PING_MS),
       grantMs: numberOf(words, "grant", DEFAULT_GRANT_MS),
+      levelMax: numberOf(words, "max", LEVEL_MAX),
       quorum: words.named.get("quorum") === "majority" ? "majority" : "shrinking",
       removeAfterMs: numberOf(words, "remove-after", 0),
       stableMs: numberOf(words, "stable", DEFAULT_STABLE_MS),
@@ -117,7 +119,17 @@ class Runner {
         this.cluster.create(names, limits, words.named.get("list")?.split(",") ?? names);
         return true;
       case "joiner":
-        this.cluster.create(names, { ...this.limitsOfAll(), join: limits.join, electable: limits.electable }, names);
+        this.cluster.create(
+          names,
+          { ...this.limitsOfAll(), join: limits.join, electable: limits.electable, levelMax: limits.levelMax },
+          names,
+        );
+        return true;
+      case "build":
+        for (const name of names) {
+          const server = this.cluster.server(name);
+          server.options = { ...server.options, build: { version: rulesOf(limits.levelMax).release, levelMax: limits.levelMax } };
+        }
         return true;
       case "other-cluster":
         this.foundElsewhere(names);

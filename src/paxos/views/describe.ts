@@ -162,6 +162,9 @@ export function describeMessage(message: Message, naming: Naming): string {
       return describeInform(message.inform);
     case "handover":
       return `handover of ${formatBallot(message.ballot)}`;
+    case "pin":
+    case "pinAck":
+      return `${message.kind} level=${message.level}`;
     case "settleAck":
       return `settleAck epoch=${message.epoch} slot=${message.slot}`;
     default:
@@ -171,7 +174,22 @@ export function describeMessage(message: Message, naming: Naming): string {
 
 type OtherMessage = Exclude<
   Message,
-  { kind: "hello" | "ping" | "pong" | "prepare" | "promise" | "propose" | "accepted" | "nack" | "inform" | "handover" | "settleAck" }
+  {
+    kind:
+      | "hello"
+      | "ping"
+      | "pong"
+      | "prepare"
+      | "promise"
+      | "propose"
+      | "accepted"
+      | "nack"
+      | "inform"
+      | "handover"
+      | "settleAck"
+      | "pin"
+      | "pinAck";
+  }
 >;
 
 function describeOtherMessage(message: OtherMessage, naming: Naming): string {
@@ -245,6 +263,8 @@ export function describeRecord(record: WalRecord, naming: Naming): string {
       return `installed ${describeMeta(record.meta)}`;
     case "trim":
       return `trim ${record.slot}`;
+    case "pin":
+      return `pin level=${record.level}`;
     case "quarantine":
       return `quarantine after slot ${record.slot} (${record.cause})`;
     default:
@@ -281,11 +301,14 @@ export function describeConfiguration(configuration: Configuration, naming: Nami
     .filter(({ replica }) => !configuration.voters.includes(replica))
     .map(({ replica, diskId }) => naming.replica(replica) + (diskId === null ? "?" : ""));
   const beside = observers.length === 0 ? "" : ` and observers {${observers.join(" ")}}`;
-  return `configuration ${configuration.epoch} {${voters.join(" ")}}${beside}`;
+  return `configuration ${configuration.epoch} {${voters.join(" ")}}${beside}${configuration.level === undefined ? "" : ` at level ${configuration.level}`}`;
 }
 
 /** `promote n4`. */
 export function describeChange(change: MembershipChange, naming: Naming): string {
+  if (change.kind === "raiseLevel") {
+    return `raiseLevel ${change.level}`;
+  }
   return `${change.kind} ${"address" in change ? naming.address(change.address) : naming.replica(change.replica)}`;
 }
 

@@ -1,13 +1,15 @@
 /** A replica's view of itself and of the cluster as a plain value: for people, `status`, and the sentences of errors. Changes nothing. */
 
+import type { Build } from "../../base/levels.js";
 import { highestKnownDecided } from "../liveness/catch-up.js";
 import { followedCoordinator } from "../liveness/grant.js";
 import { labelOf } from "../membership/labels.js";
 import { newestEntrySlot, settlingSlot, unsettledVoters } from "../membership/settling.js";
 import { isRemoved } from "../membership/strangers.js";
+import { buildOf, buildOfMember } from "../membership/upgrade.js";
 import { hasRoundLeft } from "../safety/candidate.js";
 import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity, hasQuorum, isFounded, isListed, peerOf, votes } from "../safety/peers.js";
+import { currentLevel, hasIdentity, hasQuorum, isFounded, isListed, peerOf, votes } from "../safety/peers.js";
 import { isQuarantined, quarantineText } from "../safety/quarantine.js";
 import { answers, isLive } from "../safety/suspicion.js";
 import type { Ballot } from "../terms/ballot.js";
@@ -43,6 +45,8 @@ export type Member = Label & {
   readonly lag: number | null;
   /** Whether its disk takes new values, as last reported. */
   readonly disk: DiskState;
+  /** What it runs; null until it was heard. */
+  readonly build: Build | null;
 };
 
 export type Divergence = { readonly replicas: readonly ReplicaId[]; readonly text: string };
@@ -74,6 +78,7 @@ export type ReplicaStatus = {
     /** The voters that settling waits for, as the coordinator knows. */
     readonly unsettled: readonly ReplicaId[];
   } | null;
+  readonly level: number;
   readonly quorum: QuorumPolicy;
   /** The fewest disks on which this server, as coordinator, would acknowledge a write; 0 without a configuration. */
   readonly quorumDisks: number;
@@ -105,6 +110,7 @@ export function statusOf(state: ReplicaState): ReplicaStatus {
     voters: votersOf(state),
     members: membersOf(state),
     configuration: configurationOf(state),
+    level: currentLevel(state),
     quorum: state.options.quorum,
     quorumDisks: quorumDisks(state),
     awaited: hasIdentity(state) ? unacknowledged(state) : awaitedForFounding(state),
@@ -184,6 +190,7 @@ function memberOf(state: ReplicaState, entry: RosterEntry, isVoting: boolean): M
     live: answers(state, replica),
     lag: isSpeaker && Number.isFinite(peer.lag) ? peer.lag : null,
     disk: diskOf(state, replica),
+    build: buildOfMember(state, entry),
   };
 }
 
@@ -198,12 +205,13 @@ function strangerOf(state: ReplicaState, peer: Peer): Member {
     live: isLive(state, peer),
     lag: null,
     disk: peer.disk,
+    build: hello === null ? null : buildOf(hello),
   };
 }
 
 function ownStranger({ durable, options }: ReplicaState): Member {
-  const { address, label } = options;
-  return { replica: durable.replica, address, ...label, kind: "other", electable: false, live: true, lag: null, disk: "ok" };
+  const { address, label, build } = options;
+  return { replica: durable.replica, address, ...label, kind: "other", electable: false, live: true, lag: null, disk: "ok", build };
 }
 
 function configurationOf(state: ReplicaState): ReplicaStatus["configuration"] {

@@ -4,6 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
+import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { SLICE_UNITS } from "../../kv/limits.js";
 import type { ReplySink } from "../../kv/operations/reply.js";
@@ -24,6 +25,8 @@ export type ApplierOptions = {
   readonly onApplied: (slot: Slot, bytes: number) => number;
   /** Whether the next batch must wait for a later turn, because watchers have not received the previous one. */
   readonly isHeld: () => boolean;
+  /** A batch cannot be read, and its level does not allow to skip it. Nothing is applied any more. */
+  readonly onUnreadable: (text: string) => void;
   readonly log: Logger;
   /** For the turn of the event loop after this one. */
   readonly life: Pick<Lifecycle, "endOfTurn">;
@@ -32,7 +35,7 @@ export type ApplierOptions = {
 export class Applier {
   private readonly options: Omit<ApplierOptions, "store">;
   private kv: KvStore;
-  private queue: { readonly slot: Slot; readonly batch: Batch }[] = [];
+  private queue: { readonly slot: Slot; readonly batch: Batch; readonly level: number }[] = [];
   private from = 0;
   private running = false;
   private resumeScheduled = false;
@@ -71,9 +74,9 @@ export class Applier {
   }
 
   /** Takes the batch of the next slot, and applies it now where nothing is ahead of it and it is small. */
-  add(slot: Slot, batch: Batch): void {
+  add(slot: Slot, batch: Batch, level: number = LEVEL_MIN): void {
     assert(slot === this.appliedSlot + this.backlog + 1, "slots are applied in order, without a gap");
-    this.queue.push({ slot, batch });
+    this.queue.push({ slot, batch, level });
     this.run();
   }
 
@@ -93,11 +96,11 @@ export class Applier {
       return;
     }
     this.running = true;
-    while (this.from < this.queue.length && this.units > 0 && !this.options.isHeld()) {
+    while (this.from < this.queue.length && this.units > 0 && !this.stopped && !this.options.isHeld()) {
       this.units -= this.applyNext(this.units);
     }
     this.running = false;
-    if (this.from === this.queue.length) {
+    if (this.from === this.queue.length || this.stopped) {
       this.queue = [];
       this.from = 0;
       return;
@@ -118,7 +121,7 @@ export class Applier {
     if (batch.kind !== "commands") {
       this.kv.skipSlot(slot);
     } else {
-      if (!this.applySlice(slot, batch.payload, Math.min(units, SLICE_UNITS))) {
+      if (!this.applySlice(next, Math.min(units, SLICE_UNITS))) {
         return Math.min(units, SLICE_UNITS);
       }
     }
@@ -130,18 +133,26 @@ export class Applier {
   }
 
   /**
-   * Returns true when the batch is finished. An unreadable batch, which only a faulty coordinator can get decided, is cut short.
-   * Crashing on it would stop every server, at every start (PROTOCOL §1.10).
+   * Returns true when the batch is finished. Only a faulty coordinator can get an unreadable batch decided. Another server might read it,
+   * so this one stops applying, except at a level whose servers all cut it short (PROTOCOL §1.10).
    */
-  private applySlice(slot: Slot, payload: Uint8Array, units: number): boolean {
+  private applySlice({ slot, batch, level }: Applier["queue"][number], units: number): boolean {
     try {
       if (!this.kv.busy) {
-        this.kv.startBatch(slot, payload, this.options.sink);
+        this.kv.startBatch(slot, batch.payload, this.options.sink, level);
       }
       return this.kv.continueBatch(units);
     } catch (error) {
       if (!(error instanceof MalformedBytes)) {
         throw error;
+      }
+      if (!rulesOf(level).skipsUnreadable) {
+        this.stop();
+        this.options.onUnreadable(
+          `Slot ${slot} holds a command that this server cannot read (${error.message}), so it serves no more. ` +
+            "Start it with the version that the other servers run. If none can read it, stop all and use `synod recover`.",
+        );
+        return false;
       }
       this.options.log.log(
         "error",

@@ -1,14 +1,21 @@
 /** The part of a server's configuration that the protocol core needs. */
 
+import { type Build, LEVEL_MAX } from "../../base/levels.js";
 import type { ReplicaOptions } from "../../paxos/replica.js";
 import { address } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../config.js";
+
+/** The build that a server announces. */
+export function buildOf({ version, levelMax = LEVEL_MAX }: ServerConfig): Build {
+  return { version, levelMax };
+}
 
 /** The options of a replica that draws from `seed`. */
 export function replicaOptions(config: ServerConfig, seed: number): ReplicaOptions {
   return {
     address: address(config.paxosAddress),
     label: { name: config.name, clientAddress: config.clientAddress },
+    build: buildOf(config),
     list: config.replicas.map(address),
     seed,
     pingMs: config.pingMs,

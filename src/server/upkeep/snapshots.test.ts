@@ -52,6 +52,7 @@ async function load(meta: SnapshotMeta): Promise<readonly string[]> {
     removeAfterMs: 0,
     stableMs: 0,
     minVoters: 1,
+    build: { version: "test", levelMax: 10 },
     quorum: "shrinking",
     join: [],
     electable: true,

@@ -2,6 +2,7 @@
  * The layout of a data directory: the file names, and the format file that marks it as ours. Any other content is refused.
  * Must never touch a directory that is not ours.
  */
+import { LEVEL_MAX, LEVEL_MIN, lowestLevel, rulesOf } from "../../base/levels.js";
 import { utf8Decode, utf8Encode } from "../../base/utf8.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import { FORMAT_VERSION } from "../limits.js";
@@ -34,6 +35,8 @@ export type Inventory =
   | { readonly kind: "empty"; readonly leftovers: readonly string[]; readonly segments: readonly number[] }
   | {
       readonly kind: "ours";
+      /** The level that the format file pins. */
+      readonly level: number;
       /** Numbers of the segment files. */
       readonly segments: readonly number[];
       /** Indexes of the snapshots, descending. */
@@ -54,9 +57,9 @@ export async function takeInventory(fileSystem: FileSystem, directory: string): 
   const segments = numbersOf(names, SEGMENT_NAME);
   const snapshots = numbersOf(names, SNAPSHOT_NAME).reverse();
   if (names.includes(FORMAT_FILE)) {
-    await checkFormat(fileSystem, pathIn(directory, FORMAT_FILE));
+    const level = await checkFormat(fileSystem, pathIn(directory, FORMAT_FILE));
     const temporaries = [FORMAT_TEMP, SNAPSHOT_WRITE_TEMP, SNAPSHOT_RECEIVE_TEMP].filter((name) => names.includes(name));
-    return { kind: "ours", segments, snapshots, temporaries, ballast: names.includes(BALLAST_FILE) };
+    return { kind: "ours", level, segments, snapshots, temporaries, ballast: names.includes(BALLAST_FILE) };
   }
   const strange = names.filter((name) => !isOurs(name));
   if (strange.length > 0) {
@@ -84,18 +87,18 @@ export function missingFormat(directory: string): StorageFailure {
   });
 }
 
-/** Makes the directory ours, durably and at once. */
-export async function writeFormat(fileSystem: FileSystem, directory: string): Promise<void> {
-  await writeFormatAs(fileSystem, directory, FORMAT_TEMP);
+/** Makes the directory ours and pins it at `level`, durably and at once. */
+export async function writeFormat(fileSystem: FileSystem, directory: string, level: number = LEVEL_MIN): Promise<void> {
+  await writeFormatAs(fileSystem, directory, FORMAT_TEMP, level);
   await placeFormat(fileSystem, directory, FORMAT_TEMP);
 }
 
 /** Writes and syncs the format file under a temporary name. The directory is not synced. */
-export async function writeFormatAs(fileSystem: FileSystem, directory: string, name: string): Promise<void> {
+export async function writeFormatAs(fileSystem: FileSystem, directory: string, name: string, level: number): Promise<void> {
   const path = pathIn(directory, name);
   try {
     const file = await fileSystem.open(path, { mode: "create", durable: false });
-    await writeAt(file, 0, utf8Encode(`synod data directory\nformat ${FORMAT_VERSION}\n`));
+    await writeAt(file, 0, utf8Encode(`synod data directory\nformat ${rulesOf(level).format}\n`));
     await file.sync();
     await file.close();
   } catch (error) {
@@ -129,7 +132,8 @@ export async function listContent(fileSystem: FileSystem, directory: string): Pr
   }
 }
 
-async function checkFormat(fileSystem: FileSystem, path: string): Promise<void> {
+/** Returns the level that the file pins. */
+async function checkFormat(fileSystem: FileSystem, path: string): Promise<number> {
   const bytes = await readSmall(fileSystem, path);
   const version = FORMAT_LINES.exec(utf8Decode(bytes) ?? "")?.[1];
   if (version === undefined || Number(version) === 0) {
@@ -138,6 +142,7 @@ async function checkFormat(fileSystem: FileSystem, path: string): Promise<void> 
   if (Number(version) > FORMAT_VERSION) {
     throw newerFormat(path, Number(version));
   }
+  return lowestLevel(({ format }) => format >= Number(version)) ?? LEVEL_MAX;
 }
 
 /** Removes the file, or finds that it is gone. */

@@ -3,8 +3,9 @@
  * It becomes valid only in the last step, the rename of the format file, so a server refuses to start on the remains of a crash.
  */
 import { toHex } from "../../base/bytes.js";
+import { LEVEL_MIN } from "../../base/levels.js";
 import { type DiskId, diskId } from "../../paxos/terms/ids.js";
-import { emptyDurable, type WalRecord } from "../../paxos/terms/record.js";
+import { emptyDurable, levelOfRecords, type WalRecord } from "../../paxos/terms/record.js";
 import type { Clock } from "../../ports/clock.js";
 import type { DirectoryLock, FileSystem } from "../../ports/file.js";
 import type { Random } from "../../ports/random.js";
@@ -15,7 +16,16 @@ import { codeOf, failureOf, failureOfPlace, StorageFailure } from "../storage-fa
 import { inBatches } from "../wal/live-tail.js";
 import { SegmentPool } from "../wal/segment-pool.js";
 import { SegmentedWal } from "../wal/segmented-wal.js";
-import { listContent, placeFormat, SNAPSHOT_WRITE_TEMP, snapshotName, UNFINISHED_FILE, writeFormatAs } from "./layout.js";
+import {
+  FORMAT_TEMP,
+  listContent,
+  pathIn,
+  placeFormat,
+  SNAPSHOT_WRITE_TEMP,
+  snapshotName,
+  UNFINISHED_FILE,
+  writeFormatAs,
+} from "./layout.js";
 import { SpaceKeeper } from "./space.js";
 
 export type NewDirectoryOptions = {
@@ -84,7 +94,7 @@ export async function refuseOccupied(fileSystem: FileSystem, directory: string):
 
 async function make(options: NewDirectoryOptions, fill: (disk: NewDisk) => Promise<readonly WalRecord[]>): Promise<void> {
   const { fileSystem, directory } = options;
-  await writeFormatAs(fileSystem, directory, UNFINISHED_FILE);
+  await writeFormatAs(fileSystem, directory, UNFINISHED_FILE, LEVEL_MIN);
   await fileSystem.syncDirectory(directory);
   const disk: NewDisk = {
     diskId: diskId(toHex(options.random.bytes(16))),
@@ -95,7 +105,11 @@ async function make(options: NewDirectoryOptions, fill: (disk: NewDisk) => Promi
         base,
       ),
   };
-  await writeLog(options, disk.diskId, await fill(disk));
+  const records = await fill(disk);
+  await writeLog(options, disk.diskId, records);
+  await writeFormatAs(fileSystem, directory, FORMAT_TEMP, levelOfRecords(records));
+  await fileSystem.rename(pathIn(directory, FORMAT_TEMP), pathIn(directory, UNFINISHED_FILE));
+  await fileSystem.syncDirectory(directory);
   await placeFormat(fileSystem, directory, UNFINISHED_FILE);
 }
 

@@ -6,12 +6,14 @@ import { present } from "../../base/assert.js";
 import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
 import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../base/hash64.js";
+import { rulesOf } from "../../base/levels.js";
 import { crc32 } from "../../base/native.js";
 import { readHash, readSnapshotMeta, writeHash, writeSnapshotMeta } from "../../paxos/codec/message-fields.js";
+import { levelOf } from "../../paxos/terms/configuration.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { File } from "../../ports/file.js";
 import { newerFormat } from "../directory/layout.js";
-import { FORMAT_VERSION, SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX } from "../limits.js";
+import { FORMAT_VERSION, LAYOUT_VERSION, SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX } from "../limits.js";
 import { REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
 import { setU64, viewOf } from "../wal/block.js";
 
@@ -54,7 +56,7 @@ export function hashChunks(hashes: Iterable<Hash64>): Hash64 {
 
 /** The first bytes of a file, for people who look at it: recovery relies on the tail. */
 export function encodeHead(): Uint8Array {
-  return new ByteWriter().u32(MAGIC).u32(FORMAT_VERSION).u64(0).finish();
+  return new ByteWriter().u32(MAGIC).u32(LAYOUT_VERSION).u64(0).finish();
 }
 
 /** Whether the file bears the mark of a snapshot at either end: else it was never one. */
@@ -87,7 +89,7 @@ export function encodeEnd(content: SnapshotContent, offset: number): Uint8Array 
   tail.setUint32(8, footer.length, true);
   tail.setUint32(12, crc32c(footer), true);
   tail.setUint32(16, 0, true);
-  tail.setUint32(20, FORMAT_VERSION, true);
+  tail.setUint32(20, rulesOf(levelOf(content.meta.configuration)).format, true);
   tail.setUint32(24, crc32c(end, footer.length, footer.length + 24), true);
   tail.setUint32(28, MAGIC, true);
   return end;

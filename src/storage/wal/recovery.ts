@@ -9,7 +9,7 @@ import { compareBallots, equalBallots } from "../../paxos/terms/ballot.js";
 import { applyRecord, copyDurable, type Durable, type WalRecord } from "../../paxos/terms/record.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import { newerFormat, pathIn, segmentName } from "../directory/layout.js";
-import { FORMAT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
+import { LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
 import { type DamagedRange, failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
 import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.js";
 import { decodeSegmentHeader, type SegmentHeader } from "./segment-header.js";
@@ -90,7 +90,7 @@ async function recoverFrom(opened: readonly Opened[], directory: string): Promis
   const chain = chainOf(segments, newestScan.oldestLive, directory);
   const { durable, live, ends } = await replayChain(chain, newestScan);
   // A segment is written in one format, and the newest header always holds our identity.
-  const isResumable = newest.header.version === FORMAT_VERSION && newest.header.base.replica === durable.replica;
+  const isResumable = newest.header.version === LAYOUT_VERSION && newest.header.base.replica === durable.replica;
   return {
     durable,
     live,

@@ -20,7 +20,7 @@ import { ballot } from "../../paxos/terms/ballot.js";
 import { readConfiguration, writeConfiguration } from "../../paxos/terms/configuration.js";
 import { replicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.js";
 import { type Durable, emptyDurable } from "../../paxos/terms/record.js";
-import { FORMAT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
+import { FORMAT_VERSION, LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
 import { alignUp, viewOf } from "./block.js";
 
 const MAGIC = Uint8Array.from([0x53, 0x59, 0x4e, 0x4f, 0x44, 0x57, 0x41, 0x4c]); // "SYNODWAL"
@@ -54,7 +54,7 @@ export type SegmentHeader = {
 /** The header as it stands in the file, padded to whole blocks. The entries of `base` are left out. */
 export function encodeSegmentHeader(header: Omit<SegmentHeader, "bytes" | "version">): Uint8Array {
   const { base } = header;
-  const writer = new ByteWriter().raw(MAGIC).u32(FORMAT_VERSION).u32(0).u32(0).u32(header.salt);
+  const writer = new ByteWriter().raw(MAGIC).u32(LAYOUT_VERSION).u32(0).u32(0).u32(header.salt);
   writer.u64(header.generation).u64(header.segmentBytes).u64(header.firstLsn).u64(header.previousEnd).u64(header.oldestLive);
   writer.big64(base.clusterId).u64(base.lineage.number).big64(base.lineage.random).u64(base.replica);
   writeDiskId(writer, base.diskId);

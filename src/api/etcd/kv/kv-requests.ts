@@ -60,13 +60,16 @@ const COMPARE = { result: numberTag(1), target: numberTag(2), key: bytesTag(3), 
 /** Where a compare of each target has its operand. */
 const OPERANDS = { version: numberTag(4), create: numberTag(5), mod: numberTag(6), value: bytesTag(7), lease: numberTag(8) };
 const TXN = { compare: bytesTag(1), success: bytesTag(2), failure: bytesTag(3) };
-/** Each level of nesting takes two messages and at least one operation, so a deeper request has too many operations. */
+/** Each level of nesting takes two messages and at least one operation, so a deeper request has too many operations.
+ * The log holds no deeper one, whatever `max_txn_ops` allows. */
 const DEPTH_MAX = 2 * TXN_OPERATIONS_MAX;
 /**
  * Operations of a transaction and all that are nested in it. etcd bounds each list alone, so that one request may hold 160,000 of them; the
  * rule of duplicate keys compares every put with every delete, and would keep each server busy for a minute.
  */
 const ALL_OPERATIONS_MAX = 8 * TXN_OPERATIONS_MAX;
+/** Compares and two branches: a transaction that fills all three always fits. */
+const LISTS_OF_A_TXN = 3;
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 /** A range request. `isStale`: local state may answer it. `isSortable`: its sort options are valid. */
@@ -181,9 +184,12 @@ const flaws = new Map<Operation, KvErrorKind>();
 let operationsLeft = 0;
 
 /** A transaction, and what `checkTxn` must know of it; that is valid until the next one is read. */
-export function readTxnRequest(fields: FieldReader): { readonly txn: TxnRequest; readonly flaws: Flaws } {
+export function readTxnRequest(
+  fields: FieldReader,
+  operationsMax: number = TXN_OPERATIONS_MAX,
+): { readonly txn: TxnRequest; readonly flaws: Flaws } {
   flaws.clear();
-  operationsLeft = ALL_OPERATIONS_MAX;
+  operationsLeft = Math.max(ALL_OPERATIONS_MAX, LISTS_OF_A_TXN * operationsMax);
   return { txn: readTxn(fields), flaws };
 }
 

@@ -2,15 +2,18 @@
  * etcd's KV service over the state machine. A handler decodes its request, refuses in etcd's words what can be refused without the state,
  * and answers exactly once. It must never hold a view into a request after it returned.
  */
+
 import { CompactionRequestSchema, CompactionResponseSchema } from "../../../gen/etcd/rpc_pb.js";
 import type { Handlers, ServerStream } from "../../../grpc/service.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { type KvError, kvError } from "../../../kv/error.js";
 import type { KvStore } from "../../../kv/kv-store.js";
+import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
 import type { OperationResult, RangeRequest, RangeResult, TxnRequest } from "../../../kv/model.js";
 import type { Command } from "../../../kv/operations/command.js";
 import type { Reply } from "../../../kv/operations/reply.js";
 import { checkDeleteRange, checkPut, checkTxn } from "../../../kv/operations/txn-check.js";
+import type { ServerConfig } from "../../../server/config.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
@@ -28,13 +31,13 @@ import { writeNumberOf } from "./write-number.js";
 
 /** The part of a server that the handlers use. */
 export type KvBackend = Pick<Server, "submit" | "read" | "readStale" | "store" | "nowMicros" | "identity">;
-export type KvOptions = CallOptions & { readonly server: KvBackend };
+export type KvOptions = CallOptions & { readonly server: KvBackend; readonly config: Partial<Pick<ServerConfig, "maxTxnOps">> };
 
 export function kvService(options: KvOptions): Handlers {
   const { server } = options;
   const handler = unaryHandlers(options);
   const deadlineOf = deadlines(server, REQUEST_MS_MAX);
-  const service = new KvService(server);
+  const service = new KvService(server, options.config.maxTxnOps ?? TXN_OPERATIONS_MAX);
   return {
     unary: new Map([
       ["/etcdserverpb.KV/Range", handler((message, call) => service.range(message, call))],
@@ -68,8 +71,10 @@ class KvService {
   private readonly server: KvBackend;
   private readonly ranges: RangeReads;
   private readonly tokens: SessionTokens;
+  private readonly txnOperationsMax: number;
 
-  constructor(server: KvBackend) {
+  constructor(server: KvBackend, txnOperationsMax: number) {
+    this.txnOperationsMax = txnOperationsMax;
     this.server = server;
     this.ranges = new RangeReads(server);
     this.tokens = new SessionTokens(server);
@@ -123,13 +128,13 @@ class KvService {
 
   /** A transaction that only reads single keys runs as a read. One with ranges goes through the log, where long work runs in slices. */
   txn(message: Uint8Array, call: CallOf): void {
-    const { txn, flaws } = readTxnRequest(fields.begin(message));
-    check(checkTxn(txn, flaws));
+    const { txn, flaws } = readTxnRequest(fields.begin(message), this.txnOperationsMax);
+    check(checkTxn(txn, flaws, this.txnOperationsMax));
     if (!readsKeys(txn)) {
       this.submit({ kind: "txn", ...txn }, call);
       return;
     }
-    const { txn: kept } = readTxnRequest(fields.begin(new Uint8Array(message)));
+    const { txn: kept } = readTxnRequest(fields.begin(new Uint8Array(message)), this.txnOperationsMax);
     const answer = (): number => {
       const result = this.server.store.readTxn(kept);
       return this.answer(call, "kind" in result ? result : { kind: "txn", ...result });

@@ -33,6 +33,7 @@ function agreement({ status, counts: { work } }: Facts): readonly Family[] {
   const { role, coordinator, voters, decided, highestKnownDecided, promised } = replica;
   return [
     gauge("synod_build_info", "Always 1; the version is in the label.", [{ labels: { version }, value: 1 }]),
+    gauge("synod_cluster_level", "The cluster's level. `synod upgrade finish` raises it.", replica.level),
     gauge("synod_blocked", "1 while nothing can be written; `synod status` says why.", blocked !== null),
     gauge("synod_warnings", "Warnings that `synod status` shows.", warnings.length),
     gauge("synod_coordinates", "1 while this server coordinates.", role === "coordinator"),

@@ -41,6 +41,8 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["election-timeout", mapped("suspect_ms grant_ms")],
   ["quota-backend-bytes", mapped("quota_bytes", (text) => (/^-\d+$/.test(text) ? "1TiB" : unlessZero(text)))],
   ["max-request-bytes", mapped("max_request_bytes")],
+  // Releases accepted lower values and ignored them, so they still do not lower the limit.
+  ["max-txn-ops", mapped("max_txn_ops", (text) => (Number(text) <= 128 ? undefined : text))],
   ["snapshot-catchup-entries", mapped("keep_slots")],
   ["watch-progress-notify-interval", mapped("watch_progress_ms", unlessZero)],
   ["log-level", mapped("log_level", (text) => text.toLowerCase().replace(/^panic$/, "fatal"))],
@@ -85,7 +87,6 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["discovery discovery-srv discovery-token discovery-endpoints", refused("Synod has no discovery", "--initial-cluster")],
   ["enable-v2? enable-v2v3", refused("Synod serves only the v3 API", "moving the clients to v3")],
   ["proxy", refused("Synod is not a proxy", "giving clients the addresses of the servers", is("off"))],
-  ["max-txn-ops", refused("Synod's limit is fixed at 128", "smaller transactions", (text) => Number(text) <= 128)],
   ["auto-tls?", refused("Synod makes no certificates", "--cert-file and --key-file; docs/SECURITY.md shows how to make them")],
   ["ca-file peer-ca-file", refused("etcd 3.4 removed this flag", "--trusted-ca-file or --peer-trusted-ca-file")],
   ["client-crl-file peer-crl-file", refused("Synod reads no revocation lists", "a new CA that has signed no revoked certificate")],

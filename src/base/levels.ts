@@ -1,0 +1,43 @@
+/**
+ * The levels of a cluster (PROTOCOL §4.10). One number fixes the messages between servers, the commands and their meaning, and the formats
+ * of the files. A server sends, applies and writes at its cluster's level, never at the newest one that it knows, so it can run beside
+ * an older release and be rolled back. All that differs between levels is in this table, and in the codecs.
+ */
+import { present } from "./assert.js";
+
+export type LevelRules = {
+  /** The first release that knows the level. */
+  readonly release: string;
+  /** The format that data directories and snapshot files bear, so that releases which do not know the level refuse them. */
+  readonly format: number;
+  /** The most compares, and the most operations in either branch, of one transaction. A nested one has what its parent leaves. */
+  readonly txnOperationsMax: number;
+  /** Whether a decided batch that cannot be read is cut short. Otherwise the server applies nothing more. */
+  readonly skipsUnreadable: boolean;
+};
+
+/** The level of a configuration that names none. */
+export const LEVEL_MIN = 9;
+/** The newest level that this build knows. */
+export const LEVEL_MAX = 10;
+
+const LEVELS: readonly LevelRules[] = [
+  { release: "0.1.0", format: 7, txnOperationsMax: 128, skipsUnreadable: true },
+  { release: "0.2.0", format: 8, txnOperationsMax: 1024, skipsUnreadable: false },
+];
+
+export function rulesOf(level: number): LevelRules {
+  return present(LEVELS[level - LEVEL_MIN], "the level is one that this build knows");
+}
+
+/** The lowest level whose rules are as wanted; undefined if there is none. */
+export function lowestLevel(isEnough: (rules: LevelRules) => boolean): number | undefined {
+  const at = LEVELS.findIndex(isEnough);
+  return at < 0 ? undefined : LEVEL_MIN + at;
+}
+
+/** What a server runs: its version for people, and the newest level that it knows. */
+export type Build = { readonly version: string; readonly levelMax: number };
+
+/** The build of a server that announces none. */
+export const UNANNOUNCED_BUILD: Build = { version: rulesOf(LEVEL_MIN).release, levelMax: LEVEL_MIN };

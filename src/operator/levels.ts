@@ -1,0 +1,22 @@
+/** Describes how far an upgrade has come, in the same words for command line and web page. It must never ask a server. */
+import { LEVEL_MIN } from "../base/levels.js";
+import type { StatusResponse } from "../gen/admin_pb.js";
+import { membersOf } from "./members.js";
+
+/** The cluster's level. A server of the first releases reports none. */
+export function levelIn({ level }: StatusResponse): number {
+  return level || LEVEL_MIN;
+}
+
+/** The level, and the next step while an upgrade is under way; null if no server that answers knows a higher level. */
+export function upgradeLine(answers: readonly StatusResponse[]): string | null {
+  const level = Math.max(...answers.map(levelIn));
+  const view = answers.filter(({ configuration }) => configuration !== undefined).find(({ levelMax }) => levelMax > level);
+  if (view === undefined) {
+    return null;
+  }
+  const ids = membersOf(view).flatMap(({ replicaId, levelMax }) => (levelMax < view.levelMax ? [replicaId] : []));
+  const next =
+    ids.length === 0 ? "run" : `start ${ids.length === 1 ? "server" : "servers"} ${ids.join(", ")} with ${view.version}, then run`;
+  return `level ${level}, and the upgrade can be rolled back; to reach level ${view.levelMax}, ${next} synod upgrade finish`;
+}

@@ -1,0 +1,85 @@
+/**
+ * Raises the cluster's level in two steps (PROTOCOL §4.10). First every member pins its disk: it marks it so that older builds refuse it.
+ * Only then the coordinator proposes the configuration with the new level, so no member can ever meet bytes that it cannot read.
+ * A message of the new level must never go to a server whose Hello did not announce that level.
+ */
+import { type Build, rulesOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
+import { currentConfiguration } from "../safety/log.js";
+import { currentLevel, peerOf } from "../safety/peers.js";
+import { answers } from "../safety/suspicion.js";
+import type { RosterEntry } from "../terms/configuration.js";
+import type { Hello, Pin, PinAck } from "../terms/message.js";
+import { type Outbox, persist, send } from "../terms/outbox.js";
+import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
+import { diskOf } from "../views/disks.js";
+
+/** The build that a Hello came from. */
+export function buildOf({ build = UNANNOUNCED_BUILD, peerVersion }: Hello): Build {
+  return peerVersion > build.levelMax ? { version: build.version, levelMax: peerVersion } : build;
+}
+
+/** Whether the peer's build does not know the cluster's level. It can neither join nor be counted. */
+export function isTooOld(state: ReplicaState, { hello }: Peer): boolean {
+  return hello !== null && buildOf(hello).levelMax < currentLevel(state);
+}
+
+/** The build that this member announced last; null if it has not been heard in this life. */
+export function buildOfMember({ durable, options, peers }: ReplicaState, { address, diskId }: RosterEntry): Build | null {
+  const hello = peers.get(address)?.hello;
+  return diskId === durable.diskId ? options.build : hello != null && hello.diskId === diskId ? buildOf(hello) : null;
+}
+
+/** Names the members that stand in the way of `level`, each with the remedy; null if none does. */
+export function objectionToLevel(state: ReplicaState, level: number): string | null {
+  const obstacles = currentConfiguration(state).roster.flatMap((entry) => {
+    const obstacle = obstacleAt(state, entry, level);
+    return obstacle === null ? [] : [`Replica ${entry.replica} (${entry.address}) ${obstacle}.`];
+  });
+  return obstacles.length === 0 ? null : `The upgrade needs every member. ${obstacles.join(" ")}`;
+}
+
+function obstacleAt(state: ReplicaState, entry: RosterEntry, level: number): string | null {
+  const build = buildOfMember(state, entry);
+  if (build === null || !answers(state, entry.replica)) {
+    return "does not answer: start it, or remove it";
+  }
+  if (build.levelMax < level) {
+    return tooOldText(build, level);
+  }
+  return diskOf(state, entry.replica) === "full" ? "has a full disk: free space there" : null;
+}
+
+/** The end of a sentence about a server whose build does not know `level`. */
+export function tooOldText({ version, levelMax }: Build, level: number): string {
+  return `runs Synod ${version}, which knows levels up to ${levelMax}: start it with ${rulesOf(level).release} or later`;
+}
+
+/** At the coordinator: whether every member's disk is pinned at `level`. Asks those that have not said so, once in a Ping interval. */
+export function gatherPins(state: ReplicaState, out: Outbox, level: number): boolean {
+  const { membership, durable, options } = state;
+  if (membership.pinning?.level !== level) {
+    membership.pinning = { level, lsn: persist(state, out, [{ kind: "pin", level }], []), askedAt: NEVER, acks: new Set() };
+  }
+  const { pinning } = membership;
+  const awaited = currentConfiguration(state).roster.filter(({ replica }) => replica !== durable.replica && !pinning.acks.has(replica));
+  if (state.now - pinning.askedAt >= micros(options.pingMs)) {
+    pinning.askedAt = state.now;
+    const to = awaited.flatMap(({ replica }) => peerOf(state, replica)?.address ?? []);
+    send(state, out, to, { kind: "pin", level });
+  }
+  return awaited.length === 0 && pinning.lsn <= state.persistedLsn;
+}
+
+/** Pins our disk. A late Pin may reach a server that was rolled back since, which ignores it. */
+export function onPin(state: ReplicaState, out: Outbox, peer: Peer, { level }: Pin): void {
+  if (level <= state.options.build.levelMax && !state.spaceLow) {
+    persist(state, out, [{ kind: "pin", level }], [{ to: [peer.address], message: { kind: "pinAck", level } }]);
+  }
+}
+
+/** A ReplicaId names one disk, and a pin is never undone. So an acknowledgement holds however late it comes. */
+export function onPinAck({ membership: { pinning } }: ReplicaState, peer: Peer, { level }: PinAck): void {
+  if (pinning !== null && level >= pinning.level) {
+    pinning.acks.add(peer.replica);
+  }
+}
