@@ -11,7 +11,7 @@ import { onRead, onReadCancel, tickReads, voidRounds } from "./liveness/read-ind
 import { hastenResend, tickResend } from "./liveness/resend.js";
 import { tickAutopilot } from "./membership/autopilot.js";
 import { onChangeRequest, pumpChanges } from "./membership/change-requests.js";
-import { HELLO_MS, sayHello, tryFound } from "./membership/founding.js";
+import { greet, HELLO_MS, sayHello, tryFound } from "./membership/founding.js";
 import { askToJoin } from "./membership/joining.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
 import { forgetStrangers } from "./membership/strangers.js";
@@ -173,7 +173,7 @@ function onConnected(state: ReplicaState, out: Outbox, address: Address): void {
   const peer = state.peers.get(address);
   if (peer !== undefined) {
     peer.gone = false;
-    sayHello(state, out, [address]);
+    greet(state, out, address);
     hastenResend(state, peer); // requests sent while there was no stream are lost
     forgetQuestion(state, address);
     if (hasIdentity(state) && peer.replica === UNASSIGNED && peer.hello !== null) {

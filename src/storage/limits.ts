@@ -31,6 +31,8 @@ export const TAIL_BATCH_BYTES = MIB;
 
 /** A batch that nothing followed for this long is sealed (STORAGE §2). Checked twice as often. */
 export const SEAL_IDLE_MS = 10;
+/** On a slow disk the checks are two commits' time apart, up to this. */
+export const SEAL_WAIT_MS_MAX = 10_000;
 
 /** Dead segments kept for later, as many as the log needs between two snapshots by default: filling new ones with zeros costs as much as the commits. */
 export const SPARE_SEGMENTS_MAX = 8;

@@ -15,7 +15,7 @@ import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, rost
 import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
 import type { DiskMemory, Genesis, Header, Hello } from "../terms/message.js";
-import { notice, type Outbox, persist } from "../terms/outbox.js";
+import { isNamed, notice, type Outbox, persist, send } from "../terms/outbox.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { listDifference, peerWarnings, sorted } from "../views/explain.js";
 import { withLabels } from "./labels.js";
@@ -46,6 +46,18 @@ function ownHello(state: ReplicaState): Hello {
 /** Hello names an identity, so it is a pledge: it is sent only after all pending records are synced. */
 export function sayHello(state: ReplicaState, out: Outbox, to: readonly Address[]): void {
   persist(state, out, [], [{ to, message: ownHello(state) }]);
+}
+
+/**
+ * Opens a new stream, on which nothing else may be sent before. An identity that is already on disk need not wait for other syncs:
+ * on a slow disk they would keep the stream silent for so long that it is replaced again.
+ */
+export function greet(state: ReplicaState, out: Outbox, to: Address): void {
+  if (isNamed(state) && state.unsynced.length > 0) {
+    send(state, out, [to], ownHello(state));
+  } else {
+    sayHello(state, out, [to]);
+  }
 }
 
 export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: Header, hello: Hello): void {

@@ -330,7 +330,9 @@ export type Notice =
   | Change
   | ChangeReply
   | Reminder
-  | Pin;
+  | Pin
+  /** Once our identity is synced, and only then: `send` drops everything before that. */
+  | Hello;
 export type Message = Pledge | Notice;
 export type MembershipChange =
   /** The next ReplicaId is set aside for the server that will join at `address`; electable: it may be made a voter without an operator. */

@@ -328,6 +328,9 @@ class Runner {
         cluster.write(`${name} starts`);
         cluster.start(name);
         return true;
+      case "reopen":
+        cluster.step(name, { kind: "connected", address: addressOf(rest[0] ?? ""), now: cluster.now });
+        return true;
       case "gone":
         for (const other of rest) {
           cluster.step(name, { kind: "peerGone", address: addressOf(other), now: cluster.now });

@@ -5,6 +5,7 @@
  */
 import { assert, present } from "../../base/assert.js";
 import type { Hash64 } from "../../base/hash64.js";
+import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Batch } from "../../paxos/terms/batch.js";
 import { type Slot, slot } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
@@ -14,7 +15,7 @@ import type { File, FileSystem } from "../../ports/file.js";
 import type { Random } from "../../ports/random.js";
 import type { Wal } from "../../ports/wal.js";
 import { writeAt } from "../directory/layout.js";
-import { BLOCK_BYTES, COMMIT_BYTES_MAX, SEAL_IDLE_MS } from "../limits.js";
+import { BLOCK_BYTES, COMMIT_BYTES_MAX, SEAL_IDLE_MS, SEAL_WAIT_MS_MAX } from "../limits.js";
 import { failureOf, StorageFailure } from "../storage-failure.js";
 import { alignUp, viewOf } from "./block.js";
 import { CommitBuffer } from "./commit-buffer.js";
@@ -91,6 +92,9 @@ export class SegmentedWal implements Wal {
   private sealed = true;
   private sealTimer: TimerHandle | null = null;
   private lsnAtSealTimer = 0;
+  /** When the newest commit began, and how long the last one took. Microseconds. */
+  private committedAt = 0;
+  private commitMicros = 0;
   private failed = false;
   private closed = false;
   private onIdle: (() => void) | null = null;
@@ -144,6 +148,7 @@ export class SegmentedWal implements Wal {
     assert(this.flying === null, "one commit is in flight at a time");
     assert(!this.closed, "a closed log takes no commits");
     this.flying = { records, done };
+    this.committedAt = this.options.clock.nowMicros();
     if (!this.writing) {
       this.start();
     }
@@ -355,6 +360,7 @@ export class SegmentedWal implements Wal {
     this.flying = null;
     this.writing = false;
     this.sealed = false;
+    this.commitMicros = this.options.clock.nowMicros() - this.committedAt;
     this.armSeal();
     done();
     this.settle();
@@ -376,10 +382,12 @@ export class SegmentedWal implements Wal {
     }
   }
 
+  /** A commit that comes during a seal waits for it. So a slow disk is sealed later, when the steps of an election or a write are over. */
   private armSeal(): void {
     if (this.sealTimer === null && !this.closed) {
       this.lsnAtSealTimer = this.lsn;
-      this.sealTimer = this.options.clock.after(SEAL_IDLE_MS / 2, () => this.onSealTimer());
+      const waitMs = Math.min(Math.max(SEAL_IDLE_MS / 2, Math.floor((2 * this.commitMicros) / MICROS_A_MILLI)), SEAL_WAIT_MS_MAX);
+      this.sealTimer = this.options.clock.after(waitMs, () => this.onSealTimer());
     }
   }
 
