@@ -42,6 +42,7 @@ function call(handler: UnaryHandler, message: Uint8Array, deadlineMs?: number): 
 const member = (id: number, at: Address, lag: number | null, kind: Member["kind"] = "voter"): Member => ({
   replica: replicaId(id),
   address: at,
+  build: null,
   disk: "ok",
   name: "",
   clientAddress: "",

@@ -40,6 +40,9 @@ export class Load {
   readonly unknown = new Map<string, string>();
   /** Writes that did not happen, with the error of each. */
   readonly refused = new Map<string, StoreError>();
+  /** The longest time between two acknowledgements. Milliseconds. */
+  longestGapMs = 0;
+  private acknowledgedAt: number | undefined;
   private readonly options: LoadOptions;
   private readonly clients: NativeClient[] = [];
   private stopping = false;
@@ -127,6 +130,9 @@ export class Load {
       try {
         await client.put(key, value, { timeoutMs: this.options.timeoutMs ?? 15_000 });
         this.acknowledged.set(key, value);
+        const now = performance.now();
+        this.longestGapMs = Math.max(this.longestGapMs, now - (this.acknowledgedAt ?? now));
+        this.acknowledgedAt = now;
         if (this.options.paceMs !== undefined) {
           await pause(this.options.paceMs);
         }

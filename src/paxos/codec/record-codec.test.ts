@@ -43,6 +43,7 @@ test("the numbers on disk are these for ever", () => {
     snapshotInstalled: 8,
     trim: 9,
     quarantine: 12,
+    pin: 13,
   });
   assert.deepEqual(EARLIER_KIND, { boot: 1, quarantine: 10 });
 });

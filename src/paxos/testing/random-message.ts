@@ -144,10 +144,9 @@ export function randomMessage(prng: Prng, kind: Message["kind"]): Message {
     case "inform":
     case "handover":
     case "settleAck":
-      return randomAgreement(prng, kind);
     case "pin":
     case "pinAck":
-      return { kind, level: LEVEL_MAX };
+      return randomAgreement(prng, kind);
     default:
       return randomOther(prng, kind);
   }
@@ -206,7 +205,7 @@ function randomLiveness(prng: Prng, kind: "hello" | "ping" | "pong"): Message {
   }
 }
 
-type AgreementKind = "prepare" | "promise" | "propose" | "accepted" | "nack" | "inform" | "handover" | "settleAck";
+type AgreementKind = "prepare" | "promise" | "propose" | "accepted" | "nack" | "inform" | "handover" | "settleAck" | "pin" | "pinAck";
 
 function randomAgreement(prng: Prng, kind: AgreementKind): Message {
   const drawn = randomBallot(prng);
@@ -247,6 +246,9 @@ function randomAgreement(prng: Prng, kind: AgreementKind): Message {
       return { kind, inform: randomInform(prng) };
     case "handover":
       return { kind, ballot: drawn };
+    case "pin":
+    case "pinAck":
+      return { kind, level: LEVEL_MAX };
     case "settleAck":
       return { kind, epoch: randomEpoch(prng), slot: randomSlot(prng) };
     default:

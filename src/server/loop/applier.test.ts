@@ -1,9 +1,9 @@
 /** How much is applied in one turn of the event loop, with a real state machine and turns that the test ends by hand. */
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { NO_SESSION } from "../../kv/model.js";
 import { BatchBuilder } from "../../kv/operations/batch.js";
-import { encodePlainPut } from "../../kv/operations/command.js";
+import { encodeCommand, encodePlainPut } from "../../kv/operations/command.js";
 import { Store } from "../../kv/store.js";
 import { type Batch, commandsBatch } from "../../paxos/terms/batch.js";
 import { slot } from "../../paxos/terms/ids.js";
@@ -23,6 +23,7 @@ function batchOf(n: number): Batch {
 function harness() {
   const watches = { areBehind: false };
   const applied: number[] = [];
+  const unreadable: string[] = [];
   const later: (() => void)[] = [];
   const applier = new Applier({
     store: Store.empty(),
@@ -32,6 +33,7 @@ function harness() {
       return 0;
     },
     isHeld: () => watches.areBehind,
+    onUnreadable: (text) => unreadable.push(text),
     log: SILENT_LOGGER,
     life: { endOfTurn: (work) => later.push(work) },
   });
@@ -41,7 +43,7 @@ function harness() {
       applier.add(slot(next), batchOf(next));
     }
   };
-  return { applied, later, applier, add, watches };
+  return { applied, unreadable, later, applier, add, watches };
 }
 
 test("a log that is replayed at once takes as many turns as it needs, in order", () => {
@@ -92,7 +94,7 @@ test("while watchers have yet to hear of the last batch the next one waits", () 
   deepEqual(applied, [1, 2, 3]);
 });
 
-test("commands that cannot be read do nothing, and neither do those behind them in their batch", () => {
+test("at level 9, as in the release of that level, commands that cannot be read do nothing, and neither do those behind them in their batch", () => {
   const { applied, applier } = harness();
   const builder = new BatchBuilder();
   builder.add(NO_SESSION, 0, 0, encodePlainPut(Uint8Array.of(1), Uint8Array.of(1)));
@@ -106,4 +108,28 @@ test("commands that cannot be read do nothing, and neither do those behind them 
     [1, 2, 3].map((key) => applier.store.get(Uint8Array.of(key)) !== undefined),
     [true, false, true],
   );
+});
+
+test("from level 10 on, a server skips no command that it cannot read: it says so, and applies nothing more", () => {
+  const { applied, unreadable, applier } = harness();
+  const builder = new BatchBuilder();
+  builder.add(NO_SESSION, 0, 0, Uint8Array.of(99));
+  applier.add(slot(1), batchOf(1), 10);
+  applier.add(slot(2), commandsBatch(builder.finish()), 10);
+  applier.add(slot(3), batchOf(3), 10);
+  deepEqual([applied, unreadable.length], [[1], 1]);
+  match(unreadable.join(), /^Slot 2 holds a command that this server cannot read .* Start it with the version that the other servers run/);
+});
+
+test("each slot is applied under the limits of its own level", () => {
+  const { applier } = harness();
+  const keys = Array.from({ length: 200 }, (_, i) => Uint8Array.of(i));
+  const success = keys.map((key) => ({ kind: "put", key, value: key }) as const);
+  const builder = new BatchBuilder();
+  builder.add(NO_SESSION, 0, 0, encodeCommand({ kind: "txn", compares: [], success, failure: [] }));
+  const batch = commandsBatch(builder.finish());
+  applier.add(slot(1), batch, 9);
+  equal(applier.store.stats().keys, 0);
+  applier.add(slot(2), batch, 10);
+  equal(applier.store.stats().keys, 200);
 });

@@ -100,7 +100,10 @@ export class Applier {
       this.units -= this.applyNext(this.units);
     }
     this.running = false;
-    if (this.from === this.queue.length || this.stopped) {
+    if (this.stopped) {
+      return;
+    }
+    if (this.from === this.queue.length) {
       this.queue = [];
       this.from = 0;
       return;

@@ -44,6 +44,7 @@ async function load(meta: SnapshotMeta): Promise<readonly string[]> {
     store: Store.empty(),
     sink: { onReply: () => {} },
     onApplied: (at) => seen.push(`applied ${at}`),
+    onUnreadable: () => {},
     isHeld: () => false,
     life: clock,
     log: SILENT_LOGGER,

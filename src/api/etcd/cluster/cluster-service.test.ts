@@ -19,7 +19,14 @@ const { moveLeader } = Maintenance.method;
 function at(cluster: TestCluster, i: number, hasTls = false) {
   const server = cluster.server(i);
   const peerCertificate = hasTls ? { cert: "", key: "", ca: "" } : null;
-  const config = { maxRequestBytes: 1024, requestTimeoutMs: 3000, peerCertificate, removeAfterMs: server.status().removeAfterMs };
+  const config = {
+    maxRequestBytes: 1024,
+    requestTimeoutMs: 3000,
+    quorum: "shrinking" as const,
+    peerCertificate,
+    removeAfterMs: server.status().removeAfterMs,
+    quorum: "shrinking",
+  };
   const { unary } = clusterService({ server, config, turns: new Turns() });
   const call = async <I extends DescMessage, O extends DescMessage>(method: DescMethodUnary<I, O>, request: MessageInitShape<I>) => {
     let isOver = false;
