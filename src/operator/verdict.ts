@@ -133,7 +133,7 @@ function explainTrouble({ silent, cutOff, unfit, unreached, behind }: Trouble, u
     return { headline, clients, remedy: `Check the network between ${listed(cutOff, "and")} and the others.`, urgency };
   }
   if (unfit.length > 0) {
-    const remedy = `Free space on the disk of ${listed(unfit, "and")}. If it does not answer, replace it.`;
+    const remedy = `Check the disk of ${listed(unfit, "and")}: free space if it is full, and replace it if it is slow or hangs.`;
     return { headline: `${about(unfit, "takes", "take")} no new values. Clients notice nothing.`, remedy, urgency };
   }
   if (unreached.length > 0) {

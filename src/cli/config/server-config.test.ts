@@ -55,6 +55,7 @@ test("defaults", () => {
     suspectMs: 600,
     requestTimeoutMs: 5000,
     maxKeyBytes: 4096,
+    maxTxnOps: 128,
     maxRequestBytes: 1_572_864,
     batchMaxBytes: 1_048_576,
     batchMaxCommands: 1000,

@@ -23,10 +23,10 @@ test("the table", () => {
   assert.equal(
     renderStatus(rows, judge(rows), PLAIN),
     [
-      "ID  ENDPOINT       PAXOS          ROLE         BALLOT  COORDINATOR    DECIDED  APPLIED  LAG  LIVE   VOTERS   DISK  MEMORY   UPTIME",
-      " 1  10.0.0.1:8000  10.0.0.1:9000  replica      3.2     10.0.0.2:9000      120      116    4  1 2 3  1 2 3   3 MiB  64 MiB  1 m 1 s",
-      " 2  10.0.0.2:8000  10.0.0.2:9000  coordinator  3.2     10.0.0.2:9000      120      120    0  1 2 3  1 2 3   3 MiB  64 MiB  1 m 1 s",
-      " 3  10.0.0.3:8000  10.0.0.3:9000  no answer    -       -                    -        -    -  -      -           -       -        -",
+      "ID  ENDPOINT       PAXOS          ROLE         BALLOT  COORDINATOR    DECIDED  APPLIED  LAG  LIVE   VOTERS   DISK  MEMORY   UPTIME  VERSION",
+      " 1  10.0.0.1:8000  10.0.0.1:9000  replica      3.2     10.0.0.2:9000      120      116    4  1 2 3  1 2 3   3 MiB  64 MiB  1 m 1 s  1.0.0",
+      " 2  10.0.0.2:8000  10.0.0.2:9000  coordinator  3.2     10.0.0.2:9000      120      120    0  1 2 3  1 2 3   3 MiB  64 MiB  1 m 1 s  1.0.0",
+      " 3  10.0.0.3:8000  10.0.0.3:9000  no answer    -       -                    -        -    -  -      -           -       -        -  -",
       "",
       "degraded: 2 of 3 servers answer, 10.0.0.2:9000 coordinates; 1 more may fail",
       "  Server 3 does not answer here, but the others hear it.",
@@ -47,9 +47,9 @@ test("two tables where the terminal is narrower than one", () => {
         " 1  10.0.0.1:8000  10.0.0.1:9000  replica    3.2     10.0.0.2:9000",
         " 3  10.0.0.3:8000  10.0.0.3:9000  no answer  -       -",
         "",
-        "ID  DECIDED  APPLIED  LAG  LIVE   VOTERS   DISK  MEMORY   UPTIME",
-        " 1      120      120    0  1 2 3  1 2 3   3 MiB  64 MiB  1 m 1 s",
-        " 3        -        -    -  -      -           -       -        -",
+        "ID  DECIDED  APPLIED  LAG  LIVE   VOTERS   DISK  MEMORY   UPTIME  VERSION",
+        " 1      120      120    0  1 2 3  1 2 3   3 MiB  64 MiB  1 m 1 s  1.0.0",
+        " 3        -        -    -  -      -           -       -        -  -",
         "",
         "blocked: 1 of 2 servers answer",
       ].join("\n"),
@@ -89,4 +89,14 @@ test("notes about members stand below the table", () => {
   const health = judge(rows);
   assert.equal(health.members.length, 1);
   assert.ok(renderStatus(rows, health, PLAIN).includes(`  ${health.members[0]}\n`));
+});
+
+test("during an upgrade, a line names the level and the next step", () => {
+  const during = (...known: number[]) => {
+    const members = known.map((levelMax, i) => ({ replicaId: BigInt(i + 1), kind: "voter", live: true, levelMax }));
+    return judge([row(2, { configuration: { epoch: 1n }, members, level: 9, levelMax: 10 })]).members.at(-1);
+  };
+  const head = "level 9, and the upgrade can be rolled back; to reach level 10,";
+  assert.equal(during(9, 10, 9), `${head} start servers 1, 3 with 1.0.0, then run synod upgrade finish`);
+  assert.equal(during(10, 10, 10), `${head} run synod upgrade finish`);
 });

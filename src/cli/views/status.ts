@@ -21,7 +21,7 @@ export type StatusView = {
 type Cell = { readonly heading: string; readonly text: string; readonly isNumber?: boolean };
 
 const NOTHING = "-";
-const WHO: ReadonlySet<string> = new Set(["ID", "ENDPOINT", "PAXOS", "ROLE", "BALLOT", "COORDINATOR", "VERSION"]);
+const WHO: ReadonlySet<string> = new Set(["ID", "ENDPOINT", "PAXOS", "ROLE", "BALLOT", "COORDINATOR"]);
 const NUMBERS: ReadonlySet<string> = new Set(["ID", "DECIDED", "APPLIED", "LAG", "DISK", "MEMORY", "UPTIME"]);
 
 /** The lines for stdout. */
@@ -34,6 +34,7 @@ export function renderStatus(rows: readonly ServerRow[], health: Health, view: S
         .map(
           (row) =>
             `${cells(row, plainPaint)
+              .filter((cell) => cell.heading !== "VERSION") // scripts count on the fields of these lines
               .map((cell) => cell.text)
               .join(", ")}\n`,
         )

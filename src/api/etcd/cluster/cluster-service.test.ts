@@ -22,7 +22,6 @@ function at(cluster: TestCluster, i: number, hasTls = false) {
   const config = {
     maxRequestBytes: 1024,
     requestTimeoutMs: 3000,
-    quorum: "shrinking" as const,
     peerCertificate,
     removeAfterMs: server.status().removeAfterMs,
     quorum: "shrinking",

@@ -56,6 +56,8 @@ const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
   [`${TWO} --name b --initial-cluster-state existing`]: { paxosAddress: "b:1", join: ["a:1"] },
   [`${TWO},a=http://a:2 --initial-advertise-peer-urls http://a:2,http://a:1`]: { paxosAddress: "a:1", replicas: ["a:1", "b:1"] },
   "--enable-v2=0 --proxy off --wal-dir= --tls-min-version TLS1.2 --max-txn-ops 128": { warnings: [] },
+  "--max-txn-ops 1024": { maxTxnOps: 1024 },
+  "--max-txn-ops 64": { maxTxnOps: 128 },
 };
 for (const [line, expected] of Object.entries(TRANSLATED)) {
   test(`translated: ${line}`, () => assertGives(line, expected));
@@ -76,7 +78,6 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   "--tls-min-version TLS1.3": /always accepts TLS 1.2/,
   "--cipher-suites TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384": /suites are fixed/,
   "--force-new-cluster": /synod recover/,
-  "--max-txn-ops 129": /fixed at 128/,
   "--listen-peer-urls unix://a:1": /not an http or https URL/,
   "--listen-peer-urls ,": /not an http or https URL/,
   "--listen-peer-urls http://a": /^'http:\/\/a' \(--listen-peer-urls\) has no port/,
