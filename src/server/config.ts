@@ -107,7 +107,7 @@ export const SETTING_TABLE = {
   ),
   maxKeyBytes: number("bytes", [1, 4 * KIB, 64 * KIB], "maximum size of a key in the KeyValueStore service"),
   maxRequestBytes: number("bytes", [KIB, 1.5 * MIB, 64 * MIB], "maximum size of a request"),
-  maxTxnOps: number("count", [1, 128, rulesOf(LEVEL_MAX).txnOperationsMax], "maximum number of operations in a transaction"),
+  maxTxnOps: number("count", [0, 128, rulesOf(LEVEL_MAX).txnOperationsMax], "maximum number of operations in a transaction"),
   batchMaxBytes: number("bytes", [KIB, MIB, 16 * MIB], "maximum size of a batch"),
   batchMaxCommands: number("count", [1, 1000, 100_000], "maximum number of commands in a batch"),
   windowSlots: number("count", [1, 64, 4096], "maximum number of slots in flight"),

@@ -41,8 +41,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["election-timeout", mapped("suspect_ms grant_ms")],
   ["quota-backend-bytes", mapped("quota_bytes", (text) => (/^-\d+$/.test(text) ? "1TiB" : unlessZero(text)))],
   ["max-request-bytes", mapped("max_request_bytes")],
-  // Releases accepted lower values and ignored them, so they still do not lower the limit.
-  ["max-txn-ops", mapped("max_txn_ops", (text) => (Number(text) <= 128 ? undefined : text))],
+  ["max-txn-ops", mapped("max_txn_ops")],
   ["snapshot-catchup-entries", mapped("keep_slots")],
   ["watch-progress-notify-interval", mapped("watch_progress_ms", unlessZero)],
   ["log-level", mapped("log_level", (text) => text.toLowerCase().replace(/^panic$/, "fatal"))],

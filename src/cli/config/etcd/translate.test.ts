@@ -57,7 +57,6 @@ const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
   [`${TWO},a=http://a:2 --initial-advertise-peer-urls http://a:2,http://a:1`]: { paxosAddress: "a:1", replicas: ["a:1", "b:1"] },
   "--enable-v2=0 --proxy off --wal-dir= --tls-min-version TLS1.2 --max-txn-ops 128": { warnings: [] },
   "--max-txn-ops 1024": { maxTxnOps: 1024 },
-  "--max-txn-ops 64": { maxTxnOps: 128 },
 };
 for (const [line, expected] of Object.entries(TRANSLATED)) {
   test(`translated: ${line}`, () => assertGives(line, expected));
