@@ -97,6 +97,7 @@ async function declare(entry, stem) {
   };
   const text = declarationsOf(entry)
     .join("")
+    .replace(/(?<=^export declare class .*\n)( +\[Symbol\.\w+\]: .*\n)+/gm, "") // the transpiler repeats such methods as properties
     .replace(/^(import|export) .* from "\..*";\n/gm, "");
   writeFileSync(join(root, `${stem}.d.cts`), text);
   writeFileSync(join(root, `${stem}.d.ts`), `export * from "./${basename(stem)}.cjs";\n`);

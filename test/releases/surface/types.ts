@@ -2,6 +2,7 @@
  * The types of a module as facts, read by the compiler. Each member, parameter and alternative of a union is a fact of its own, so adding
  * one takes no fact away. Assignability would not do: it misses a removed option, and refuses a new error code.
  */
+import assert from "node:assert/strict";
 import { join } from "node:path";
 import ts from "typescript";
 import { ROOT } from "../../support/processes.js";
@@ -28,9 +29,11 @@ class ModuleReader {
   private readonly facts: Fact[] = [];
 
   constructor(program: ts.Program, path: string) {
+    const source = program.getSourceFile(path) as ts.SourceFile;
+    assert.equal(ts.formatDiagnostics(program.getSemanticDiagnostics(source), ts.createCompilerHost(OPTIONS)), "");
     this.program = program;
     this.checker = program.getTypeChecker();
-    const module = this.checker.getSymbolAtLocation(program.getSourceFile(path) as ts.SourceFile) as ts.Symbol;
+    const module = this.checker.getSymbolAtLocation(source) as ts.Symbol;
     this.exports = this.checker
       .getExportsOfModule(module)
       .map((one) => (one.flags & ts.SymbolFlags.Alias ? this.checker.getAliasedSymbol(one) : one));
