@@ -2,6 +2,7 @@
  * The goals of the healing: which servers must become healthy, and when the membership is final. Returned servers must be members and vote,
  * and under `shrinking` lost servers must not vote.
  */
+import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import type { Address, ReplicaId } from "../../src/paxos/terms/ids.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Scenario } from "../scenario/scenario.js";
@@ -17,6 +18,7 @@ export type HealingContext = {
   readonly scenario: Scenario;
   readonly clients: Clients;
   readonly left: readonly number[];
+  readonly hasChangedLate: () => boolean;
 };
 
 /** Time for starts, catch-up and back-offs, on top of ten election waits. The slowest of hundreds of seeds took 7 s in all. */
@@ -73,11 +75,20 @@ function backlogMs({ scenario, clients }: HealingContext): number {
 }
 
 /**
- * Whether a change of the members has left `servers` without a majority. One that was asked for or due as the other servers failed may
- * still count them as alive. Without the tie-break, nothing takes such a change back.
+ * Whether a change of the members has left `servers` without a quorum, through no fault of the coordinator: it could not yet know that the
+ * others had failed. Under `majority` that may happen later too, because a server that is heard gets a vote that nothing takes back.
  */
-export function isMajorityOutvoted({ census }: Cluster, servers: readonly number[]): boolean {
-  return census.mayRunWith("majority") && !census.isQuorum(({ index }) => servers.includes(index));
+export function isOutvoted({ cluster: { census }, hasChangedLate }: HealingContext, servers: readonly number[]): boolean {
+  return !census.isQuorum(({ index }) => servers.includes(index)) && (census.mayRunWith("majority") || !hasChangedLate());
+}
+
+/** Returns a function that says whether the members have changed after there was time to notice the failures of this instant. */
+export function watchChanges({ engine, census }: Cluster, { settings }: Scenario): () => boolean {
+  let noticed: Configuration | undefined;
+  engine.after(2 * settings.suspectMs * MICROS_A_MILLI, () => {
+    noticed = census.configuration;
+  });
+  return () => census.configuration !== noticed;
 }
 
 /** Elections so far, without the one that each configuration entry needs. */

@@ -21,12 +21,13 @@ import {
   type HealingContext,
   healingMs,
   introduce,
-  isMajorityOutvoted,
+  isOutvoted,
   pendingChange,
   restMs,
   SPREAD_MS,
   slowMs,
   startAll,
+  watchChanges,
 } from "./healing-goals.js";
 import type { Machine } from "./machine.js";
 import type { Nemesis } from "./nemesis.js";
@@ -73,7 +74,13 @@ export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[
   }
   const outlook = chooseLeft(cluster, scenario);
   const isOneHeard = leaveBehind(cluster, outlook, scenario, prng);
-  const context: HealingContext = { cluster, scenario, clients: run.clients, left: outlook.left };
+  const context: HealingContext = {
+    cluster,
+    scenario,
+    clients: run.clients,
+    left: outlook.left,
+    hasChangedLate: watchChanges(cluster, scenario),
+  };
   introduce(context);
   startAll(context);
   monitor.tell((observer) => observer.healing?.(engine.now, coreOf(context)));
@@ -121,7 +128,7 @@ async function demandHealthy(context: HealingContext, check: HealthCheck): Promi
     tally.add("healing ms", Math.round((engine.now - began) / MICROS_A_MILLI));
   } else if (isUnfoundable(cluster)) {
     tally.add("never founded");
-  } else if (isMajorityOutvoted(cluster, coreOf(context))) {
+  } else if (isOutvoted(context, coreOf(context))) {
     tally.add("nothing demanded");
   } else if (monitor.failure === null) {
     monitor.fail(
@@ -152,7 +159,7 @@ async function demandRest(context: HealingContext, check: HealthCheck, writes: b
   const pending = pendingChange(context);
   writer.isOver = true; // without writes a useless voter may look healthy again
   await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => writer.isIdle && check.isHealthy);
-  if (isMajorityOutvoted(cluster, coreOf(context))) {
+  if (isOutvoted(context, coreOf(context))) {
     tally.add("nothing demanded");
     return false;
   }

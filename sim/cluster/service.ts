@@ -10,7 +10,7 @@ import { pick, shuffled } from "../scenario/random.js";
 import type { Scenario } from "../scenario/scenario.js";
 import { stepMs } from "../scenario/slowness.js";
 import { LEFT_DEAD } from "./census.js";
-import { coreOf, electionsOf, type HealingContext, healingMs, isMajorityOutvoted } from "./healing-goals.js";
+import { coreOf, electionsOf, type HealingContext, healingMs, isOutvoted } from "./healing-goals.js";
 import type { Machine } from "./machine.js";
 import { applyFate } from "./survivors.js";
 
@@ -104,7 +104,7 @@ async function demandService(context: HealingContext, { check, servers, paceMs, 
   }
   const boundMs = healingMs(context) + steadyMs;
   await cluster.run(engine.now + boundMs * MICROS_A_MILLI, () => waiting.size === 0);
-  if (waiting.size > 0 && isMajorityOutvoted(cluster, servers)) {
+  if (waiting.size > 0 && isOutvoted(context, servers)) {
     tally.add("nothing demanded");
   } else if (waiting.size > 0) {
     const how = steadyMs > 0 ? ` in ${paceMs} ms, again and again for ${steadyMs} ms without an election,` : "";

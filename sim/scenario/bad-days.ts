@@ -79,6 +79,8 @@ function slowly(base: Scenario, prng: Prng, slow: Omit<Slowness, "at">, servers 
     batchMaxCommands: 1000,
     segmentBytes: 256 * 1024,
     snapshotEverySlots: pick(prng, [20, 1000]),
+    // A server that has to install a snapshot answers no faster than its disk.
+    keepSlots: slow.servers.length === 1 ? 1000 : plan.settings.keepSlots,
   };
   const kill: Fault = {
     kind: "kill",
