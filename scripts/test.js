@@ -82,9 +82,9 @@ async function runFile(path, result) {
   console.log(`${hasFailed ? "FAILED" : "ok    "} ${seconds[file].toFixed(1).padStart(6)} s  ${file}`);
 }
 
-/** The time that all cores together have had nothing urgent to do. */
+/** The time that all cores together have been idle. */
 function idleMs() {
-  return cpus().reduce((sum, { times }) => sum + times.idle + times.nice, 0);
+  return cpus().reduce((sum, { times }) => sum + times.idle, 0);
 }
 
 async function runFiles(files) {
