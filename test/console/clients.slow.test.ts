@@ -35,6 +35,13 @@ test("the clients of a cluster", { skip: LACKS_BROWSER }, async (t) => {
       await lock.getByRole("cell", { name: "nobody" }).waitFor();
     });
 
+    await t.test("a holder without a name is shown by its address", async () => {
+      await ask(2, "/v3/lease/grant", { ID: 0x3d, TTL: 600 });
+      await ask(2, "/v3/kv/put", { key: base64("locks/index/3d"), lease: 0x3d });
+      const lock = page.getByRole("region", { name: "Locks" }).getByRole("row").filter({ hasText: "locks/index" });
+      await lock.getByRole("cell", { name: /^127\.0\.0\.1:\d+$/ }).waitFor();
+    });
+
     await t.test("watches of all servers: one keeps up, and one client does not read", async () => {
       const watch = (server: number, key: string) =>
         openHttp(cluster.server(server).clientAddress, "/v3/watch", JSON.stringify({ create_request: { key: base64(key) } }));
