@@ -76,7 +76,7 @@ async function noFolder(cluster: Cluster, lone: Lone): Promise<void> {
     const closed = join(cluster.folder, "closed");
     mkdirSync(closed);
     chmodSync(closed, 0o500);
-    assert.match(await refused({ ...lone, data_dir: join(closed, "data") }, 6), /cannot use its data directory/);
+    assert.match(await refused({ ...lone, data_dir: join(closed, "data") }, 1), /cannot be the data_dir: EACCES[\s\S]*may write to/);
   }
 }
 
