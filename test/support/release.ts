@@ -55,12 +55,15 @@ async function build(commit: string, folder: string): Promise<string | null> {
   if (archived?.status !== 0) {
     return `commit ${commit} is not in the history here (it needs git and a full clone: git fetch --unshallow)`;
   }
+  // scripts/test.js puts these certificates aside, and npm may need them to reach its registry.
+  const { NODE_EXTRA_CA_CERTS, TEST_EXTRA_CA_CERTS = "" } = process.env;
+  const env = { NODE_EXTRA_CA_CERTS: NODE_EXTRA_CA_CERTS ?? TEST_EXTRA_CA_CERTS };
   const steps = [
     ["tar", "-xf", archive],
     [process.execPath, "scripts/prepare.js"],
   ] as const;
   for (const [command, ...args] of steps) {
-    const { status, stdout, stderr } = await runProgram(command, args, { cwd: folder, withinMs: BUILD_MS_MAX });
+    const { status, stdout, stderr } = await runProgram(command, args, { cwd: folder, env, withinMs: BUILD_MS_MAX });
     if (status !== 0 && OFFLINE.test(stderr)) {
       return `the dependencies of commit ${commit} cannot be installed: npm reaches no registry`;
     }
