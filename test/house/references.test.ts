@@ -21,7 +21,8 @@ const pageOf = (path: string): string | undefined => /^docs\/(\w+)\.md$/.exec(pa
 const captures = (text: string, pattern: RegExp): readonly string[] => [...text.matchAll(pattern)].map(([, captured = ""]) => captured);
 /** The numbered headings of each page of docs/. */
 const headings = new Map(texts.map(({ path, text }) => [pageOf(path), captures(text, /^#+ (\d+(?:\.\d+)*)\.? /gm)]));
-const invariants = captures(texts.find(({ path }) => pageOf(path) === "PROTOCOL")?.text ?? "", /^\| (\d+) \|/gm);
+const protocol = texts.find(({ path }) => pageOf(path) === "PROTOCOL")?.text ?? "";
+const invariants = captures(protocol.slice(protocol.indexOf("### 7.1 ")), /^\| (\d+) \|/gm);
 
 /** The citations of one text that lead nowhere, each with its place and the numbers that there are. */
 function wrongCitations({ path, text }: Text): readonly string[] {
