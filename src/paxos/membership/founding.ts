@@ -12,7 +12,7 @@ import { hasForgotten, isContinued, isFormerLife, noteDisk, remind } from "../sa
 import { currentConfiguration, resetLog } from "../safety/log.js";
 import { allPeers, currentLevel, hasIdentity, isCounted, sameCluster } from "../safety/peers.js";
 import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, rosterEntry } from "../terms/configuration.js";
-import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, UNASSIGNED } from "../terms/ids.js";
+import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
 import type { DiskMemory, Genesis, Header, Hello } from "../terms/message.js";
 import { isNamed, notice, type Outbox, persist, send } from "../terms/outbox.js";
@@ -54,7 +54,8 @@ export function sayHello(state: ReplicaState, out: Outbox, to: readonly Address[
  */
 export function greet(state: ReplicaState, out: Outbox, to: Address): void {
   if (isNamed(state) && state.unsynced.length > 0) {
-    send(state, out, [to], ownHello(state));
+    // Peers remember the slot of a Hello as held by our disk, so this one names none that may be unsynced.
+    send(state, out, [to], { ...ownHello(state), decided: slot(Math.min(state.decided, state.beginning.held)) });
   } else {
     sayHello(state, out, [to]);
   }
