@@ -203,6 +203,7 @@ test("a number in bad order is refused before anything is written, with what is 
   const large = { ...limits, maxRequestBytes: 128 };
   const table: readonly (readonly [string, MessageInitShape<typeof PutRequestSchema>, RegExp])[] = [
     ["no seq", { session }, /^3 seq is not a number from 1/],
+    ["the last safe seq", { session, seq: 2n ** 53n - 1n, firstUnacked: 2n ** 53n - 1n }, /^3 seq is not a number from 1/],
     ["a seq above 2^53", { session, seq: 2n ** 53n, firstUnacked: 2n ** 53n }, /^3 seq is not a number from 1/],
     ["no session", { seq: 3n }, /^3 seq is given without a session: get one by RegisterSession/],
     ["first_unacked above seq", { session, seq: 3n, firstUnacked: 4n }, /^3 first_unacked is above seq/],

@@ -119,8 +119,9 @@ export function readWriteNumber({ session, seq, firstUnacked }: NumberFields, to
   if (session.length === 0) {
     return invalid("seq is given without a session: get one by RegisterSession, or leave seq out.");
   }
-  if (seq < 1 || !Number.isSafeInteger(seq)) {
-    return invalid("seq is not a number from 1 to 2^53 - 1: each write of a session has one of its own.");
+  if (seq < 1 || !Number.isSafeInteger(seq + 1)) {
+    // A batch also counts the number after the last one.
+    return invalid("seq is not a number from 1 to 2^53 - 2: each write of a session has one of its own.");
   }
   if (firstUnacked > seq) {
     return invalid("first_unacked is above seq: it is the lowest number that may still be asked for, this one included.");

@@ -44,7 +44,7 @@ export class BatchBuilder {
    */
   add(session: SessionId, seq: number, firstUnacked: number, command: Uint8Array): void {
     assert(
-      Number.isSafeInteger(seq) && seq >= 0 && Number.isSafeInteger(firstUnacked) && firstUnacked >= 0,
+      Number.isSafeInteger(seq + 1) && seq >= 0 && Number.isSafeInteger(firstUnacked) && firstUnacked >= 0,
       "sequence numbers are safe integers",
     );
     assert(command.length > 0 && command.length <= COMMAND_BYTES_MAX, "a command has 1 to 2^28 - 1 bytes");
