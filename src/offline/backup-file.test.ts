@@ -2,6 +2,7 @@
  * Backup files over a disk in memory: what is written is read back the same and begins a new cluster; every byte of damage, and every
  * stream that is not whole, is refused; a power cut leaves a whole file or none under its name.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../sim/testing/test-clock.js";
@@ -13,6 +14,7 @@ import { NO_SESSION } from "../kv/model.js";
 import { BatchBuilder } from "../kv/operations/batch.js";
 import { encodeCommand } from "../kv/operations/command.js";
 import { Store } from "../kv/store.js";
+import { atLevel, levelOf } from "../paxos/terms/configuration.js";
 import { address, slot } from "../paxos/terms/ids.js";
 import { loadStore } from "../server/upkeep/load-store.js";
 import { hashChunk } from "../storage/snapshots/snapshot-file.js";
@@ -34,9 +36,9 @@ function store(keys: number): Store {
 }
 
 /** The parts that a server would send. */
-function partsOf(of: KvStore): readonly BackupParts[] {
+function partsOf(of: KvStore, configuration = CONFIGURATION): readonly BackupParts[] {
   const view = of.openReadView();
-  const base = { index: slot(view.slot), chain: hashBytes(utf8Encode("chain")), stateHash: view.stateHash, configuration: CONFIGURATION };
+  const base = { index: slot(view.slot), chain: hashBytes(utf8Encode("chain")), stateHash: view.stateHash, configuration };
   const chunks: Uint8Array[] = [];
   while (!view.done) {
     const chunk = view.next(100_000)?.slice();
@@ -99,6 +101,21 @@ test("a backup is read back, and starts a cluster with the same state at a later
     assert.deepEqual([state.revision, state.stats().keys], [keys + 1 + 1_000_000_000, keys]);
     await storage.close();
     await assert.rejects(restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS }), /\/new: not empty/);
+  }
+});
+
+test("a restored cluster has the level of its backup, and its directory the format of that level", async () => {
+  for (const [level, format] of [
+    [9, 7],
+    [10, 8],
+  ] as const) {
+    const disk = newDisk();
+    await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(store(3), atLevel(CONFIGURATION, level))));
+    await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
+    const file = await disk.fileSystem().open("/new/synod-format", { mode: "read", durable: false });
+    assert.equal(Buffer.from(await file.read(0, 100)).toString(), `synod data directory\nformat ${format}\n`);
+    const { storage } = await openWorld(disk, 1, { directory: "/new" });
+    assert.equal(levelOf(storage.durable.trimmedConfiguration ?? CONFIGURATION), level);
   }
 });
 

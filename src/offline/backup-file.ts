@@ -6,7 +6,7 @@ import { compareBytes } from "../base/bytes.js";
 import { chainHash, type Hash64, ZERO_HASH } from "../base/hash64.js";
 import type { KvStats } from "../kv/kv-store.js";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
-import { genesisConfiguration } from "../paxos/terms/configuration.js";
+import { atLevel, genesisConfiguration, levelOf } from "../paxos/terms/configuration.js";
 import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
 import type { File, FileSystem } from "../ports/file.js";
@@ -197,7 +197,7 @@ export async function restoreBackup(
   const skip = await revisionSkip(options.clock.wallMillis(), async () => content.stats.revision);
   const id = clusterId(draw64(random) | 1n);
   await createDirectory({ ...options, directory: to }, async (disk) => {
-    const configuration = genesisConfiguration([{ address, diskId: disk.diskId }]);
+    const configuration = atLevel(genesisConfiguration([{ address, diskId: disk.diskId }]), levelOf(meta.configuration));
     const isEmpty = meta.index === SLOT_ZERO; // the backup of a store without writes needs no snapshot
     return recordsOfNewLife({
       clusterId: id,
