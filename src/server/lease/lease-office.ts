@@ -20,8 +20,10 @@ import type { WriteQueue } from "../requests/write-queue.js";
 import { LeaseClock } from "./lease-clock.js";
 import type { LeaseAnswer, LeaseQuestion } from "./lease-messages.js";
 
-/** A question without an answer is asked again after this; the coordinator forgets it then. Also how long a take-over may take. */
+/** A question without an answer is asked again after this. Also how long a take-over may take. */
 export const ASK_AGAIN_MS = 1000;
+/** The coordinator forgets a question whose read round takes this long. On slow links every round is late, and a late answer holds (L5). */
+const ROUND_MS_MAX = 60_000;
 /** The most questions that wait at the coordinator; servers ask again what it did not take. */
 export const QUESTIONS_WAITING_MAX = 1_000_000;
 
@@ -145,7 +147,7 @@ export class LeaseOffice {
     const all = office.fresh;
     office.fresh = [];
     this.options.reads.read({
-      deadline: this.options.clock.nowMicros() + ASK_AGAIN_MS * MICROS_A_MILLI,
+      deadline: this.options.clock.nowMicros() + ROUND_MS_MAX * MICROS_A_MILLI,
       answer: () => {
         if (office === this.office) {
           this.settle(office, all);

@@ -81,6 +81,17 @@ test("a lease that is renewed through any server lives, and one that nobody rene
   deepEqual([await answerTo(cluster, ask(cluster, 0, true)), await answerTo(cluster, ask(cluster, 1, false))], [null, null]);
 });
 
+test("renewals are answered when a round trip takes longer than the wait before they are asked again", async () => {
+  const cluster = await TestCluster.started(3, { quorum: "majority" });
+  await submit(cluster, 0, { kind: "grantLease", lease: LEASE, ttlSeconds: 600 });
+  cluster.delay = () => 800;
+  await cluster.run(30_000);
+  for (const i of [0, 1, 2]) {
+    const seconds = await answerTo(cluster, ask(cluster, i, true, 20_000));
+    ok(typeof seconds === "number" && seconds > 590, `server ${i}: ${seconds}`);
+  }
+});
+
 test("an answer that cannot be read ends nothing; what fails while one is handled is a bug, and is not hidden", async () => {
   const { cluster, at, others } = await withLease(3);
   const [one = 0] = others;
