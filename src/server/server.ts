@@ -467,7 +467,7 @@ export class Server {
       this.snapshots.tick(now);
     }
     this.meter.mark(this.writes.waiting);
-    this.work.look(now, this.applier, this.driver.replica.peers);
+    this.work.look(now, this.applier, this.driver.replica.peers, this.driver.replica.stalled);
   }
 
   /** Hands over, lets running requests end, syncs, closes. */

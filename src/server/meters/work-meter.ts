@@ -64,8 +64,8 @@ export class WorkMeter implements WorkCounts {
     }
   }
 
-  /** Samples the values that no event reports. Called a few times a second. */
-  look(now: Micros, applier: Pick<Applier, "applied" | "backlog">, peers: Peers): void {
+  /** Samples the values that no event reports. Called a few times a second. The times in `peers` are `stalled` behind `now`. */
+  look(now: Micros, applier: Pick<Applier, "applied" | "backlog">, peers: Peers, stalled: Micros = 0): void {
     if (applier.backlog === 0 || applier.applied !== this.applied) {
       this.applied = applier.applied;
       this.appliedAt = now;
@@ -74,20 +74,20 @@ export class WorkMeter implements WorkCounts {
       this.slowApplies++;
     }
     if (now - this.tripsAt >= TRIPS_EVERY_US) {
-      this.noteTrips(peers);
+      this.noteTrips(peers, this.tripsAt - stalled);
       this.tripsAt = now;
     }
   }
 
   /** Samples the round-trip time of each peer that has answered since the last sample. */
-  private noteTrips(peers: Peers): void {
+  private noteTrips(peers: Peers, since: Micros): void {
     for (const address of this.roundTrips.keys()) {
       if (!peers.has(address)) {
         this.roundTrips.delete(address);
       }
     }
     for (const [address, { lastPong, roundTrip }] of peers) {
-      if (lastPong >= this.tripsAt && roundTrip > 0) {
+      if (lastPong >= since && roundTrip > 0) {
         const trips = this.roundTrips.get(address) ?? new Durations();
         trips.add(roundTrip);
         this.roundTrips.set(address, trips);

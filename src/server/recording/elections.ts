@@ -46,7 +46,7 @@ type Election = {
 };
 
 export type ElectionsOptions = {
-  readonly replica: Pick<ReplicaState, "durable" | "peers">;
+  readonly replica: Pick<ReplicaState, "durable" | "peers" | "stalled">;
   /** An election goes on: the slots are worth recording too. */
   readonly onElection: () => void;
   readonly traceOf: (slot: Slot, first: readonly Moment[]) => SlotTrace;
@@ -180,7 +180,8 @@ export class Elections {
     if (followed === null) {
       return null;
     }
-    const lastHeard = this.options.replica.peers.get(followed.address)?.lastHeard ?? now;
+    const { peers, stalled } = this.options.replica;
+    const lastHeard = (peers.get(followed.address)?.lastHeard ?? now - stalled) + stalled;
     return { replica: followed.replica, lastWriteAt: lastHeard - lastWriteAt < BUSY_MICROS ? lastWriteAt : null, missedAt: now, how };
   }
 

@@ -28,7 +28,7 @@ export type Subject =
 
 export type RecorderOptions = {
   readonly clock: Pick<Clock, "nowMicros" | "wallMillis">;
-  readonly replica: Pick<ReplicaState, "durable" | "peers">;
+  readonly replica: Pick<ReplicaState, "durable" | "peers" | "stalled">;
   readonly log: Logger;
 };
 
