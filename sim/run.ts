@@ -17,6 +17,7 @@ import { slowMs } from "./cluster/healing-goals.js";
 import type { Failure } from "./cluster/monitor.js";
 import { Nemesis } from "./cluster/nemesis.js";
 import { slowDown } from "./cluster/slow-down.js";
+import { RollingUpgrade } from "./cluster/upgrade.js";
 import { Engine, MICROS_A_MILLI } from "./engine/engine.js";
 import { Tally } from "./engine/tally.js";
 import type { Observer } from "./observer.js";
@@ -62,9 +63,10 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const stateOf = (server: number): Readonly<ReplicaState> | undefined => cluster.server(server)?.replicaState;
   const kinship = new KinshipChecker((server) => stateOf(server)?.durable);
   const refusals = new RefusalChecker(stateOf);
+  const upgrade = scenario.upgrade === undefined ? undefined : new RollingUpgrade(scenario.upgrade, () => cluster);
   const cluster: Cluster = new Cluster(scenario, splitPrng(prng), {
     world: { engine: new Engine(options.drain), tally: new Tally() },
-    observers: [trace, witness, states, kinship, refusals, ...observers],
+    observers: [trace, witness, states, kinship, refusals, ...(upgrade?.observers ?? []), ...observers],
   });
   const { engine, monitor } = cluster;
   const clients = new Clients({ cluster, workload: scenario.workload, prng: splitPrng(prng), slowMs: slowMs(scenario) });
@@ -78,6 +80,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   }
   cluster.tally.add(`policy ${modeOf(scenario)}`);
   cluster.startAll(splitPrng(prng), START_MS);
+  upgrade?.start();
   clients.start();
   holders.start();
   watchClients.start();
@@ -86,7 +89,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   clients.stop();
   holders.stop();
   if (monitor.failure === null) {
-    const core = await heal({ cluster, nemesis, scenario, clients }, splitPrng(prng));
+    const core = await heal({ cluster, nemesis, scenario, clients, upgrade }, splitPrng(prng));
     if (core.length > 0) {
       await holders.demandEnds(core);
       await clients.readAll(core);

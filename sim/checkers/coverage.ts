@@ -145,6 +145,12 @@ const BAD_DAYS: readonly string[] = [
   ...["slow for good: sync", "slow for good: link", "slow for good: pause", "served while slow", "slow disk not felt"],
 ];
 
+/** Rolling upgrades. */
+const UPGRADES: readonly string[] = [
+  ...["build upgraded", "build rolled back", "raiseLevel done", "raiseLevel not done"],
+  ...["command above the level refused", "upgrade finished"],
+];
+
 /** Outcomes of forced recoveries. */
 const RECOVERY: readonly string[] = [
   "recovery that loses nothing",
@@ -181,6 +187,7 @@ export const COVERAGE_GATES: readonly string[] = [
   ...CONDUCT,
   ...MEMBERS,
   ...BAD_DAYS,
+  ...UPGRADES,
   ...RECOVERY,
   ...WATCHES,
   ...ANSWERS,

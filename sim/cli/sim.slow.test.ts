@@ -39,7 +39,10 @@ test("clean seeds: status 0, what was seen, and the trace on request", async () 
   const { code, stdout } = await sim(["--seeds", "2", "--minutes", "0.1", "--servers", "3", "--trace", "run.txt"]);
   assert.equal(code, 0);
   assert.match(stdout, /^2 seeds, no violation\n.* of virtual time in .*\n\d+ slots decided, /);
-  assert.match(stdout, /Cases seen:\n(.*\n)+.*Coverage is not judged: --faults, --servers and --storm leave cases out on purpose\.\n$/);
+  assert.match(
+    stdout,
+    /Cases seen:\n(.*\n)+.*Coverage is not judged: --faults, --servers, --policy and --storm leave cases out on purpose\.\n$/,
+  );
   const trace = readFileSync(join(folder, "run.txt"), "utf8");
   assert.match(trace, /^== seed 1: .*, 3 servers\n/);
   assert.match(trace, /\n== seed 2: /);

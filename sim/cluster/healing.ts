@@ -33,6 +33,7 @@ import type { Machine } from "./machine.js";
 import type { Nemesis } from "./nemesis.js";
 import { demandAnyMajority, demandPace } from "./service.js";
 import { chooseLeft, leaveBehind } from "./survivors.js";
+import type { RollingUpgrade } from "./upgrade.js";
 
 /** In election waits: the time for a healthy cluster to settle, and the time for which it must then keep its coordinator. */
 const REST_WAITS = 1;
@@ -55,7 +56,13 @@ const BLOCKED_MS = 10_000;
 const FOUNDING_MS = 60_000;
 
 /** A run whose time under faults is over. */
-export type FaultyRun = { readonly cluster: Cluster; readonly nemesis: Nemesis; readonly scenario: Scenario; readonly clients: Clients };
+export type FaultyRun = {
+  readonly cluster: Cluster;
+  readonly nemesis: Nemesis;
+  readonly scenario: Scenario;
+  readonly clients: Clients;
+  readonly upgrade?: RollingUpgrade | undefined;
+};
 
 /**
  * Heals the cluster and waits until the core is healthy; a timeout is a violation. Returns the core, or no servers if the cluster cannot be
@@ -65,6 +72,7 @@ export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[
   const { cluster, nemesis, scenario } = run;
   const { engine, monitor, tally } = cluster;
   nemesis.end();
+  run.upgrade?.end();
   for (const machine of cluster.machines) {
     machine.settlePolicy();
   }
@@ -95,6 +103,7 @@ export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[
   if (!(await demandWorking(context, isOneHeard))) {
     return [];
   }
+  await run.upgrade?.demandFinished(coreOf(context), healingMs(context));
   const isAnyMajorityEnough = !cluster.census.mayRunWith("shrinking") && scenario.held.length === 0 && monitor.failure === null;
   return isAnyMajorityEnough ? demandAnyMajority(context, prng) : coreOf(context);
 }

@@ -26,7 +26,7 @@ import { Host } from "../engine/host.js";
 import type { Tally } from "../engine/tally.js";
 import type { SimNetwork } from "../network/sim-network.js";
 import { Violation } from "../observer.js";
-import type { Policy } from "../scenario/scenario.js";
+import { NEW_BUILD, type Policy } from "../scenario/scenario.js";
 import { MachineClock } from "./machine-clock.js";
 import type { Monitor } from "./monitor.js";
 
@@ -76,6 +76,8 @@ export class Machine {
   private join: readonly Address[] = [];
   /** After the next start the acceptor refuses everything: `fail_rate` 1. */
   isFailing = false;
+  /** The newest cluster level that its build knows. */
+  levelMax: number = NEW_BUILD;
   /** Its disk does nothing any more. */
   isHung = false;
   /** Messages that carry values are lost on arrival, as on a path that passes only small packets. */
@@ -230,7 +232,7 @@ export class Machine {
   private async serve(host: Host, storage: Storage, store: KvStore): Promise<void> {
     const { network, monitor, address, index } = this.options;
     const { join, policy } = this;
-    const told = { ...this.options.config, quorum: policy, ...(this.isFailing && { failRate: 1 }) };
+    const told = { ...this.options.config, quorum: policy, levelMax: this.levelMax, ...(this.isFailing && { failRate: 1 }) };
     const config = join.length === 0 ? told : { ...told, replicas: [address], join };
     const port = network.portOf(host, address);
     const server = new Server({

@@ -29,6 +29,11 @@ export class Directory {
   private pending: Change[] = [];
   private synced = 0;
 
+  /** The names that a loss of power would certainly leave. */
+  get durableNames(): ReadonlyMap<string, Inode> {
+    return this.durable;
+  }
+
   /** Changes made since the beginning: what a sync that starts now covers. */
   get changes(): number {
     return this.synced + this.pending.length;

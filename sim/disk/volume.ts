@@ -45,8 +45,12 @@ export class Volume {
     this.directoryOf(path).replace(new Map([...files].map(([name, content]) => [name, Inode.of(content)])));
   }
 
+  findDirectory(path: string): Directory | undefined {
+    return this.directories.get(path);
+  }
+
   directoryOf(path: string): Directory {
-    const found = this.directories.get(path);
+    const found = this.findDirectory(path);
     if (found === undefined) {
       throw new DiskError("ENOENT", path);
     }

@@ -27,7 +27,7 @@ test("the same seed draws the same scenario, plain enough for JSON", () => {
 test("a batch that is judged by its coverage has every named schedule", () => {
   for (const from of [1, 9003]) {
     const names = new Set(range(COVERAGE_SEEDS_MIN).map((i) => drawScenario(from + i).name));
-    deepEqual([...names].sort(), [...SCHEDULE_NAMES, "swarm"].sort());
+    deepEqual([...names].sort(), [...SCHEDULE_NAMES, "swarm", "rolling upgrade"].sort());
   }
 });
 

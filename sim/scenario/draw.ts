@@ -12,6 +12,7 @@ import { pick, range, shuffled } from "./random.js";
 import type { Scenario, Settings, Speeds, Workload } from "./scenario.js";
 import { badDayInTurn, scheduleInTurn } from "./schedules.js";
 import { drawStorm } from "./storm.js";
+import { addUpgrade } from "./upgrade.js";
 
 /** The parts that the caller fixes; the rest is drawn. */
 export type DrawOptions = {
@@ -34,6 +35,8 @@ export const LONG_MINUTES = 20;
 const SCHEDULE_EVERY = 5;
 /** One more seed in this many is a bad day (bad-days.ts). */
 const BAD_DAY_EVERY = 10;
+/** One swarm or storm in this many is a rolling upgrade. */
+const UPGRADE_EVERY = 10;
 /** The chance that a majority is lost for good at the end, so that nothing may be decided any more. */
 const BLOCKED_CHANCE = 0.05;
 /** The chance that exactly half of the servers remain, so that the tie-break decides. */
@@ -65,6 +68,11 @@ const AUTOPILOT_CHANCE = 0.8;
 
 /** The scenario of `seed`; the same for the same options. */
 export function drawScenario(seed: number, options: DrawOptions = {}): Scenario {
+  const scenario = drawWithOneBuild(seed, options);
+  return seed % UPGRADE_EVERY === 6 && options.faults === undefined ? addUpgrade(seedPrng(seed ^ 0x1e7e1), scenario) : scenario;
+}
+
+function drawWithOneBuild(seed: number, options: DrawOptions): Scenario {
   const prng = seedPrng(seed);
   const frame = options.storm === true ? drawStormFrame(splitPrng(prng), options) : drawFrame(splitPrng(prng), seed, options);
   const drawn = drawSettings(splitPrng(prng), frame);

@@ -80,6 +80,19 @@ export type Slowness = {
   readonly servers: readonly number[];
 };
 
+/** The newest cluster level that the last release knows. */
+export const OLD_BUILD = 9;
+/** The same for this build. */
+export const NEW_BUILD = 10;
+
+/** A rolling upgrade. The healing upgrades every server. */
+export type Upgrade = {
+  /** By machine, then by life: OLD_BUILD or NEW_BUILD. Later lives, and those on a pinned disk, run the new one. */
+  readonly builds: readonly (readonly number[])[];
+  /** When an operator tries to raise the cluster's level. Milliseconds. */
+  readonly finishesAt: readonly number[];
+};
+
 /** Drawn from a seed, written by hand, or read from a replay file. */
 export type Scenario = {
   /** "swarm", or the name of a schedule. */
@@ -110,4 +123,6 @@ export type Scenario = {
   /** Default: `shrinking` everywhere. */
   readonly policies?: Policies;
   readonly slowness?: readonly Slowness[];
+  /** Default: every server runs this build. */
+  readonly upgrade?: Upgrade;
 };

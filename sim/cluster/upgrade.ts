@@ -1,0 +1,142 @@
+/**
+ * Carries out a rolling upgrade (PROTOCOL §4.10). The old build is today's program with a lower `levelMax`. Like the real one it starts on
+ * no pinned directory, and reads nothing of the new level.
+ */
+import { utf8Encode } from "../../src/base/utf8.js";
+import type { Command } from "../../src/kv/operations/command.js";
+import type { Address } from "../../src/paxos/terms/ids.js";
+import type { Message } from "../../src/paxos/terms/message.js";
+import { isNew, isPinned, LevelChecker } from "../checkers/levels.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
+import { type Observer, Violation } from "../observer.js";
+import { NEW_BUILD, OLD_BUILD, type Upgrade } from "../scenario/scenario.js";
+import type { Cluster } from "./cluster.js";
+import type { Machine } from "./machine.js";
+
+/** How long the operator and the client wait for an answer, and after the healing the time between their tries. */
+const TIMEOUT_MS = 5000;
+const AGAIN_MS = 500;
+
+/** A transaction with one compare more than the old level allows. It changes nothing. */
+const WIDE_TXN: Command = {
+  kind: "txn",
+  compares: Array.from({ length: 129 }, () => ({ result: "equal", key: utf8Encode("wide"), target: "create", operand: 0n })),
+  success: [],
+  failure: [],
+};
+
+/** Its `observers` must be given to the cluster. */
+export class RollingUpgrade {
+  readonly observers: readonly Observer[];
+  private readonly upgrade: Upgrade;
+  private readonly cluster: () => Cluster;
+  private readonly checker: LevelChecker;
+  private isOver = false;
+  private isFinished = false;
+  private isWideTaken = false;
+
+  constructor(upgrade: Upgrade, cluster: () => Cluster) {
+    this.upgrade = upgrade;
+    this.cluster = cluster;
+    this.checker = new LevelChecker(cluster);
+    this.observers = [{ started: (_at, server, life) => this.install(cluster().machine(server), life) }, this.checker];
+  }
+
+  /** Schedules the operator's tries, which go to the new builds in turn. */
+  start(): void {
+    const { engine, machines } = this.cluster();
+    for (const [turn, at] of this.upgrade.finishesAt.entries()) {
+      engine.schedule(at * MICROS_A_MILLI, () => {
+        const upgraded = machines.filter(({ server, levelMax }) => server !== null && levelMax === NEW_BUILD);
+        this.tryFinish(upgraded[turn % upgraded.length]);
+      });
+    }
+  }
+
+  /** Upgrades every server that still runs the old build. */
+  end(): void {
+    this.isOver = true;
+    for (const machine of this.cluster().machines) {
+      if (machine.host !== null && machine.levelMax === OLD_BUILD) {
+        machine.kill();
+        machine.start();
+      }
+    }
+  }
+
+  /** If every member is in the healthy `core`, the operator must be able to finish, and a command of the new level must then be taken. */
+  async demandFinished(core: readonly number[], boundMs: number): Promise<void> {
+    const cluster = this.cluster();
+    const { engine, census, monitor, tally } = cluster;
+    const isWhole = (): boolean =>
+      census.configuration?.roster.every(({ replica }) => core.includes(census.holderOf(replica)?.index ?? -1)) === true;
+    const isDone = (): boolean => this.isFinished && this.isWideTaken;
+    const end = engine.now + boundMs * MICROS_A_MILLI;
+    while (isWhole() && !isDone() && engine.now < end && monitor.failure === null) {
+      this.tryFinish(cluster.machines.find(({ index }) => core.includes(index) && census.isMember(index)));
+      await cluster.run(engine.now + AGAIN_MS * MICROS_A_MILLI);
+    }
+    if (isDone()) {
+      tally.add("upgrade finished");
+    } else if (isWhole()) {
+      monitor.fail(new Violation("upgrade", `every member runs the new build, and after ${boundMs} ms the new level is not in use`));
+    }
+  }
+
+  /** Chooses the build of a life that begins. */
+  private install(machine: Machine, life: number): void {
+    const lives = this.upgrade.builds[machine.index] ?? [];
+    const isOld = !this.isOver && lives[life - 1] === OLD_BUILD && !isPinned(machine, "now");
+    if (life > 1 && isOld !== (machine.levelMax === OLD_BUILD)) {
+      this.cluster().tally.add(isOld ? "build rolled back" : "build upgraded");
+    }
+    machine.levelMax = isOld ? OLD_BUILD : NEW_BUILD;
+    const refused = new Set<Address>();
+    machine.delayOf = (from, message) => (isOld && !this.reads(machine, message, from, refused) ? "lost" : 0);
+  }
+
+  /** Whether the old build gets `message`. It has `refused` the streams whose Hello it could not read. */
+  private reads(machine: Machine, message: Message, from: Address, refused: Set<Address>): boolean {
+    const isUnreadable = isNew(message);
+    if (message.kind === "hello") {
+      refused[isUnreadable ? "add" : "delete"](from);
+    }
+    if (isUnreadable) {
+      try {
+        this.checker.checkUnreadable(machine, message);
+      } catch (error) {
+        this.cluster().monitor.fail(error);
+      }
+    }
+    return !isUnreadable && !refused.has(from);
+  }
+
+  /** `synod upgrade finish` at one server, and a client that does not wait for it. */
+  private tryFinish(via: Machine | undefined): void {
+    const { engine, tally, monitor, census } = this.cluster();
+    const server = via?.server;
+    const demandRaised = (what: string): void => {
+      if (!isNew(census.configuration)) {
+        monitor.fail(new Violation("level", `${what}, and the cluster is at the old level`));
+      }
+    };
+    via?.host?.enter(() => {
+      server?.submit(WIDE_TXN, {
+        deadline: server.nowMicros() + TIMEOUT_MS * MICROS_A_MILLI,
+        done: ({ kind }) => {
+          demandRaised("a command of the new level is in the log");
+          this.isWideTaken ||= kind === "txn";
+        },
+        fail: ({ code }) => code === "old-level" && tally.add("command above the level refused"),
+      });
+      server?.change({ kind: "raiseLevel", level: NEW_BUILD }, TIMEOUT_MS).then(({ ok }) => {
+        tally.add(`raiseLevel ${ok ? "done" : "not done"}`);
+        if (ok) {
+          demandRaised("an operator is told that the upgrade is finished");
+          this.isFinished = true;
+        }
+      });
+    });
+    engine.stir();
+  }
+}
