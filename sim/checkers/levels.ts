@@ -50,7 +50,7 @@ export class LevelChecker implements Observer {
   /** Machines that have run the new build. Others may still believe that they do. */
   private readonly announced = new Set<number>();
   /** Machines that had a reason to pin their disks: they were asked to, or had to write the new level. */
-  private readonly asked = new Set<number>();
+  private readonly mayPin = new Set<number>();
 
   constructor(cluster: () => Cluster) {
     this.cluster = cluster;
@@ -70,12 +70,12 @@ export class LevelChecker implements Observer {
     }
     const request = event.kind === "receive" ? event.message : event;
     if ((request.kind === "pin" || request.kind === "change") && isNew(request)) {
-      this.asked.add(server);
+      this.mayPin.add(server);
     }
     for (const record of effects.flatMap((effect) => (effect.kind === "persist" ? effect.records.filter(isNew) : []))) {
       demand(machine.levelMax > OLD_BUILD || machine.disk.damaged, `n${server + 1} runs the old build, and writes a new ${record.kind}`);
       if (record.kind !== "pin") {
-        this.asked.add(server);
+        this.mayPin.add(server);
       }
       if (record.kind === "accept" && record.batch.kind === "configuration") {
         this.checkRaise(record.batch.configuration);
@@ -99,7 +99,7 @@ export class LevelChecker implements Observer {
     if (machine.disk.damaged) {
       return;
     }
-    demand(this.asked.has(server) || !isPinned(machine, "now"), `n${server + 1} has the new format, and nobody asked it to pin its disk`);
+    demand(this.mayPin.has(server) || !isPinned(machine, "now"), `n${server + 1} has the new format, and nobody asked it to pin its disk`);
     if (!isPinned(machine, "for good")) {
       const files = [...machine.disk.directoryOf(DIRECTORY).names];
       const what = records.find(isNew)?.kind ?? files.find(([name, file]) => isNewSnapshot(name, file))?.[0];

@@ -28,7 +28,7 @@ export function addUpgrade(prng: Prng, scenario: Scenario): Scenario {
     .filter(() => nextChance(prng, 0.5))
     .map((at): Fault => {
       const plan = {
-        boundary: pick(prng, ["create", "sync", "rename", "syncDirectory", null]),
+        boundary: pick(prng, ["create", "sync", "rename", "syncDirectory", null] as const),
         count: 1,
         after: nextChance(prng, 0.5),
       } as const;

@@ -111,7 +111,10 @@ function writeOf(command: Command): Write | null {
     case "txn": {
       const [compare] = command.compares;
       const [put, ...others] = [...command.success, ...command.failure];
-      assert(compare !== undefined && put?.kind === "put" && others.length === 0, "simulated transactions compare and swap");
+      if (put === undefined) {
+        return null;
+      }
+      assert(compare !== undefined && put.kind === "put" && others.length === 0, "simulated transactions compare and swap");
       const expected = compare.target === "value" ? labelOf(compare.operand) : null;
       return { kind: "cas", key: labelOf(put.key), value: labelOf(put.value), expected };
     }
