@@ -24,7 +24,7 @@ function at(cluster: TestCluster, i: number, hasTls = false) {
     requestTimeoutMs: 3000,
     peerCertificate,
     removeAfterMs: server.status().removeAfterMs,
-    quorum: "shrinking",
+    quorum: "shrinking" as const,
   };
   const { unary } = clusterService({ server, config, turns: new Turns() });
   const call = async <I extends DescMessage, O extends DescMessage>(method: DescMethodUnary<I, O>, request: MessageInitShape<I>) => {
