@@ -2,11 +2,11 @@
 import { MalformedBytes } from "../base/bytes.js";
 import { rulesOf } from "../base/levels.js";
 import type { KvStore } from "../kv/kv-store.js";
+import { BatchCursor } from "../kv/operations/batch.js";
+import { decodeCommand } from "../kv/operations/command.js";
 import { Store } from "../kv/store.js";
 import type { Batch } from "../paxos/terms/batch.js";
 import { type Configuration, levelOf } from "../paxos/terms/configuration.js";
-import { BatchCursor } from "../kv/operations/batch.js";
-import { decodeCommand } from "../kv/operations/command.js";
 
 /** The state that the chunks of a snapshot hold. Throws a SnapshotFailure if they are not one. */
 export async function stateOf(chunks: AsyncIterable<Uint8Array>): Promise<KvStore> {
