@@ -102,7 +102,7 @@ await networkTest(import.meta.url, "a disk that hangs", 300_000, async () => {
       if (!hung.stdout.includes("no answer")) {
         assert.match(hung.stdout, /has no vote, since its disk is slow or does not answer: check the hardware/);
         assert.match(hung.stdout, /warning: The disk of \/\S*\/mounted\/data has not answered for \d+ s/);
-        assert.match((await ask(cluster, "member", "list")).stdout, /its disk does not answer/);
+        assert.match((await ask(cluster, "member", "list")).stdout, /its disk is slow or does not answer/);
       }
     } finally {
       execFileSync("fsfreeze", ["--unfreeze", at]);

@@ -57,8 +57,8 @@ test("lists that differ: nothing is founded, and the differing address is named"
   const replicasOf = (index: number, replicas: readonly string[]): readonly string[] => (index === 2 ? [...replicas, stranger] : replicas);
   await withCluster({ size: 3, replicasOf, starts: false }, async (cluster) => {
     cluster.start();
-    await until("the difference in a log", () => (cluster.server(0).log.includes(stranger) ? true : null));
-    await until("the difference in the other log", () => (cluster.server(2).log.includes(stranger) ? true : null));
+    await until("the difference in a log", () => (cluster.server(0).log.includes("differs") ? true : null));
+    await until("the difference in the other log", () => (cluster.server(2).log.includes("differs") ? true : null));
     assert.match(cluster.server(0).log, /list of replicas of 127\.0\.0\.1:\d+ differs from this server's: it adds 127\.0\.0\.1:10999/);
     assert.match(cluster.server(2).log, /differs from this server's: it lacks 127\.0\.0\.1:10999/);
     for (const { index } of cluster.servers) {
