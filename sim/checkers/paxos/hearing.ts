@@ -4,6 +4,8 @@
  */
 import type { ReplicaState } from "../../../src/paxos/replica.js";
 import { currentConfiguration } from "../../../src/paxos/safety/log.js";
+import { patienceWith } from "../../../src/paxos/safety/patience.js";
+import { peerOf } from "../../../src/paxos/safety/peers.js";
 import { equalBallots } from "../../../src/paxos/terms/ballot.js";
 import { type Configuration, isVoter } from "../../../src/paxos/terms/configuration.js";
 import type { Event } from "../../../src/paxos/terms/effect.js";
@@ -51,7 +53,8 @@ export class Hearing {
       if (isSuspended && next.voters.length < minVoters) {
         throw new Violation("removal", `replica ${voter} is to lose its vote, and the autopilot is to leave ${minVoters}`);
       }
-      const isSilent = this.since(this.answered, voter, at) > suspectMs * MICROS_A_MILLI;
+      // One that still answers may lose its vote for accepting nothing. A slow one counts as answering for longer.
+      const isSilent = this.since(this.answered, voter, at) > patienceWith(state, peerOf(state, voter), suspectMs);
       if (isSuspended && isSilent && this.since(this.told, voter, at) < (removeAfterMs / 2) * MICROS_A_MILLI) {
         throw new Violation("removal", `replica ${voter} is to lose its vote, and a voter that supports the coordinator hears it`);
       }
