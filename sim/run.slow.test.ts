@@ -15,6 +15,8 @@ const MUST_SEE = [
   ...["nack ballot", "nack granted", "nack behind", "nack noSpace", "nack failing", "death: crashes at a boundary", "disk lost sector"],
   ...["member joined", "wiped member joined", "removed server ended", "remove not done", "vote lost by silence", "left behind dead"],
 ];
+/** An ordinary seed in which a Promise reports a decided value. Hundreds of storms may miss that. */
+const RARE_SEED = 289;
 const TRACED = [1, 3, 5, 14];
 
 const OTHER_NODE = process.env["SYNOD_OTHER_NODE"];
@@ -31,6 +33,9 @@ test("storms keep every invariant and meet the hard cases", async () => {
     drain,
     onResult: (seed, { violation }) => equal(violation?.message, undefined, `npm run sim -- --storm --seed ${seed}: ${violation?.message}`),
   });
+  const rare = await runScenario(drawScenario(RARE_SEED, { minutes: 1 }), { drain });
+  equal(rare.violation, null);
+  tally.addAll(rare.tally);
   deepEqual(
     MUST_SEE.filter((name) => tally.of(name) === 0),
     [],
