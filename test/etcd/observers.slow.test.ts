@@ -1,7 +1,7 @@
 /** The cost of observers of an election to a real server: little memory while they wait, and nothing once they are gone. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encode } from "../../src/api/etcd/messages.js";
+import { encode } from "../../src/api/messages.js";
 import { splitAddress } from "../../src/base/address.js";
 import { Election, LeaderRequestSchema } from "../../src/gen/etcd/election_pb.js";
 import type { ClientStream } from "../../src/grpc/channel.js";

@@ -8,7 +8,7 @@ import { formatClusterId } from "../../paxos/terms/ids.js";
 import type { Server } from "../../server/server.js";
 import { REQUEST_MS_MAX } from "../calls.js";
 import { ofStoreError } from "../errors.js";
-import { decodeOr, encode } from "../etcd/messages.js";
+import { decodeOr, encode } from "../messages.js";
 import { type Here, targetProblem } from "../target.js";
 import { type BackupSource, type BackupStreams, chunksOf, type Messages } from "./backup-streams.js";
 

@@ -8,7 +8,7 @@ import type { KvStore, RangeScan } from "../../kv/kv-store.js";
 import type { Lease } from "../../kv/leases/lease-table.js";
 import { type Found, leaseId, NO_LEASE, prefixEnd } from "../../kv/model.js";
 import type { Server } from "../../server/server.js";
-import { encode } from "../etcd/messages.js";
+import { encode } from "../messages.js";
 import { cut } from "./cut.js";
 
 const LEASES_MAX = 100;

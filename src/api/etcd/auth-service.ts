@@ -7,10 +7,10 @@ import { AuthStatusResponseSchema } from "../../gen/etcd/rpc_pb.js";
 import type { Handlers } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import type { Server } from "../../server/server.js";
+import { encode } from "../messages.js";
 import { type CallOptions, unaryHandlers } from "./calls.js";
 import { Refusal } from "./errors.js";
 import { headerOf } from "./header.js";
-import { encode } from "./messages.js";
 
 /** etcd counts changes of users and roles from here. */
 const AUTH_REVISION = 1n;

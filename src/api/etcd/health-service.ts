@@ -10,10 +10,10 @@ import {
 import type { Handlers, StreamHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import type { Server } from "../../server/server.js";
+import { SERVICE_NAMES } from "../catalog.js";
+import { decode, encode } from "../messages.js";
 import { type CallOptions, serverStream, unaryHandlers } from "./calls.js";
-import { SERVICE_NAMES } from "./catalog.js";
 import { Refusal } from "./errors.js";
-import { decode, encode } from "./messages.js";
 
 /** How often the status is checked for Watch calls. Milliseconds. */
 const CHECK_INTERVAL_MS = 250;

@@ -16,10 +16,10 @@ import type { Server } from "../../server/server.js";
 import type { Interest } from "../../server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../server/watch/watcher.js";
 import { REQUEST_MS_MAX } from "../calls.js";
+import { decode, encode } from "../messages.js";
+import type { Turns } from "../turns.js";
 import { type CallOptions, fail, failureOf, unaryHandlers } from "./calls.js";
 import { ofKvError, ofStoreError, Refusal, stopped } from "./errors.js";
-import { decode, encode } from "./messages.js";
-import type { Turns } from "./turns.js";
 
 /** The work of one slice of a range, in the state machine's units of about a microsecond. */
 const SLICE_UNITS = 200;

@@ -9,9 +9,9 @@ import {
 } from "../../gen/etcd/reflection_pb.js";
 import type { Handlers, StreamHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
+import { FILES, SERVICE_NAMES } from "../catalog.js";
+import { decode, encode } from "../messages.js";
 import { answering } from "./calls.js";
-import { FILES, SERVICE_NAMES } from "./catalog.js";
-import { decode, encode } from "./messages.js";
 
 /** Both versions have the same messages. */
 export function reflectionService(): Handlers {

@@ -4,6 +4,7 @@ import type { Random } from "../../ports/random.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { Server } from "../../server/server.js";
 import type { BackupStreams } from "../backup/backup-streams.js";
+import { Turns } from "../turns.js";
 import { authService } from "./auth-service.js";
 import { clusterService } from "./cluster/cluster-service.js";
 import { healthService } from "./health-service.js";
@@ -17,7 +18,6 @@ import { snapshotService } from "./maintenance/snapshot-service.js";
 import { reflectionService } from "./reflection-service.js";
 import { ETCD_ELECTION_MS, requiringLeader } from "./require-leader.js";
 import { StreamGuard } from "./stream-guard.js";
-import { Turns } from "./turns.js";
 import { watchService } from "./watch/watch-service.js";
 
 export type EtcdOptions = {

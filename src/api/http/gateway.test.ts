@@ -8,7 +8,7 @@ import { present } from "../../base/assert.js";
 import { PutResponseSchema, WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
 import type { ServerStream } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
-import { encode } from "../etcd/messages.js";
+import { encode } from "../messages.js";
 import { ask, post, type Serving, say, serve } from "./testing/serving.js";
 
 test("the rules of access are those of gRPC: a port for TLS alone says so in plain text", async (t) => {

@@ -16,7 +16,7 @@ import { GRPC_STATUS } from "../../grpc/status.js";
 import { formatClusterId } from "../../paxos/terms/ids.js";
 import type { Server } from "../../server/server.js";
 import type { Failure } from "../calls.js";
-import { Turns } from "../etcd/turns.js";
+import { Turns } from "../turns.js";
 import { failure, NOT_FOUND, sendFailure, sendStatus } from "./answers.js";
 import { HttpConnection } from "./http-connection.js";
 import { callByJson, noMethod } from "./json-call.js";

@@ -7,7 +7,7 @@ import { pathOf } from "../../grpc/path.js";
 import type { Handlers } from "../../grpc/service.js";
 import type { Failure } from "../calls.js";
 import { Refusal } from "../etcd/errors.js";
-import { decode, encode } from "../etcd/messages.js";
+import { decode, encode } from "../messages.js";
 import { type Outcome, UnaryCall } from "./unary-call.js";
 
 /** A server that takes longer to answer itself is not healthy. */

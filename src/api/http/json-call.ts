@@ -7,7 +7,7 @@ import type { GrpcServices } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import type { Failure } from "../calls.js";
 import { refusal } from "../etcd/errors.js";
-import type { Turns } from "../etcd/turns.js";
+import type { Turns } from "../turns.js";
 import { ANSWER_BYTES_MAX, failure, JSON_TYPE, OK, sendFailure, sendJson, TOO_LONG } from "./answers.js";
 import { bytesOfEachJson, bytesOfJson, jsonOfBytes } from "./json.js";
 import { SHORT_BYTES, sendLong } from "./long-answer.js";

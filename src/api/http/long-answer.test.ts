@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
 import { present } from "../../base/assert.js";
 import { RangeResponseSchema, TxnResponseSchema, WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
-import { encode } from "../etcd/messages.js";
+import { encode } from "../messages.js";
 import { jsonOfBytes } from "./json.js";
 import { jsonPieces } from "./long-answer.js";
 import { ask, serve } from "./testing/serving.js";

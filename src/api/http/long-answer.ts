@@ -5,7 +5,7 @@
 import type { DescMessage } from "@bufbuild/protobuf";
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { concatBytes } from "../../base/bytes.js";
-import type { Turns } from "../etcd/turns.js";
+import type { Turns } from "../turns.js";
 import { JSON_TYPE, OK } from "./answers.js";
 import { jsonOfBytes } from "./json.js";
 import type { HttpRequest } from "./request.js";

@@ -1,7 +1,7 @@
 /** Our own services by JSON: every call in the proto files gets a route without being listed here. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { FILES } from "../etcd/catalog.js";
+import { FILES } from "../catalog.js";
 import { ROUTES } from "./routes.js";
 import { ask, serve } from "./testing/serving.js";
 

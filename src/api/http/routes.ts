@@ -7,7 +7,7 @@ import { Election } from "../../gen/etcd/election_pb.js";
 import { Lock } from "../../gen/etcd/lock_pb.js";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../gen/etcd/rpc_pb.js";
 import { pathOf } from "../../grpc/path.js";
-import { FILES } from "../etcd/catalog.js";
+import { FILES } from "../catalog.js";
 
 const OWN_METHODS: readonly DescMethod[] = FILES.flatMap(({ services }) => services)
   .filter(({ typeName }) => typeName.startsWith("synod."))

@@ -9,7 +9,7 @@ import { present } from "../../base/assert.js";
 import { WatchRequestSchema, WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
 import type { ServerStream } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
-import { encode } from "../etcd/messages.js";
+import { encode } from "../messages.js";
 import { ask, post, SECRET, type Serving, say, serve } from "./testing/serving.js";
 import { makeToken, TOKEN_MS } from "./token.js";
 

@@ -8,7 +8,7 @@ import { pathOf } from "../../grpc/path.js";
 import type { UnaryHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import type { Server } from "../../server/server.js";
-import { decodeOr, encode } from "../etcd/messages.js";
+import { decodeOr, encode } from "../messages.js";
 import { chronicle } from "./chronicle.js";
 import { observation } from "./observation.js";
 import { tracing } from "./tracing.js";

@@ -6,7 +6,7 @@ import { Caller } from "../../../packages/client/src/calls/caller.js";
 import { readStream } from "../../../packages/client/src/calls/read-stream.js";
 import { hasCode } from "../../../packages/client/src/checks.js";
 import { KV } from "../../../packages/client/src/wire/etcd.js";
-import { FILES } from "../../../src/api/etcd/catalog.js";
+import { FILES } from "../../../src/api/catalog.js";
 import { PROBE_PATHS } from "../../../src/api/http/probes.js";
 import { ROUTES } from "../../../src/api/http/routes.js";
 import { startCluster } from "../../../src/embedded/index.js";

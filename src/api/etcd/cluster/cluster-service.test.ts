@@ -7,9 +7,9 @@ import { present } from "../../../base/assert.js";
 import { Cluster, Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import { pathOf } from "../../../grpc/path.js";
 import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
+import { Turns } from "../../turns.js";
 import { memberIdOf } from "../header.js";
 import { callUnary } from "../testing/store-backend.js";
-import { Turns } from "../turns.js";
 import { clusterService } from "./cluster-service.js";
 
 const { memberList, memberAdd, memberRemove, memberUpdate } = Cluster.method;

@@ -15,10 +15,10 @@ import type { Found, RangeRequest } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
 import type { CallOf, Failure } from "../../calls.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
+import { encode } from "../../messages.js";
+import { Turns } from "../../turns.js";
 import { ofKvError } from "../errors.js";
 import { headerOf } from "../header.js";
-import { encode } from "../messages.js";
-import { Turns } from "../turns.js";
 import { foundBytesMax, writeFound } from "./pair-codec.js";
 
 /** The work of one slice, in the state machine's units of about a microsecond. */

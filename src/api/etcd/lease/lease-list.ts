@@ -9,9 +9,9 @@ import type { LeaseImage } from "../../../kv/leases/lease-table.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import type { CallOf } from "../../calls.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
+import { Turns } from "../../turns.js";
 import { fail } from "../calls.js";
 import { ofStoreError } from "../errors.js";
-import { Turns } from "../turns.js";
 
 /** Leases or keys written in one slice. */
 const SLICE_ITEMS = 1000;

@@ -7,9 +7,9 @@ import { Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import type { Handlers } from "../../../grpc/service.js";
 import { FIRST_KEY, type Found, OPEN_END, REVISION_NOW } from "../../../kv/model.js";
 import { HASH_SEED, ItemHasher } from "../../../kv/versions/state-hash.js";
+import { numberOf } from "../../messages.js";
 import { headerOf } from "../header.js";
 import { asyncHandler, type LocalClient, type LocalOptions } from "../local-client.js";
-import { numberOf } from "../messages.js";
 
 const NEVER_COMPACTED = -1n;
 

@@ -12,10 +12,10 @@ import type { Handlers } from "../../../grpc/service.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import type { Server } from "../../../server/server.js";
 import type { ServerStatus } from "../../../server/status.js";
+import { decode, encode } from "../../messages.js";
 import { type CallOptions, unaryHandlers } from "../calls.js";
 import { Refusal } from "../errors.js";
 import { headerOf, memberIdOf } from "../header.js";
-import { decode, encode } from "../messages.js";
 
 /** The version of etcd whose API this is. Clients parse it to decide which calls they may use: 3.7 has RangeStream. */
 export const ETCD_VERSION = "3.7.0";

@@ -9,10 +9,10 @@ import type { Handlers } from "../../../grpc/service.js";
 import type { Server } from "../../../server/server.js";
 import { type BackupSource, type BackupStreams, chunksOf, type Messages } from "../../backup/backup-streams.js";
 import { deadlines } from "../../calls.js";
+import { encode } from "../../messages.js";
 import { type CallOptions, serverStream } from "../calls.js";
 import { ofStoreError } from "../errors.js";
 import { headerOf } from "../header.js";
-import { encode } from "../messages.js";
 import { ETCD_VERSION } from "./maintenance-service.js";
 
 /** etcd's clients refuse a file unless its size without the checksum is a multiple of this. */

@@ -4,9 +4,9 @@ import { uncleared } from "../../../base/native.js";
 import { WatchResponseSchema } from "../../../gen/etcd/rpc_pb.js";
 import { type HistoryEvent, NO_LEASE, type Pair, type Revision } from "../../../kv/model.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
+import { encode } from "../../messages.js";
 import type { Header } from "../header.js";
 import { pairsBytesMax, writePairs } from "../kv/pair-codec.js";
-import { encode } from "../messages.js";
 
 /** The field of WatchResponse, and those of mvccpb.Event. */
 const EVENTS = 11;

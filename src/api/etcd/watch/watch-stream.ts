@@ -12,9 +12,9 @@ import type { Server } from "../../../server/server.js";
 import type { Interest } from "../../../server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../../server/watch/watcher.js";
 import type { Failure } from "../../calls.js";
+import { decode, numberOf } from "../../messages.js";
 import { failureOf } from "../calls.js";
 import { ofStoreError, stopped } from "../errors.js";
-import { decode, numberOf } from "../messages.js";
 import { type Answer, idBytes, type WatchResponses } from "./watch-responses.js";
 
 /** The watch id of responses that belong to no watcher: a refusal, or the progress of all. */

@@ -5,7 +5,7 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { pathOf } from "../../../grpc/path.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
-import { FILES } from "../../etcd/catalog.js";
+import { FILES } from "../../catalog.js";
 import { memberIdOf } from "../../etcd/header.js";
 import type { Facts, PeerTraffic } from "./facts.js";
 import { counter, type Family, gauge, histogram, type Labels, type Sample, untyped } from "./family.js";

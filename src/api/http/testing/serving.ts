@@ -15,7 +15,7 @@ import type { Responder, ServerStream } from "../../../grpc/service.js";
 import { TlsServer } from "../../../grpc/tls-server.js";
 import { formatClusterId } from "../../../paxos/terms/ids.js";
 import { type Admission, barAt } from "../../access.js";
-import { encode } from "../../etcd/messages.js";
+import { encode } from "../../messages.js";
 import { Gateway } from "../gateway.js";
 
 const testdata = fileURLToPath(new URL("../../../../../src/grpc/testdata", import.meta.url));

@@ -1,6 +1,6 @@
 /** Encodes and decodes the messages of etcd's services with the generated code. All invalid bytes give the same error. */
 import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
-import { MalformedBytes } from "../../base/bytes.js";
+import { MalformedBytes } from "../base/bytes.js";
 
 /** Byte fields are views into `message`. Throws MalformedBytes. */
 export function decode<Desc extends DescMessage>(schema: Desc, message: Uint8Array): MessageShape<Desc> {
