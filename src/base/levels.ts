@@ -14,6 +14,8 @@ export type LevelRules = {
   readonly txnOperationsMax: number;
   /** Whether a decided batch that cannot be read is cut short. Otherwise the server applies nothing more. */
   readonly skipsUnreadable: boolean;
+  /** Whether a command fails if its reply has more than REPLY_BYTES_MAX. Otherwise it runs, and its session keeps only that it did. */
+  readonly refusesLongReplies: boolean;
 };
 
 /** The level of a configuration that names none. */
@@ -22,8 +24,8 @@ export const LEVEL_MIN = 9;
 export const LEVEL_MAX = 10;
 
 const LEVELS: readonly LevelRules[] = [
-  { release: "0.1.0", format: 7, txnOperationsMax: 128, skipsUnreadable: true },
-  { release: "0.2.0", format: 8, txnOperationsMax: 1024, skipsUnreadable: false },
+  { release: "0.1.0", format: 7, txnOperationsMax: 128, skipsUnreadable: true, refusesLongReplies: true },
+  { release: "0.2.0", format: 8, txnOperationsMax: 1024, skipsUnreadable: false, refusesLongReplies: false },
 ];
 
 export function rulesOf(level: number): LevelRules {

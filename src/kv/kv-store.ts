@@ -5,7 +5,19 @@
 import type { Hash64 } from "../base/hash64.js";
 import type { KvError } from "./error.js";
 import type { Lease, LeaseTable } from "./leases/lease-table.js";
-import type { Found, HistoryEvent, Pair, RangeRequest, RangeResult, Revision, SessionId, TxnRequest, TxnResult } from "./model.js";
+import type {
+  Found,
+  HistoryEvent,
+  Pair,
+  PairList,
+  Pin,
+  RangeRequest,
+  RangeResult,
+  Revision,
+  SessionId,
+  TxnRequest,
+  TxnResult,
+} from "./model.js";
 import type { ReplySink } from "./operations/reply.js";
 
 /** A range read that runs in slices, all at one revision. It fails if that revision is compacted meanwhile. */
@@ -16,6 +28,19 @@ export interface RangeScan {
   result(): RangeResult | KvError;
   /** Gives up early. Not needed after the end. */
   close(): void;
+}
+
+/** Pairs that stay as they are until `pin` is released. */
+export interface PinnedPairs {
+  readonly pin: Pin;
+  readonly memoryBytes: number;
+  /** Goes through them from the start. Each step is a slice of work; its list may be empty, and is valid until the next step. */
+  slices(): Iterable<PairList>;
+}
+
+export interface PinnedRange extends PinnedPairs {
+  /** All but the pairs, once `slices` has come to its end. */
+  result(): RangeResult;
 }
 
 /** The state as it was when the view was opened, as a stream of bytes. While one is open, history is not reclaimed: close it. */
@@ -88,8 +113,9 @@ export interface KeyWalk {
 /** One version in a key's history. Key and value are the store's own bytes. */
 export type KeyVersion = { readonly kind: "put"; readonly pair: Pair } | { readonly kind: "delete"; readonly modRevision: Revision };
 
-/** The keys of a lease as they were when this was opened, in no particular order. While it is open, history is not reclaimed: close it. */
+/** The keys of a lease as they were when this was opened, in no particular order. It holds a pin: close it. */
 export interface LeaseKeys {
+  readonly list: PairList;
   /** A copy of the next key; undefined after the last. */
   next(): Uint8Array | undefined;
   close(): void;
@@ -160,6 +186,13 @@ export interface KvStore {
    * Without `onPair` the result holds copies of all pairs.
    */
   openRange(request: RangeRequest, onPair?: (pair: Found) => void): RangeScan;
+  /** A range that compaction cannot end. */
+  pinRange(request: RangeRequest): PinnedRange | KvError;
+  /**
+   * The events of `revision` for which `wants` holds, each as two entries: its pair, and the previous pair or a gap. The revision is above
+   * the compacted one, or the reader that follows is at it.
+   */
+  pinEvents(revision: number, wants: (event: HistoryReader) => boolean, withPrevious: boolean): PinnedPairs;
   /** A transaction that cannot write (txn.ts: `mayWrite`), answered from the visible state without a slot. */
   readTxn(txn: TxnRequest): TxnResult | KvError;
   /**

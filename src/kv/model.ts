@@ -64,6 +64,28 @@ export function newFound(): Found {
   return { bytes: new Uint8Array(0), keyFrom: 0, valueFrom: 0, valueEnd: 0, createRevision: 0, modRevision: 0, version: 0, lease: 0n };
 }
 
+/** Keeps versions in this server's memory, though they are compacted. Release it. */
+export interface Pin {
+  /** The bytes of history that were both written and compacted since it was taken: it keeps them too. */
+  costBytes(): number;
+  release(): void;
+}
+
+/** Pairs that lie in the store, without copies. They stay there until the next command is applied, or as long as a pin lasts. */
+export interface PairList {
+  readonly length: number;
+  readonly memoryBytes: number;
+  /** Fills `out`; false at a gap. A deletion is a pair of version 0. */
+  find(index: number, out: Found): boolean;
+  pin(): Pin;
+}
+
+/**
+ * The result of a command has `list` beside its copies of pairs once its reply is long. The copies end at REPLY_BYTES_MAX; the list is
+ * always complete. Only the server that applied the command has it, and only for its first execution.
+ */
+export type Listed = { readonly list?: PairList };
+
 /**
  * The end of a key range. Absent: just `key`. A single zero byte: every key from `key` on. Otherwise: the keys in [key, rangeEnd).
  * The key `\0` with the end `\0` selects every key.
@@ -149,7 +171,7 @@ export type TxnRequest = {
 };
 
 /** `revision` is the store's newest when the range was read. `count` includes all keys in the range, regardless of limit and filters. */
-export type RangeResult = {
+export type RangeResult = Listed & {
   readonly revision: Revision;
   readonly pairs: readonly Pair[];
   /** Whether the limit cut something off. */
@@ -157,8 +179,8 @@ export type RangeResult = {
   readonly count: number;
 };
 
-export type PutResult = { readonly revision: Revision; readonly previous?: Pair };
-export type DeleteRangeResult = { readonly revision: Revision; readonly deleted: number; readonly previous: readonly Pair[] };
+export type PutResult = Listed & { readonly revision: Revision; readonly previous?: Pair };
+export type DeleteRangeResult = Listed & { readonly revision: Revision; readonly deleted: number; readonly previous: readonly Pair[] };
 export type TxnResult = { readonly revision: Revision; readonly succeeded: boolean; readonly results: readonly OperationResult[] };
 
 export type OperationResult =

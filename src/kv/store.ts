@@ -23,7 +23,20 @@ import { MalformedBytes } from "../base/bytes.js";
 import type { Hash64 } from "../base/hash64.js";
 import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../base/levels.js";
 import { type KvError, kvError } from "./error.js";
-import type { HistoryReader, KeyVersion, KeyWalk, KvStats, KvStore, LeaseKeys, Leases, RangeScan, ReadView, Restore } from "./kv-store.js";
+import type {
+  HistoryReader,
+  KeyVersion,
+  KeyWalk,
+  KvStats,
+  KvStore,
+  LeaseKeys,
+  Leases,
+  PinnedPairs,
+  PinnedRange,
+  RangeScan,
+  ReadView,
+  Restore,
+} from "./kv-store.js";
 import { LeaseKeyScan } from "./leases/lease-keys.js";
 import type { Lease } from "./leases/lease-table.js";
 import { KEY_BYTES_MAX, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "./limits.js";
@@ -44,8 +57,9 @@ import { BatchCursor } from "./operations/batch.js";
 import { type Budget, runToEnd, type Sliced } from "./operations/budget.js";
 import { COMMAND_TAG, decodeCommand } from "./operations/command.js";
 import { type ApplyContext, refusal } from "./operations/context.js";
+import { PinnedRangeRead, pinEvents } from "./operations/pinned.js";
 import { Quota } from "./operations/quota.js";
-import { RangeWork } from "./operations/range.js";
+import { checkRange, RangeWork } from "./operations/range.js";
 import type { Reply, ReplySink } from "./operations/reply.js";
 import { mayWrite, readTxn } from "./operations/txn.js";
 import { checkTxn } from "./operations/txn-check.js";
@@ -210,6 +224,14 @@ export class Store implements KvStore {
     return work;
   }
 
+  pinRange(request: RangeRequest): PinnedRange | KvError {
+    return checkRange(this.mvcc, request, this.mvcc.visibleRevision) ?? new PinnedRangeRead(this.mvcc, request);
+  }
+
+  pinEvents(at: number, wants: (event: HistoryReader) => boolean, withPrevious: boolean): PinnedPairs {
+    return pinEvents(this.mvcc, at, wants, withPrevious);
+  }
+
   readTxn(txn: TxnRequest): TxnResult | KvError {
     assert(!mayWrite(txn), "a transaction that may write goes through the log");
     const refused = checkTxn(txn, undefined, rulesOf(LEVEL_MAX).txnOperationsMax); // a read is in no log, so it needs no level
@@ -217,6 +239,7 @@ export class Store implements KvStore {
   }
 
   history(from: number, follows = false): HistoryReader {
+    assert(from > this.compactedRevision && from <= this.revision + 1, "a walk begins within the history that is kept");
     return new HistoryWalk(this.mvcc, from, follows);
   }
 

@@ -1,49 +1,47 @@
 /** Reads the keys of a lease in slices, because there may be a million. It never shows a partly applied command. */
 import type { LeaseKeys } from "../kv-store.js";
+import type { Pin } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
-import { NO_ROW, type Row } from "../versions/versions.js";
+import { Rows } from "../versions/rows.js";
+import { NO_ROW } from "../versions/versions.js";
 import type { Lease } from "./lease-table.js";
 
 export class LeaseKeyScan implements LeaseKeys {
-  private readonly mvcc: Mvcc;
-  private readonly rows: readonly Row[];
+  readonly list: Rows;
+  private readonly pin: Pin;
   private at = 0;
-  private closed = false;
 
   constructor(mvcc: Mvcc, lease: Lease, most: number) {
-    this.mvcc = mvcc;
-    this.rows = visibleRows(mvcc, lease, most);
-    mvcc.holds++;
+    this.list = visibleRows(mvcc, lease, most);
+    this.pin = mvcc.pin();
   }
 
   next(): Uint8Array | undefined {
-    const row = this.closed ? undefined : this.rows[this.at++];
-    return row === undefined ? undefined : this.mvcc.versions.keyOf(row);
+    return this.at < this.list.length ? this.list.pairAt(this.at++).key : undefined;
   }
 
   close(): void {
-    if (!this.closed) {
-      this.closed = true;
-      this.mvcc.holds--;
-    }
+    this.at = this.list.length;
+    this.pin.release();
   }
 }
 
 /** The lease's rows as readers see them, ignoring what a running command has attached or detached. */
-function visibleRows({ versions, log, leases, visibleRevision }: Mvcc, lease: Lease, most: number): Row[] {
-  const rows: Row[] = [];
+function visibleRows(mvcc: Mvcc, lease: Lease, most: number): Rows {
+  const { versions, log, leases, visibleRevision } = mvcc;
+  const rows = new Rows(mvcc, false);
   for (const row of lease.rows()) {
     if (rows.length >= most) {
       return rows;
     }
     if (versions.revisionOf(row) <= visibleRevision) {
-      rows.push(row);
+      rows.add(row);
     }
   }
   for (let position = log.after(visibleRevision); position < log.end && rows.length < most; position++) {
     const before = versions.previousOf(log.at(position));
     if (before !== NO_ROW && versions.revisionOf(before) <= visibleRevision && leases.ofRow(before) === lease) {
-      rows.push(before);
+      rows.add(before);
     }
   }
   return rows;

@@ -53,13 +53,17 @@ export function* applyCommand(context: ApplyContext, command: Command): Sliced<R
   }
 }
 
+function writeSetOf({ mvcc, budget, level }: ApplyContext): WriteSet {
+  return new WriteSet(mvcc, budget, rulesOf(level).refusesLongReplies);
+}
+
 function* applyPut(context: ApplyContext, put: PutRequest): Sliced<Reply> {
   const { mvcc } = context;
   const refused = checkPut(put) ?? checkLease(mvcc, put) ?? checkExisting(mvcc, put) ?? context.quota.admitPuts([put]);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }
-  const writes = new WriteSet(mvcc, context.budget);
+  const writes = writeSetOf(context);
   const result = writes.put(put);
   if (result.kind !== "put") {
     yield* writes.rollBack();
@@ -75,7 +79,7 @@ function* applyDeleteRange(context: ApplyContext, request: DeleteRangeRequest): 
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }
-  const writes = new WriteSet(mvcc, context.budget);
+  const writes = writeSetOf(context);
   const result = yield* writes.deleteRange(request);
   if ("kind" in result) {
     yield* writes.rollBack();
@@ -91,7 +95,7 @@ function* applyTxn(context: ApplyContext, txn: TxnRequest): Sliced<Reply> {
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }
-  const result = yield* runTxn(mvcc, txn, context.quota, context.budget);
+  const result = yield* runTxn(writeSetOf(context), txn, context.quota);
   return "kind" in result ? refusal(mvcc, result) : { kind: "txn", ...result };
 }
 

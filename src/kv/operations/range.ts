@@ -9,6 +9,7 @@ import { type RowOrder, SortedRows } from "../index/sorted-rows.js";
 import type { RangeScan } from "../kv-store.js";
 import { type Found, newFound, type Pair, type RangeRequest, type RangeResult, revision, type SortTarget } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
+import type { Rows } from "../versions/rows.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
 import type { Budget, Sliced } from "./budget.js";
 
@@ -27,7 +28,7 @@ export function checkRange(mvcc: Mvcc, request: RangeRequest, now: number): KvEr
 }
 
 /** True where pairs must be gathered before the first can be given out. */
-function sorts(request: RangeRequest): boolean {
+export function sorts(request: RangeRequest): boolean {
   const target = request.sortTarget ?? "key";
   return target !== "key" || request.sortOrder === "descend";
 }
@@ -88,12 +89,15 @@ export class RangeWork implements RangeScan {
   private readonly work: Sliced<KvError | undefined>;
   private readonly pairs: Pair[] = [];
   private count = 0;
-  private matched = 0;
+  /** The pairs that have passed the filters so far. */
+  matched = 0;
   private error: KvError | undefined;
   private finished = false;
   private holding = false;
   /** Gets the pairs in place of `result`. */
   onPair: ((pair: Found) => void) | undefined;
+  /** The same without copies. The caller has checked the request, and sees to it that the versions stay: compaction does not end the read. */
+  rows: Rows | undefined;
 
   /** `now` is above the visible revision only inside a transaction that reads its own writes. */
   constructor(mvcc: Mvcc, request: RangeRequest, now: number, budget: Budget) {
@@ -147,7 +151,7 @@ export class RangeWork implements RangeScan {
   }
 
   private *run(): Sliced<KvError | undefined> {
-    const refused = checkRange(this.mvcc, this.request, this.now);
+    const refused = this.rows === undefined ? checkRange(this.mvcc, this.request, this.now) : undefined;
     if (refused !== undefined) {
       return refused;
     }
@@ -160,7 +164,7 @@ export class RangeWork implements RangeScan {
       if (budget.left <= 0) {
         cursor.park(mvcc.versions.keyOf(newest));
         yield;
-        if (this.at < mvcc.compactedRevision) {
+        if (this.at < mvcc.compactedRevision && this.rows === undefined) {
           return kvError("compacted");
         }
         cursor.resume();
@@ -173,8 +177,8 @@ export class RangeWork implements RangeScan {
   }
 
   private startSorting(): SortedRows {
-    this.holding = true;
-    this.mvcc.holds++;
+    this.holding = this.rows === undefined;
+    this.mvcc.holds += this.holding ? 1 : 0;
     return new SortedRows(orderOf(this.mvcc, this.request));
   }
 
@@ -201,7 +205,11 @@ export class RangeWork implements RangeScan {
   }
 
   private keep(row: Row): number {
-    const { mvcc, onPair } = this;
+    const { mvcc, onPair, rows } = this;
+    if (rows !== undefined) {
+      rows.add(row);
+      return 0.2;
+    }
     const withValue = this.request.keysOnly !== true;
     if (onPair === undefined) {
       this.pairs.push(mvcc.pairOf(row, withValue));

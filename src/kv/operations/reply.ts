@@ -39,6 +39,22 @@ export interface ReplySink {
   onReply(session: SessionId, seq: number, reply: Reply): void;
 }
 
+/** Whether a reply has copies of all its pairs. Otherwise it cannot be encoded: see `Listed`. */
+export function isWhole(reply: Reply | OperationResult): boolean {
+  switch (reply.kind) {
+    case "put":
+      return reply.list === undefined || reply.previous !== undefined;
+    case "deleteRange":
+      return reply.list === undefined || reply.list.length === reply.previous.length;
+    case "range":
+      return reply.list === undefined || reply.list.length === reply.pairs.length;
+    case "txn":
+      return reply.results.every(isWhole);
+    default:
+      return true;
+  }
+}
+
 const TAG = {
   put: 1,
   deleteRange: 2,

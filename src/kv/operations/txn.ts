@@ -8,14 +8,17 @@ import type { KvError } from "../error.js";
 import {
   type Operation,
   type OperationResult,
+  type Pair,
   type PutOperation,
   type PutRequest,
+  type RangeRequest,
   type Revision,
   revision,
   type TxnRequest,
   type TxnResult,
 } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
+import { Rows } from "../versions/rows.js";
 import type { Budget, Sliced } from "./budget.js";
 import { evaluateAll } from "./compare.js";
 import type { Quota } from "./quota.js";
@@ -91,22 +94,30 @@ function* runSliced(writes: WriteSet, operation: Exclude<SimpleOperation, PutOpe
       const result = yield* writes.deleteRange(operation);
       return "kind" in result ? result : { kind: "deleteRange", ...result };
     }
-    case "range": {
-      const work = new RangeWork(writes.mvcc, operation, writes.current, writes.budget);
-      yield* work.drive();
-      const result = work.result();
-      if ("kind" in result) {
-        return result;
-      }
-      for (const pair of result.pairs) {
-        const refused = writes.count(pair);
-        if (refused !== undefined) {
-          return refused;
-        }
-      }
-      return { kind: "range", ...result };
+    case "range":
+      return yield* runRange(writes, operation);
+  }
+}
+
+function* runRange(writes: WriteSet, range: RangeRequest): Sliced<OperationResult | KvError> {
+  const { mvcc, budget } = writes;
+  const work = new RangeWork(mvcc, range, writes.current, budget);
+  const rows = new Rows(mvcc, range.keysOnly !== true);
+  work.rows = rows;
+  yield* work.drive();
+  const pairs: Pair[] = [];
+  for (let index = 0; index < rows.length; index++) {
+    const refused = writes.copy(rows, index, pairs);
+    if (refused !== undefined) {
+      return refused;
+    }
+    budget.left -= 0.1;
+    if (budget.left <= 0) {
+      yield;
     }
   }
+  const result = work.result();
+  return "kind" in result ? result : { kind: "range", ...result, pairs, ...writes.listed(rows) };
 }
 
 function isError(result: OperationResult | KvError): result is KvError {
@@ -114,13 +125,13 @@ function isError(result: OperationResult | KvError): result is KvError {
 }
 
 /** Runs a transaction whose shape was checked (`checkTxn`). A refusal has changed nothing. */
-export function* runTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota, budget: Budget): Sliced<TxnResult | KvError> {
+export function* runTxn(writes: WriteSet, txn: TxnRequest, quota: Quota): Sliced<TxnResult | KvError> {
+  const { mvcc, budget } = writes;
   const { top, steps } = yield* makePlan(mvcc, txn, budget);
   const refused = checkSteps(mvcc, steps, quota);
   if (refused !== undefined) {
     return refused;
   }
-  const writes = new WriteSet(mvcc, budget);
   for (const step of steps) {
     if (step.kind === "open") {
       step.results.push(step.nested);
@@ -167,7 +178,7 @@ export function mayWrite(txn: TxnRequest): boolean {
 /** A transaction that only reads, answered from the visible state. The caller has checked its shape and that it cannot write. */
 export function* readTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota, budget: Budget): Sliced<TxnResult | KvError> {
   const before = mvcc.log.end;
-  const result = yield* runTxn(mvcc, txn, quota, budget);
+  const result = yield* runTxn(new WriteSet(mvcc, budget), txn, quota);
   assert(mvcc.log.end === before, "a read-only transaction writes nothing");
   return result;
 }

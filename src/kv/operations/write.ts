@@ -9,15 +9,24 @@ import { REPLY_BYTES_MAX } from "../limits.js";
 import {
   type DeleteRangeRequest,
   type DeleteRangeResult,
+  type Listed,
   NO_LEASE,
+  newFound,
   type Pair,
   type PutRequest,
   type PutResult,
   revision,
 } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
+import { Rows } from "../versions/rows.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
 import type { Budget, Sliced } from "./budget.js";
+
+/** From this many bytes on, a reply names its pairs in the store too, so that a slow client holds no copies. */
+const LONG_REPLY_BYTES = 64 * 1024;
+
+/** Filled anew for each pair. */
+const found = newFound();
 
 export class WriteSet {
   readonly mvcc: Mvcc;
@@ -25,9 +34,11 @@ export class WriteSet {
   /** The revision that the writes get. */
   readonly revision: number;
   private readonly firstEvent: number;
+  private readonly refusesLongReplies: boolean;
   private replyBytes = 0;
 
-  constructor(mvcc: Mvcc, budget: Budget) {
+  constructor(mvcc: Mvcc, budget: Budget, refusesLongReplies = false) {
+    this.refusesLongReplies = refusesLongReplies;
     this.mvcc = mvcc;
     this.budget = budget;
     this.revision = mvcc.visibleRevision + 1;
@@ -75,7 +86,6 @@ export class WriteSet {
     if (needsKey(put) && before === NO_ROW) {
       return kvError("key-not-found");
     }
-    const previous = put.prevKv === true && before !== NO_ROW ? mvcc.pairOf(before) : undefined;
     if (put.ignoreValue === true) {
       versions.open(before);
       mvcc.draftValue(versions.bytes, versions.keyFrom + versions.keyLength, versions.valueLength);
@@ -92,18 +102,21 @@ export class WriteSet {
       );
     }
     mvcc.putDraft(found, this.revision);
-    const refused = previous === undefined ? undefined : this.count(previous);
-    if (refused !== undefined) {
-      return refused;
+    const result = { kind: "put", revision: revision(this.revision) } as const;
+    if (put.prevKv !== true || before === NO_ROW) {
+      return result;
     }
-    const at = revision(this.revision);
-    return previous === undefined ? { kind: "put", revision: at } : { kind: "put", revision: at, previous };
+    const rows = new Rows(mvcc);
+    const copies: Pair[] = [];
+    rows.add(before);
+    return this.copy(rows, 0, copies) ?? { ...result, ...(copies[0] !== undefined && { previous: copies[0] }), ...this.listed(rows) };
   }
 
   /** Deletes every key of the range that exists, earlier writes of this command included. */
   *deleteRange(request: DeleteRangeRequest): Sliced<DeleteRangeResult | KvError> {
     const { mvcc, budget } = this;
     const previous: Pair[] = [];
+    const rows = request.prevKv === true ? new Rows(mvcc) : undefined;
     let deleted = 0;
     const cursor = new IndexCursor(mvcc.index, request.key, request.rangeEnd);
     cursor.resume();
@@ -111,10 +124,9 @@ export class WriteSet {
       budget.left -= 0.2;
       let last = newest;
       if (!mvcc.versions.isTombstone(newest)) {
-        if (request.prevKv === true) {
-          const pair = mvcc.pairOf(newest);
-          previous.push(pair);
-          const refused = this.count(pair);
+        if (rows !== undefined) {
+          rows.add(newest);
+          const refused = this.copy(rows, deleted, previous);
           if (refused !== undefined) {
             return refused;
           }
@@ -130,7 +142,7 @@ export class WriteSet {
         cursor.resume();
       }
     }
-    return { revision: revision(this.current), deleted, previous };
+    return { revision: revision(this.current), deleted, previous, ...this.listed(rows) };
   }
 
   /** Deletes the key whose newest version is `row`. */
@@ -142,10 +154,23 @@ export class WriteSet {
     this.budget.left -= mvcc.index.writeUnits;
   }
 
-  /** Counts a pair of the reply; a refusal once the reply grows too large. */
-  count(pair: Pair): KvError | undefined {
-    this.replyBytes += pair.key.length + pair.value.length;
-    return this.replyBytes > REPLY_BYTES_MAX ? kvError("reply-too-large", REPLY_BYTES_MAX, this.replyBytes) : undefined;
+  /** Counts a pair of the reply, and adds it to `copies` unless the reply has grown too large for that. */
+  copy(rows: Rows, index: number, copies: Pair[]): KvError | undefined {
+    rows.find(index, found);
+    const bytes = found.valueEnd - found.keyFrom;
+    this.replyBytes += bytes;
+    if (this.replyBytes <= REPLY_BYTES_MAX) {
+      copies.push(rows.pairAt(index));
+      this.budget.left -= 0.6 + bytes / 4096;
+    } else if (this.refusesLongReplies) {
+      return kvError("reply-too-large", REPLY_BYTES_MAX, this.replyBytes);
+    }
+    return undefined;
+  }
+
+  /** What a result has of `rows`, once they are counted. */
+  listed(rows: Rows | undefined): Listed | undefined {
+    return rows !== undefined && rows.length > 0 && this.replyBytes >= LONG_REPLY_BYTES ? { list: rows } : undefined;
   }
 }
 

@@ -2,7 +2,7 @@
 import { present } from "../../base/assert.js";
 import { errorKindOf, errorNumber, kvError } from "../error.js";
 import { revision } from "../model.js";
-import { decodeReply, encodeReply, type Reply } from "../operations/reply.js";
+import { decodeReply, encodeReply, isWhole, type Reply } from "../operations/reply.js";
 import { type KeptReply, REPLY_STATE } from "./session.js";
 
 /** Fills `kept` with the form of `reply`; the one object is used over and over. */
@@ -10,7 +10,9 @@ export function keptForm(reply: Reply, kept: KeptReply): void {
   kept.revision = reply.revision;
   kept.detail = 0;
   kept.bytes = undefined;
-  if (reply.kind === "put" && reply.previous === undefined) {
+  if (!isWhole(reply)) {
+    kept.state = REPLY_STATE.dropped;
+  } else if (reply.kind === "put" && reply.previous === undefined) {
     kept.state = REPLY_STATE.put;
   } else if (reply.kind === "deleteRange" && reply.previous.length === 0) {
     kept.state = REPLY_STATE.deleteRange;

@@ -4,8 +4,9 @@
  */
 import { assert } from "../../base/assert.js";
 import type { HistoryReader } from "../kv-store.js";
-import { type HistoryEvent, type Pair, revision } from "../model.js";
+import { type HistoryEvent, revision } from "../model.js";
 import type { Mvcc } from "./mvcc.js";
+import type { Rows } from "./rows.js";
 import { NO_BYTES, NO_ROW, type Row } from "./versions.js";
 
 export class HistoryWalk implements HistoryReader {
@@ -21,9 +22,8 @@ export class HistoryWalk implements HistoryReader {
   private position: number;
   private row: Row = NO_ROW;
 
-  /** Begins at the events of revision `from`. */
+  /** Begins at the events of revision `from`, which must be in memory. */
   constructor(mvcc: Mvcc, from: number, follows: boolean) {
-    assert(from > mvcc.compactedRevision && from <= mvcc.visibleRevision + 1, "a walk begins within the history that is kept");
     this.mvcc = mvcc;
     this.follows = follows;
     this.position = mvcc.log.after(from - 1);
@@ -35,6 +35,9 @@ export class HistoryWalk implements HistoryReader {
 
   next(): boolean {
     const { log, versions, visibleRevision } = this.mvcc;
+    if (this.follows && this.isLast) {
+      log.keptFrom = this.position; // a revision stays whole until the reader goes beyond it
+    }
     if (this.position === log.end) {
       return false;
     }
@@ -44,9 +47,6 @@ export class HistoryWalk implements HistoryReader {
       return false;
     }
     this.position++;
-    if (this.follows) {
-      log.keptFrom = this.position;
-    }
     versions.open(row);
     this.row = row;
     this.revision = at;
@@ -60,11 +60,17 @@ export class HistoryWalk implements HistoryReader {
 
   event(withPrevious: boolean): HistoryEvent {
     const { mvcc, row } = this;
-    const previous = withPrevious ? this.previous() : undefined;
-    const before = previous === undefined ? {} : { previous };
+    const previous = withPrevious ? this.previous() : NO_ROW;
+    const before = previous === NO_ROW ? {} : { previous: mvcc.pairOf(previous) };
     return this.isDelete
       ? { kind: "delete", key: mvcc.versions.keyOf(row), modRevision: revision(this.revision), ...before }
       : { kind: "put", pair: mvcc.pairOf(row), ...before };
+  }
+
+  /** Adds the event's pair to `rows`, and the previous pair or a gap. */
+  addTo(rows: Rows, withPrevious: boolean): void {
+    rows.add(this.row);
+    rows.add(withPrevious ? this.previous() : NO_ROW);
   }
 
   close(): void {
@@ -74,10 +80,9 @@ export class HistoryWalk implements HistoryReader {
   }
 
   /** The pair as it was before this event's revision, in which a transaction may have written the key twice. */
-  private previous(): Pair | undefined {
+  private previous(): Row {
     const { mvcc, row } = this;
     const last = mvcc.versions.previousOf(row);
-    const before = last === NO_ROW ? NO_ROW : mvcc.existingAt(last, this.revision - 1);
-    return before === NO_ROW ? undefined : mvcc.pairOf(before);
+    return last === NO_ROW ? NO_ROW : mvcc.existingAt(last, this.revision - 1);
   }
 }

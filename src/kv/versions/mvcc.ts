@@ -6,8 +6,9 @@
 import { assert } from "../../base/assert.js";
 import { KeyIndex } from "../index/key-index.js";
 import { LeaseTable } from "../leases/lease-table.js";
-import { EMPTY_REVISION, leaseId, type Pair, revision } from "../model.js";
+import { EMPTY_REVISION, leaseId, type Pair, type Pin, revision } from "../model.js";
 import { addFreed, EventLog, subtractFreed } from "./event-log.js";
+import { Pins } from "./pins.js";
 import { HashSum } from "./state-hash.js";
 import { NO_BYTES, NO_ROW, type Row, Versions } from "./versions.js";
 
@@ -29,6 +30,12 @@ export class Mvcc {
   keys = 0;
   /** While above zero somebody holds row numbers, and no version may be freed. */
   holds = 0;
+  private readonly pins = new Pins(this.freed, this.freedCompacted);
+
+  /** Keeps all that can be read now, and the events from revision `from` on, which must still be in memory. */
+  pin(from = Number.POSITIVE_INFINITY): Pin {
+    return this.pins.add(Math.min(this.compactedRevision, from - 1));
+  }
 
   /** Replicated bytes of all that is kept. */
   get dataBytes(): number {
@@ -225,7 +232,8 @@ export class Mvcc {
   /** Whether compaction has accounted for events whose memory can be reclaimed now. */
   get hasCompactedEvents(): boolean {
     const { log, versions } = this;
-    return log.first < Math.min(log.end, log.keptFrom) && versions.revisionOf(log.at(log.first)) <= this.compactedRevision;
+    const last = Math.min(this.compactedRevision, this.pins.lowest);
+    return log.first < Math.min(log.end, log.keptFrom) && versions.revisionOf(log.at(log.first)) <= last;
   }
 
   /** Reclaims the oldest compacted event: frees the version it replaced, and itself with its key where it is a tombstone. */

@@ -6,6 +6,7 @@
  * A call must never be answered twice. Once its write was sent, it must never be told "not applied", unless the state machine refused it.
  */
 import { EMPTY_BYTES } from "../../base/bytes.js";
+import type { KvErrorKind } from "../../kv/error.js";
 import { NO_SESSION, type SessionId } from "../../kv/model.js";
 import type { BatchBuilder } from "../../kv/operations/batch.js";
 import { encodeCommand } from "../../kv/operations/command.js";
@@ -37,6 +38,8 @@ export type WriteQueueOptions = {
   readonly meter: Pick<RequestMeter, "arrive" | "answer" | "fail">;
 };
 
+/** Replies to a repeat that say less than our own execution of the first command will. */
+const INDEFINITE: ReadonlySet<KvErrorKind> = new Set(["session-expired", "stale-sequence", "reply-dropped"]);
 const NOBODY: readonly WriteWaiter[] = [];
 const UNNUMBERED: WriteNumber = { session: NO_SESSION, seq: 0, firstUnacked: 0 };
 
@@ -179,7 +182,7 @@ export class WriteQueue implements ReplySink {
 
   /** Handles the coordinator's reply, which may arrive before we apply the slot. Only a definite answer settles a write. */
   onForwardedReply({ session, seq, reply }: ForwardedReply): void {
-    if (reply.kind !== "error" || (reply.error.kind !== "session-expired" && reply.error.kind !== "stale-sequence")) {
+    if (reply.kind !== "error" || !INDEFINITE.has(reply.error.kind)) {
       this.settle(session, seq, reply);
     }
   }

@@ -1,0 +1,88 @@
+/**
+ * Reads for answers that are sent as their clients take them. Each is gone through twice, to measure and to encode, and gives the same pairs
+ * both times whatever is written or compacted meanwhile. Only a sorted range holds more than a slice of them.
+ */
+import { assert } from "../../base/assert.js";
+import type { KvError } from "../error.js";
+import type { HistoryReader, PinnedPairs, PinnedRange } from "../kv-store.js";
+import type { PairList, Pin, RangeRequest, RangeResult } from "../model.js";
+import { HistoryWalk } from "../versions/history.js";
+import type { Mvcc } from "../versions/mvcc.js";
+import { Rows } from "../versions/rows.js";
+import { RangeWork, sorts } from "./range.js";
+
+/** The work of one slice, in units of about a microsecond, and the events that take as long. */
+const SLICE_UNITS = 400;
+const SLICE_EVENTS = 1000;
+/** A range of at most this many pairs is remembered, so that it is read only once. */
+const REMEMBERED_MAX = 16_384;
+
+export class PinnedRangeRead implements PinnedRange {
+  readonly pin: Pin;
+  private readonly mvcc: Mvcc;
+  private readonly request: RangeRequest;
+  private readonly now: number;
+  private readonly rows: Rows;
+  private work: RangeWork | undefined;
+  private isRemembered = false;
+
+  /** `request` has passed `checkRange`. */
+  constructor(mvcc: Mvcc, request: RangeRequest) {
+    this.mvcc = mvcc;
+    this.request = request;
+    this.now = mvcc.visibleRevision;
+    this.rows = new Rows(mvcc, request.keysOnly !== true);
+    this.pin = mvcc.pin();
+  }
+
+  get memoryBytes(): number {
+    return this.rows.memoryBytes + (sorts(this.request) && !this.isRemembered ? 4 * (this.work?.matched ?? 0) : 0);
+  }
+
+  *slices(): Generator<PairList, undefined> {
+    const { rows } = this;
+    if (this.isRemembered) {
+      yield rows;
+      return;
+    }
+    const work = new RangeWork(this.mvcc, this.request, this.now, { left: 0 });
+    this.work = work;
+    work.rows = rows;
+    rows.clear();
+    let isAll = true;
+    while (!work.step(SLICE_UNITS)) {
+      isAll &&= rows.length <= REMEMBERED_MAX;
+      yield isAll ? new Rows(this.mvcc) : rows;
+      if (!isAll) {
+        rows.clear();
+      }
+    }
+    this.isRemembered = isAll;
+    yield rows;
+  }
+
+  result(): RangeResult {
+    const result: RangeResult | KvError | undefined = this.work?.result();
+    assert(result !== undefined && !("kind" in result), "a pinned range was read, and cannot fail");
+    return result;
+  }
+}
+
+/** The events of revision `at` for which `wants` holds. They must still be in memory. */
+export function pinEvents(mvcc: Mvcc, at: number, wants: (event: HistoryReader) => boolean, withPrevious: boolean): PinnedPairs {
+  const rows = new Rows(mvcc);
+  function* slices(): Generator<PairList, undefined> {
+    const walk = new HistoryWalk(mvcc, at, false);
+    while (!walk.isLast) {
+      rows.clear();
+      for (let left = SLICE_EVENTS; left > 0 && !walk.isLast; left--) {
+        assert(walk.next() && walk.revision === at, "the events of a pinned revision stay");
+        if (wants(walk)) {
+          walk.addTo(rows, withPrevious);
+        }
+      }
+      yield rows;
+    }
+  }
+  return { pin: mvcc.pin(at), memoryBytes: 8 * SLICE_EVENTS, slices };
+}

@@ -1,0 +1,56 @@
+/** A list of pairs as the numbers of their versions: four bytes each, however large the pairs are. */
+import type { Found, Pair, PairList, Pin } from "../model.js";
+import type { Mvcc } from "./mvcc.js";
+import { NO_ROW, type Row } from "./versions.js";
+
+/** The longest array that V8 keeps on its heap, where it is cheap. */
+const ROWS_MIN = 16;
+
+export class Rows implements PairList {
+  length = 0;
+  private readonly mvcc: Mvcc;
+  private readonly withValues: boolean;
+  private rows = new Uint32Array(ROWS_MIN);
+
+  constructor(mvcc: Mvcc, withValues = true) {
+    this.mvcc = mvcc;
+    this.withValues = withValues;
+  }
+
+  get memoryBytes(): number {
+    return this.rows.byteLength;
+  }
+
+  /** NO_ROW leaves a gap. */
+  add(row: Row): void {
+    if (this.length === this.rows.length) {
+      const longer = new Uint32Array(2 * this.length);
+      longer.set(this.rows);
+      this.rows = longer;
+    }
+    this.rows[this.length++] = row;
+  }
+
+  clear(): void {
+    this.length = 0;
+  }
+
+  find(index: number, out: Found): boolean {
+    const row = this.rows[index] as Row;
+    if (row === NO_ROW) {
+      return false;
+    }
+    this.mvcc.versions.find(row, out);
+    out.valueEnd = this.withValues ? out.valueEnd : out.valueFrom;
+    return true;
+  }
+
+  /** A copy of a pair. */
+  pairAt(index: number): Pair {
+    return this.mvcc.pairOf(this.rows[index] as Row, this.withValues);
+  }
+
+  pin(): Pin {
+    return this.mvcc.pin();
+  }
+}
