@@ -9,8 +9,9 @@ import { type RowOrder, SortedRows } from "../index/sorted-rows.js";
 import type { RangeScan } from "../kv-store.js";
 import { type Found, newFound, type Pair, type RangeRequest, type RangeResult, revision, type SortTarget } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
+import type { CountedRange } from "../versions/range-counts.js";
 import type { Rows } from "../versions/rows.js";
-import { NO_ROW, type Row } from "../versions/versions.js";
+import { NO_BYTES, NO_ROW, type Row } from "../versions/versions.js";
 import type { Budget, Sliced } from "./budget.js";
 
 /** Why a request cannot be read while the newest revision is `now`; undefined when it can. */
@@ -91,6 +92,10 @@ export class RangeWork implements RangeScan {
   private count = 0;
   /** The pairs that have passed the filters so far. */
   matched = 0;
+  /** The first key that exists, if the read is a page. */
+  private first: Uint8Array | undefined;
+  /** The key after a page, and the count of those before it. */
+  private rest: { readonly key: Uint8Array; readonly before: number } | undefined;
   private error: KvError | undefined;
   private finished = false;
   private holding = false;
@@ -158,9 +163,13 @@ export class RangeWork implements RangeScan {
     const sorted = sorts(this.request) && this.request.countOnly !== true ? this.startSorting() : undefined;
     const { mvcc, budget, request } = this;
     const cursor = new IndexCursor(mvcc.index, request.key, request.rangeEnd);
+    const isPage = sorted === undefined && request.rangeEnd !== undefined && (request.limit ?? 0) > 0 && this.at <= mvcc.visibleRevision;
     cursor.resume();
     for (let newest = cursor.next(); newest !== NO_ROW; newest = cursor.next()) {
       budget.left -= 0.2 + this.visit(newest, sorted);
+      if (isPage && this.rest === undefined && this.recall(newest)) {
+        break;
+      }
       if (budget.left <= 0) {
         cursor.park(mvcc.versions.keyOf(newest));
         yield;
@@ -173,7 +182,30 @@ export class RangeWork implements RangeScan {
     if (sorted !== undefined) {
       yield* this.takeSorted(sorted);
     }
+    if (this.rest !== undefined) {
+      mvcc.counts.set(this.rangeFrom(this.rest.key), this.count - this.rest.before);
+    }
     return undefined;
+  }
+
+  /** Notes where the page begins and ends. True if the page is complete, and the one before has left the count. */
+  private recall(visited: Row): boolean {
+    const { versions, counts } = this.mvcc;
+    if (this.count === 0) {
+      return false;
+    }
+    this.first ??= versions.keyOf(visited);
+    if (this.matched <= (this.request.limit ?? 0)) {
+      return false;
+    }
+    this.rest = { key: versions.keyOf(visited), before: this.count - 1 };
+    const count = counts.get(this.rangeFrom(this.first));
+    this.count = count ?? this.count;
+    return count !== undefined;
+  }
+
+  private rangeFrom(key: Uint8Array): CountedRange {
+    return { at: this.at, key, rangeEnd: this.request.rangeEnd ?? NO_BYTES };
   }
 
   private startSorting(): SortedRows {

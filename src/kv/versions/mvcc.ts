@@ -9,6 +9,7 @@ import { LeaseTable } from "../leases/lease-table.js";
 import { EMPTY_REVISION, leaseId, type Pair, type Pin, revision } from "../model.js";
 import { addFreed, EventLog, subtractFreed } from "./event-log.js";
 import { Pins } from "./pins.js";
+import { RangeCounts } from "./range-counts.js";
 import { HashSum } from "./state-hash.js";
 import { NO_BYTES, NO_ROW, type Row, Versions } from "./versions.js";
 
@@ -17,6 +18,7 @@ export class Mvcc {
   readonly index = new KeyIndex(this.versions);
   readonly log = new EventLog(this.versions);
   readonly leases = new LeaseTable(this.versions);
+  readonly counts = new RangeCounts();
   /** All versions that compaction left, those of a command under way included. */
   readonly retained = new HashSum();
   /** The total that compacting to now would have freed since the store was created. */
