@@ -1,29 +1,23 @@
 /**
- * Serves watchers that lag, because they start in the past or their clients were slow.
- * They take turns reading the history, in slices between requests. A watcher whose next revision has been compacted is told so and ends.
+ * Serves watchers that lag, because they start in the past or their clients were slow. The history is read in turns, in slices between
+ * requests. A turn begins where the longest waiting watcher is, and takes along all that it passes, so they share the work and stay
+ * together from then on. A watcher whose next revision has been compacted is told so and ends.
  */
-import type { HistoryReader, KvStore } from "../../kv/kv-store.js";
+import type { KvStore } from "../../kv/kv-store.js";
 import { type HistoryEvent, type Revision, revision } from "../../kv/model.js";
-import { wants } from "./interest.js";
+import type { Budget, Sliced } from "../../kv/operations/budget.js";
+import { REVISION_BYTES_MAX, type Topic, TopicIndex } from "./topic-index.js";
 import type { Watcher } from "./watcher.js";
 
-/** Limits of one watcher's turn: bytes and events delivered, and events read. */
+/** Limits of a turn: bytes and events gathered, and events read. */
 const TURN_BYTES = 1024 * 1024;
 const TURN_EVENTS = 1000;
 const TURN_EVENTS_READ = 20_000;
-/**
- * The most memory that one revision's events may take for a watcher. They are delivered together, and one delete can cover every key.
- * A watcher that exceeds this is told that it was compacted, and its client reads the keys again.
- */
-export const REVISION_BYTES_MAX = 128 * 1024 * 1024;
-/** The memory of an event, besides its keys and values. */
-const EVENT_BYTES = 400;
-/** Costs in units of about a microsecond: skipping an event, copying one, and the overhead of a turn. */
-const READ_UNITS = 0.2;
-const COPY_UNITS = 1;
-/** Bytes copied and encoded in one such unit. */
+/** Each watcher of a turn raises its limits by this share, so that taking them along stays a small part of the work. */
+const WATCHER_SHARE = 1 / 1000;
+/** Costs in units of about a microsecond: taking a watcher along, and the bytes copied and encoded in one unit. */
+const WATCHER_UNITS = 3;
 const UNIT_BYTES = 2048;
-const TURN_UNITS = 5;
 
 export type CatchUpOptions = {
   readonly store: () => KvStore;
@@ -33,22 +27,16 @@ export type CatchUpOptions = {
   readonly onCaughtUp: (watcher: Watcher) => void;
 };
 
-/** One watcher's turn. */
-type Turn = {
-  readonly watcher: Watcher;
-  readonly store: KvStore;
-  readonly reader: HistoryReader;
-  readonly events: HistoryEvent[];
-  bytes: number;
-  read: number;
-  /** The revision of the last event read. */
-  revision: number;
-};
+/** A watcher in a turn. It gets the events of its topic but the first `skipped`, which were gathered before the turn reached it. */
+type Rider = { readonly watcher: Watcher; readonly topic: Topic; readonly skipped: number };
+type Turn = { readonly index: TopicIndex; readonly riders: Rider[] };
 
 export class CatchUp {
   private readonly options: CatchUpOptions;
-  private readonly waiting = new Set<Watcher>();
-  private turn: Turn | null = null;
+  /** By their next revision, in the order of arrival. */
+  private readonly waiting = new Map<number, Set<Watcher>>();
+  private readonly budget: Budget = { left: 0 };
+  private work: Sliced<undefined> | null = null;
   /** Events that were given to watchers. */
   handed = 0;
 
@@ -57,112 +45,120 @@ export class CatchUp {
   }
 
   get idle(): boolean {
-    return this.turn === null && this.waiting.size === 0;
+    return this.work === null && this.waiting.size === 0;
   }
 
   /** `watcher` goes on from its `next`. */
   add(watcher: Watcher): void {
     watcher.state = "behind";
-    this.waiting.add(watcher);
+    this.waiting.set(watcher.next, (this.waiting.get(watcher.next) ?? new Set()).add(watcher));
   }
 
   /** Works for about `units` microseconds. */
   step(units: number): void {
+    this.budget.left = units;
+    this.work ??= this.takeTurns();
+    if (this.work.next().done === true) {
+      this.work = null;
+    }
+  }
+
+  /** Charges the slice, and says whether it is used up. */
+  private spend(units: number): boolean {
+    this.budget.left -= units;
+    return this.budget.left <= 0;
+  }
+
+  private *takeTurns(): Sliced<undefined> {
+    for (const from of this.waiting.keys()) {
+      const turn: Turn = { index: new TopicIndex(), riders: [] };
+      yield* this.board(turn, from);
+      const upTo = turn.riders.length === 0 ? from : yield* this.read(turn, from);
+      for (const rider of turn.riders) {
+        if (this.spend(this.hand(rider, upTo))) {
+          yield;
+        }
+      }
+    }
+  }
+
+  /** Takes along the watchers whose next revision is `next`. */
+  private *board({ index, riders }: Turn, next: number): Sliced<undefined> {
+    const watchers = this.waiting.get(next) ?? [];
+    this.waiting.delete(next);
+    for (const watcher of watchers) {
+      if (watcher.state === "behind") {
+        const topic = index.open(watcher.interest);
+        riders.push({ watcher, topic, skipped: topic.events.length });
+      }
+      if (this.spend(WATCHER_UNITS)) {
+        yield;
+      }
+    }
+  }
+
+  /** Gathers the events of whole revisions, and returns the last. Null if the history went away before or meanwhile. */
+  private *read(turn: Turn, from: number): Sliced<number | null> {
+    const { index, riders } = turn;
     const store = this.options.store();
-    if (this.turn !== null && (this.turn.store !== store || this.turn.watcher.next <= store.compactedRevision)) {
-      this.waiting.add(this.turn.watcher); // its unread events were compacted, or the store was replaced
-      this.turn = null;
+    const isGone = (): boolean => this.options.store() !== store || from <= store.compactedRevision;
+    if (isGone()) {
+      return null;
     }
-    let left = units;
-    while (left > 0) {
-      this.turn ??= this.nextTurn(store);
-      if (this.turn === null) {
-        return;
+    const reader = store.history(from);
+    for (let read = 1; reader.next() && reader.revision <= this.options.horizon(); read++) {
+      const { revision: at, isLast } = reader;
+      const { bytes } = index;
+      if (this.spend(index.gather(reader) + (index.bytes - bytes) / UNIT_BYTES)) {
+        yield;
       }
-      left -= this.read(this.turn, left);
+      const fill = Math.max(index.bytes / TURN_BYTES, index.events / TURN_EVENTS, read / TURN_EVENTS_READ);
+      if (isLast && fill >= 1 + riders.length * WATCHER_SHARE) {
+        return at;
+      }
+      if (isLast && this.waiting.has(at + 1)) {
+        yield* this.board(turn, at + 1);
+      }
+      if (isGone()) {
+        return null;
+      }
     }
+    return this.options.horizon();
   }
 
-  private nextTurn(store: KvStore): Turn | null {
-    for (const watcher of this.waiting) {
-      this.waiting.delete(watcher);
-      if (watcher.state !== "behind") {
-        continue;
-      }
-      if (watcher.next > store.compactedRevision) {
-        return { watcher, store, reader: store.history(watcher.next), events: [], bytes: 0, read: 0, revision: 0 };
-      }
-      watcher.state = "over";
-      watcher.client.onCompacted(revision(store.compactedRevision + 1));
-    }
-    return null;
-  }
-
-  /** Goes on with a turn, to its end where `units` suffice; returns the work done. */
-  private read(turn: Turn, units: number): number {
-    const { watcher, reader } = turn;
-    const horizon = this.options.horizon();
-    let spent = 0;
-    while (spent < units && watcher.state === "behind") {
-      if (!reader.next() || reader.revision > horizon) {
-        this.turn = null;
-        if (this.hand(turn, horizon)) {
-          this.options.onCaughtUp(watcher);
-        }
-        return spent + TURN_UNITS;
-      }
-      if (reader.revision !== turn.revision && isLong(turn)) {
-        this.turn = null;
-        if (this.hand(turn, reader.revision - 1)) {
-          this.waiting.add(watcher);
-        }
-        return spent + TURN_UNITS;
-      }
-      turn.revision = reader.revision;
-      spent += this.take(turn);
-    }
+  /** Gives a watcher its part of a turn that reached `upTo`, and finds its next place. Returns the work done. */
+  private hand({ watcher, topic, skipped }: Rider, upTo: number | null): number {
     if (watcher.state !== "behind") {
-      this.turn = null;
+      return 0;
     }
-    return spent;
-  }
-
-  /** Adds the reader's current event to the turn if the watcher wants it. Returns the work done. */
-  private take(turn: Turn): number {
-    const { interest } = turn.watcher;
-    turn.read++;
-    if (!wants(interest, turn.reader)) {
-      return READ_UNITS;
+    if (upTo === null || topic.bytes > REVISION_BYTES_MAX) {
+      this.retry(watcher, upTo ?? 0);
+      return 1;
     }
-    const event = turn.reader.event(interest.withPrevious);
-    turn.events.push(event);
-    const bytes = bytesOf(event);
-    turn.bytes += bytes;
-    if (turn.bytes > REVISION_BYTES_MAX) {
-      turn.watcher.state = "over";
-      turn.watcher.client.onCompacted(revision(turn.revision + 1));
-    }
-    return COPY_UNITS + bytes / UNIT_BYTES;
-  }
-
-  /** Delivers the events read, which are all up to `upTo`. Returns false if the client takes none now, or ended the watcher. */
-  private hand({ watcher, events }: Turn, upTo: number): boolean {
+    const events: readonly HistoryEvent[] = skipped === 0 ? topic.events : topic.events.slice(skipped);
     const isTaken = events.length === 0 || watcher.client.onEvents(events, upTo as Revision);
     this.handed += isTaken ? events.length : 0;
-    if (watcher.state === "behind") {
-      watcher.next = isTaken ? upTo + 1 : watcher.next;
-      watcher.state = isTaken ? "behind" : "full";
+    if (watcher.state === "behind" && !isTaken) {
+      watcher.state = "full";
+    } else if (watcher.state === "behind") {
+      watcher.next = Math.max(watcher.next, upTo + 1);
+      if (upTo >= this.options.horizon()) {
+        this.options.onCaughtUp(watcher);
+      } else {
+        this.add(watcher);
+      }
     }
-    return watcher.state === "behind";
+    return 1 + (isTaken ? events.length : 0);
   }
-}
 
-/** The memory that an event takes. */
-export function bytesOf(event: HistoryEvent): number {
-  const now = event.kind === "put" ? event.pair.key.length + event.pair.value.length : event.key.length;
-  return EVENT_BYTES + now + (event.previous?.value.length ?? 0);
-}
-
-function isLong({ events, bytes, read }: Turn): boolean {
-  return events.length >= TURN_EVENTS || bytes >= TURN_BYTES || read >= TURN_EVENTS_READ;
+  /** The watcher got nothing from its turn. It waits for another, unless its next revision is compacted, or at most `lost`. */
+  private retry(watcher: Watcher, lost: number): void {
+    const last = Math.max(lost, this.options.store().compactedRevision);
+    if (watcher.next > last) {
+      this.add(watcher);
+      return;
+    }
+    watcher.state = "over";
+    watcher.client.onCompacted(revision(last + 1));
+  }
 }

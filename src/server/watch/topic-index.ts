@@ -14,11 +14,22 @@ import type { Watcher } from "./watcher.js";
 const HASH_START = 0x811c9dc5 | 0;
 const HASH_PRIME = 0x01000193;
 
-/** The watchers of one interest that keep up. They are handed the same array of events, so that its encoding can be shared too. */
+/**
+ * The most memory that one revision's events may take for a watcher. They are delivered together, and one delete can cover every key.
+ * A watcher that exceeds this is told that it was compacted, and its client reads the keys again.
+ */
+export const REVISION_BYTES_MAX = 128 * 1024 * 1024;
+/** The memory of an event, besides its keys and values. */
+const EVENT_BYTES = 400;
+/** The cost of an event and of each candidate topic, in units of about a microsecond. */
+const EVENT_UNITS = 0.3;
+const TOPIC_UNITS = 0.1;
+
+/** The watchers of one interest. They are handed the same array of events, so that its encoding can be shared too. */
 export class Topic {
   readonly interest: Interest;
   readonly watchers = new Set<Watcher>();
-  /** The events of the revision being delivered. */
+  /** The events being delivered. */
   events: HistoryEvent[] = [];
   /** The memory that these take. */
   bytes = 0;
@@ -44,6 +55,12 @@ export class TopicIndex {
   private readonly ofRanges: Files = new Map();
   /** The number of range topics for each prefix length. */
   private readonly atLength: number[] = [];
+
+  /** The topics that have events. */
+  readonly gathered: Topic[] = [];
+  /** The events that were ever copied for topics, and their memory. */
+  events = 0;
+  bytes = 0;
 
   /** The topic of `interest`, made where there is none. */
   open(interest: Interest): Topic {
@@ -88,8 +105,35 @@ export class TopicIndex {
     }
   }
 
+  /** Adds the reader's event to each topic that wants it. Returns the work done. */
+  gather(reader: HistoryReader): number {
+    // One copy without the pair before it, and one with it, however many topics want them: a value may have a megabyte.
+    const copies: { plain?: HistoryEvent; withPrevious?: HistoryEvent } = {};
+    const looked = this.find(reader, (topic) => {
+      if (topic.events.length === 0) {
+        this.gathered.push(topic);
+      }
+      if (topic.bytes <= REVISION_BYTES_MAX) {
+        const { withPrevious } = topic.interest;
+        const form = withPrevious ? "withPrevious" : "plain";
+        const event = copies[form] ?? this.copy(reader, withPrevious);
+        copies[form] = event;
+        topic.events.push(event);
+        topic.bytes += bytesOf(event);
+      }
+    });
+    return EVENT_UNITS + looked * TOPIC_UNITS;
+  }
+
+  private copy(reader: HistoryReader, withPrevious: boolean): HistoryEvent {
+    const event = reader.event(withPrevious);
+    this.events++;
+    this.bytes += bytesOf(event);
+    return event;
+  }
+
   /** Calls `found` with each topic that wants the event. Returns how many it looked at. */
-  find(event: HistoryReader, found: (topic: Topic) => void): number {
+  private find(event: HistoryReader, found: (topic: Topic) => void): number {
     const { atLength } = this;
     const { bytes, keyFrom, keyLength } = event;
     let hash = HASH_START;
@@ -117,6 +161,12 @@ export class TopicIndex {
     }
     return { files: rangeEnd === undefined ? this.ofKeys : this.ofRanges, hash, length };
   }
+}
+
+/** The memory that an event takes. */
+function bytesOf(event: HistoryEvent): number {
+  const now = event.kind === "put" ? event.pair.key.length + event.pair.value.length : event.key.length;
+  return EVENT_BYTES + now + (event.previous?.value.length ?? 0);
 }
 
 function report(topics: readonly Topic[] | undefined, event: HistoryReader, found: (topic: Topic) => void): number {

@@ -456,3 +456,25 @@ test("the end of the server ends every watcher, with its reason", () => {
   world.put("a");
   deepEqual([client.error, client.keys], [GONE, ""]);
 });
+
+test("watchers that are behind share one walk of the history, wherever in it they start", () => {
+  const world = new World();
+  const old = 30_000;
+  world.apply(...Array.from({ length: old }, (_, i) => request(`old${i}`).command));
+  world.apply(...Array.from({ length: 200 }, (_, i) => request(`quiet${i}`).command));
+  const { store } = world.applier;
+  const history = store.history.bind(store);
+  let read = 0;
+  store.history = (from, follows) => {
+    const reader = history(from, follows);
+    const next = reader.next.bind(reader);
+    reader.next = () => ++read > 0 && next();
+    return reader;
+  };
+  const clients = Array.from({ length: 200 }, (_, i) => world.watch(ofKey(`quiet${i}`), 2 + 7 * i));
+  const [early, late] = [world.watch(ofPrefix("old"), 2), world.watch(ofPrefix("old"), 502)];
+  world.settle();
+  ok(clients.every(({ keys }, i) => keys === `quiet${i}`));
+  deepEqual([early.events.length, late.events.length], [old, old - 500]);
+  ok(read < 3 * old, `${read} events were read`);
+});

@@ -1,25 +1,23 @@
 /**
  * Watches (PROTOCOL §5.4): hands every event that this server applies to the watchers that want it, a revision's events together and in order.
- * Those that keep up share one walk along the end of the history, those that lag catch up beside it. Both work in slices, and writes do not wait
+ * Those that keep up share one walk along the end of the history, those that lag share another. Both work in slices, and writes do not wait
  * for them. A client that takes nothing delays nobody: its watcher remembers where it is, and no event waits in memory for it.
  */
 import type { HistoryReader, KvStore } from "../../kv/kv-store.js";
-import { type HistoryEvent, type Revision, revision } from "../../kv/model.js";
+import { type Revision, revision } from "../../kv/model.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Applier } from "../loop/applier.js";
 import { StoreError } from "../requests/store-error.js";
-import { bytesOf, CatchUp, REVISION_BYTES_MAX } from "./catch-up.js";
+import { CatchUp } from "./catch-up.js";
 import type { Interest } from "./interest.js";
-import { type Topic, TopicIndex } from "./topic-index.js";
+import { REVISION_BYTES_MAX, type Topic, TopicIndex } from "./topic-index.js";
 import { type WatchClient, type WatchCounts, Watcher } from "./watcher.js";
 
 /** Work in one turn of the event loop, in units of about a microsecond, and the pause of those that catch up. */
 const SLICE_UNITS = 2000;
 const CATCH_UP_UNITS = 1000;
 const CATCH_UP_PAUSE_MS = 1;
-/** The cost of an event, of each candidate topic, and of each watcher that receives it. */
-const EVENT_UNITS = 0.3;
-const TOPIC_UNITS = 0.1;
+/** The cost of each watcher that receives events. */
 const WATCHER_UNITS = 1;
 
 /** With more revisions than this to be handed out, nothing more is applied. */
@@ -56,8 +54,6 @@ export class WatchHub {
   private revision = 0;
   /** The revision whose events are being gathered or handed out; else `revision`. */
   private horizon = 0;
-  /** Topics with events of that revision. */
-  private readonly gathered: Topic[] = [];
   /** The watchers of the last gathered topic that have not received its events yet; null while events are being gathered. */
   private receivers: Iterator<Watcher, undefined> | null = null;
   private questions: Question[] = [];
@@ -240,21 +236,6 @@ export class WatchHub {
   }
 
   private handOut({ store, reader }: NonNullable<WatchHub["walk"]>): number {
-    // One copy of an event without the pair before it, and one with it, however many topics want them: a value may have a megabyte.
-    let copies: { plain?: HistoryEvent; withPrevious?: HistoryEvent } = {};
-    const gather = (topic: Topic): void => {
-      if (topic.events.length === 0) {
-        this.gathered.push(topic);
-      }
-      if (topic.bytes > REVISION_BYTES_MAX) {
-        return; // already over the limit: see `deliver`
-      }
-      const { withPrevious } = topic.interest;
-      const event = copies[withPrevious ? "withPrevious" : "plain"] ?? reader.event(withPrevious);
-      copies[withPrevious ? "withPrevious" : "plain"] = event;
-      topic.events.push(event);
-      topic.bytes += bytesOf(event);
-    };
     const { sliceUnits } = this;
     let units = this.receivers === null ? 0 : this.deliver(sliceUnits);
     while (units < sliceUnits) {
@@ -264,8 +245,7 @@ export class WatchHub {
         return units;
       }
       this.horizon = reader.revision;
-      copies = {};
-      units += EVENT_UNITS + this.index.find(reader, gather) * TOPIC_UNITS;
+      units += this.index.gather(reader);
       if (reader.isLast) {
         units += this.deliver(sliceUnits - units);
       }
@@ -277,7 +257,7 @@ export class WatchHub {
   /** Delivers the gathered events, which are complete up to the horizon, for about `units` microseconds. Returns the work done. */
   private deliver(units: number): number {
     let spent = 0;
-    for (let topic = this.gathered.at(-1); topic !== undefined; topic = this.gathered.at(-1)) {
+    for (let topic = this.index.gathered.at(-1); topic !== undefined; topic = this.index.gathered.at(-1)) {
       this.receivers ??= topic.watchers.values();
       for (let next = this.receivers.next(); next.value !== undefined; next = this.receivers.next()) {
         this.hand(topic, next.value);
@@ -287,7 +267,7 @@ export class WatchHub {
         }
       }
       topic.clear();
-      this.gathered.pop();
+      this.index.gathered.pop();
       this.receivers = null;
     }
     this.revision = this.horizon;
@@ -314,7 +294,7 @@ export class WatchHub {
 
   /** Nothing is gathered or handed out any more. */
   private dropGathered(): void {
-    for (const topic of this.gathered.splice(0)) {
+    for (const topic of this.index.gathered.splice(0)) {
       topic.clear();
     }
     this.receivers = null;
