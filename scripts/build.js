@@ -37,7 +37,7 @@ const FEW_FILES_AT_START = {
 
 /** Makes dist/synod: the program behind `bin/synod` with one file for each command, the two modules, and the files that they share. */
 export async function buildCommand() {
-  await bundle({ main: "src/cli/main.ts", ...MODULES }, "dist/synod");
+  await bundle({ main: "src/cli/main.ts", "bcrypt-worker": "src/api/auth/bcrypt-worker.ts", ...MODULES }, "dist/synod");
 }
 
 /** Makes packages/client/dist: the library, and the program behind `synodctl`. */

@@ -40,7 +40,7 @@ type OptionsOfTable = {
       ? OptionOfKind[Kind]
       : string;
 };
-type PublicOptions = Required<Omit<ServerOptions, "inMemory" | "onLog">>;
+type PublicOptions = Required<Omit<ServerOptions, "inMemory" | "onLog" | "rootPassword">>;
 type Within<Part extends Whole, Whole> = Part;
 /** types.ts is shipped alone, so it spells the options out. This compiles only while they are the table's settings, with their types. */
 export type OptionsMatchTable = [Within<PublicOptions, OptionsOfTable>, Within<OptionsOfTable, PublicOptions>];
@@ -49,7 +49,7 @@ export type OptionsMatchTable = [Within<PublicOptions, OptionsOfTable>, Within<O
 export type DefaultAddresses = Required<Pick<ServerOptions, "myAddr" | "myPaxos" | "replica">>;
 
 /** Throws `SettingError`. */
-export function configOf({ inMemory, onLog, ...settings }: ServerOptions, defaults: DefaultAddresses): ServerConfig {
+export function configOf({ inMemory, onLog, rootPassword, ...settings }: ServerOptions, defaults: DefaultAddresses): ServerConfig {
   const layers = [layerOf(settings), layerOf(settings.join === undefined ? defaults : { ...defaults, replica: [] })];
   if ((inMemory === true) === (settings.dataDir !== undefined)) {
     throw new SettingError("give exactly one of the options dataDir (keeps the data on disk) and inMemory: true (keeps nothing)");
@@ -57,7 +57,11 @@ export function configOf({ inMemory, onLog, ...settings }: ServerOptions, defaul
   if (onLog !== undefined && typeof onLog !== "function") {
     throw new SettingError(`option onLog is ${inspect(onLog, { depth: -1 })}; it must be a function`);
   }
-  const { config } = resolveServerConfig({ layers, warnings: [], version: VERSION, secret: PROCESS_SECRET, workingDir: process.cwd() });
+  if (rootPassword !== undefined && typeof rootPassword !== "string") {
+    throw new SettingError(`option rootPassword has the type ${typeof rootPassword}; it must be a string`);
+  }
+  const secrets = { secret: PROCESS_SECRET, rootPassword };
+  const { config } = resolveServerConfig({ layers, warnings: [], version: VERSION, ...secrets, workingDir: process.cwd() });
   return inMemory === true ? { ...config, dataDir: MEMORY_DIRECTORY } : config;
 }
 
@@ -80,7 +84,7 @@ function layerOf(options: Readonly<Record<string, unknown>>): RawSettings {
   for (const [name, given] of Object.entries(options)) {
     const setting = SETTING_OF_OPTION.get(name);
     if (setting === undefined) {
-      const guess = nearest(name, ["inMemory", "onLog", ...SETTING_OF_OPTION.keys()]);
+      const guess = nearest(name, ["inMemory", "onLog", "rootPassword", ...SETTING_OF_OPTION.keys()]);
       throw new SettingError(`unknown option ${name}; ${guess === undefined ? "ServerOptions lists them all" : `did you mean ${guess}?`}`);
     }
     if (given !== undefined) {

@@ -18,7 +18,7 @@ export type LogEntry = {
   readonly fields: Readonly<Record<string, string | number | boolean | null>>;
 };
 
-/** Options for all servers of a cluster. Except for `inMemory` and `onLog`, they are the settings of `synod server --help` in camel case. */
+/** Options for all servers of a cluster. All but `inMemory`, `onLog` and `rootPassword` are settings of `synod server`, in camel case. */
 export type ClusterOptions = {
   /** Keeps the data in memory only, until the server stops. Give either this or `dataDir`. */
   readonly inMemory?: boolean;
@@ -39,6 +39,18 @@ export type ClusterOptions = {
   readonly peerKey?: string;
   readonly peerCa?: string;
   readonly plainText?: boolean | "auto";
+  /** The password of user root: a new cluster then starts with users on. */
+  readonly rootPassword?: string;
+  /** A file with that password. */
+  readonly rootPasswordFile?: string;
+  readonly bcryptCost?: number;
+  readonly tokenTtlMs?: Duration;
+  readonly jwtMethod?: "none" | `${"RS" | "PS" | "ES" | "HS"}${256 | 384 | 512}` | "EdDSA";
+  readonly jwtKey?: string;
+  readonly jwtPublicKey?: string;
+  readonly certUsers?: boolean;
+  readonly auditLog?: string;
+  readonly auditWrites?: boolean;
   readonly failRate?: number;
   readonly pingMs?: Duration;
   readonly grantMs?: Duration;

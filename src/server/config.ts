@@ -23,6 +23,24 @@ export type ListenAddress = {
 /** The values of `quorum` (PROTOCOL §1.2). */
 export const QUORUM_POLICIES = ["majority", "shrinking"] as const;
 
+/** The values of `jwt_method`, by their names in RFC 7518 and 8037. */
+const JWT_METHODS = [
+  "none",
+  "RS256",
+  "RS384",
+  "RS512",
+  "PS256",
+  "PS384",
+  "PS512",
+  "ES256",
+  "ES384",
+  "ES512",
+  "HS256",
+  "HS384",
+  "HS512",
+  "EdDSA",
+] as const;
+
 /** The most replicas that a list may name. A larger cluster is neither faster nor more reliable. */
 export const REPLICAS_MAX = 64;
 
@@ -91,6 +109,15 @@ export const SETTING_TABLE = {
     "/etc/synod/peer-ca.pem",
     "CA certificates that verify peer_cert, PEM; use these CAs for this cluster's servers only",
   ),
+  rootPasswordFile: text("path", "/etc/synod/root-password", "file with the password of user root: a new cluster starts with users on"),
+  bcryptCost: number("count", [4, 10, 31], "cost of new password hashes; each step doubles the time of a login"),
+  tokenTtlMs: number("duration", [1000, 5 * MINUTE, 36_500 * DAY], "a token ends after this time without use; a JWT, after its login"),
+  jwtMethod: choice(JWT_METHODS, "none", "signature method that turns tokens into JWTs (same value on every server)"),
+  jwtKey: text("path", "/etc/synod/jwt-key.pem", "private key that signs JWTs, PEM; for the HS methods, the shared secret"),
+  jwtPublicKey: text("path", "/etc/synod/jwt.pem", "public key that verifies JWTs, PEM; default: derived from jwt_key"),
+  certUsers: choice(["true", "false"], "true", "whether a client without a token is the user that its certificate names"),
+  auditLog: text("path", "/var/log/synod/audit.log", "file for the audit log: logins, refusals, changes of users and members"),
+  auditWrites: choice(["true", "false"], "false", "whether audit_log also gets a line for each write of keys"),
   logLevel: { ...choice(["fatal", "error", "warn", "info", "debug", "trace"], "info", "log level"), example: "'info'" },
   logFormat: choice(["auto", "json", "pretty"], "auto", "log format; auto: pretty on a terminal, json elsewhere"),
   pingMs: number("duration", [10, 100, MINUTE], "heartbeat interval"),
@@ -210,6 +237,13 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly clientCertificate: CertificateFiles | null;
   /** peer_cert, peer_key and peer_ca: they replace the secret between servers; null without them. */
   readonly peerCertificate: CertificateFiles | null;
+  /** The files of the settings with these names; absolute. Null if not given. */
+  readonly rootPasswordFile: string | null;
+  readonly jwtKey: string | null;
+  readonly jwtPublicKey: string | null;
+  readonly auditLog: string | null;
+  /** The password itself, used instead of `rootPasswordFile`; null if not given. */
+  readonly rootPassword: string | null;
   /** Whether clients may connect without TLS. Default: unless there is a certificate for them. */
   readonly plainText: boolean;
 };

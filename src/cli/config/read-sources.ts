@@ -24,6 +24,8 @@ export type Sources = {
   readonly warnings: readonly string[];
   /** The value of SYNOD_SECRET. It has no flag, because other users can read flags in the process list. */
   readonly secret: string | undefined;
+  /** The value of SYNOD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD, which has no flag either. */
+  readonly rootPassword: string | undefined;
   /** See `openFilesMax`. */
   readonly openFiles: number;
 };
@@ -100,6 +102,7 @@ function gather({ text, flags, environment }: Input, reading: Reading, files: Ma
     notes,
     warnings: [...warnings],
     secret: variable(environment, SECRET_VARIABLE),
+    rootPassword: variable(environment, "SYNOD_ROOT_PASSWORD") ?? variable(environment, "ETCD_ROOT_PASSWORD"),
     openFiles: openFilesMax(),
   };
 }

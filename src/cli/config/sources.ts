@@ -21,6 +21,7 @@ const OTHER_VARIABLES: readonly string[] = [
   "SYNOD_DIAL_TIMEOUT",
   "SYNOD_HISTORY",
   "SYNOD_NOTIFY_FD",
+  "SYNOD_ROOT_PASSWORD",
   "SYNOD_UP",
   SECRET_VARIABLE,
 ];
@@ -69,6 +70,13 @@ export function fromEnvironment(environment: Readonly<Record<string, string | un
     if (text !== undefined && text !== "") {
       settings.set(setting.name, split(setting, text, { layer: "environment", where: name }));
     }
+  }
+  // Container images of etcd know this variable, though etcd itself does not.
+  const { ETCD_ROOT_PASSWORD_FILE: file } = environment;
+  if (file && !settings.has("root_password_file")) {
+    settings.set("root_password_file", [
+      { value: file, isQuoted: true, origin: { layer: "environment", where: "ETCD_ROOT_PASSWORD_FILE" } },
+    ]);
   }
   const warnings: string[] = [];
   for (const name of Object.keys(environment)) {

@@ -29,6 +29,8 @@ export type ResolveOptions = {
   readonly version: string;
   /** The value of SYNOD_SECRET. */
   readonly secret?: string | undefined;
+  /** The value of SYNOD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD. */
+  readonly rootPassword?: string | undefined;
   /** The most files that the server may open; without it the connections are not bounded by them. */
   readonly openFiles?: number;
   /** Relative paths start here. */
@@ -67,6 +69,10 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     clientCertificate,
     peerCertificate: certificateFiles(path, ["peer_cert", "peer_key", "peer_ca"], "peer_ca"),
     plainText: allowsPlainText(scalars, clientCertificate),
+    rootPasswordFile: path("root_password_file") ?? null,
+    rootPassword: overridesEnvironment(merged, "root_password_file") ? null : (options.rootPassword ?? null),
+    ...jwtFiles(path, scalars),
+    auditLog: auditFile(path, scalars),
     electable: scalars.electable === "true",
     warnings: [...options.warnings, ...addresses.warnings, ...crossWarnings, ...connectionWarnings(merged, scalars)],
   };
@@ -289,6 +295,28 @@ function certificateFiles(path: (name: string) => string | undefined, needed: re
   }
   const [cert = "", key = ""] = needed.map(path);
   return { cert, key, ca: path(ca) ?? null };
+}
+
+function jwtFiles(
+  path: (name: string) => string | undefined,
+  { jwtMethod }: ScalarSettings,
+): Pick<ServerConfig, "jwtKey" | "jwtPublicKey"> {
+  const [jwtKey = null, jwtPublicKey = null] = ["jwt_key", "jwt_public_key"].map(path);
+  const isShared = jwtMethod.startsWith("HS");
+  if (jwtMethod === "none" && (jwtKey ?? jwtPublicKey) !== null) {
+    throw new SettingError("a key for JWTs is set and jwt_method is not", "jwt_method:'RS256', or the method that the key is for");
+  }
+  if (jwtMethod !== "none" && jwtKey === null && (isShared || jwtPublicKey === null)) {
+    throw new SettingError(`jwt_method is ${jwtMethod}, and jwt_key is not set`, "jwt_key:'FILE'; in etcd's --auth-token, priv-key=FILE");
+  }
+  return { jwtKey, jwtPublicKey };
+}
+
+function auditFile(path: (name: string) => string | undefined, { auditWrites }: ScalarSettings): string | null {
+  if (auditWrites === "true" && path("audit_log") === undefined) {
+    throw new SettingError("audit_writes is true and audit_log is not set", "audit_log:'FILE'");
+  }
+  return path("audit_log") ?? null;
 }
 
 function allowsPlainText({ plainText }: ScalarSettings, certificate: CertificateFiles | null): boolean {

@@ -46,13 +46,14 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["watch-progress-notify-interval", mapped("watch_progress_ms", unlessZero)],
   ["log-level", mapped("log_level", (text) => text.toLowerCase().replace(/^panic$/, "fatal"))],
   ["log-format", mapped("log_format", (text) => text.replace(/^console$/, "pretty"))],
+  ["bcrypt-cost", mapped("bcrypt_cost", unlessZero)],
   ["peer-cert-file", mapped("peer_cert")],
   ["peer-key-file", mapped("peer_key")],
   ["peer-trusted-ca-file", mapped("peer_ca")],
   [
     `config-file listen-client-urls listen-client-http-urls advertise-client-urls listen-metrics-urls listen-peer-urls
     initial-advertise-peer-urls initial-cluster initial-cluster-state cert-file key-file trusted-ca-file client-cert-auth?
-    peer-client-cert-auth? auto-compaction-mode auto-compaction-retention`,
+    peer-client-cert-auth? auto-compaction-mode auto-compaction-retention auth-token auth-token-ttl`,
     { kind: "combined" },
   ],
   [
@@ -68,7 +69,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
     enable-grpc-gateway? grpc-keepalive-interval grpc-keepalive-min-time grpc-keepalive-timeout max-concurrent-streams raft-read-timeout
     raft-write-timeout socket-reuse-address? socket-reuse-port?
 
-    auth-token auth-token-ttl bcrypt-cost client-cert-file client-key-file cors peer-auto-tls? peer-skip-client-san-verification?
+    client-cert-file client-key-file cors peer-auto-tls? peer-skip-client-san-verification?
     self-signed-cert-validity
 
     debug? distributed-tracing-address distributed-tracing-instance-id distributed-tracing-sampling-rate distributed-tracing-service-name

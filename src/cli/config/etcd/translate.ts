@@ -10,6 +10,7 @@ import { LIMITS } from "../../../server/config.js";
 import { etcdFlags, etcdVariables, type Given, mergeGiven, type Value } from "./given.js";
 import { ETCD_DEFAULT, Translation } from "./translation.js";
 import { type Owner, translateClientUrls, translateMetricsUrls, translatePeerUrls } from "./urls.js";
+import { translateUsers } from "./users.js";
 
 /** All settings of a server, and sentences for the log about the values that were ignored. */
 export type Translated = { readonly settings: RawSettings; readonly notes: readonly string[] };
@@ -42,6 +43,7 @@ export function etcdTranslator(
     applyRules(to);
     applyDefaults(to);
     translateCompaction(to);
+    translateUsers(to);
     translateClientUrls(to);
     translateMetricsUrls(to);
     translatePeerUrls(to, owner);

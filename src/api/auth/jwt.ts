@@ -1,0 +1,64 @@
+/** JSON Web Tokens with etcd's claims. Only a server with jwt_method loads this file, and with it `jose`. */
+import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
+import { errors, jwtVerify, SignJWT } from "jose";
+import { MILLIS_A_SECOND } from "../../base/time.js";
+
+/** `revision`: that of the users and roles, at the login. `endsAtMs`: since 1970. */
+export type Claims = { readonly name: string; readonly revision: number; readonly endsAtMs: number };
+
+/** The contents of the key files: PEM, or the secret itself for the HS methods. At least one is given. */
+export type JwtKeys = { readonly method: string; readonly privateKey: Buffer | null; readonly publicKey: Buffer | null };
+
+export class Jwt {
+  private readonly method: string;
+  private readonly signing: KeyObject | null;
+  private readonly verifying: KeyObject;
+  /** Signatures are made and checked in the thread pool that the log needs for its files, so only one is at a time. */
+  private last: Promise<unknown> = Promise.resolve();
+
+  /** Rejects if the keys do not suit the method, or each other. */
+  static async open(keys: JwtKeys): Promise<Jwt> {
+    const jwt = new Jwt(keys);
+    if (jwt.canSign) {
+      await jwt.decode(await jwt.sign({ name: "root", revision: 1, endsAtMs: Date.now() + 3600 * MILLIS_A_SECOND }));
+    } else {
+      const unsigned = `${Buffer.from(JSON.stringify({ alg: keys.method })).toString("base64url")}.e30.AAAA`;
+      await jwt.decode(unsigned).catch((error: unknown) => error instanceof errors.JWSSignatureVerificationFailed || Promise.reject(error));
+    }
+    return jwt;
+  }
+
+  private constructor({ method, privateKey, publicKey }: JwtKeys) {
+    const isShared = method.startsWith("HS");
+    this.method = method;
+    this.signing = privateKey === null ? null : isShared ? createSecretKey(privateKey) : createPrivateKey(privateKey);
+    this.verifying = isShared && this.signing !== null ? this.signing : createPublicKey(publicKey ?? privateKey ?? "");
+  }
+
+  get canSign(): boolean {
+    return this.signing !== null;
+  }
+
+  /** Only if `canSign`. */
+  sign({ name, revision, endsAtMs }: Claims): Promise<string> {
+    const token = new SignJWT({ username: name, revision }).setProtectedHeader({ alg: this.method, typ: "JWT" });
+    return this.inTurn(() => token.setExpirationTime(Math.ceil(endsAtMs / MILLIS_A_SECOND)).sign(this.signing ?? this.verifying));
+  }
+
+  /** Undefined if the token is forged, has expired, lacks a claim, or was signed by another method. */
+  async verify(token: string): Promise<Claims | undefined> {
+    const { username: name, revision, exp }: Record<string, unknown> = await this.decode(token).catch(() => ({}));
+    const isWhole = typeof name === "string" && typeof revision === "number" && typeof exp === "number";
+    return isWhole ? { name, revision, endsAtMs: exp * MILLIS_A_SECOND } : undefined;
+  }
+
+  private async decode(token: string): Promise<Record<string, unknown>> {
+    return (await this.inTurn(() => jwtVerify(token, this.verifying, { algorithms: [this.method] }))).payload;
+  }
+
+  private inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.last.then(work, work);
+    this.last = result;
+    return result;
+  }
+}
