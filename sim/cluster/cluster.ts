@@ -196,6 +196,8 @@ function configOf({ settings, servers }: Layout, addresses: readonly Address[], 
   };
   return {
     ...defaults,
+    maxMemoryBytes: LIMITS.maxMemoryBytes.max,
+    isSet: { quotaBytes: true, historyMaxAgeMs: false, historyMaxBytes: true },
     ...settings,
     keepBytes: SEGMENTS_KEPT * settings.segmentBytes,
     join: [],

@@ -63,8 +63,10 @@ export type ClusterOptions = {
   readonly batchMaxCommands?: number;
   readonly windowSlots?: number;
   readonly windowBytes?: Size;
+  readonly maxMemoryBytes?: Size;
   readonly quotaBytes?: Size;
   readonly historyMaxAgeMs?: Duration;
+  readonly historyMaxRevisions?: number;
   readonly historyMaxBytes?: Size;
   readonly segmentBytes?: Size;
   readonly snapshotEverySlots?: number;

@@ -139,13 +139,15 @@ export const SETTING_TABLE = {
   batchMaxCommands: number("count", [1, 1000, 100_000], "maximum number of commands in a batch"),
   windowSlots: number("count", [1, 64, 4096], "maximum number of slots in flight"),
   windowBytes: number("bytes", [KIB, 8 * MIB, GIB], "maximum number of bytes in flight"),
+  maxMemoryBytes: number("bytes", [0, 0, 1024 * 1024 * GIB], "memory that this server may use; 0: that of the container or machine"),
   quotaBytes: number(
     "bytes",
     [64 * KIB, 2 * GIB, 1024 * GIB],
-    "maximum size of keys and values, without history (same value on every server)",
+    "maximum size of keys and values, without history; if unset, a new cluster takes less where memory is short",
   ),
-  historyMaxAgeMs: number("duration", [0, 365 * DAY, 365 * DAY], "maximum age of old versions"),
-  historyMaxBytes: number("bytes", [0, 256 * MIB, 1024 * GIB], "maximum size of old versions"),
+  historyMaxAgeMs: number("duration", [0, 365 * DAY, 36_500 * DAY], "maximum age of old versions"),
+  historyMaxRevisions: number("count", [0, 0, Number.MAX_SAFE_INTEGER], "number of revisions to keep in the history; 0: no limit"),
+  historyMaxBytes: number("bytes", [0, 256 * MIB, 1024 * GIB], "maximum size of old versions; if unset, a retention may take more"),
   segmentBytes: number("bytes", [256 * KIB, 16 * MIB, GIB], "size of one log file"),
   snapshotEverySlots: number("count", [1, 100_000, 1_000_000_000], "slots between two snapshots"),
   snapshotEveryBytes: number("bytes", [64 * KIB, 128 * MIB, 1024 * GIB], "log bytes between two snapshots"),
@@ -200,6 +202,8 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly version: string;
   /** The newest cluster level that the server knows. Default: that of this build. The simulator plays older builds with it. */
   readonly levelMax?: number;
+  /** Which of these the operator has set. The others yield to the cluster's own values, and to the memory. */
+  readonly isSet: Readonly<Record<"quotaBytes" | "historyMaxAgeMs" | "historyMaxBytes", boolean>>;
 
   /** The name of this server in lists of members. It is only a label, and may change between starts. Default: `paxosAddress`. */
   readonly name: string;

@@ -12,6 +12,8 @@ import { quoteText } from "../config/text-format.js";
 
 /** A server needs one of these settings. */
 const MEMBER_LISTS = ["replica", "join"];
+/** Unless they are set, these follow the machine or the cluster. A saved text must not fix their defaults. */
+const ADAPTING = ["max_memory_bytes", "quota_bytes", "history_max_age_ms", "history_max_bytes"];
 
 /** Prints the settings. If a server could not start with them, it says why and the status is 128. */
 export async function runConfigShow(text: string | undefined, flags: Flags): Promise<number> {
@@ -69,7 +71,8 @@ function textLines(one: ShownSetting, shown: readonly ShownSetting[]): readonly 
     return [`# ${name}: ${missing(one, shown)}\n`];
   }
   const values = typeof one.value === "object" ? one.value : [one.value];
-  return values.map((value) => `${name}: ${typeof value === "number" ? value : quoteText(value)}\n`);
+  const lead = one.origin.layer === "default" && ADAPTING.includes(name) ? "# " : "";
+  return values.map((value) => `${lead}${name}: ${typeof value === "number" ? value : quoteText(value)}\n`);
 }
 
 /** The placeholder of a setting without a value. It says whether the setting is required. */

@@ -198,7 +198,7 @@ const WRONG: ReadonlyArray<readonly [what: string, input: Input, message: string
   ],
   [
     "a key larger than a request",
-    { text: `${THREE} max_request_bytes:1024` },
+    { text: `${THREE} max_key_bytes:4096 max_request_bytes:1024` },
     "max_key_bytes is 4096, more than max_request_bytes 1024; expected a key that fits into a request | max_request_bytes:8192",
   ],
   [

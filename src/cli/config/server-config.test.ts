@@ -2,7 +2,7 @@
  * Tests how a server's configuration comes together: the order of the layers, what spellings of addresses mean, and that what is shown can be read again.
  */
 import assert from "node:assert/strict";
-import { homedir } from "node:os";
+import { homedir, totalmem } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
@@ -71,7 +71,10 @@ test("defaults", () => {
     batchMaxCommands: 1000,
     windowSlots: 64,
     windowBytes: 8_388_608,
+    maxMemoryBytes: Math.min(totalmem(), process.constrainedMemory() || totalmem()),
+    isSet: { quotaBytes: false, historyMaxAgeMs: false, historyMaxBytes: false },
     quotaBytes: 2_147_483_648,
+    historyMaxRevisions: 0,
     historyMaxAgeMs: 365 * 24 * 3_600_000,
     historyMaxBytes: 268_435_456,
     segmentBytes: 16_777_216,

@@ -7,6 +7,7 @@ import { parseAddress } from "../../base/address.js";
 import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.js";
 import { type CertificateFiles, LIMITS, NAME_BYTES_MAX, type ScalarSettings, type ServerConfig } from "../../server/config.js";
 import { usualSecretFile } from "../secret-file.js";
+import { machineMemoryBytes } from "./machine-memory.js";
 import { connectionsWithin } from "./open-files.js";
 import { merge, type Origin, type RawSettings, type RawValue, SettingError, spelled } from "./raw-settings.js";
 import { serverAddresses } from "./server-addresses.js";
@@ -41,6 +42,8 @@ export type ShowOptions = Pick<ResolveOptions, "layers" | "workingDir" | "openFi
 
 const DEFAULT_ORIGIN: Origin = { layer: "default", where: "default" };
 const DATA_DIR_PARENT = "synod-data";
+/** Limits that etcd takes at any height. A value above their range is lowered with a warning, so that the server starts as etcd would. */
+const LOWERED = ["max_request_bytes", "max_txn_ops", "quota_bytes", "history_max_age_ms", "history_max_revisions"];
 
 /** Merges and checks `layers`. Throws `SettingError`. */
 export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
@@ -62,6 +65,11 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     version: options.version,
     ...scalars,
     ...addresses,
+    isSet: {
+      quotaBytes: merged.has("quota_bytes"),
+      historyMaxAgeMs: merged.has("history_max_age_ms"),
+      historyMaxBytes: merged.has("history_max_bytes"),
+    },
     name: givenName(merged) ?? addresses.paxosAddress,
     dataDir: path("data_dir") ?? defaultDataDir(addresses.paxosAddress, options.workingDir),
     secretFile: path("secret_file") ?? usualSecretFile(),
@@ -74,7 +82,13 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     ...jwtFiles(path, scalars),
     auditLog: auditFile(path, scalars),
     electable: scalars.electable === "true",
-    warnings: [...options.warnings, ...addresses.warnings, ...crossWarnings, ...connectionWarnings(merged, scalars)],
+    warnings: [
+      ...options.warnings,
+      ...addresses.warnings,
+      ...crossWarnings,
+      ...connectionWarnings(merged, scalars),
+      ...loweredWarnings(merged),
+    ],
   };
   return { config, shown: showSettings(options) };
 }
@@ -114,15 +128,41 @@ function checkScalars(merged: RawSettings, openFiles = Number.POSITIVE_INFINITY)
     return [setting.key, raw === undefined ? setting.default : checked(setting, raw)];
   });
   const scalars = Object.fromEntries(entries) as ScalarSettings;
-  return { ...scalars, maxConnections: Math.min(scalars.maxConnections, connectionsWithin(openFiles)) };
+  const { maxKeyBytes, maxRequestBytes, windowBytes, segmentBytes } = scalars;
+  return {
+    ...scalars,
+    maxConnections: Math.min(scalars.maxConnections, connectionsWithin(openFiles)),
+    maxMemoryBytes: scalars.maxMemoryBytes || machineMemoryBytes(),
+    // Unless they are set, these follow the largest request.
+    maxKeyBytes: merged.has("max_key_bytes") ? maxKeyBytes : Math.min(maxKeyBytes, maxRequestBytes),
+    windowBytes: merged.has("window_bytes") ? windowBytes : Math.max(windowBytes, maxRequestBytes),
+    segmentBytes: merged.has("segment_bytes") ? segmentBytes : Math.max(segmentBytes, 2 * maxRequestBytes),
+  };
 }
 
 function checked(setting: Setting, raw: RawValue): string | number {
-  const value = converted(setting, raw);
+  const value = loweredTo(setting, raw) ?? converted(setting, raw);
   if (!isAllowed(setting, value)) {
     throw notAllowed(setting, raw);
   }
   return value;
+}
+
+/** The value that stands in for one that is too high; undefined if none does. */
+function loweredTo(setting: Setting, raw: RawValue): number | undefined {
+  const value = converted(setting, raw);
+  const max = setting.limit?.max ?? Number.POSITIVE_INFINITY;
+  return LOWERED.includes(setting.name) && typeof value === "number" && value > max ? max : undefined;
+}
+
+function loweredWarnings(merged: RawSettings): readonly string[] {
+  return SETTINGS.flatMap((setting) => {
+    const raw = merged.get(setting.name)?.[0];
+    const max = raw && loweredTo(setting, raw);
+    return max === undefined
+      ? []
+      : [`${setting.name} (${raw?.origin.where}) is ${raw?.value}, but at most ${max} is possible, and is used`];
+  });
 }
 
 function isAllowed({ kind, limit, choices = [] }: Setting, value: string | number): boolean {

@@ -37,7 +37,12 @@ const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
   "--auto-compaction-retention 2": { historyMaxAgeMs: 7_200_000 },
   "--auto-compaction-retention 1m30s": { historyMaxAgeMs: 90_000 },
   "--auto-compaction-retention 0": { historyMaxAgeMs: 365 * 24 * 3_600_000 },
-  "--auto-compaction-retention 5 --auto-compaction-mode revision": { historyMaxAgeMs: 365 * 24 * 3_600_000 },
+  "--auto-compaction-retention 5 --auto-compaction-mode revision": { historyMaxAgeMs: 365 * 24 * 3_600_000, historyMaxRevisions: 5 },
+  "--max-request-bytes 1024": { maxRequestBytes: 1024, maxKeyBytes: 1024 },
+  "--max-request-bytes 104857600": {
+    maxRequestBytes: 64 * MIB,
+    warnings: ["max_request_bytes (--max-request-bytes) is 104857600, but at most 67108864 is possible, and is used"],
+  },
   "--experimental-watch-progress-notify-interval=5s": { watchProgressMs: 5000 },
   "--log-level panic --log-format console": { logLevel: "fatal", logFormat: "pretty" },
   "--listen-client-urls http://localhost:1,http://127.0.0.1:1,http://10.0.0.1:1": {

@@ -3,10 +3,9 @@
  * It must never drop a value without a note for the log.
  */
 import type { Environment, Flags } from "../../../../packages/client/src/ctl/frame/flags.js";
-import { parseBytes, parseDuration } from "../../../base/quantities.js";
+import { parseDuration } from "../../../base/quantities.js";
 import { type RawSettings, SettingError } from "../../../main/config/raw-settings.js";
 import { flagOf, SETTINGS } from "../../../main/config/settings.js";
-import { LIMITS } from "../../../server/config.js";
 import { etcdFlags, etcdVariables, type Given, mergeGiven, type Value } from "./given.js";
 import { ETCD_DEFAULT, Translation } from "./translation.js";
 import { type Owner, translateClientUrls, translateMetricsUrls, translatePeerUrls } from "./urls.js";
@@ -88,21 +87,15 @@ function applyDefaults(to: Translation): void {
   if (!to.settings.has("min_voters") && !to.settings.has("remove_after_ms")) {
     to.set("quorum", { text: "majority", origin: ETCD_DEFAULT });
   }
-  // etcd has no flags for the buffers that must hold the largest request.
-  const requestBytes = parseBytes(String(to.settings.get("max_request_bytes")?.[0]?.value)) ?? 0;
-  if (requestBytes > LIMITS.windowBytes.default) {
-    const origin = { layer: "default", where: "follows max_request_bytes" } as const;
-    to.set("window_bytes", { text: String(requestBytes), origin });
-    to.set("segment_bytes", { text: String(2 * requestBytes), origin });
-  }
 }
 
-/** A retention without a unit counts hours, and 0 turns compaction by age off. */
+/** A periodic retention without a unit counts hours, and 0 turns compaction by age off. */
 function translateCompaction(to: Translation): void {
   const mode = to.valueOr("auto-compaction-mode", "periodic");
   const retention = to.valueOr("auto-compaction-retention", "0");
   if (mode.text === "revision") {
-    to.ignore([mode], "because Synod bounds history by age and size (history_max_bytes), not by revisions");
+    to.set("history_max_revisions", ...(/^\d+$/.test(retention.text) ? [retention] : []));
+    to.ignore(/^\d+$/.test(retention.text) ? [] : [retention], "because the mode revision takes a number of revisions");
   } else if (mode.text !== "periodic") {
     throw new SettingError(`${mode.origin.where} is '${mode.text}'; expected periodic or revision`, `${mode.origin.prefix}periodic`);
   } else if (parseDuration(retention.text, { bareIsMs: false }) !== 0) {

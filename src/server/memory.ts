@@ -1,0 +1,48 @@
+/**
+ * How a server divides the memory that it may use (`max_memory_bytes`). These figures differ between servers, so they may refuse a request
+ * where it arrives, or make a server propose a command. They must never change what a command does.
+ */
+import { LIMITS } from "./config.js";
+
+const MIB = 1024 * 1024;
+
+/** Node, the program, and arrays that wait for the garbage collector. */
+const PROCESS_BYTES = 128 * MIB;
+/** The share of its pages that the store is sure to fill. The rest are gaps between values, which it closes in the background. */
+const PAGE_SHARE_USED = 3 / 4;
+/** The share of the store's room that is left to history however much data there is, so that watchers can resume. */
+const HISTORY_SHARE_MIN = 1 / 8;
+/** Leases live on the JavaScript heap, which V8 limits to half of the memory. This many bytes for each keep them well below that. */
+const LEASE_BYTES = 2048;
+
+/** The bound of one kind of buffer: `usual`, or `share` of the memory if that is less. */
+export function bufferBytes(memoryBytes: number, share: number, usual: number): number {
+  return Math.min(usual, Math.floor(memoryBytes * share));
+}
+
+/** The most bytes of data and history together, counted as the quota counts them. */
+export function storeBytesWithin(memoryBytes: number): number {
+  const left = memoryBytes - PROCESS_BYTES - bufferBytes(memoryBytes, 1 / 8, 512 * MIB);
+  return Math.floor(Math.max(left * PAGE_SHARE_USED, memoryBytes / 16));
+}
+
+/** The most bytes of current keys, values and leases. */
+export function dataBytesWithin(memoryBytes: number): number {
+  return Math.floor(storeBytesWithin(memoryBytes) * (1 - HISTORY_SHARE_MIN));
+}
+
+/** The most bytes of history beside `liveBytes` of data. */
+export function historyBytesWithin(memoryBytes: number, liveBytes: number): number {
+  return storeBytesWithin(memoryBytes) - Math.min(liveBytes, dataBytesWithin(memoryBytes));
+}
+
+export function leasesWithin(memoryBytes: number): number {
+  return Math.floor(memoryBytes / LEASE_BYTES);
+}
+
+/** The quota of a new cluster, in whole MiB. It leaves history its usual size, or a quarter of the room on a small machine. */
+export function quotaWithin(memoryBytes: number): number {
+  const room = storeBytesWithin(memoryBytes);
+  const bytes = room - Math.min(room / 4, LIMITS.historyMaxBytes.default);
+  return Math.min(LIMITS.quotaBytes.default, Math.max(1, Math.floor(bytes / MIB)) * MIB);
+}
