@@ -1,4 +1,5 @@
 /** Every call of every service against every sort of caller: who may make it. The services come from proto/, so that a new call must be added here. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Admin } from "../gen/admin_pb.js";
@@ -13,6 +14,7 @@ import { type Caller, callerOf } from "../grpc/caller.js";
 import { pathOf } from "../grpc/path.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 import { type Admission, barAt } from "./access.js";
+import { declaredCalls } from "./testing/table.js";
 
 const nobody = callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 });
 const CALLERS: ReadonlyArray<readonly [letter: string, caller: Caller]> = [
@@ -23,7 +25,8 @@ const CALLERS: ReadonlyArray<readonly [letter: string, caller: Caller]> = [
   ["t", { ...nobody, isPage: true, token: "01234567" }],
 ];
 
-const bar = barAt("anybody");
+const { client, paxos } = await declaredCalls();
+const bar = barAt("anybody", [...client, ...paxos]);
 
 /** The callers that may: nobody in particular, one with a certificate, one that knows the secret, a web page, one with a token. */
 const MAY: Readonly<Record<string, string>> = {
@@ -122,7 +125,7 @@ test("a port that wants TLS or a proof is closed to callers without it, whatever
   ];
   const lacks = (admission: Admission): readonly string[] =>
     callers.map((caller) => {
-      const refusal = barAt(admission)("/synod.Admin/Status", caller);
+      const refusal = barAt(admission, client)("/synod.Admin/Status", caller);
       assert.equal(refusal?.status ?? GRPC_STATUS.UNAUTHENTICATED, GRPC_STATUS.UNAUTHENTICATED);
       return refusal?.message.replace(/:.*/, "") ?? "";
     });

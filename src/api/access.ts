@@ -1,19 +1,22 @@
-/**
- * The access rules of all calls, in one place. A call without a rule here is closed to everybody.
- * The connection establishes what a caller has proved, and the handler does the call's work.
- */
+/** The access rules. Each call names one where it is declared (`rpc.ts`). The connection establishes what a caller has proved. */
 import type { Caller } from "../grpc/caller.js";
 import type { GrpcServices } from "../grpc/service.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 
 /**
- * - `everybody`: for calls that change nothing.
- * - `client`: everybody but web pages without a token.
- * - `local`: a client on loopback. It stands in for etcd's user root, as etcd's tools cannot show the secret.
- * - `operator`: knows the secret, or has a token.
- * - `server`: knows the secret, or has a certificate that my_paxos accepts.
+ * | rule        | while users are off                          | while they are on                   |
+ * |-------------|----------------------------------------------|-------------------------------------|
+ * | `everybody` | everybody                                    | everybody                           |
+ * | `reader`    | everybody                                    | a user; the handler checks the keys |
+ * | `writer`    | a client: all but web pages without a token  | a user; the handler checks the keys |
+ * | `inspector` | everybody                                    | root                                |
+ * | `root`      | a client                                     | root                                |
+ * | `admin`     | a client on loopback                         | root                                |
+ * | `operator`  | knows the secret, or has the console's token | root                                |
+ * | `owner`     | knows the secret, or has the console's token | the same                            |
+ * | `server`    | knows the secret, or has a peer certificate  | the same                            |
  */
-export type Rule = "everybody" | "client" | "local" | "operator" | "server";
+export type Rule = "everybody" | "reader" | "writer" | "inspector" | "root" | "admin" | "operator" | "owner" | "server";
 
 /**
  * The minimum that a port requires of every caller, before any rule.
@@ -21,64 +24,14 @@ export type Rule = "everybody" | "client" | "local" | "operator" | "server";
  */
 export type Admission = "anybody" | "encrypted" | "proved";
 
-const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
-  ["/keyvaluestore.KeyValueStore/GetValue", "everybody"],
-  ["/keyvaluestore.KeyValueStore/PutPair", "client"],
-  ["/keyvaluestore.KeyValueStore/DeletePair", "client"],
-  ["/keyvaluestore.KeyValueStore/CompareAndSet", "client"],
-  ["/keyvaluestore.KeyValueStore/RegisterSession", "client"],
-  ["/keyvaluestore.KeyValueStore/CloseSession", "client"],
-  ["/etcdserverpb.KV/Range", "everybody"],
-  ["/etcdserverpb.KV/RangeStream", "everybody"],
-  ["/etcdserverpb.Lease/LeaseTimeToLive", "everybody"],
-  ["/etcdserverpb.Lease/LeaseLeases", "everybody"],
-  ["/etcdserverpb.Cluster/MemberList", "everybody"],
-  ["/etcdserverpb.Maintenance/Status", "everybody"],
-  ["/etcdserverpb.Maintenance/Alarm", "client"],
-  ["/etcdserverpb.Maintenance/Defragment", "client"],
-  ["/etcdserverpb.Maintenance/Hash", "client"],
-  ["/etcdserverpb.Maintenance/HashKV", "client"],
-  ["/synod.Admin/Status", "everybody"],
-  ["/synod.Admin/ChangeMembers", "operator"],
-  ["/synod.Admin/Handover", "operator"],
-  ["/synod.Admin/Backup", "operator"],
-  ["/synod.Recording/Observe", "everybody"],
-  ["/synod.Recording/Happenings", "everybody"],
-  ["/synod.Recording/Trace", "everybody"],
-  ["/keyvaluestore.MultiPaxos/Ping", "everybody"],
-  ["/keyvaluestore.MultiPaxos/GetCoordinator", "everybody"],
-  ["/keyvaluestore.MultiPaxos/ElectCoordinator", "server"],
-  ["/keyvaluestore.MultiPaxos/GetValue", "server"],
-  ["/keyvaluestore.MultiPaxos/PutPair", "server"],
-  ["/keyvaluestore.MultiPaxos/DeletePair", "server"],
-  ["/keyvaluestore.MultiPaxos/Exchange", "server"],
-]);
+const NEEDS_SECRET =
+  "This call needs the secret of the cluster: run it as the user of a server, or copy that user's secret file (`synod config show` names it) and give it with --secret-file. Nothing was changed.";
 
-/** The default rule for the other calls of each service. */
-const SERVICE_RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
-  ["/etcdserverpb.KV", "client"],
-  ["/etcdserverpb.Watch", "everybody"],
-  ["/etcdserverpb.Lease", "client"],
-  ["/etcdserverpb.Cluster", "local"],
-  ["/etcdserverpb.Maintenance", "local"],
-  ["/etcdserverpb.Auth", "client"],
-  ["/v3lockpb.Lock", "client"],
-  ["/v3electionpb.Election", "client"],
-  ["/synod.Keyspace", "everybody"],
-  ["/synod.Clients", "everybody"],
-  ["/synod.Trial", "operator"],
-  ["/grpc.health.v1.Health", "everybody"],
-  ["/grpc.reflection.v1.ServerReflection", "everybody"],
-  ["/grpc.reflection.v1alpha.ServerReflection", "everybody"],
-]);
-
-const REASONS: Readonly<Record<Rule, string>> = {
-  everybody: "",
-  client: "",
-  local:
+const REASONS: Readonly<Partial<Record<Rule, string>>> = {
+  admin:
     "This call is answered on loopback only: run it on the server's machine, with an endpoint at 127.0.0.1. From elsewhere use `synod member`, `synod backup` or `synod handover` with the secret. Nothing was changed.",
-  operator:
-    "This call needs the secret of the cluster: run it as the user of a server, or copy that user's secret file (`synod config show` names it) and give it with --secret-file. Nothing was changed.",
+  operator: NEEDS_SECRET,
+  owner: NEEDS_SECRET,
   server: "This call is for servers of the cluster, which prove that they belong to it. To change the coordinator, use `synod handover`.",
 };
 
@@ -90,12 +43,16 @@ function isAllowed(rule: Rule, { proof, token, isPage, isLoopback }: Caller): bo
   const isClient = isPage !== true || token !== undefined;
   switch (rule) {
     case "everybody":
+    case "reader":
+    case "inspector":
       return true;
-    case "client":
+    case "writer":
+    case "root":
       return isClient;
-    case "local":
+    case "admin":
       return isClient && isLoopback;
     case "operator":
+    case "owner":
       return proof?.kind === "secret" || token !== undefined;
     case "server":
       return proof !== null;
@@ -103,7 +60,11 @@ function isAllowed(rule: Rule, { proof, token, isPage, isLoopback }: Caller): bo
 }
 
 /** Bars callers of a port from calls that they may not make. */
-export function barAt(admission: Admission): NonNullable<GrpcServices["bar"]> {
+export function barAt(
+  admission: Admission,
+  rpcs: ReadonlyArray<{ readonly path: string; readonly access: Rule }>,
+): NonNullable<GrpcServices["bar"]> {
+  const rules = new Map(rpcs.map(({ path, access }) => [path, access]));
   return (path, caller) => {
     const lack = lackOf(admission, caller);
     if (lack !== undefined) {
@@ -112,13 +73,13 @@ export function barAt(admission: Admission): NonNullable<GrpcServices["bar"]> {
     if (caller.isGuest === true && !FOR_GUESTS.test(path)) {
       return { status: GRPC_STATUS.UNAVAILABLE, message: NO_PLACE };
     }
-    const rule = RULES.get(path) ?? SERVICE_RULES.get(path.slice(0, path.lastIndexOf("/")));
+    const rule = rules.get(path);
     if (rule !== undefined && isAllowed(rule, caller)) {
       return undefined;
     }
     const flaw = caller.flaw === undefined ? "" : `Your certificate ${caller.flaw}. `;
     const message = rule === undefined ? `No rule allows ${path}.` : caller.isPage === true ? PAGE_REASON : `${flaw}${REASONS[rule]}`;
-    const lacksProof = caller.proof === null && rule !== "local";
+    const lacksProof = caller.proof === null && rule !== "admin";
     return { status: lacksProof ? GRPC_STATUS.UNAUTHENTICATED : GRPC_STATUS.PERMISSION_DENIED, message };
   };
 }

@@ -1,27 +1,25 @@
 /** The call Status of synod.Admin, for `synod status`. It answers from memory at any time and changes nothing. */
-import { create, toBinary } from "@bufbuild/protobuf";
+
+import { create } from "@bufbuild/protobuf";
 import { LEVEL_MAX } from "../base/levels.js";
-import { StatusResponseSchema } from "../gen/admin_pb.js";
-import type { UnaryHandler } from "../grpc/service.js";
+import { Admin, type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.js";
 import { formatBallot } from "../paxos/terms/ballot.js";
 import { formatClusterId } from "../paxos/terms/ids.js";
 import type { ServerStatus } from "../server/status.js";
+import { cold, type Rpc } from "./rpc.js";
 
 /** Facts about the process around the server. `memoryBytes`: resident memory; `isBreakable`: see StatusResponse. */
 export type ProcessFacts = { readonly memoryBytes: () => number; readonly isBreakable: boolean };
 
 /** Status, from `statusOf`. */
-export function statusHandler(statusOf: () => ServerStatus, facts: ProcessFacts): UnaryHandler {
-  return (_message, responder, stream) => {
-    responder.reply(stream, encodeStatus(statusOf(), facts));
-  };
+export function statusService(statusOf: () => ServerStatus, facts: ProcessFacts): readonly Rpc[] {
+  return [cold(Admin.method.status, { access: "reader" }, () => responseOf(statusOf(), facts))];
 }
 
-/** The status as a StatusResponse. */
-export function encodeStatus(status: ServerStatus, { memoryBytes, isBreakable }: ProcessFacts): Uint8Array {
+function responseOf(status: ServerStatus, { memoryBytes, isBreakable }: ProcessFacts): StatusResponse {
   const { replica, store } = status;
   const founded = replica.role !== "founding";
-  const response = create(StatusResponseSchema, {
+  return create(StatusResponseSchema, {
     version: status.version,
     clientAddress: status.clientAddress,
     paxosAddress: status.paxosAddress,
@@ -71,7 +69,6 @@ export function encodeStatus(status: ServerStatus, { memoryBytes, isBreakable }:
     divergence: replica.divergence?.text ?? "",
     ...(replica.configuration === null ? {} : { configuration: configurationFields(replica.configuration) }),
   });
-  return toBinary(StatusResponseSchema, response);
 }
 
 function configurationFields(configuration: NonNullable<ServerStatus["replica"]["configuration"]>) {

@@ -11,7 +11,8 @@ import { type Address, address, clusterId, replicaId, slot } from "../paxos/term
 import type { MembershipChange } from "../paxos/terms/message.js";
 import type { Member } from "../paxos/views/status.js";
 import type { ChangeOutcome } from "../server/requests/changes.js";
-import { type MemberServiceOptions, memberHandlers } from "./member-service.js";
+import { type MemberServiceOptions, memberService } from "./member-service.js";
+import { handlersOf } from "./rpc.js";
 
 const [A, B, C, D] = ["127.0.0.1:9000", "127.0.0.1:9001", "127.0.0.1:9002", "127.0.0.1:9003"].map(address) as [
   Address,
@@ -82,13 +83,20 @@ function server(options: {
       members: [member(1, A, null), member(2, B, 3), member(3, C, 0), member(4, D, 0, "observer")],
     }),
   };
-  const handlers = memberHandlers({
-    server: backend,
-    self: A,
-    waitMsMax: 5000,
-    call: async () => ({ status: GRPC_STATUS.OK, statusMessage: "", trailers: [], ending: "answered", message: undefined }),
-  });
-  return { ...handlers, asked, elected };
+  const handlers = handlersOf(
+    memberService({
+      server: backend,
+      self: A,
+      waitMsMax: 5000,
+      call: async () => ({ status: GRPC_STATUS.OK, statusMessage: "", trailers: [], ending: "answered", message: undefined }),
+    }),
+  ).unary;
+  return {
+    change: handlers.get("/synod.Admin/ChangeMembers") as UnaryHandler,
+    handover: handlers.get("/synod.Admin/Handover") as UnaryHandler,
+    asked,
+    elected,
+  };
 }
 
 type ChangeRequest = MessageInitShape<typeof ChangeMembersRequestSchema>;
@@ -128,17 +136,13 @@ test("a refusal is FAILED_PRECONDITION, an open outcome is UNAVAILABLE, each wit
 
 test("requests that name no change are refused before the server is asked", async () => {
   const { change, asked } = server({});
-  const requests = [
-    new Uint8Array(),
-    Uint8Array.of(0xff, 0xff),
-    changeRequest({ case: "remove", value: 0n }),
-    changeRequest({ case: "promote", value: 2n ** 60n }),
-  ];
+  const requests = [new Uint8Array(), changeRequest({ case: "remove", value: 0n }), changeRequest({ case: "promote", value: 2n ** 60n })];
   for (const request of requests) {
     const answer = await call(change, request);
     equal(answer.status, GRPC_STATUS.INVALID_ARGUMENT);
     match(answer.text, /promote, remove or move_tie_break with a ReplicaId above 0/);
   }
+  equal((await call(change, Uint8Array.of(0xff, 0xff))).status, GRPC_STATUS.INVALID_ARGUMENT);
   deepEqual(asked, []);
 });
 

@@ -2,22 +2,17 @@
  * The calls of synod.Admin that change the members or the coordinator. Only the form of a request is checked here; the coordinator
  * decides whether the change would leave a quorum.
  */
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+
 import { LEVEL_MAX, LEVEL_MIN } from "../base/levels.js";
-import {
-  type ChangeMembersRequest,
-  ChangeMembersRequestSchema,
-  ChangeMembersResponseSchema,
-  HandoverRequestSchema,
-  HandoverResponseSchema,
-} from "../gen/admin_pb.js";
-import type { Responder, UnaryHandler } from "../grpc/service.js";
+import { Admin, type ChangeMembersRequest } from "../gen/admin_pb.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 import { type Address, address as addressOf, replicaId } from "../paxos/terms/ids.js";
 import type { MembershipChange } from "../paxos/terms/message.js";
 import type { Server } from "../server/server.js";
 import { ELECT_WAIT_MS, type ElectOptions, type ElectServer, electCoordinator, successorProblem } from "./elect.js";
 import type { ApiError } from "./errors.js";
+import { Refusal } from "./etcd/errors.js";
+import { type Call, cold, type Rpc } from "./rpc.js";
 import { targetProblem } from "./target.js";
 
 /** A client hears the reason this long before its own deadline, ms. */
@@ -32,76 +27,45 @@ export type MemberServiceOptions = Omit<ElectOptions, "server"> & {
 };
 
 /** ChangeMembers and Handover. */
-export function memberHandlers(options: MemberServiceOptions): { change: UnaryHandler; handover: UnaryHandler } {
+export function memberService(options: MemberServiceOptions): readonly Rpc[] {
   const { server, waitMsMax } = options;
-  return {
-    change: (message, responder, stream) => {
-      const request = decoded(ChangeMembersRequestSchema, message);
-      const change = request === undefined ? null : changeOf(request.change);
+  return [
+    cold(Admin.method.changeMembers, { access: "operator" }, async (request, call) => {
+      const change = changeOf(request.change);
       if (change === null) {
         const text = `The request names no change: expected promote, remove or move_tie_break with a ReplicaId above 0, or raise_level up to ${LEVEL_MAX}.`;
-        responder.fail(stream, GRPC_STATUS.INVALID_ARGUMENT, text);
-        return;
+        throw refused({ status: GRPC_STATUS.INVALID_ARGUMENT, text });
       }
-      const misdirected = targetProblem(server.replicaStatus(), request?.target);
-      if (misdirected !== null) {
-        fail(responder, stream, misdirected);
-        return;
+      check(targetProblem(server.replicaStatus(), request.target));
+      const outcome = await server.change(change, waitMs(call, waitMsMax));
+      if (!outcome.ok) {
+        throw refused({ status: outcome.isOpen ? GRPC_STATUS.UNAVAILABLE : GRPC_STATUS.FAILED_PRECONDITION, text: outcome.text });
       }
-      void server.change(change, waitMs(responder, stream, waitMsMax)).then((outcome) => {
-        if (outcome.ok) {
-          responder.reply(
-            stream,
-            toBinary(ChangeMembersResponseSchema, create(ChangeMembersResponseSchema, { slot: BigInt(outcome.slot) })),
-          );
-        } else {
-          responder.fail(stream, outcome.isOpen ? GRPC_STATUS.UNAVAILABLE : GRPC_STATUS.FAILED_PRECONDITION, outcome.text);
-        }
-      });
-    },
-    handover: (message, responder, stream) => {
-      const request = decoded(HandoverRequestSchema, message);
-      const successor = request === undefined ? null : successorOf(server, request.successor);
-      if (successor === null) {
-        responder.fail(stream, GRPC_STATUS.INVALID_ARGUMENT, "The request is not a valid HandoverRequest.");
-        return;
-      }
+      return { slot: BigInt(outcome.slot) };
+    }),
+    cold(Admin.method.handover, { access: "operator" }, async (request, call) => {
       const status = server.replicaStatus();
-      const problem =
-        targetProblem(status, request?.target) ?? (typeof successor === "string" ? successorProblem(status, successor) : successor);
-      if (problem !== null || typeof successor !== "string") {
-        fail(responder, stream, problem);
-        return;
-      }
-      const bounds = { waitMs: waitMs(responder, stream, ELECT_WAIT_MS), isAskedByServer: false };
-      void electCoordinator(options, successor, bounds).then((error) => {
-        if (error === null) {
-          responder.reply(stream, toBinary(HandoverResponseSchema, create(HandoverResponseSchema, { coordinator: successor })));
-        } else {
-          fail(responder, stream, error);
-        }
-      });
-    },
-  };
+      check(targetProblem(status, request.target));
+      const successor = successorOf(server, request.successor);
+      check(successorProblem(status, successor));
+      check(await electCoordinator(options, successor, { waitMs: waitMs(call, ELECT_WAIT_MS), isAskedByServer: false }));
+      return { coordinator: successor };
+    }),
+  ];
 }
 
-function fail(responder: Responder, stream: number, error: ApiError | null): void {
+function refused(error: ApiError): Refusal {
+  return new Refusal({ ...error, trailers: [] });
+}
+
+function check(error: ApiError | null): void {
   if (error !== null) {
-    responder.fail(stream, error.status, error.text);
+    throw refused(error);
   }
 }
 
-function waitMs(responder: Responder, stream: number, usualMs: number): number {
+function waitMs({ responder, stream }: Call, usualMs: number): number {
   return Math.max(1, Math.min(usualMs, (responder.deadlineMs(stream) ?? usualMs) - ANSWER_AHEAD_MS));
-}
-
-/** The message, or undefined if the bytes cannot be read. */
-function decoded<Schema extends typeof ChangeMembersRequestSchema | typeof HandoverRequestSchema>(schema: Schema, message: Uint8Array) {
-  try {
-    return fromBinary(schema, message);
-  } catch {
-    return undefined;
-  }
 }
 
 function changeOf({ case: kind, value }: ChangeMembersRequest["change"]): MembershipChange | null {
@@ -115,7 +79,7 @@ function changeOf({ case: kind, value }: ChangeMembersRequest["change"]): Member
 }
 
 /** The named successor or, by default, the most advanced live voter that is not the coordinator. */
-function successorOf(server: MemberServiceOptions["server"], named: string): Address | ApiError {
+function successorOf(server: MemberServiceOptions["server"], named: string): Address {
   if (named !== "") {
     return addressOf(named);
   }
@@ -127,8 +91,8 @@ function successorOf(server: MemberServiceOptions["server"], named: string): Add
   if (best !== undefined) {
     return best.address;
   }
-  return {
+  throw refused({
     status: GRPC_STATUS.FAILED_PRECONDITION,
     text: blocked ?? "No other voter answers, so none can take over: start one, or add one with `synod member add`.",
-  };
+  });
 }

@@ -1,4 +1,5 @@
-/** Which handler answers which path, for each of the two ports of a server. */
+/** The calls and limits of each of the two ports of a server. */
+import { KeyValueStore, MultiPaxos } from "../gen/keyvaluestore_pb.js";
 import { CallCounts } from "../grpc/call-counts.js";
 import type { GrpcServices, StreamHandler, Unhandled } from "../grpc/service.js";
 import { address as addressOf } from "../paxos/terms/ids.js";
@@ -6,21 +7,22 @@ import type { Random } from "../ports/random.js";
 import { REPLICAS_MAX, type ServerConfig } from "../server/config.js";
 import type { Server } from "../server/server.js";
 import { type Admission, barAt } from "./access.js";
-import { statusHandler } from "./admin-service.js";
-import { backupHandler } from "./backup/backup-service.js";
+import { statusService } from "./admin-service.js";
+import { backupService } from "./backup/backup-service.js";
 import { BackupStreams } from "./backup/backup-streams.js";
-import { clientsHandlers } from "./clients/clients-service.js";
+import { clientsService } from "./clients/clients-service.js";
 import type { ElectOptions } from "./elect.js";
 import { OUTCOME_TRAILERS, tooLargeRequest } from "./errors.js";
 import { etcdServices } from "./etcd/services.js";
 import { keyValueHandlers } from "./key-value-service.js";
-import { keyspaceHandlers } from "./keyspace/keyspace-service.js";
+import { keyspaceService } from "./keyspace/keyspace-service.js";
 import { noteTimes } from "./keyspace/revision-times.js";
-import { memberHandlers } from "./member-service.js";
+import { memberService } from "./member-service.js";
 import { multiPaxosHandlers } from "./multi-paxos-service.js";
-import { recordingHandlers } from "./recording/recording-service.js";
-import { sessionHandlers } from "./session-service.js";
-import { type TrialCall, trialHandlers } from "./trial-service.js";
+import { recordingService } from "./recording/recording-service.js";
+import { handlersOf, type Rpc, raw, streaming } from "./rpc.js";
+import { sessionService } from "./session-service.js";
+import { type TrialCall, trialService } from "./trial-service.js";
 
 const KEY_VALUE_STORE = "/keyvaluestore.KeyValueStore";
 const MULTI_PAXOS = "/keyvaluestore.MultiPaxos";
@@ -86,34 +88,38 @@ const GUESTS_MAX = 8;
 /** A starved server may take long to say anything. Silent strangers are the first to lose their places. */
 const PEER_FIRST_BYTES_MS = 120_000;
 
-export type ClientServices = GrpcServices & { readonly counts: CallCounts };
+export type ClientServices = GrpcServices & { readonly counts: CallCounts; readonly rpcs: readonly Rpc[] };
+
+/** The calls on my_addr. */
+export function clientRpcs({ server, config, random, memoryBytes, call, trial }: ServicesOptions): readonly Rpc[] {
+  const { get, put, del, compareAndSet } = keyValueHandlers(server, config);
+  const { method } = KeyValueStore;
+  const backups = new BackupStreams(server);
+  return [
+    ...etcdServices({ backups, server, config, random }),
+    raw(method.getValue, { access: "reader" }, get),
+    raw(method.putPair, { access: "writer" }, put),
+    raw(method.deletePair, { access: "writer" }, del),
+    raw(method.compareAndSet, { access: "writer" }, compareAndSet),
+    ...sessionService(server, { random, requestTimeoutMs: config.requestTimeoutMs }),
+    ...statusService(() => server.status(), { memoryBytes, isBreakable: trial !== null }),
+    ...memberService({ server, call, self: addressOf(config.paxosAddress), waitMsMax: config.requestTimeoutMs }),
+    ...backupService(server, backups, config.requestTimeoutMs),
+    ...recordingService(server),
+    ...clientsService(server),
+    ...keyspaceService({ server, times: noteTimes(server) }),
+    ...trialService(trial),
+  ];
+}
 
 /** The services on my_addr. */
-export function clientServices({ server, config, random, memoryBytes, call, trial }: ServicesOptions): ClientServices {
-  const { get, put, del, compareAndSet } = keyValueHandlers(server, config);
-  const sessions = sessionHandlers(server, { random, requestTimeoutMs: config.requestTimeoutMs });
-  const members = memberHandlers({ server, call, self: addressOf(config.paxosAddress), waitMsMax: config.requestTimeoutMs });
-  const backups = new BackupStreams(server);
-  const etcd = etcdServices({ backups, server, config, random });
+export function clientServices(options: ServicesOptions): ClientServices {
+  const { config } = options;
+  const rpcs = clientRpcs(options);
   const forServers = elsewhere([MULTI_PAXOS], `this port is for clients (my_addr); servers use ${config.paxosAddress} (my_paxos)`);
   return {
-    unary: new Map([
-      ...etcd.unary,
-      ...(trial === null ? [] : trialHandlers(trial)),
-      [`${KEY_VALUE_STORE}/GetValue`, get],
-      [`${KEY_VALUE_STORE}/PutPair`, put],
-      [`${KEY_VALUE_STORE}/DeletePair`, del],
-      [`${KEY_VALUE_STORE}/CompareAndSet`, compareAndSet],
-      [`${KEY_VALUE_STORE}/RegisterSession`, sessions.register],
-      [`${KEY_VALUE_STORE}/CloseSession`, sessions.close],
-      [`${ADMIN}/Status`, statusHandler(() => server.status(), { memoryBytes, isBreakable: trial !== null })],
-      [`${ADMIN}/ChangeMembers`, members.change],
-      [`${ADMIN}/Handover`, members.handover],
-      ...recordingHandlers(server),
-      ...clientsHandlers(server),
-      ...keyspaceHandlers({ server, times: noteTimes(server) }),
-    ]),
-    streaming: new Map([...etcd.streaming, [`${ADMIN}/Backup`, backupHandler(server, backups, config.requestTimeoutMs)]]),
+    ...handlersOf(rpcs),
+    rpcs,
     counts: new CallCounts(),
     limits: {
       messageBytesMax: config.maxRequestBytes + ENVELOPE_BYTES,
@@ -122,31 +128,39 @@ export function clientServices({ server, config, random, memoryBytes, call, tria
       idleMsMax: config.idleTimeoutMs,
     },
     unhandled: unhandled(config),
-    bar: barAt(admissionOf(config)),
+    bar: barAt(admissionOf(config), rpcs),
     noMethod: (path) => forServers(path) ?? remedyFor(path),
   };
 }
 
-/** The services on my_paxos; `exchange` is the network adapter's, with bounds of its own. */
-export function paxosServices(
-  { server, config, call }: ServicesOptions,
-  peers: { readonly exchange: StreamHandler; readonly messageBytesMax: number },
-): GrpcServices {
+/** The calls on my_paxos; `exchange` is the network adapter's. */
+export function paxosRpcs({ server, config, call }: ServicesOptions, exchange: StreamHandler): readonly Rpc[] {
   const { get, put, del } = keyValueHandlers(server, config);
   const { ping, getCoordinator, elect } = multiPaxosHandlers({ server, call, self: addressOf(config.paxosAddress) });
+  const { method } = MultiPaxos;
+  return [
+    raw(method.ping, { access: "everybody" }, ping),
+    raw(method.getCoordinator, { access: "everybody" }, getCoordinator),
+    raw(method.electCoordinator, { access: "server" }, elect),
+    raw(method.getValue, { access: "server" }, get),
+    raw(method.putPair, { access: "server" }, put),
+    raw(method.deletePair, { access: "server" }, del),
+    streaming(method.exchange, { access: "server" }, exchange),
+  ];
+}
+
+/** The services on my_paxos, with the bounds of the network adapter. */
+export function paxosServices(
+  options: ServicesOptions,
+  peers: { readonly exchange: StreamHandler; readonly messageBytesMax: number },
+): GrpcServices {
+  const { config } = options;
+  const rpcs = paxosRpcs(options, peers.exchange);
   return {
-    unary: new Map([
-      [`${MULTI_PAXOS}/Ping`, ping],
-      [`${MULTI_PAXOS}/GetCoordinator`, getCoordinator],
-      [`${MULTI_PAXOS}/ElectCoordinator`, elect],
-      [`${MULTI_PAXOS}/GetValue`, get],
-      [`${MULTI_PAXOS}/PutPair`, put],
-      [`${MULTI_PAXOS}/DeletePair`, del],
-    ]),
-    streaming: new Map([[`${MULTI_PAXOS}/Exchange`, peers.exchange]]),
+    ...handlersOf(rpcs),
     limits: { messageBytesMax: peers.messageBytesMax, connectionsMax: REPLICAS_MAX, firstBytesMsMax: PEER_FIRST_BYTES_MS },
     unhandled: unhandled(config),
-    bar: barAt("anybody"),
+    bar: barAt("anybody", rpcs),
     noMethod: elsewhere(
       [KEY_VALUE_STORE, ADMIN, RECORDING, ETCD],
       `this port is for servers (my_paxos); clients use ${config.clientAddress} (my_addr)`,

@@ -2,9 +2,9 @@
  * Sessions of clients: RegisterSession, CloseSession, and the number that a write carries. A wrong number is refused before
  * anything is written, so that this answer always means that the call did nothing.
  */
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+
 import { EMPTY_BYTES } from "../base/bytes.js";
-import { CloseSessionRequestSchema, RegisterSessionResponseSchema } from "../gen/keyvaluestore_pb.js";
+import { CloseSessionRequestSchema, KeyValueStore, RegisterSessionResponseSchema } from "../gen/keyvaluestore_pb.js";
 import type { UnaryHandler } from "../grpc/service.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../kv/limits.js";
@@ -14,6 +14,8 @@ import type { WriteNumber } from "../server/requests/write.js";
 import type { Server } from "../server/server.js";
 import { type CallOf, deadlines, refuseWrite, WriteCall } from "./calls.js";
 import { type ApiError, SESSION_EXPIRED } from "./errors.js";
+import { decodeOr, encode } from "./messages.js";
+import { type Rpc, raw } from "./rpc.js";
 import { SESSION_TOKEN_BYTES, SessionTokens, type TokenProblem } from "./session-token.js";
 
 /** The part of a server that the handlers use. */
@@ -29,36 +31,31 @@ export type SessionOptions = {
 /** The number of a write, as a request has it. */
 export type NumberFields = { readonly session: Uint8Array; readonly seq: number; readonly firstUnacked: number };
 
-export function sessionHandlers(
-  server: SessionBackend,
-  { requestTimeoutMs, random }: SessionOptions,
-): { readonly register: UnaryHandler; readonly close: UnaryHandler } {
+export function sessionService(server: SessionBackend, { requestTimeoutMs, random }: SessionOptions): readonly Rpc[] {
   const deadlineOf = deadlines(server, requestTimeoutMs);
   const tokens = new SessionTokens(server);
   const register: UnaryHandler = (_message, responder, stream) => {
     const secret = random.bytes(SESSION_SECRET_BYTES);
-    const encode = (reply: Reply): Uint8Array => {
+    const encodeReply = (reply: Reply): Uint8Array => {
       const session = reply.kind === "registered" ? tokens.encode(reply.session, secret) : EMPTY_BYTES;
-      const response = create(RegisterSessionResponseSchema, { session, outstandingMax: SESSION_OUTSTANDING_MAX });
-      return toBinary(RegisterSessionResponseSchema, response);
+      return encode(RegisterSessionResponseSchema, { session, outstandingMax: SESSION_OUTSTANDING_MAX });
     };
-    const call = new RegisterCall(server, { responder, stream, deadline: deadlineOf(responder, stream) }, encode);
+    const call = new RegisterCall(server, { responder, stream, deadline: deadlineOf(responder, stream) }, encodeReply);
     server.submit({ kind: "registerSession", nonce: 0n, secret }, call);
   };
-  return {
-    register,
-    close: (message, responder, stream) => {
-      const session = tokens.decode(readToken(message));
-      if (session === "foreign") {
-        responder.reply(stream, EMPTY_BYTES); // the session is already gone
-      } else if (typeof session === "string") {
-        refuseWrite(problemOf(session), responder, stream);
-      } else {
-        const call = new WriteCall({ responder, stream, deadline: deadlineOf(responder, stream) }, () => EMPTY_BYTES);
-        server.submit({ kind: "closeSession", session }, call);
-      }
-    },
+  const close: UnaryHandler = (message, responder, stream) => {
+    const session = tokens.decode(decodeOr(CloseSessionRequestSchema, message, null)?.session ?? EMPTY_BYTES);
+    if (session === "foreign") {
+      responder.reply(stream, EMPTY_BYTES); // the session is already gone
+    } else if (typeof session === "string") {
+      refuseWrite(problemOf(session), responder, stream);
+    } else {
+      const call = new WriteCall({ responder, stream, deadline: deadlineOf(responder, stream) }, () => EMPTY_BYTES);
+      server.submit({ kind: "closeSession", session }, call);
+    }
   };
+  const { registerSession, closeSession } = KeyValueStore.method;
+  return [raw(registerSession, { access: "writer" }, register), raw(closeSession, { access: "writer" }, close)];
 }
 
 /**
@@ -84,15 +81,6 @@ class RegisterCall extends WriteCall {
     } else {
       super.done(reply, isDoubtful);
     }
-  }
-}
-
-/** The session in a CloseSessionRequest. An unreadable message gives an empty token, which matches no session. */
-function readToken(message: Uint8Array): Uint8Array {
-  try {
-    return fromBinary(CloseSessionRequestSchema, message).session;
-  } catch {
-    return EMPTY_BYTES;
   }
 }
 

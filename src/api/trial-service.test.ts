@@ -1,4 +1,5 @@
 /** The calls that a server hands to `synod up`: as they came, for callers on this machine only, and closed without the secret. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Caller, callerOf } from "../grpc/caller.js";
@@ -6,7 +7,8 @@ import { GRPC_STATUS } from "../grpc/status.js";
 import { barAt } from "./access.js";
 import type { ApiError } from "./errors.js";
 import { type Outcome, UnaryCall } from "./http/unary-call.js";
-import { trialHandlers } from "./trial-service.js";
+import { handlersOf } from "./rpc.js";
+import { trialService } from "./trial-service.js";
 
 const FAULT = "/synod.Trial/Fault";
 const SECRET = { kind: "secret", fingerprint: "f" } as const;
@@ -14,13 +16,13 @@ const SECRET = { kind: "secret", fingerprint: "f" } as const;
 /** Sends a Fault from `remoteAddress`. Returns the answer, and the calls that reached `synod up`. */
 async function ask(remoteAddress: string, answer: Uint8Array | ApiError): Promise<{ outcome: Outcome; asked: string[] }> {
   const asked: string[] = [];
-  const handlers = trialHandlers(async (method, message) => {
+  const rpcs = trialService(async (method, message) => {
     asked.push(`${method} ${message.join()}`);
     return answer;
   });
   const outcome = await new Promise<Outcome>((resolve) => {
     const caller: Caller = { ...callerOf({ remoteAddress, remotePort: 1 }), proof: SECRET };
-    handlers.get(FAULT)?.(Uint8Array.of(1, 2), new UnaryCall(caller, [], resolve), 1);
+    handlersOf(rpcs).unary.get(FAULT)?.(Uint8Array.of(1, 2), new UnaryCall(caller, [], resolve), 1);
   });
   return { outcome, asked };
 }
@@ -38,9 +40,10 @@ test("a call from another machine reaches nobody, whatever its caller knows", as
 });
 
 test("without the secret every call is refused", () => {
-  const bar = barAt("anybody");
+  const rpcs = trialService(async () => Uint8Array.of());
+  const bar = barAt("anybody", rpcs);
   const caller = callerOf({ remoteAddress: "127.0.0.1", remotePort: 1 });
-  for (const path of trialHandlers(async () => Uint8Array.of()).keys()) {
+  for (const { path } of rpcs) {
     assert.equal(bar(path, caller)?.status, GRPC_STATUS.UNAUTHENTICATED, path);
     assert.equal(bar(path, { ...caller, proof: SECRET }), undefined, path);
   }

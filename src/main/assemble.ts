@@ -223,7 +223,7 @@ function portsOf({ config, credentials, log, supervisor }: Parts, server: Server
 
 /** The port of metrics_listen. It asks callers for no proof, so it has only `pages` and not a single call. */
 function metricsPort(options: Pick<GatewayOptions, "server" | "config" | "pages">): Pick<AllPorts, "metrics" | "metricsGateway"> {
-  const services = { unary: new Map(), streaming: new Map(), limits: { connectionsMax: METRICS_CONNECTIONS_MAX } };
+  const services = { rpcs: [], unary: new Map(), streaming: new Map(), limits: { connectionsMax: METRICS_CONNECTIONS_MAX } };
   const metricsGateway = new Gateway({ ...options, services, secrets: () => [] });
   return { metricsGateway, metrics: new GrpcServer({ ...services, onOtherProtocol: metricsGateway.take }) };
 }

@@ -9,14 +9,15 @@ import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/p
 import { ZERO_HASH } from "../../base/hash64.js";
 import { BackupPartSchema, BackupRequestSchema, type TargetSchema } from "../../gen/admin_pb.js";
 import { callerOf } from "../../grpc/caller.js";
-import type { CancelReason, ServerStream } from "../../grpc/service.js";
+import type { CancelReason, ServerStream, StreamHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import { revision } from "../../kv/model.js";
 import { genesisConfiguration } from "../../paxos/terms/configuration.js";
 import { address, clusterId, diskId, formatClusterId, slot } from "../../paxos/terms/ids.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
 import { StoreError } from "../../server/requests/store-error.js";
-import { backupHandler } from "./backup-service.js";
+import { handlersOf } from "../rpc.js";
+import { backupService } from "./backup-service.js";
 import { type BackupServer, BackupStreams } from "./backup-streams.js";
 
 const STALL_MS = 150;
@@ -32,7 +33,7 @@ function requestOf(waitMs = 0n): Uint8Array {
 }
 
 function handlerOf(server: FakeServer) {
-  return backupHandler(server, new BackupStreams(server, STALL_MS), 1000);
+  return handlersOf(backupService(server, new BackupStreams(server, STALL_MS), 1000)).streaming.get("/synod.Admin/Backup") as StreamHandler;
 }
 
 /** A server with a state of `chunks` chunks, each of which takes two slices. */

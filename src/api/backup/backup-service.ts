@@ -1,6 +1,7 @@
 /** Backup of synod.Admin: a head, the chunks, an end. It must include every write that was acknowledged before the call. */
+
 import { MICROS_A_MILLI } from "../../base/time.js";
-import { BackupPartSchema, BackupRequestSchema } from "../../gen/admin_pb.js";
+import { Admin, BackupPartSchema, BackupRequestSchema } from "../../gen/admin_pb.js";
 import type { StreamHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import { encodeConfiguration } from "../../paxos/terms/configuration.js";
@@ -9,16 +10,17 @@ import type { Server } from "../../server/server.js";
 import { REQUEST_MS_MAX } from "../calls.js";
 import { ofStoreError } from "../errors.js";
 import { decodeOr, encode } from "../messages.js";
+import { type Rpc, streaming } from "../rpc.js";
 import { type Here, targetProblem } from "../target.js";
 import { type BackupSource, type BackupStreams, chunksOf, type Messages } from "./backup-streams.js";
 
 /** `waitMs`: the default timeout of the read that precedes the backup. */
-export function backupHandler(
+export function backupService(
   server: Pick<Server, "nowMicros"> & { replicaStatus(): Here },
   backups: BackupStreams,
   waitMs: number,
-): StreamHandler {
-  return (stream) => {
+): readonly Rpc[] {
+  const backup: StreamHandler = (stream) => {
     stream.onMessage((message) => {
       const request = decodeOr(BackupRequestSchema, message, null);
       if (request === null) {
@@ -34,6 +36,7 @@ export function backupHandler(
       backups.begin(stream, { deadline, mayBeStale: false, messagesOf: partsOf, ofFailure: ofStoreError });
     });
   };
+  return [streaming(Admin.method.backup, { access: "operator" }, backup)];
 }
 
 function* partsOf(backup: BackupSource): Messages {

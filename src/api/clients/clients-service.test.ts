@@ -1,4 +1,5 @@
 /** The Clients service over a bare state machine: it finds the holder of each lock, and no list grows with the store. */
+
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
@@ -6,7 +7,8 @@ import { Clients } from "../../gen/clients_pb.js";
 import { leaseId, revision } from "../../kv/model.js";
 import { Watcher } from "../../server/watch/watcher.js";
 import { callUnary, StoreBackend } from "../etcd/testing/store-backend.js";
-import { clientsHandlers } from "./clients-service.js";
+import { handlersOf } from "../rpc.js";
+import { clientsService } from "./clients-service.js";
 import { noteLeaseUser } from "./lease-users.js";
 
 const { list } = Clients.method;
@@ -16,7 +18,7 @@ const text = (some: Uint8Array): string => Buffer.from(some).toString("latin1");
 class Kit extends StoreBackend {
   readonly leases = { secondsLeftHere: (id: bigint) => (id === 0xan ? 7 : undefined) };
   readonly watches = { all: new Set<Watcher>(), missingOf: ({ next }: Watcher) => next };
-  readonly handlers = clientsHandlers(this);
+  readonly handlers = handlersOf(clientsService(this)).unary;
 
   grant(...ids: readonly bigint[]): void {
     for (const id of ids) {

@@ -2,18 +2,18 @@
  * The service Clients: lists this server's watches, and the leases and locks. It only reads, from memory, and in slices between other
  * requests: there may be a million of each.
  */
+
 import { Clients } from "../../gen/clients_pb.js";
-import { pathOf } from "../../grpc/path.js";
 import type { UnaryHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import { decodeOr, encode } from "../messages.js";
+import { type Rpc, raw } from "../rpc.js";
 import { Turns } from "../turns.js";
 import { type LeaseBackend, LeaseList } from "./lease-list.js";
 import { leaseUsers } from "./lease-users.js";
 import { type WatchBackend, watchList } from "./watch-list.js";
 
-/** Handlers by path. */
-export function clientsHandlers(server: LeaseBackend & WatchBackend): ReadonlyMap<string, UnaryHandler> {
+export function clientsService(server: LeaseBackend & WatchBackend): readonly Rpc[] {
   const turns = new Turns();
   const { list } = Clients.method;
   const handler: UnaryHandler = (message, responder, stream) => {
@@ -38,5 +38,5 @@ export function clientsHandlers(server: LeaseBackend & WatchBackend): ReadonlyMa
       return isDone;
     });
   };
-  return new Map([[pathOf(list), handler]]);
+  return [raw(list, { access: "inspector" }, handler)];
 }

@@ -3,12 +3,11 @@
  * without one when they hear that there is no authentication. It must never hand out a token: nothing would verify it.
  */
 
-import { AuthStatusResponseSchema } from "../../gen/etcd/rpc_pb.js";
-import type { Handlers } from "../../grpc/service.js";
+import { Auth } from "../../gen/etcd/rpc_pb.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import type { Server } from "../../server/server.js";
-import { encode } from "../messages.js";
-import { type CallOptions, unaryHandlers } from "./calls.js";
+import { cold, type Rpc } from "../rpc.js";
+import type { CallOptions } from "./calls.js";
 import { Refusal } from "./errors.js";
 import { headerOf } from "./header.js";
 
@@ -16,20 +15,16 @@ import { headerOf } from "./header.js";
 const AUTH_REVISION = 1n;
 
 /** AuthStatus and Authenticate. */
-export function authService(options: CallOptions & { readonly server: Pick<Server, "identity" | "store"> }): Handlers {
+export function authService(options: CallOptions & { readonly server: Pick<Server, "identity" | "store"> }): readonly Rpc[] {
   const { server } = options;
-  const status = unaryHandlers(options)((_message, { responder, stream }) => {
-    const header = headerOf(server, server.store.revision);
-    responder.reply(stream, encode(AuthStatusResponseSchema, { header, enabled: false, authRevision: AUTH_REVISION }));
-  });
-  const authenticate = unaryHandlers(options)(() => {
-    throw new Refusal({ status: GRPC_STATUS.FAILED_PRECONDITION, text: "etcdserver: authentication is not enabled", trailers: [] });
-  });
-  return {
-    unary: new Map([
-      ["/etcdserverpb.Auth/AuthStatus", status],
-      ["/etcdserverpb.Auth/Authenticate", authenticate],
-    ]),
-    streaming: new Map(),
-  };
+  return [
+    cold(Auth.method.authStatus, { access: "writer", http: "/v3/auth/status" }, () => ({
+      header: headerOf(server, server.store.revision),
+      enabled: false,
+      authRevision: AUTH_REVISION,
+    })),
+    cold(Auth.method.authenticate, { access: "writer", http: "/v3/auth/authenticate" }, () => {
+      throw new Refusal({ status: GRPC_STATUS.FAILED_PRECONDITION, text: "etcdserver: authentication is not enabled", trailers: [] });
+    }),
+  ];
 }

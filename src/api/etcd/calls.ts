@@ -7,7 +7,7 @@ import type { ReadWaiter } from "../../server/requests/reads.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
 import { type CallOf, deadlines, type Failure, REQUEST_MS_MAX } from "../calls.js";
-import { ofStoreError, Refusal, refusal } from "./errors.js";
+import { ofStoreError, Refusal } from "./errors.js";
 
 export type CallOptions = {
   readonly server: Pick<Server, "nowMicros">;
@@ -21,14 +21,11 @@ export type Serve = (message: Uint8Array, call: CallOf) => void;
  * Makes handlers of unary calls. A call waits for a coordinator only as long as requestTimeoutMs, since clients then try another server.
  * Under a coordinator it waits as long as its client does: slow disks are no reason to give up.
  */
-export function unaryHandlers({ server, config }: CallOptions): (serve: Serve) => UnaryHandler {
+export function unaryHandlers({ server }: CallOptions): (serve: Serve) => UnaryHandler {
   const deadlineOf = deadlines(server, REQUEST_MS_MAX);
   return (serve) => (message, responder, stream) => {
     const call = { responder, stream, deadline: deadlineOf(responder, stream), needsCoordinator: true };
     try {
-      if (message.length > config.maxRequestBytes) {
-        throw refusal("value-too-large", config.maxRequestBytes, message.length);
-      }
       serve(message, call);
     } catch (error) {
       fail(call, failureOf(error));

@@ -3,16 +3,18 @@
  * With one it reports whether requests can be answered now, for load balancers. A missing quorum must never cause a restart.
  */
 import {
+  Health,
   HealthCheckRequestSchema,
   HealthCheckResponseSchema,
   HealthCheckResponse_ServingStatus as Status,
 } from "../../gen/etcd/health_pb.js";
-import type { Handlers, StreamHandler } from "../../grpc/service.js";
+import type { StreamHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import type { Server } from "../../server/server.js";
 import { SERVICE_NAMES } from "../catalog.js";
 import { decode, encode } from "../messages.js";
-import { type CallOptions, serverStream, unaryHandlers } from "./calls.js";
+import { cold, type Rpc, streaming } from "../rpc.js";
+import { type CallOptions, serverStream } from "./calls.js";
 import { Refusal } from "./errors.js";
 
 /** How often the status is checked for Watch calls. Milliseconds. */
@@ -20,7 +22,7 @@ const CHECK_INTERVAL_MS = 250;
 
 type HealthBackend = Pick<Server, "serves" | "coordinator" | "nowMicros">;
 
-export function healthService(options: CallOptions & { readonly server: HealthBackend }): Handlers {
+export function healthService(options: CallOptions & { readonly server: HealthBackend }): readonly Rpc[] {
   const { server } = options;
   const statusOf = (service: string): Status => {
     if (service !== "" && !SERVICE_NAMES.includes(service)) {
@@ -28,18 +30,14 @@ export function healthService(options: CallOptions & { readonly server: HealthBa
     }
     return server.serves && (service === "" || server.coordinator !== null) ? Status.SERVING : Status.NOT_SERVING;
   };
-  const check = unaryHandlers(options)((message, { responder, stream }) => {
-    const { service } = decode(HealthCheckRequestSchema, message);
+  const check = cold(Health.method.check, { access: "everybody" }, ({ service }) => {
     const status = statusOf(service);
     if (status === Status.SERVICE_UNKNOWN) {
       throw new Refusal({ status: GRPC_STATUS.NOT_FOUND, text: `There is no service ${service}.`, trailers: [] });
     }
-    responder.reply(stream, encode(HealthCheckResponseSchema, { status }));
+    return { status };
   });
-  return {
-    unary: new Map([["/grpc.health.v1.Health/Check", check]]),
-    streaming: new Map([["/grpc.health.v1.Health/Watch", watchHandler(server, statusOf)]]),
-  };
+  return [check, streaming(Health.method.watch, { access: "everybody" }, watchHandler(server, statusOf))];
 }
 
 /** Tells the status at once, and each change; ends with the server. */

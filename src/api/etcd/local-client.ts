@@ -2,11 +2,10 @@
  * The store as promises, for calls that take several steps, such as a lock. Each step has the server's request timeout, and rejects with a
  * Refusal. It must never be used on a hot path.
  */
+
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Caller } from "../../grpc/caller.js";
-import { pathOf } from "../../grpc/path.js";
-import type { UnaryHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import type { Found, HistoryEvent, RangeRequest, RangeResult } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
@@ -16,9 +15,9 @@ import type { Server } from "../../server/server.js";
 import type { Interest } from "../../server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../server/watch/watcher.js";
 import { REQUEST_MS_MAX } from "../calls.js";
-import { decode, encode } from "../messages.js";
+import { type Call, cold, type Door, type Rpc } from "../rpc.js";
 import type { Turns } from "../turns.js";
-import { type CallOptions, fail, failureOf, unaryHandlers } from "./calls.js";
+import type { CallOptions } from "./calls.js";
 import { ofKvError, ofStoreError, Refusal, stopped } from "./errors.js";
 
 /** The work of one slice of a range, in the state machine's units of about a microsecond. */
@@ -32,21 +31,19 @@ export type LocalOptions = CallOptions & {
   readonly turns: Turns;
 };
 
-/** Makes the path and handler of a unary call whose answer is a promise. Bytes of the request are valid only until `serve` returns. */
-export function asyncHandler<I extends DescMessage, O extends DescMessage>(
-  options: LocalOptions,
-  method: DescMethodUnary<I, O>,
-  serve: (request: MessageShape<I>, client: LocalClient) => Promise<MessageInitShape<O>>,
-): [string, UnaryHandler] {
-  const handler = unaryHandlers(options)((message, { responder, stream }) => {
-    const client = new LocalClient(options, responder.caller);
-    responder.onCancel(stream, () => client.cancel());
-    serve(decode(method.input, message), client).then(
-      (response) => responder.reply(stream, encode(method.output, response)),
-      (error: unknown) => fail({ responder, stream }, failureOf(error)),
-    );
-  });
-  return [pathOf(method), handler];
+/** Declares a cold call that takes its steps through a LocalClient. */
+export function inSteps(options: LocalOptions) {
+  return <In extends DescMessage, Out extends DescMessage>(
+    method: DescMethodUnary<In, Out>,
+    door: Door,
+    serve: (request: MessageShape<In>, client: LocalClient) => NoInfer<Promise<MessageInitShape<Out>>>,
+  ): Rpc => cold(method, door, (request, call) => serve(request, clientOf(options, call)));
+}
+
+function clientOf(options: LocalOptions, { responder, stream }: Call): LocalClient {
+  const client = new LocalClient(options, responder.caller);
+  responder.onCancel(stream, () => client.cancel());
+  return client;
 }
 
 /** Serves one call, one step at a time. */

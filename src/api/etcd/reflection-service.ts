@@ -1,20 +1,23 @@
 /** Server reflection: tells tools such as grpcurl which services there are, and gives them the proto files, from the generated code. */
+
 import { type DescFile, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { nestedTypes } from "@bufbuild/protobuf/reflect";
 import { FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
 import {
+  ServerReflection,
   type ServerReflectionRequest,
   ServerReflectionRequestSchema,
   ServerReflectionResponseSchema,
 } from "../../gen/etcd/reflection_pb.js";
-import type { Handlers, StreamHandler } from "../../grpc/service.js";
+import type { StreamHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import { FILES, SERVICE_NAMES } from "../catalog.js";
 import { decode, encode } from "../messages.js";
+import { type Rpc, streaming } from "../rpc.js";
 import { answering } from "./calls.js";
 
 /** Both versions have the same messages. */
-export function reflectionService(): Handlers {
+export function reflectionService(): readonly Rpc[] {
   const info: StreamHandler = (stream) => {
     stream.onMessage((message) =>
       answering(stream, () => {
@@ -27,13 +30,8 @@ export function reflectionService(): Handlers {
     );
     stream.onHalfClose(() => stream.end());
   };
-  return {
-    unary: new Map(),
-    streaming: new Map([
-      ["/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", info],
-      ["/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", info],
-    ]),
-  };
+  const v1 = streaming(ServerReflection.method.serverReflectionInfo, { access: "everybody" }, info);
+  return [v1, { ...v1, path: v1.path.replace(".v1.", ".v1alpha.") }];
 }
 
 type Answer = NonNullable<MessageInitShape<typeof ServerReflectionResponseSchema>["messageResponse"]>;

@@ -1,4 +1,5 @@
 /** Questions of probes, tools and clients about the cluster, answered by whole servers in virtual time; and the streams of health and reflection. */
+
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { EventEmitter, on } from "node:events";
 import { type TestContext, test } from "node:test";
@@ -21,6 +22,7 @@ import { type Address, address } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../../server/config.js";
 import { randomOf } from "../../server/testing/random-of.js";
 import { BackupStreams } from "../backup/backup-streams.js";
+import { handlersOf } from "../rpc.js";
 import { authService } from "./auth-service.js";
 import { healthService } from "./health-service.js";
 import { maintenanceService } from "./maintenance/maintenance-service.js";
@@ -32,28 +34,38 @@ import { callUnary } from "./testing/store-backend.js";
 const config = { maxRequestBytes: 1024, requestTimeoutMs: 1000 };
 
 async function statusOf(cluster: TestCluster, i: number): Promise<wire.StatusResponse> {
-  const { unary } = maintenanceService({ server: cluster.server(i), config });
+  const { unary } = handlersOf(maintenanceService({ server: cluster.server(i), config }));
   const ended = await callUnary(unary.get("/etcdserverpb.Maintenance/Status"), [wire.StatusRequestSchema, wire.StatusResponseSchema], {});
   ok("response" in ended);
   return ended.response;
 }
 
 async function alarmsOf(cluster: TestCluster, action = wire.AlarmRequest_AlarmAction.GET): Promise<readonly wire.AlarmMember[] | number> {
-  const { unary } = maintenanceService({ server: cluster.server(0), config });
+  const { unary } = handlersOf(maintenanceService({ server: cluster.server(0), config }));
   const handler = unary.get("/etcdserverpb.Maintenance/Alarm");
   const ended = await callUnary(handler, [wire.AlarmRequestSchema, wire.AlarmResponseSchema], { action });
   return "response" in ended ? ended.response.alarms : ended.status;
 }
 
+test("a request above max_request_bytes is refused in etcd's words", async () => {
+  const server = (await TestCluster.started(1)).server(0);
+  const rpcs = etcdServices({ server, backups: new BackupStreams(server), config: config as ServerConfig, random: randomOf(() => 1n) });
+  const put = handlersOf(rpcs).unary.get("/etcdserverpb.KV/Put");
+  const ended = await callUnary(put, [wire.PutRequestSchema, wire.PutResponseSchema], { key: new Uint8Array(config.maxRequestBytes) });
+  deepEqual("status" in ended && [ended.status, ended.text], [GRPC_STATUS.INVALID_ARGUMENT, "etcdserver: request is too large"]);
+});
+
 test("a call that wants a leader is refused once the server has known none for a second", async () => {
   const cluster = await TestCluster.started(3);
   const server = cluster.server(0);
-  const { unary } = etcdServices({
-    server,
-    backups: new BackupStreams(server),
-    config: { ...config, grantMs: 600 } as ServerConfig,
-    random: randomOf(() => 1n),
-  });
+  const { unary } = handlersOf(
+    etcdServices({
+      server,
+      backups: new BackupStreams(server),
+      config: { ...config, grantMs: 600 } as ServerConfig,
+      random: randomOf(() => 1n),
+    }),
+  );
   const list = (hasLeader: string) => {
     const messages = [wire.MemberListRequestSchema, wire.MemberListResponseSchema] as const;
     return callUnary(unary.get("/etcdserverpb.Cluster/MemberList"), messages, {}, [["hasleader", hasLeader]]);
@@ -105,7 +117,7 @@ test("an alarm while the store is full; it ends by itself, and never by hand", a
 });
 
 test("a client with a password hears that there is no authentication, in the words at which it goes on without", async () => {
-  const { unary } = authService({ server: (await TestCluster.started(1)).server(0), config });
+  const { unary } = handlersOf(authService({ server: (await TestCluster.started(1)).server(0), config }));
   const status = await callUnary(
     unary.get("/etcdserverpb.Auth/AuthStatus"),
     [wire.AuthStatusRequestSchema, wire.AuthStatusResponseSchema],
@@ -142,7 +154,7 @@ test("a member that has none of the data yet gives no snapshot", async (t) => {
   await cluster.until(() => server.identity !== null);
   cluster.kill(1);
   cluster.kill(2);
-  const services = snapshotService({ server, config, backups: new BackupStreams(server) });
+  const services = handlersOf(snapshotService({ server, config, backups: new BackupStreams(server) }));
   const { call, next } = await open(t, services, "/etcdserverpb.Maintenance/Snapshot");
   call.send(new Uint8Array(0));
   const answer = next();
@@ -158,7 +170,7 @@ test("health: of the process without a service, of what it can do with one", asy
     coordinator: null,
     nowMicros: () => 0,
   };
-  const services = healthService({ server, config });
+  const services = handlersOf(healthService({ server, config }));
   const check = async (service: string): Promise<number> => {
     const ended = await callUnary(
       services.unary.get("/grpc.health.v1.Health/Check"),
@@ -183,7 +195,7 @@ test("health: of the process without a service, of what it can do with one", asy
 });
 
 test("reflection: the services, and files from which a tool can make their messages", async (t) => {
-  const { call, next } = await open(t, reflectionService(), "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo");
+  const { call, next } = await open(t, handlersOf(reflectionService()), "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo");
   const ask = async (messageRequest: NonNullable<MessageInitShape<typeof ServerReflectionRequestSchema>["messageRequest"]>) => {
     call.send(toBinary(ServerReflectionRequestSchema, create(ServerReflectionRequestSchema, { messageRequest })));
     return fromBinary(ServerReflectionResponseSchema, (await next()) as Uint8Array).messageResponse;

@@ -1,12 +1,15 @@
-/** etcd's API and its neighbours, health checks and reflection, on my_addr: which handler answers which path. */
-import type { Handlers } from "../../grpc/service.js";
+/** etcd's API and its neighbours, health checks and reflection, on my_addr. */
+import type { UnaryHandler } from "../../grpc/service.js";
 import type { Random } from "../../ports/random.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { Server } from "../../server/server.js";
 import type { BackupStreams } from "../backup/backup-streams.js";
+import type { Rpc } from "../rpc.js";
 import { Turns } from "../turns.js";
 import { authService } from "./auth-service.js";
+import { fail } from "./calls.js";
 import { clusterService } from "./cluster/cluster-service.js";
+import { refusal } from "./errors.js";
 import { healthService } from "./health-service.js";
 import { kvService } from "./kv/kv-service.js";
 import { leaseService } from "./lease/lease-service.js";
@@ -27,16 +30,16 @@ export type EtcdOptions = {
   readonly backups: BackupStreams;
 };
 
-/** One file of this folder makes the handlers of one service; this puts them together. */
-export function etcdServices(options: EtcdOptions): Handlers {
+/** One file of this folder declares the calls of one service; this puts them together. */
+export function etcdServices(options: EtcdOptions): readonly Rpc[] {
   const { server, config } = options;
   // Our election timeout may be shorter than etcd's, but reopening streams costs a client more than waiting for an election.
   const guard = new StreamGuard(server, Math.max(ETCD_ELECTION_MS, config.grantMs));
   const turns = new Turns();
-  const parts: readonly Handlers[] = [
+  const rpcs = [
     kvService(options),
     watchService({ ...options, guard }),
-    guard.around(leaseService(options)),
+    leaseService(options).map((rpc) => guard.around(rpc)),
     clusterService({ ...options, turns }),
     maintenanceService(options),
     hashService({ ...options, turns }),
@@ -46,9 +49,15 @@ export function etcdServices(options: EtcdOptions): Handlers {
     authService(options),
     healthService(options),
     reflectionService(),
-  ];
-  return {
-    unary: new Map(parts.flatMap(({ unary }) => [...unary].map(([path, handler]) => [path, requiringLeader(server, handler)]))),
-    streaming: new Map(parts.flatMap(({ streaming }) => [...streaming])),
-  };
+  ].flat();
+  return rpcs.map((rpc) =>
+    rpc.kind === "unary" ? { ...rpc, handler: requiringLeader(server, bounded(config.maxRequestBytes, rpc.handler)) } : rpc,
+  );
+}
+
+function bounded(bytesMax: number, handler: UnaryHandler): UnaryHandler {
+  return (message, responder, stream) =>
+    message.length > bytesMax
+      ? fail({ responder, stream }, refusal("value-too-large", bytesMax, message.length).failure)
+      : handler(message, responder, stream);
 }

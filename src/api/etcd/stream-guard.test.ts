@@ -1,10 +1,11 @@
 /** How long-lived streams end when their server can no longer serve them. The test plays the streams and the server. */
+
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
+import { Lease } from "../../gen/etcd/rpc_pb.js";
 import type { ServerStream } from "../../grpc/service.js";
+import { handlersOf, streaming } from "../rpc.js";
 import { StreamGuard } from "./stream-guard.js";
-
-const PATH = "/etcdserverpb.Lease/LeaseKeepAlive";
 
 /** Opens a stream at `server`; `ended` is what the client is told, `isTaken` whether the service ever saw the stream. */
 function open(server: { withoutCoordinatorMs: number; takesStreams: boolean }, hasLeader?: string) {
@@ -21,8 +22,8 @@ function open(server: { withoutCoordinatorMs: number; takesStreams: boolean }, h
     const handler = (): void => {
       isTaken = true;
     };
-    const { streaming } = new StreamGuard(server, 1).around({ unary: new Map(), streaming: new Map([[PATH, handler]]) });
-    streaming.get(PATH)?.(stream as unknown as ServerStream);
+    const rpc = new StreamGuard(server, 1).around(streaming(Lease.method.leaseKeepAlive, { access: "writer" }, handler));
+    handlersOf([rpc]).streaming.get(rpc.path)?.(stream as unknown as ServerStream);
   });
   return { ended, isTaken };
 }

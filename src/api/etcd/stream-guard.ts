@@ -2,9 +2,11 @@
  * Ends long-lived streams when this server stops, or has had no coordinator for so long that other servers may have one.
  * Clients then move to another server; otherwise they would wait here for ever.
  */
-import type { Handlers, ServerStream, StreamHandler } from "../../grpc/service.js";
+
+import type { ServerStream, StreamHandler } from "../../grpc/service.js";
 import type { Server } from "../../server/server.js";
 import type { Failure } from "../calls.js";
+import type { Rpc } from "../rpc.js";
 import { CUT_OFF, NO_LEADER, stopped } from "./errors.js";
 import { lacksLeader, needsLeader } from "./require-leader.js";
 
@@ -37,16 +39,17 @@ export class StreamGuard {
     return true;
   }
 
-  /** The same streams under guard, for services that keep nothing beside their streams. */
-  around({ unary, streaming }: Handlers): Handlers {
-    const guard =
-      (handler: StreamHandler): StreamHandler =>
-      (stream) => {
-        if (this.admit(stream, ({ status, text, trailers }) => stream.end(status, text, trailers))) {
-          handler(stream);
-        }
-      };
-    return { unary, streaming: new Map([...streaming].map(([path, handler]) => [path, guard(handler)])) };
+  /** The same call with its streams under guard, for services that keep nothing beside their streams. */
+  around(rpc: Rpc): Rpc {
+    if (rpc.kind === "unary") {
+      return rpc;
+    }
+    const handler: StreamHandler = (stream) => {
+      if (this.admit(stream, ({ status, text, trailers }) => stream.end(status, text, trailers))) {
+        rpc.handler(stream);
+      }
+    };
+    return { ...rpc, handler };
   }
 
   private check(): void {

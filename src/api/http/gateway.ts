@@ -2,8 +2,10 @@
  * HTTP/1.1 on my_addr: calls by JSON and pages to GET. Each call goes to the handler that answers it in gRPC, under the same rules of access.
  * It must never take a call from a page of another website: a browser sends those to localhost, too.
  */
+
 import { createServer, type Server as HttpServer, type IncomingHttpHeaders, type IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import type { DescMethod } from "@bufbuild/protobuf";
 import { Watch } from "../../gen/etcd/rpc_pb.js";
 import type { Caller } from "../../grpc/caller.js";
 import type { Conversation } from "../../grpc/connections.js";
@@ -16,13 +18,14 @@ import { GRPC_STATUS } from "../../grpc/status.js";
 import { formatClusterId } from "../../paxos/terms/ids.js";
 import type { Server } from "../../server/server.js";
 import type { Failure } from "../calls.js";
+import { type Rpc, routesOf } from "../rpc.js";
 import { Turns } from "../turns.js";
 import { failure, NOT_FOUND, sendFailure, sendStatus } from "./answers.js";
 import { HttpConnection } from "./http-connection.js";
 import { callByJson, noMethod } from "./json-call.js";
 import { type Page, pagesOf } from "./pages.js";
 import { metadataOf, readBody } from "./request.js";
-import { ROUTES, unservedCall } from "./routes.js";
+import { unservedCall } from "./routes.js";
 import { allowPage, Site, type SiteOptions, sendPreflight } from "./site.js";
 import { secretBehind } from "./token.js";
 import { WebFiles } from "./web-files.js";
@@ -40,7 +43,7 @@ const BEARER = /^Bearer (\S+)$/i;
 
 export type GatewayOptions = SiteOptions & {
   readonly server: Pick<Server, "identity" | "watches">;
-  readonly services: GrpcServices;
+  readonly services: GrpcServices & { readonly rpcs: readonly Rpc[] };
   /** The secrets that are currently valid. */
   readonly secrets: () => readonly Secret[];
   /** Pages that need more than the services, by path. */
@@ -52,6 +55,7 @@ export type GatewayOptions = SiteOptions & {
 export class Gateway {
   private readonly server: GatewayOptions["server"];
   private readonly services: GrpcServices;
+  private readonly routes: ReadonlyMap<string, DescMethod>;
   private readonly secrets: GatewayOptions["secrets"];
   private readonly limits: GrpcLimits;
   private readonly http: HttpServer;
@@ -65,6 +69,7 @@ export class Gateway {
   constructor({ services, secrets, pages = new Map(), webFolder, ...site }: GatewayOptions) {
     this.server = site.server;
     this.services = services;
+    this.routes = routesOf(services.rpcs);
     this.secrets = secrets;
     this.limits = { ...DEFAULT_LIMITS, ...services.limits };
     const limits = {
@@ -115,7 +120,7 @@ export class Gateway {
     }
     const [path = "", query = ""] = (incoming.url ?? "").split("?", 2);
     const page = this.pages.get(path) ?? this.files?.pageAt(path);
-    const method = page?.like ?? ROUTES.get(path);
+    const method = page?.like ?? this.routes.get(path);
     if (method === undefined) {
       const unserved = unservedCall(path);
       unserved === undefined ? sendStatus(response, NOT_FOUND) : sendFailure(response, noMethod(unserved, this.services));
@@ -151,7 +156,7 @@ export class Gateway {
       socket.unshift(Buffer.concat([withoutUpgrade(incoming), head]));
       this.http.emit("connection", socket);
     } else {
-      const method = ROUTES.get(url.replace(/\?.*/, ""));
+      const method = this.routes.get(url.replace(/\?.*/, ""));
       const handler = method && this.services.streaming.get(pathOf(method));
       const caller = this.callerOf(connection, { ...headers, authorization: authorizationOf(headers) });
       const refused = this.site.refusalOf(headers, caller);

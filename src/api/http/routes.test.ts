@@ -1,16 +1,19 @@
 /** Our own services by JSON: every call in the proto files gets a route without being listed here. */
+
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { FILES } from "../catalog.js";
-import { ROUTES } from "./routes.js";
+import { routesOf } from "../rpc.js";
+import { declaredCalls } from "../testing/table.js";
 import { ask, serve } from "./testing/serving.js";
 
-test("every call of every service of ours has a path", () => {
+test("every call of every service of ours has a path", async () => {
+  const routes = routesOf((await declaredCalls()).client);
   const own = FILES.flatMap(({ services }) => services).filter(({ file }) => file.proto.package === "synod");
   ok(own.length > 0);
   for (const { name, methods } of own) {
     for (const method of methods) {
-      equal(ROUTES.get(`/synod/${name}/${method.name}`), method);
+      equal(routes.get(`/synod/${name}/${method.name}`), method);
     }
   }
 });

@@ -2,6 +2,7 @@
  * The tree, the search and the history of keys, asked of a state machine alone.
  * Long answers are made in slices, and writes go on in between.
  */
+
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
@@ -10,7 +11,8 @@ import { GRPC_STATUS } from "../../grpc/status.js";
 import { leaseId } from "../../kv/model.js";
 import { StoreError } from "../../server/requests/store-error.js";
 import { callBytes, callUnary, StoreBackend } from "../etcd/testing/store-backend.js";
-import { keyspaceHandlers } from "./keyspace-service.js";
+import { handlersOf } from "../rpc.js";
+import { keyspaceService } from "./keyspace-service.js";
 import { FOLDER_KEYS_MAX } from "./prefix-page.js";
 import { SearchPage } from "./search-page.js";
 
@@ -20,7 +22,7 @@ const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
 const text = (some: Uint8Array): string => Buffer.from(some).toString("latin1");
 
 class Kit extends StoreBackend {
-  readonly handlers = keyspaceHandlers({ server: this, times });
+  readonly handlers = handlersOf(keyspaceService({ server: this, times })).unary;
 
   put(key: string, value = "v"): void {
     this.apply({ kind: "put", key: bytes(key), value: bytes(value) });

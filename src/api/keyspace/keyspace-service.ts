@@ -2,16 +2,16 @@
  * The service Keyspace: a tree of all keys, a search over them, and the versions of one. Its calls only read, in slices between other requests.
  * They are linearizable while a quorum answers; without one they still show what this server has, and say so.
  */
+
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { Keyspace } from "../../gen/keyspace_pb.js";
-import { pathOf } from "../../grpc/path.js";
-import type { UnaryHandler } from "../../grpc/service.js";
-import { GRPC_STATUS } from "../../grpc/status.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
 import { ofStoreError } from "../errors.js";
-import { decodeOr, encode, numberOf } from "../messages.js";
+import { Refusal } from "../etcd/errors.js";
+import { numberOf } from "../messages.js";
+import { cold, type Rpc } from "../rpc.js";
 import { Turns } from "../turns.js";
 import type { KeyPage } from "./key-pages.js";
 import { PrefixPage } from "./prefix-page.js";
@@ -36,10 +36,9 @@ type Reader<Response> = {
   reply(response: Response): void;
 };
 
-/** Handlers by path. */
-export function keyspaceHandlers({ server, times }: KeyspaceOptions): ReadonlyMap<string, UnaryHandler> {
+export function keyspaceService({ server, times }: KeyspaceOptions): readonly Rpc[] {
   const turns = new Turns();
-  const make = handlers(server);
+  const make = reading(server);
   /** Makes a page in slices, and hands it over unless its client is gone. */
   const gather = <Page extends KeyPage>(page: Page, { isOpen }: Pick<Reader<never>, "isOpen">, done: (page: Page) => void): void =>
     turns.start(() => {
@@ -52,7 +51,7 @@ export function keyspaceHandlers({ server, times }: KeyspaceOptions): ReadonlyMa
       }
       return isDone;
     });
-  return new Map([
+  return [
     make(Keyspace.method.listPrefix, ({ prefix, from, limit, deleted, knownRevision }, reader) => {
       const { store } = server;
       const { mayBeOld } = reader;
@@ -80,35 +79,29 @@ export function keyspaceHandlers({ server, times }: KeyspaceOptions): ReadonlyMa
       const { mayBeOld } = reader;
       reader.reply({ ...versions, revision: BigInt(revision), compactedRevision: BigInt(compactedRevision), mayBeOld });
     }),
-  ]);
+  ];
 }
 
-/** Makes the handler of a method: it decodes the request, waits for its turn to read, and encodes the answer. */
-function handlers(server: KeyspaceOptions["server"]) {
+/** Declares a call that waits for its turn to read. */
+function reading(server: KeyspaceOptions["server"]) {
   return <In extends DescMessage, Out extends DescMessage>(
     method: DescMethodUnary<In, Out>,
     serve: (request: MessageShape<In>, reader: Reader<MessageInitShape<Out>>) => void,
-  ): [string, UnaryHandler] => {
-    const handler: UnaryHandler = (message, responder, stream) => {
-      const request = decodeOr(method.input, message, undefined);
-      if (request === undefined) {
-        responder.fail(stream, GRPC_STATUS.INVALID_ARGUMENT, `The request is not a valid ${method.input.name}.`);
-        return;
-      }
-      const isOpen = (): boolean => responder.isOpen(stream);
-      const answer = (mayBeOld: boolean) => (): number => {
-        const reply = (response: MessageInitShape<Out>): void => responder.reply(stream, encode(method.output, response));
-        serve(request, { mayBeOld, isOpen, reply });
-        return 0; // answers are bounded, and most are sent later
-      };
-      const fail = (error: StoreError): void => {
-        const { status, text } = ofStoreError(error);
-        responder.fail(stream, status, text);
-      };
-      const deadline = server.nowMicros() + CONFIRM_MICROS_MAX;
-      const stale: ReadWaiter = { deadline, answer: answer(true), fail };
-      server.read({ deadline, answer: answer(false), isGone: () => !isOpen(), fail: () => server.readStale(stale) });
-    };
-    return [pathOf(method), handler];
-  };
+  ): Rpc =>
+    cold(
+      method,
+      { access: "reader" },
+      (request, { responder, stream }) =>
+        new Promise<MessageInitShape<Out>>((reply, reject) => {
+          const isOpen = (): boolean => responder.isOpen(stream);
+          const answer = (mayBeOld: boolean) => (): number => {
+            serve(request, { mayBeOld, isOpen, reply });
+            return 0; // answers are bounded, and sent later
+          };
+          const fail = (error: StoreError): void => reject(new Refusal({ ...ofStoreError(error), trailers: [] }));
+          const deadline = server.nowMicros() + CONFIRM_MICROS_MAX;
+          const stale: ReadWaiter = { deadline, answer: answer(true), fail };
+          server.read({ deadline, answer: answer(false), isGone: () => !isOpen(), fail: () => server.readStale(stale) });
+        }),
+    );
 }

@@ -1,4 +1,5 @@
 /** What running servers answer, as facts: gRPC methods, HTTP routes and metrics. */
+
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,7 +9,8 @@ import { hasCode } from "../../../packages/client/src/checks.js";
 import { KV } from "../../../packages/client/src/wire/etcd.js";
 import { FILES } from "../../../src/api/catalog.js";
 import { PROBE_PATHS } from "../../../src/api/http/probes.js";
-import { ROUTES } from "../../../src/api/http/routes.js";
+import { routesOf } from "../../../src/api/rpc.js";
+import { declaredCalls } from "../../../src/api/testing/table.js";
 import { startCluster } from "../../../src/embedded/index.js";
 import type { EmbeddedServer } from "../../../src/embedded/types.js";
 import { MultiPaxos } from "../../../src/gen/keyvaluestore_pb.js";
@@ -44,7 +46,7 @@ async function metrics({ endpoint }: EmbeddedServer): Promise<readonly Fact[]> {
 /** A GET runs no call, and its status tells whether the path is there. */
 async function routes({ endpoint }: EmbeddedServer): Promise<readonly Fact[]> {
   const facts: Fact[] = [];
-  for (const path of [...PAGES, ...ROUTES.keys()]) {
+  for (const path of [...PAGES, ...routesOf((await declaredCalls()).client).keys()]) {
     const response = await fetch(`http://${endpoint}${path}`);
     await response.arrayBuffer();
     const method = METHOD_BY_STATUS[response.status];

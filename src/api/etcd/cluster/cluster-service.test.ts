@@ -1,4 +1,5 @@
 /** etcd's calls about members at whole servers in virtual time: the cases with dead servers. test/etcd runs the runbooks with etcdctl. */
+
 import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
@@ -7,6 +8,7 @@ import { present } from "../../../base/assert.js";
 import { Cluster, Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import { pathOf } from "../../../grpc/path.js";
 import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
+import { handlersOf } from "../../rpc.js";
 import { Turns } from "../../turns.js";
 import { memberIdOf } from "../header.js";
 import { callUnary } from "../testing/store-backend.js";
@@ -26,7 +28,7 @@ function at(cluster: TestCluster, i: number, hasTls = false) {
     removeAfterMs: server.status().removeAfterMs,
     quorum: "shrinking" as const,
   };
-  const { unary } = clusterService({ server, config, turns: new Turns() });
+  const { unary } = handlersOf(clusterService({ server, config, turns: new Turns() }));
   const call = async <I extends DescMessage, O extends DescMessage>(method: DescMethodUnary<I, O>, request: MessageInitShape<I>) => {
     let isOver = false;
     const ended = callUnary(unary.get(pathOf(method)), [method.input, method.output], request, [], { isEncrypted: hasTls }).finally(() => {

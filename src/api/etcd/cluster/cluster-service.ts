@@ -1,14 +1,10 @@
-/**
- * etcd's Cluster service, and MoveLeader of its Maintenance service. The checks here only choose etcd's error for a request.
- * Safety must never depend on them: the coordinator checks each change again (PROTOCOL §4.7).
- */
 import { Cluster, Maintenance, type MemberAddRequest, type MemberUpdateRequest } from "../../../gen/etcd/rpc_pb.js";
-import type { Handlers } from "../../../grpc/service.js";
 import type { Address } from "../../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../../paxos/terms/message.js";
 import type { Server } from "../../../server/server.js";
+import type { Door, Rpc } from "../../rpc.js";
 import { headerOf } from "../header.js";
-import { asyncHandler, type LocalClient, type LocalOptions } from "../local-client.js";
+import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
 import { isLearner, type Member, type MemberConfig, memberFields, membersOf, paxosAddressOf } from "./members.js";
 import { type RefusalKind, refused, timedOut } from "./refusals.js";
 
@@ -21,17 +17,22 @@ export type ClusterOptions = LocalOptions & {
 type Call = ClusterOptions & { readonly client: LocalClient };
 
 /** The handlers of all calls about members. */
-export function clusterService(options: ClusterOptions): Handlers {
+export function clusterService(options: ClusterOptions): readonly Rpc[] {
   const { memberList, memberAdd, memberRemove, memberUpdate, memberPromote } = Cluster.method;
-  const unary = new Map([
-    asyncHandler(options, memberList, ({ linearizable }, client) => list({ ...options, client }, linearizable)),
-    asyncHandler(options, memberAdd, (request, client) => add({ ...options, client }, request)),
-    asyncHandler(options, memberRemove, ({ ID }, client) => remove({ ...options, client }, ID)),
-    asyncHandler(options, memberUpdate, (request, client) => update({ ...options, client }, request)),
-    asyncHandler(options, memberPromote, ({ ID }, client) => promote({ ...options, client }, ID)),
-    asyncHandler(options, Maintenance.method.moveLeader, ({ targetID }, client) => moveLeader({ ...options, client }, targetID)),
-  ]);
-  return { unary, streaming: new Map() };
+  const declare = inSteps(options);
+  const admin = (name: string): Door => ({ access: "admin", http: `/v3/${name}` });
+  return [
+    declare(memberList, { access: "reader", http: "/v3/cluster/member/list" }, ({ linearizable }, client) =>
+      list({ ...options, client }, linearizable),
+    ),
+    declare(memberAdd, admin("cluster/member/add"), (request, client) => add({ ...options, client }, request)),
+    declare(memberRemove, admin("cluster/member/remove"), ({ ID }, client) => remove({ ...options, client }, ID)),
+    declare(memberUpdate, admin("cluster/member/update"), (request, client) => update({ ...options, client }, request)),
+    declare(memberPromote, admin("cluster/member/promote"), ({ ID }, client) => promote({ ...options, client }, ID)),
+    declare(Maintenance.method.moveLeader, admin("maintenance/transfer-leadership"), ({ targetID }, client) =>
+      moveLeader({ ...options, client }, targetID),
+    ),
+  ];
 }
 
 async function list(call: Call, isLinearizable: boolean) {

@@ -2,6 +2,7 @@
  * etcd's KV service over a real state machine: a session of calls with the answers that etcd gives, and the refusals with their exact
  * texts and codes. Sockets and real servers are in test/.
  */
+
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescMessage, type MessageInitShape, toBinary, toJson } from "@bufbuild/protobuf";
@@ -10,6 +11,7 @@ import type { Metadata } from "../../../grpc/metadata.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
 import { sessionId } from "../../../kv/model.js";
+import { handlersOf } from "../../rpc.js";
 import { SessionTokens } from "../../session-token.js";
 import { callBytes, callUnary, type Ended, StoreBackend } from "../testing/store-backend.js";
 import { kvService } from "./kv-service.js";
@@ -31,7 +33,7 @@ type Init<M extends Method> = MessageInitShape<(typeof METHODS)[M][1]>;
 /** A store, and calls of it in words: the answer as JSON, or "code text". */
 function newStore() {
   const backend = new StoreBackend();
-  const { unary } = kvService({ server: backend, config });
+  const { unary } = handlersOf(kvService({ server: backend, config }));
   const call = async <M extends Method>(method: M, init: Init<M>, metadata: Metadata = []): Promise<unknown> => {
     const [name, request, response]: readonly [string, DescMessage, DescMessage] = METHODS[method];
     const ended: Ended<DescMessage> = await callUnary(unary.get(`/etcdserverpb.KV/${name}`), [request, response], init, metadata);
@@ -146,7 +148,6 @@ test("refusals, in etcd's words", async () => {
     [call("put", { key, value, ignoreValue: true }), GRPC_STATUS.INVALID_ARGUMENT, "value is provided"],
     [call("put", { key, lease: 1n, ignoreLease: true }), GRPC_STATUS.INVALID_ARGUMENT, "lease is provided"],
     [call("put", { key, ignoreValue: true }), GRPC_STATUS.INVALID_ARGUMENT, "key not found"],
-    [call("put", { key, value: new Uint8Array(config.maxRequestBytes) }), GRPC_STATUS.INVALID_ARGUMENT, "request is too large"],
     [call("put", { key, lease: 7n }), GRPC_STATUS.NOT_FOUND, "requested lease not found"],
     [call("del", {}), GRPC_STATUS.INVALID_ARGUMENT, "key is not provided"],
     [call("txn", { success: ops(TXN_OPERATIONS_MAX + 1) }), GRPC_STATUS.INVALID_ARGUMENT, "too many operations in txn request"],
@@ -205,7 +206,7 @@ test("numbers below zero are read as such, and bytes that are not a message are 
   const compare = [{ key, rangeEnd: OPEN_END, targetUnion: { case: "version", value: -1n } } as const];
   const put = { request: { case: "requestPut", value: { key, prevKv: true } } } as const;
   const whole = toBinary(wire.TxnRequestSchema, create(wire.TxnRequestSchema, { compare, success: [put], failure: [put] }));
-  const { unary } = kvService({ server: backend, config });
+  const { unary } = handlersOf(kvService({ server: backend, config }));
   let refused = 0;
   for (let length = 0; length <= whole.length; length++) {
     const cut = await callBytes(unary.get("/etcdserverpb.KV/Txn"), whole.slice(0, length));

@@ -3,8 +3,8 @@
  * and answers exactly once. It must never hold a view into a request after it returned.
  */
 
-import { CompactionRequestSchema, CompactionResponseSchema } from "../../../gen/etcd/rpc_pb.js";
-import type { Handlers, ServerStream } from "../../../grpc/service.js";
+import { CompactionRequestSchema, CompactionResponseSchema, KV } from "../../../gen/etcd/rpc_pb.js";
+import type { ServerStream } from "../../../grpc/service.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { type KvError, kvError } from "../../../kv/error.js";
 import type { KvStore } from "../../../kv/kv-store.js";
@@ -20,6 +20,7 @@ import type { Server } from "../../../server/server.js";
 import { type CallOf, deadlines, type Failure, REQUEST_MS_MAX, WriteCall } from "../../calls.js";
 import { FieldReader } from "../../field-reader.js";
 import { decode, encode } from "../../messages.js";
+import { type Rpc, raw, streaming } from "../../rpc.js";
 import { SessionTokens } from "../../session-token.js";
 import { type CallOptions, fail, ReadCall, serverStream, unaryHandlers } from "../calls.js";
 import { ETCD_WORDING, ofKvError, ofStoreError, Refusal, refusal } from "../errors.js";
@@ -33,23 +34,24 @@ import { writeNumberOf } from "./write-number.js";
 export type KvBackend = Pick<Server, "submit" | "read" | "readStale" | "store" | "nowMicros" | "identity">;
 export type KvOptions = CallOptions & { readonly server: KvBackend; readonly config: Partial<Pick<ServerConfig, "maxTxnOps">> };
 
-export function kvService(options: KvOptions): Handlers {
+export function kvService(options: KvOptions): readonly Rpc[] {
   const { server } = options;
   const handler = unaryHandlers(options);
   const deadlineOf = deadlines(server, REQUEST_MS_MAX);
   const service = new KvService(server, options.config.maxTxnOps ?? TXN_OPERATIONS_MAX);
-  return {
-    unary: new Map([
-      ["/etcdserverpb.KV/Range", handler((message, call) => service.range(message, call))],
-      ["/etcdserverpb.KV/Put", handler((message, call) => service.put(message, call))],
-      ["/etcdserverpb.KV/DeleteRange", handler((message, call) => service.deleteRange(message, call))],
-      ["/etcdserverpb.KV/Txn", handler((message, call) => service.txn(message, call))],
-      ["/etcdserverpb.KV/Compact", handler((message, call) => service.compact(message, call))],
-    ]),
-    streaming: new Map([
-      ["/etcdserverpb.KV/RangeStream", serverStream((message, stream) => service.rangeStream(message, stream, deadlineOf(stream, 0)))],
-    ]),
-  };
+  const { range, rangeStream, put, deleteRange, txn, compact } = KV.method;
+  return [
+    raw(range, { access: "reader", http: "/v3/kv/range" }, handler(service.range.bind(service))),
+    raw(put, { access: "writer", http: "/v3/kv/put" }, handler(service.put.bind(service))),
+    raw(deleteRange, { access: "writer", http: "/v3/kv/deleterange" }, handler(service.deleteRange.bind(service))),
+    raw(txn, { access: "writer", http: "/v3/kv/txn" }, handler(service.txn.bind(service))),
+    raw(compact, { access: "root", http: "/v3/kv/compaction" }, handler(service.compact.bind(service))),
+    streaming(
+      rangeStream,
+      { access: "reader" },
+      serverStream((message, stream) => service.rangeStream(message, stream, deadlineOf(stream, 0))),
+    ),
+  ];
 }
 
 /** One for all requests: each is read to its end before the next. */

@@ -1,4 +1,5 @@
 /** Long ranges over real sockets: the same pairs whole and as a stream, other calls in between, and a client that takes its time. */
+
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { type TestContext, test } from "node:test";
@@ -9,6 +10,7 @@ import { connect } from "../../../grpc/client.js";
 import { GrpcServer } from "../../../grpc/server.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { FIRST_KEY, leaseId, NO_LEASE, OPEN_END } from "../../../kv/model.js";
+import { handlersOf } from "../../rpc.js";
 import { StoreBackend } from "../testing/store-backend.js";
 import { kvService } from "./kv-service.js";
 
@@ -26,7 +28,7 @@ async function start(t: TestContext) {
     const key = bytes(`key${String(i).padStart(6, "0")}`);
     backend.apply({ kind: "put", key, value: new Uint8Array(VALUE_BYTES).fill(i), lease: i % 10 === 7 ? LEASE : NO_LEASE });
   }
-  const server = new GrpcServer(kvService({ server: backend, config: { maxRequestBytes: 1024, requestTimeoutMs: 5000 } }));
+  const server = new GrpcServer(handlersOf(kvService({ server: backend, config: { maxRequestBytes: 1024, requestTimeoutMs: 5000 } })));
   t.after(() => server.close());
   const { port } = await server.listen("127.0.0.1", 0);
   const nothing = (): void => {};

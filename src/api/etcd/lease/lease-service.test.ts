@@ -2,6 +2,7 @@
  * etcd's Lease service over a real state machine, with the coordinator's part played by the test: etcd's answers, codes and texts, and
  * renewals whose answers keep the order of their requests. Whole servers are in test/cluster/leases.slow.test.ts.
  */
+
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary, toJson } from "@bufbuild/protobuf";
@@ -13,6 +14,7 @@ import { SESSION_SECRET_BYTES } from "../../../kv/limits.js";
 import { type LeaseId, sessionId } from "../../../kv/model.js";
 import type { LeaseWaiter } from "../../../server/lease/lease-calls.js";
 import { StoreError } from "../../../server/requests/store-error.js";
+import { handlersOf } from "../../rpc.js";
 import { SessionTokens } from "../../session-token.js";
 import { callUnary, StoreBackend } from "../testing/store-backend.js";
 import { leaseService } from "./lease-service.js";
@@ -47,7 +49,7 @@ class Asked extends StoreBackend {
 function newService(grantMs = config.grantMs) {
   const backend = new Asked();
   const random = { bytes: (count: number) => new Uint8Array(count).fill(0xff) };
-  const { unary, streaming } = leaseService({ server: backend, config: { ...config, grantMs }, random });
+  const { unary, streaming } = handlersOf(leaseService({ server: backend, config: { ...config, grantMs }, random }));
   const call = async <M extends Method>(
     method: M,
     init: MessageInitShape<(typeof METHODS)[M][1]>,

@@ -5,7 +5,6 @@
 
 import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.js";
 import * as wire from "../../../gen/etcd/rpc_pb.js";
-import type { Handlers } from "../../../grpc/service.js";
 import { LEASE_TTL_SECONDS_MAX } from "../../../kv/limits.js";
 import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
 import type { Reply } from "../../../kv/operations/reply.js";
@@ -17,6 +16,7 @@ import type { Server } from "../../../server/server.js";
 import { type CallOf, WriteCall } from "../../calls.js";
 import { noteLeaseUser } from "../../clients/lease-users.js";
 import { decode, encode } from "../../messages.js";
+import { type Rpc, raw, streaming } from "../../rpc.js";
 import { SessionTokens } from "../../session-token.js";
 import { type CallOptions, fail, ReadCall, unaryHandlers } from "../calls.js";
 import { ETCD_WORDING, ofStoreError, refusal } from "../errors.js";
@@ -43,18 +43,23 @@ export type LeaseOptions = CallOptions & {
   readonly random: Random;
 };
 
-export function leaseService(options: LeaseOptions): Handlers {
+export function leaseService(options: LeaseOptions): readonly Rpc[] {
   const handler = unaryHandlers(options);
   const service = new LeaseService(options);
-  return {
-    unary: new Map([
-      ["/etcdserverpb.Lease/LeaseGrant", handler((message, call) => service.grant(message, call))],
-      ["/etcdserverpb.Lease/LeaseRevoke", handler((message, call) => service.revoke(message, call))],
-      ["/etcdserverpb.Lease/LeaseTimeToLive", handler((message, call) => service.timeToLive(message, call))],
-      ["/etcdserverpb.Lease/LeaseLeases", handler((_, call) => service.list(call))],
-    ]),
-    streaming: new Map([["/etcdserverpb.Lease/LeaseKeepAlive", keepAliveHandler(options)]]),
-  };
+  const { leaseGrant, leaseRevoke, leaseTimeToLive, leaseLeases, leaseKeepAlive } = wire.Lease.method;
+  // Older clients know three of the calls under kv.
+  const twice = (name: string): readonly string[] => [`/v3/lease/${name}`, `/v3/kv/lease/${name}`];
+  return [
+    raw(leaseGrant, { access: "writer", http: "/v3/lease/grant" }, handler(service.grant.bind(service))),
+    raw(leaseRevoke, { access: "writer", http: twice("revoke") }, handler(service.revoke.bind(service))),
+    raw(leaseTimeToLive, { access: "reader", http: twice("timetolive") }, handler(service.timeToLive.bind(service))),
+    raw(
+      leaseLeases,
+      { access: "reader", http: twice("leases") },
+      handler((_, call) => service.list(call)),
+    ),
+    streaming(leaseKeepAlive, { access: "writer", http: "/v3/lease/keepalive" }, keepAliveHandler(options)),
+  ];
 }
 
 class LeaseService {

@@ -2,16 +2,17 @@
  * etcd's Election service: a lock among clients whose holder, the leader, publishes a value. It has nothing to do with the coordinator.
  * A waiting call must never keep a value, which may be large.
  */
+
 import { Election, type LeaderKey, LeaderRequestSchema, LeaderResponseSchema } from "../../../gen/etcd/election_pb.js";
-import { pathOf } from "../../../grpc/path.js";
-import type { Handlers, ServerStream } from "../../../grpc/service.js";
+import type { ServerStream } from "../../../grpc/service.js";
 import { leaseId, NO_LEASE, type Operation, type Pair } from "../../../kv/model.js";
 import type { Reply } from "../../../kv/operations/reply.js";
 import type { Failure } from "../../calls.js";
 import { decode, encode } from "../../messages.js";
+import { type Rpc, streaming } from "../../rpc.js";
 import { failureOf, serverStream } from "../calls.js";
 import { headerOf } from "../header.js";
-import { asyncHandler, LocalClient } from "../local-client.js";
+import { inSteps, LocalClient } from "../local-client.js";
 import type { StreamGuard } from "../stream-guard.js";
 import { applied, type Holder, LockQueue, lockRefusal, type Place, type Seen } from "./lock-queue.js";
 import { type LockOptions, leaseOrNew } from "./lock-service.js";
@@ -19,50 +20,59 @@ import { type LockOptions, leaseOrNew } from "./lock-service.js";
 type ElectionOptions = LockOptions & { readonly guard: StreamGuard };
 
 /** Campaign, Proclaim, Leader, Observe and Resign. */
-export function electionService(options: ElectionOptions): Handlers {
+export function electionService(options: ElectionOptions): readonly Rpc[] {
   const { server, random } = options;
+  const declare = inSteps(options);
   const lead = async (queue: LockQueue, entering: Promise<Place>) => {
     const place = await entering;
     await queue.awaitTurn(place);
     const { key, lease, createRevision, modRevision } = place;
     return { header: headerOf(server, modRevision), leader: { name: queue.name, key, rev: BigInt(createRevision), lease } };
   };
-  const campaign = asyncHandler(options, Election.method.campaign, (request, client) => {
+  const campaign = declare(Election.method.campaign, { access: "writer", http: "/v3/election/campaign" }, (request, client) => {
     const queue = new LockQueue(client, request.name);
-    const value = new Uint8Array(request.value);
+    const { value } = request;
     return lead(
       queue,
       leaseOrNew(client, request.lease, random).then((lease) => queue.enter(lease, value)),
     );
   });
-  const proclaim = asyncHandler(options, Election.method.proclaim, async ({ leader, value }, client) => {
-    const reply = await asLeader(client, leader, ({ key, lease }) => ({
-      kind: "put",
-      key,
-      value,
-      lease: leaseId(lease),
-      ignoreLease: lease === NO_LEASE,
-    }));
-    if (reply.kind !== "txn" || !reply.succeeded) {
-      throw lockRefusal("election: not leader");
-    }
-    return { header: headerOf(server, reply.revision) };
-  });
-  const resign = asyncHandler(options, Election.method.resign, async ({ leader }, client) => {
+  const proclaim = declare(
+    Election.method.proclaim,
+    { access: "writer", http: "/v3/election/proclaim" },
+    async ({ leader, value }, client) => {
+      const reply = await asLeader(client, leader, ({ key, lease }) => ({
+        kind: "put",
+        key,
+        value,
+        lease: leaseId(lease),
+        ignoreLease: lease === NO_LEASE,
+      }));
+      if (reply.kind !== "txn" || !reply.succeeded) {
+        throw lockRefusal("election: not leader");
+      }
+      return { header: headerOf(server, reply.revision) };
+    },
+  );
+  const resign = declare(Election.method.resign, { access: "writer", http: "/v3/election/resign" }, async ({ leader }, client) => {
     const { revision } = await asLeader(client, leader, ({ key }) => ({ kind: "deleteRange", key }));
     return { header: headerOf(server, revision) };
   });
-  const leader = asyncHandler(options, Election.method.leader, async ({ name }, client) => {
+  const leader = declare(Election.method.leader, { access: "writer", http: "/v3/election/leader" }, async ({ name }, client) => {
     const { pair, revision } = await new LockQueue(client, name).holder();
     if (pair === undefined) {
       throw lockRefusal("election: no leader");
     }
     return { header: headerOf(server, revision), kv: keyValueOf(pair) };
   });
-  return {
-    unary: new Map([campaign, proclaim, resign, leader]),
-    streaming: new Map([[pathOf(Election.method.observe), serverStream((message, stream) => observe(options, message, stream))]]),
-  };
+  const observing = serverStream((message, stream) => observe(options, message, stream));
+  return [
+    campaign,
+    proclaim,
+    resign,
+    leader,
+    streaming(Election.method.observe, { access: "writer", http: "/v3/election/observe" }, observing),
+  ];
 }
 
 /** Runs an operation unless the leader's key was deleted since its campaign. */

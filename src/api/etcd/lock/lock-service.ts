@@ -1,12 +1,13 @@
 /** etcd's Lock service. The server queues on its client's behalf; it must never renew the client's lease. */
+
 import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { Lock } from "../../../gen/etcd/lock_pb.js";
-import type { Handlers } from "../../../grpc/service.js";
 import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
 import type { Random } from "../../../ports/random.js";
+import type { Rpc } from "../../rpc.js";
 import { headerOf } from "../header.js";
 import { drawLeaseId } from "../lease/lease-service.js";
-import { asyncHandler, type LocalClient, type LocalOptions } from "../local-client.js";
+import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
 import { applied, LockQueue } from "./lock-queue.js";
 
 /** The lease of a call that names none, as in etcd. */
@@ -16,19 +17,20 @@ const TTL_SECONDS = 60;
 export type LockOptions = LocalOptions & { readonly random: Random };
 
 /** Lock and Unlock. */
-export function lockService(options: LockOptions): Handlers {
+export function lockService(options: LockOptions): readonly Rpc[] {
   const { server, random } = options;
-  const lock = asyncHandler(options, Lock.method.lock, ({ name, lease }, client) => {
+  const declare = inSteps(options);
+  const lock = declare(Lock.method.lock, { access: "writer", http: "/v3/lock/lock" }, ({ name, lease }, client) => {
     const queue = new LockQueue(client, name);
     return leaseOrNew(client, lease, random)
       .then((id) => queue.enter(id, EMPTY_BYTES))
       .then(async (place) => ({ header: headerOf(server, await queue.awaitTurn(place)), key: place.key }));
   });
-  const unlock = asyncHandler(options, Lock.method.unlock, async ({ key }, client) => {
+  const unlock = declare(Lock.method.unlock, { access: "writer", http: "/v3/lock/unlock" }, async ({ key }, client) => {
     const { revision } = await applied(client, { kind: "deleteRange", key });
     return { header: headerOf(server, revision) };
   });
-  return { unary: new Map([lock, unlock]), streaming: new Map() };
+  return [lock, unlock];
 }
 
 /** The lease that a request names, or a new one if it names none. */

@@ -2,19 +2,20 @@
  * Hash and HashKV of etcd's Maintenance service: a checksum of the pairs at one revision, by which operators compare servers.
  * It must be computed from the stored bytes, never taken from the running state hash, or damaged memory would go unseen.
  */
+
 import { crc32 } from "../../../base/native.js";
 import { Maintenance } from "../../../gen/etcd/rpc_pb.js";
-import type { Handlers } from "../../../grpc/service.js";
 import { FIRST_KEY, type Found, OPEN_END, REVISION_NOW } from "../../../kv/model.js";
 import { HASH_SEED, ItemHasher } from "../../../kv/versions/state-hash.js";
 import { numberOf } from "../../messages.js";
+import type { Rpc } from "../../rpc.js";
 import { headerOf } from "../header.js";
-import { asyncHandler, type LocalClient, type LocalOptions } from "../local-client.js";
+import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
 
 const NEVER_COMPACTED = -1n;
 
 /** Both calls answer from this server's own state, without a quorum. */
-export function hashService(options: LocalOptions): Handlers {
+export function hashService(options: LocalOptions): readonly Rpc[] {
   const { server } = options;
   const hashAt = async (revision: number, client: LocalClient) => {
     const hasher = new ItemHasher().begin(HASH_SEED.state);
@@ -28,13 +29,12 @@ export function hashService(options: LocalOptions): Handlers {
       compactRevision: compactedRevision === 0 ? NEVER_COMPACTED : BigInt(compactedRevision + 1),
     };
   };
-  return {
-    unary: new Map([
-      asyncHandler(options, Maintenance.method.hash, (_, client) => hashAt(REVISION_NOW, client)),
-      asyncHandler(options, Maintenance.method.hashKV, ({ revision }, client) => hashAt(numberOf(revision), client)),
-    ]),
-    streaming: new Map(),
-  };
+  const declare = inSteps(options);
+  const { hash, hashKV } = Maintenance.method;
+  return [
+    declare(hash, { access: "root", http: "/v3/maintenance/hash" }, (_, client) => hashAt(REVISION_NOW, client)),
+    declare(hashKV, { access: "root", http: "/v3/maintenance/hashkv" }, ({ revision }, client) => hashAt(numberOf(revision), client)),
+  ];
 }
 
 function addPair(hasher: ItemHasher, { bytes, keyFrom, valueFrom, valueEnd, createRevision, modRevision, version, lease }: Found): void {

@@ -1,19 +1,11 @@
 /** Status, Alarm and Defragment of etcd's Maintenance service. They answer from memory at any time. */
 
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import {
-  AlarmRequest_AlarmAction as Action,
-  AlarmRequestSchema,
-  AlarmResponseSchema,
-  AlarmType,
-  StatusResponseSchema,
-} from "../../../gen/etcd/rpc_pb.js";
-import type { Handlers } from "../../../grpc/service.js";
+import { AlarmRequest_AlarmAction as Action, AlarmType, Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import type { Server } from "../../../server/server.js";
 import type { ServerStatus } from "../../../server/status.js";
-import { decode, encode } from "../../messages.js";
-import { type CallOptions, unaryHandlers } from "../calls.js";
+import { cold, type Rpc } from "../../rpc.js";
+import type { CallOptions } from "../calls.js";
 import { Refusal } from "../errors.js";
 import { headerOf, memberIdOf } from "../header.js";
 
@@ -23,15 +15,14 @@ export const ETCD_VERSION = "3.7.0";
 type MaintenanceBackend = Pick<Server, "status" | "identity" | "nowMicros">;
 type Alarm = { readonly memberID: bigint; readonly alarm: AlarmType };
 
-export function maintenanceService(options: CallOptions & { readonly server: MaintenanceBackend }): Handlers {
+export function maintenanceService(options: CallOptions & { readonly server: MaintenanceBackend }): readonly Rpc[] {
   const { server } = options;
-  const handler = unaryHandlers(options);
-  const status = handler((_message, { responder, stream }) => {
+  const { method } = Maintenance;
+  const status = cold(method.status, { access: "reader", http: "/v3/maintenance/status" }, () => {
     const now = server.status();
-    responder.reply(stream, encode(StatusResponseSchema, { header: headerOf(server, now.store.revision), ...statusFields(now) }));
+    return { header: headerOf(server, now.store.revision), ...statusFields(now) };
   });
-  const alarm = handler((message, { responder, stream }) => {
-    const { action } = decode(AlarmRequestSchema, message);
+  const alarm = cold(method.alarm, { access: "writer", http: "/v3/maintenance/alarm" }, ({ action }) => {
     if (action === Action.ACTIVATE) {
       const text = "Alarms follow the state of the store and the disks: none can be raised by hand.";
       throw new Refusal({ status: GRPC_STATUS.UNIMPLEMENTED, text, trailers: [] });
@@ -39,17 +30,11 @@ export function maintenanceService(options: CallOptions & { readonly server: Mai
     const now = server.status();
     // Alarms clear by themselves and cannot be cleared by hand, so DEACTIVATE returns none.
     const alarms = action === Action.GET ? alarmsOf(now) : [];
-    responder.reply(stream, encode(AlarmResponseSchema, { header: headerOf(server, now.store.revision), alarms }));
+    return { header: headerOf(server, now.store.revision), alarms };
   });
-  return {
-    unary: new Map([
-      ["/etcdserverpb.Maintenance/Status", status],
-      ["/etcdserverpb.Maintenance/Alarm", alarm],
-      // Space is reclaimed while the server runs, so nothing is left to do.
-      ["/etcdserverpb.Maintenance/Defragment", handler((_message, { responder, stream }) => responder.reply(stream, EMPTY_BYTES))],
-    ]),
-    streaming: new Map(),
-  };
+  // Space is reclaimed while the server runs, so nothing is left to do.
+  const defragment = cold(method.defragment, { access: "root", http: "/v3/maintenance/defragment" }, () => ({}));
+  return [status, alarm, defragment];
 }
 
 /** CORRUPT: a member holds other data than this server. NOSPACE: the store of every member is full, or the disk of one. */

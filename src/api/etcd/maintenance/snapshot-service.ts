@@ -2,14 +2,14 @@
  * Snapshot of etcd's Maintenance service. Its blobs add up to a backup file that `synod restore` reads, followed by the SHA-256 that
  * etcd's clients expect. The file is not in etcd's format.
  */
+
 import { createHash } from "node:crypto";
 import { Maintenance, SnapshotResponseSchema } from "../../../gen/etcd/rpc_pb.js";
-import { pathOf } from "../../../grpc/path.js";
-import type { Handlers } from "../../../grpc/service.js";
 import type { Server } from "../../../server/server.js";
 import { type BackupSource, type BackupStreams, chunksOf, type Messages } from "../../backup/backup-streams.js";
 import { deadlines } from "../../calls.js";
 import { encode } from "../../messages.js";
+import { type Rpc, streaming } from "../../rpc.js";
 import { type CallOptions, serverStream } from "../calls.js";
 import { ofStoreError } from "../errors.js";
 import { headerOf } from "../header.js";
@@ -21,7 +21,9 @@ const SECTOR_BYTES = 512;
 type SnapshotBackend = Pick<Server, "identity" | "replicaStatus" | "store">;
 
 /** A server without a coordinator sends its own state, as etcd's do: operators take snapshots to rescue a cluster that lost its quorum. */
-export function snapshotService(options: CallOptions & { readonly server: SnapshotBackend; readonly backups: BackupStreams }): Handlers {
+export function snapshotService(
+  options: CallOptions & { readonly server: SnapshotBackend; readonly backups: BackupStreams },
+): readonly Rpc[] {
   const { server, config, backups } = options;
   const deadlineOf = deadlines(server, config.requestTimeoutMs);
   const snapshot = serverStream((_message, stream) => {
@@ -35,7 +37,7 @@ export function snapshotService(options: CallOptions & { readonly server: Snapsh
       ofFailure: ofStoreError,
     });
   });
-  return { unary: new Map(), streaming: new Map([[pathOf(Maintenance.method.snapshot), snapshot]]) };
+  return [streaming(Maintenance.method.snapshot, { access: "admin", http: "/v3/maintenance/snapshot" }, snapshot)];
 }
 
 function* responsesOf(backup: BackupSource, server: SnapshotBackend): Messages {

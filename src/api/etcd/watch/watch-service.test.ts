@@ -2,6 +2,7 @@
  * etcd's Watch service over real sockets, with a foreign client and a real state machine: dialogues with the answers that etcd gives, in words;
  * clients that read slowly; the ends that make Go's client go on elsewhere.
  */
+
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
@@ -14,6 +15,7 @@ import { GRPC_STATUS } from "../../../grpc/status.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import { WatchHub } from "../../../server/watch/watch-hub.js";
 import type { WatchClient } from "../../../server/watch/watcher.js";
+import { handlersOf } from "../../rpc.js";
 import { headerOf } from "../header.js";
 import { StreamGuard } from "../stream-guard.js";
 import { StoreBackend } from "../testing/store-backend.js";
@@ -52,7 +54,7 @@ class World extends StoreBackend {
     const world = new World();
     const guard = new StreamGuard(world, ELECTION_MS);
     const server = new GrpcServer(
-      watchService({ server: world, config: { maxRequestBytes: MAX_REQUEST_BYTES, watchProgressMs: progressMs }, guard }),
+      handlersOf(watchService({ server: world, config: { maxRequestBytes: MAX_REQUEST_BYTES, watchProgressMs: progressMs }, guard })),
     );
     const { port } = await server.listen("127.0.0.1", 0);
     const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure(), { "grpc.max_receive_message_length": -1 });

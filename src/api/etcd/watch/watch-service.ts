@@ -1,6 +1,7 @@
 /** etcd's Watch service: every call is a stream with watchers of its own (`watch-stream.ts`). */
-import type { Handlers } from "../../../grpc/service.js";
+import { Watch } from "../../../gen/etcd/rpc_pb.js";
 import type { ServerConfig } from "../../../server/config.js";
+import { type Rpc, streaming } from "../../rpc.js";
 import { headerOf } from "../header.js";
 import type { StreamGuard } from "../stream-guard.js";
 import { WatchResponses } from "./watch-responses.js";
@@ -17,25 +18,19 @@ export type WatchOptions = {
   readonly guard: StreamGuard;
 };
 
-export function watchService({ server, config, guard }: WatchOptions): Handlers {
+export function watchService({ server, config, guard }: WatchOptions): readonly Rpc[] {
   const responses = new WatchResponses((revision) => headerOf(server, revision));
-  return {
-    unary: new Map(),
-    streaming: new Map([
-      [
-        "/etcdserverpb.Watch/Watch",
-        (stream) => {
-          const call = new WatchStream(stream, {
-            server,
-            responses,
-            fragmentBytesMax: config.maxRequestBytes + OVERHEAD_BYTES,
-            progressMs: config.watchProgressMs * (1 + JITTER * Math.random()),
-          });
-          if (guard.admit(stream, (why) => call.end(why))) {
-            stream.sendHeaders();
-          }
-        },
-      ],
-    ]),
-  };
+  return [
+    streaming(Watch.method.watch, { access: "reader", http: "/v3/watch" }, (stream) => {
+      const call = new WatchStream(stream, {
+        server,
+        responses,
+        fragmentBytesMax: config.maxRequestBytes + OVERHEAD_BYTES,
+        progressMs: config.watchProgressMs * (1 + JITTER * Math.random()),
+      });
+      if (guard.admit(stream, (why) => call.end(why))) {
+        stream.sendHeaders();
+      }
+    }),
+  ];
 }

@@ -1,4 +1,5 @@
 /** The gateway on a real port, with handlers that a test answers, and bytes said to it as they are. */
+
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { type IncomingHttpHeaders, request } from "node:http";
 import type { Socket } from "node:net";
@@ -16,6 +17,7 @@ import { TlsServer } from "../../../grpc/tls-server.js";
 import { formatClusterId } from "../../../paxos/terms/ids.js";
 import { type Admission, barAt } from "../../access.js";
 import { encode } from "../../messages.js";
+import { declaredCalls } from "../../testing/table.js";
 import { Gateway } from "../gateway.js";
 
 const testdata = fileURLToPath(new URL("../../../../../src/grpc/testdata", import.meta.url));
@@ -44,7 +46,9 @@ export async function serve(t: TestContext, admission: Admission = "anybody", li
   const calls: Call[] = [];
   const watches: ServerStream[] = [];
   const wait = (_message: Uint8Array, responder: Responder, stream: number): void => void calls.push({ responder, stream });
+  const { client: rpcs } = await declaredCalls();
   const services = {
+    rpcs,
     limits,
     unary: new Map([
       ["/etcdserverpb.KV/Put", wait],
@@ -53,7 +57,7 @@ export async function serve(t: TestContext, admission: Admission = "anybody", li
       ["/synod.Admin/Status", (_message: Uint8Array, responder: Responder, stream: number) => responder.reply(stream, STATUS)],
     ]),
     streaming: new Map([["/etcdserverpb.Watch/Watch", (stream: ServerStream) => void watches.push(stream)]]),
-    bar: barAt(admission),
+    bar: barAt(admission, rpcs),
   };
   const members = await TestCluster.started(1); // at 127.0.0.1:8000
   const secrets = (): readonly Secret[] => [SECRET];
