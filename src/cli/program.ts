@@ -84,6 +84,15 @@ Exit status:
 docs/MEMBERSHIP.md has examples.
 `;
 
+const CERTS_HELP = `
+The first run also makes the user root with a password, and prints the commands that start the servers.
+Without --server, they are for a cluster on this machine.
+Later runs add servers and users to the same CA, or renew their certificates. No key is ever overwritten.
+
+  synod certs --server db1,10.0.0.1 --server db2,10.0.0.2 --server db3,10.0.0.3
+  synod certs --user alice
+`;
+
 /** The flags of settings are hidden, because `SERVER_HELP` lists them, and docs/ETCD-FLAGS.md those of etcd. */
 const SETTING_FLAGS: Terms = {
   "--config <file>": "configuration file, text format or JSON (SYNOD_CONFIG)",
@@ -280,6 +289,19 @@ const recover: Command = {
   run: async ({ args, flags: { from, ...flags } }) => (await tools()).runRecover({ ...flags, from: from && [from, args].flat() }),
 };
 
+const certs: Command = {
+  name: "certs",
+  summary: "make a CA, and certificates for servers and users",
+  flags: {
+    "--server <hosts...>": "names and IP addresses of one server, separated by commas; repeat it for each server",
+    "--user <names...>": "a user's name; repeat it for each user",
+    "--dir <dir>": "folder for the files (default synod-certs)",
+    "--days <n>": "how long the certificates are valid (default 365)",
+  },
+  notes: CERTS_HELP,
+  run: async ({ flags }) => (await import("./commands/certs.js")).runCerts(flags),
+};
+
 const checkHistory: Command = {
   name: "check-history",
   summary: "verify that a recorded history of requests is linearizable",
@@ -310,7 +332,7 @@ export const SYNOD: Program = {
     "Browse and edit": COMMANDS.browse,
     "Operate servers": [status, webConsole, server, config, member, handover, upgrade, backup, restore, recover, ...COMMANDS.operate],
     Test: [...COMMANDS.test, checkHistory, sim],
-    "Set up": COMMANDS.setUp,
+    "Set up": [certs, ...COMMANDS.setUp],
   },
   connectionFlags: {
     ...CONNECTION_FLAGS,

@@ -180,6 +180,7 @@ async function whileUp(
 }
 
 async function useInstalled(project: string, synod: string): Promise<void> {
+  assert.match(run(project, synod, "certs"), /user-root\.crt/);
   const ports = await freePorts(2 * SERVERS);
   const endpoint = `127.0.0.1:${ports[0]}`;
   await whileUp(project, [synod, "up", `${SERVERS}`, "--port", `${ports[0]}`, "--paxos-port", `${ports[SERVERS]}`], async (pid) => {

@@ -1,0 +1,80 @@
+/** What `synod certs` prints: the files, and commands to paste. It must never print a key or a password. */
+import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
+import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
+import { harmless, printable } from "../../../packages/client/src/ctl/output/text.js";
+import { isLoopback, joinAddress } from "../../base/address.js";
+import type { Folder, Issued } from "./folder.js";
+
+/** Signs servers and nothing else, so that no client can pass as a server. */
+export const SERVER_CA = "ca";
+/** Signs users. */
+export const CLIENT_CA = "client-ca";
+export const PASSWORD_FILE = "root-password";
+
+const CLIENT_PORT = 8000;
+const PAXOS_PORT = 9000;
+
+type Server = { readonly stem: string; readonly host: string };
+
+/** `isFirst`: the folder had no CA, so the servers are those of a new cluster. */
+export function report(folder: Folder, isFirst: boolean): string {
+  const file = (name: string): string => shellWord(folder.pathOf(name));
+  const rows = folder.issued.map((one) => [`${one.stem}.{crt,key}`, one.notAfter.toISOString().slice(0, 10), purposeOf(one)]);
+  const password = isFirst ? [[PASSWORD_FILE, "", "the password of the user root"]] : [];
+  const fresh = folder.issued.filter(({ isRenewed }) => !isRenewed);
+  const servers = fresh.flatMap(({ stem, subject }) => (subject.kind === "server" ? [{ stem, host: subject.hosts[0] ?? "" }] : []));
+  const users = fresh.flatMap(({ stem, subject }) => (subject.kind === "user" ? [{ stem, name: subject.name }] : []));
+  const endpoints =
+    servers.length === 0 ? "" : ` --endpoints ${shellWord(servers.map(({ host }) => joinAddress(host, CLIENT_PORT)).join())}`;
+  const parts = [
+    `Wrote to ${folder.pathOf("")}:\n${renderTable(["FILES", "EXPIRES", "FOR"], [...rows, ...password]).trimEnd()}`,
+    ...(isFirst ? startOf(servers, file) : servers.map((one) => `Add to the command of ${one.host}:\n  ${flagsOf(one, file)}`)),
+    ...users.map(({ stem, name }) =>
+      [
+        `Connect as ${printable(name)}${name === "root" ? "" : ", once that user has a role"}:`,
+        `  ${asTyped("synod get")} city${endpoints} --cacert ${file(`${SERVER_CA}.crt`)} --cert ${file(`${stem}.crt`)} --key ${file(`${stem}.key`)}`,
+      ].join("\n"),
+    ),
+    ...(fresh.length < folder.issued.length ? ["Copy renewed certificates over the old ones. Servers take them without a restart."] : []),
+    ...(isFirst ? [`Keep ${SERVER_CA}.key and ${CLIENT_CA}.key safe: their holder can make certificates. No server needs them.`] : []),
+  ];
+  return harmless(`${parts.join("\n\n")}\n`);
+}
+
+function startOf(servers: readonly Server[], file: (name: string) => string): readonly string[] {
+  const [first] = servers;
+  if (first !== undefined && servers.length === 1 && isLoopback(first.host)) {
+    const variables = [
+      `SYNOD_CERT=${file(`${first.stem}.crt`)} SYNOD_KEY=${file(`${first.stem}.key`)}`,
+      `SYNOD_CLIENT_CA=${file(`${CLIENT_CA}.crt`)} SYNOD_ROOT_PASSWORD_FILE=${file(PASSWORD_FILE)}`,
+    ];
+    return [`Start a cluster on this machine, with TLS and users:\n  ${variables.join(" \\\n    ")} ${asTyped("synod up")}`];
+  }
+  const address = (host: string, port: number): string => shellWord(joinAddress(host, port));
+  const replicas = servers.map(({ host }) => `--replica ${address(host, PAXOS_PORT)}`).join(" ");
+  return servers.map((server) => {
+    const own = `--my-addr ${address(server.host, CLIENT_PORT)} --my-paxos ${address(server.host, PAXOS_PORT)}`;
+    const lines = [`${asTyped("synod server")} ${own} --root-password-file ${file(PASSWORD_FILE)}`, replicas, flagsOf(server, file)];
+    return `On ${server.host}, with a copy of the files that the command names:\n  ${lines.join(" \\\n    ")}`;
+  });
+}
+
+function flagsOf({ stem }: Server, file: (name: string) => string): string {
+  const [cert, key] = [file(`${stem}.crt`), file(`${stem}.key`)];
+  return [
+    `--cert ${cert} --key ${key} --client-ca ${file(`${CLIENT_CA}.crt`)}`,
+    `--peer-cert ${cert} --peer-key ${key} --peer-ca ${file(`${SERVER_CA}.crt`)}`,
+  ].join(" \\\n    ");
+}
+
+function purposeOf({ stem, subject, isRenewed }: Issued): string {
+  if (subject.kind === "authority") {
+    return `the CA of ${stem === SERVER_CA ? "servers" : "users"}`;
+  }
+  const purpose = subject.kind === "user" ? `the user ${printable(subject.name)}` : `the server ${subject.hosts.join(", ")}`;
+  return isRenewed ? `${purpose} (renewed)` : purpose;
+}
+
+function shellWord(text: string): string {
+  return /^[\w./@+,:%][\w./@+,:%-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
