@@ -15,6 +15,7 @@ import { EXIT_STATUS } from "../../src/server/lifecycle/exit-status.js";
 import type { Logger } from "../../src/server/logger.js";
 import { Server } from "../../src/server/server.js";
 import { loadStore } from "../../src/server/upkeep/load-store.js";
+import { replayStored } from "../../src/server/upkeep/replay.js";
 import { openStorage, type Storage } from "../../src/storage/storage.js";
 import { StorageFailure } from "../../src/storage/storage-failure.js";
 import type { Beginning } from "../checkers/paxos/protocol.js";
@@ -214,6 +215,7 @@ export class Machine {
       directory: DIRECTORY,
       segmentBytes: config.segmentBytes,
       reserveBytes: 1024,
+      isLean: true,
       onFailure: (failure) => host.alive && this.fail(host, failure),
     });
     if (storage.warnings.length > 0) {
@@ -222,6 +224,11 @@ export class Machine {
     const { sessions } = this.options;
     const { snapshot } = storage.durable;
     const store = snapshot === null ? Store.empty(sessions) : await loadStore(storage.snapshots, snapshot, Store.restore(sessions));
+    const { appliedSlot } = store;
+    await replayStored(store, storage, DIRECTORY);
+    if (store.appliedSlot > appliedSlot) {
+      this.options.tally.add("log replayed from disk");
+    }
     if (!host.alive) {
       return;
     }

@@ -26,6 +26,7 @@ import type { Logger } from "../server/logger.js";
 import { buildOf } from "../server/loop/replica-options.js";
 import { Server } from "../server/server.js";
 import { loadStore } from "../server/upkeep/load-store.js";
+import { replayStored } from "../server/upkeep/replay.js";
 import type { Storage } from "../storage/storage.js";
 import { type Credentials, exposureOf, type Ports } from "./credentials.js";
 import { checkDirectory, type Disk } from "./disk.js";
@@ -239,14 +240,16 @@ function pressureText(port: string, { idleEnded, busyEnded, refused, heaviestEnd
   return `The connections on ${port} reached their limits: ${parts.filter((part) => part !== "").join("; ")}.`;
 }
 
-/** The state machine as the newest snapshot left it. The replica applies the rest of the log. */
+/** The state machine after the newest snapshot and the old part of the log. The replica applies the rest. */
 async function recoverStore({ config, disk, log }: Parts): Promise<KvStore> {
   const { storage } = disk;
   const { snapshot } = storage.durable;
   try {
     checkDirectory(disk, config);
     logStart(config, storage, log);
-    return snapshot === null ? Store.empty() : await loadStore(storage.snapshots, snapshot, Store.restore());
+    const store = snapshot === null ? Store.empty() : await loadStore(storage.snapshots, snapshot, Store.restore());
+    await replayStored(store, storage, config.dataDir);
+    return store;
   } catch (error) {
     await storage.close();
     throw error;

@@ -31,6 +31,7 @@ export async function openDisk({ dataDir, segmentBytes }: ServerConfig, fileSyst
     random: new NodeRandom(),
     directory: dataDir,
     segmentBytes: Math.ceil(segmentBytes / BLOCK_BYTES) * BLOCK_BYTES,
+    isLean: true,
     onFailure: (failure) => report(failure),
   });
   return {

@@ -33,7 +33,7 @@ export { isKnownPeer } from "./admission.js";
 export { CHECKPOINT_SLOTS } from "./liveness/checkpoint.js";
 export { owesInform } from "./liveness/office.js";
 export { nextTieBreak } from "./membership/change-requests.js";
-export { configurationAt, snapshotBase } from "./safety/log.js";
+export { bytesFrom, configurationAt, snapshotBase } from "./safety/log.js";
 export { currentLevel, hasIdentity } from "./safety/peers.js";
 export { canPropose } from "./safety/proposer.js";
 export { ownDisk, unsyncedFor } from "./safety/suspicion.js";

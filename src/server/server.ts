@@ -145,7 +145,7 @@ export class Server {
       ...loop,
       store,
       sink: this.writes,
-      onApplied: (slot, bytes) => this.onApplied(slot, bytes),
+      onApplied: (slot) => this.onApplied(slot),
       onUnreadable: (text) => this.onUnreadable(text),
       isHeld: () => this.watches.isBehind,
     });
@@ -268,7 +268,7 @@ export class Server {
   }
 
   /** `slot` is applied and its writes are answered; the state machine is between two batches. */
-  private onApplied(slot: Slot, bytes: number): number {
+  private onApplied(slot: Slot): number {
     this.meter.mark(this.writes.waiting);
     this.recorder.applied(slot);
     const units = this.watches.onApplied();
@@ -277,7 +277,7 @@ export class Server {
     if (slot % CHECKPOINT_SLOTS === 0 && !this.store.busy) {
       this.driver.deliver({ kind: "checkpoint", slot, stateHash: this.store.stateHash() });
     }
-    this.snapshots.onApplied(bytes);
+    this.snapshots.onApplied();
     return units;
   }
 

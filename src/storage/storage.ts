@@ -45,6 +45,8 @@ export type StorageOptions = {
   readonly ballastBytes?: number;
   /** Space is low below this many free bytes, default 64 MiB. */
   readonly reserveBytes?: number;
+  /** Whether old decided commands are left on disk, as `stored` batches, for the caller to read piece by piece. Default false. */
+  readonly isLean?: boolean;
   /** Called once, when the disk failed after the opening: the process must send nothing more and end. */
   readonly onFailure: (failure: StorageFailure) => void;
 };
@@ -85,6 +87,7 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
     ...options,
     segmentBytes,
     ballastBytes: options.ballastBytes ?? segmentBytes,
+    isLean: options.isLean ?? false,
     reserveBytes: options.reserveBytes ?? SPACE_RESERVE_DEFAULT,
   };
   const lock = await lockDirectory(settings);
@@ -180,7 +183,9 @@ async function openLocked(settings: Settings, lock: DirectoryLock): Promise<Stor
 async function rewound(settings: Settings, log: RecoveredLog, space: SpaceKeeper): Promise<RecoveredLog | null> {
   const { fileSystem, directory, random } = settings;
   const numbers = log.live.map(({ number }) => number);
-  return (await rewind(log, { fileSystem, directory, space, salt: drawSalt(random) })) ? recoverLog(fileSystem, directory, numbers) : log;
+  return (await rewind(log, { fileSystem, directory, space, salt: drawSalt(random) }))
+    ? recoverLog(fileSystem, directory, numbers, settings.isLean)
+    : log;
 }
 
 /** The boot record, and the live entries if the old segments are to go. They must go if they name a snapshot that proved damaged. */
@@ -208,11 +213,14 @@ async function recover(settings: Settings, inventory: Extract<Inventory, { kind:
   for (const name of inventory.temporaries) {
     await fileSystem.remove(pathIn(directory, name));
   }
-  const log = await recoverLog(fileSystem, directory, inventory.segments);
+  const log = await recoverLog(fileSystem, directory, inventory.segments, settings.isLean);
   if (log === null) {
     throw new StorageFailure("corrupt", "the log is gone: no segment of it is left", { path: directory, remedy: REMEDY_CORRUPT });
   }
   const { chosen, warnings } = await chooseSnapshot(fileSystem, directory, log.durable, inventory.snapshots);
+  if (settings.isLean && chosen?.meta.index !== log.durable.snapshot?.index) {
+    return recover({ ...settings, isLean: false }, { ...inventory, temporaries: [] }); // all values are copied: see `firstBatches`
+  }
   await confirmLastItem(fileSystem, log);
   for (const index of inventory.snapshots) {
     if (index !== chosen?.meta.index) {

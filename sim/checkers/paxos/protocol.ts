@@ -32,7 +32,7 @@ import { type Configuration, FOUNDING_EPOCH } from "../../../src/paxos/terms/con
 import type { Effect, Event, PledgeSend } from "../../../src/paxos/terms/effect.js";
 import { type Address, type DiskId, type ReplicaId, type Slot, slot, UNASSIGNED } from "../../../src/paxos/terms/ids.js";
 import type { Header, Message, PromiseEntry, PromiseReply } from "../../../src/paxos/terms/message.js";
-import { applyRecord, copyDurable, type Durable, durableDecided, type WalRecord } from "../../../src/paxos/terms/record.js";
+import { applyRecord, copyDurable, type Durable, durableDecided, lastStored, type WalRecord } from "../../../src/paxos/terms/record.js";
 import type { Tally } from "../../engine/tally.js";
 import { type Observer, Violation } from "../../observer.js";
 import type { Policy } from "../../scenario/scenario.js";
@@ -111,7 +111,7 @@ export class ProtocolChecker implements Observer {
       policy,
       promised,
       decided: 0 as Slot,
-      applied: (durable.snapshot?.index ?? 0) as Slot,
+      applied: Math.max(durable.snapshot?.index ?? 0, lastStored(durable)) as Slot,
       reads: new Map(),
       candidate: null,
       own: [],

@@ -95,6 +95,7 @@ export function writeBatch(writer: ByteWriter, batch: Batch): void {
 
 /** All of a batch but its payload, which must follow. */
 export function writeBatchHead(writer: ByteWriter, batch: Batch): void {
+  assert(batch.kind !== "stored", "a batch is read from the log before it is passed on");
   writer.u8(BATCH_KIND[batch.kind]).varint(batch.payload.length);
 }
 

@@ -7,12 +7,12 @@
  */
 import { assert, present } from "../../base/assert.js";
 import { chainHash, type Hash64 } from "../../base/hash64.js";
-import type { Batch } from "../terms/batch.js";
+import { type Batch, batchBytes } from "../terms/batch.js";
 import { type Configuration, FOUNDING_EPOCH } from "../terms/configuration.js";
 import { type Slot, slotAfter } from "../terms/ids.js";
 import type { InformPart, PromiseEntry, SnapshotMeta } from "../terms/message.js";
 import { type Outbox, persist } from "../terms/outbox.js";
-import { durableDecided, evict } from "../terms/record.js";
+import { durableDecided, evict, heldValue, lastStored } from "../terms/record.js";
 import type { ReplicaState } from "../terms/state.js";
 
 /** The most payload bytes of decided batches that stay in memory once they are on disk. */
@@ -20,7 +20,7 @@ const RECENT_BYTES_MAX = 1024 * 1024;
 
 /** The value in memory for a slot: the learned one if there is one, otherwise the accepted one. */
 export function valueAt(state: ReplicaState, slot: Slot): Batch | undefined {
-  return state.durable.learned.get(slot) ?? state.durable.accepted.get(slot)?.batch;
+  return heldValue(state.durable, slot);
 }
 
 /** The digest of a slot's decided batch, evicted or not. Undefined if the slot is trimmed or not yet decided here. */
@@ -70,14 +70,14 @@ export function advance(state: ReplicaState, out: Outbox, batch: Batch): void {
   out.push({ kind: "apply", slot, batch });
 }
 
-/** Marks the next slot as decided without applying it. After a restart, slots that the snapshot covers need only this. */
+/** Marks the next slot as decided without applying it. After a restart, slots that the state machine has already need only this. */
 function extend(state: ReplicaState, batch: Batch): Slot {
   const slot = slotAfter(state.decided);
   assert(valueAt(state, slot)?.digest === batch.digest, "invariant 12: the decided value of a slot is held before D covers it");
   state.decided = slot;
   state.chain = chainHash(state.chain, batch.digest);
   state.prefix.set(slot, { digest: batch.digest, chain: state.chain, bytesBefore: state.decidedBytes });
-  state.decidedBytes += batch.payload.length;
+  state.decidedBytes += batchBytes(batch);
   if (batch.kind === "configuration") {
     adoptConfiguration(state, slot, batch.configuration);
   }
@@ -100,14 +100,19 @@ function adoptConfiguration(state: ReplicaState, slot: Slot, configuration: Conf
 export function recoverLog(state: ReplicaState, out: Outbox): void {
   const { durable } = state;
   resetLog(state);
-  const snapshotIndex = durable.snapshot?.index ?? durable.trimmed;
+  const stored = lastStored(durable);
+  const applied = Math.max(stored, durable.snapshot?.index ?? durable.trimmed);
   const known = durableDecided(durable);
   for (let next = slotAfter(state.decided); next <= known || durable.learned.has(next); next = slotAfter(next)) {
     const batch = present(valueAt(state, next), `the log holds the decided slot ${next}`);
-    if (next <= snapshotIndex) {
+    if (next <= applied) {
       extend(state, batch);
     } else {
       advance(state, out, batch);
+    }
+    if (next <= stored) {
+      evict(durable, next);
+      state.evicted = next;
     }
     if (next === durable.snapshot?.index) {
       assert(state.chain === durable.snapshot.chain, "the snapshot belongs to this log: its chain is ours");

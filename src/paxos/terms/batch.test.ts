@@ -10,6 +10,7 @@ test("decoding kind and payload gives the batch again, its payload shared", () =
   const prng = seedPrng(1);
   for (let i = 0; i < 200; i++) {
     const batch: Batch = randomBatch(prng);
+    assert.ok(batch.kind !== "stored");
     const decoded = decodeBatch(BATCH_KIND[batch.kind], batch.payload);
     assert.deepEqual(decoded, batch);
     assert.equal(decoded.payload, batch.payload);

@@ -10,7 +10,9 @@ import { type Configuration, encodeConfiguration, readConfiguration } from "./co
 export type Batch =
   | { readonly kind: "noop"; readonly payload: Uint8Array; readonly digest: Hash64 }
   | { readonly kind: "commands"; readonly payload: Uint8Array; readonly digest: Hash64 }
-  | { readonly kind: "configuration"; readonly payload: Uint8Array; readonly digest: Hash64; readonly configuration: Configuration };
+  | { readonly kind: "configuration"; readonly payload: Uint8Array; readonly digest: Hash64; readonly configuration: Configuration }
+  /** Stands for decided commands that a start has left on disk, and has no payload. It is never sent, written or applied. */
+  | { readonly kind: "stored"; readonly payload: Uint8Array; readonly digest: Hash64; readonly bytes: number };
 
 /** The byte that names the kind on disk and wire; also seeds the digest, so that equal payloads of two kinds differ. */
 export const BATCH_KIND = { noop: 0, commands: 1, configuration: 2 } as const;
@@ -23,6 +25,16 @@ export const NOOP_BATCH: Batch = { kind: "noop", payload: EMPTY_BYTES, digest: h
 /** A batch of commands; `payload` is shared, not copied. */
 export function commandsBatch(payload: Uint8Array): Batch {
   return { kind: "commands", payload, digest: hashBytes(payload, BATCH_KIND.commands) };
+}
+
+/** What stays in memory of a decided batch that can be read from the log again. */
+export function storedBatch(batch: Batch): Batch {
+  return batch.kind === "commands" ? { kind: "stored", payload: EMPTY_BYTES, digest: batch.digest, bytes: batch.payload.length } : batch;
+}
+
+/** The size of a batch's payload, wherever that is. */
+export function batchBytes(batch: Batch): number {
+  return batch.kind === "stored" ? batch.bytes : batch.payload.length;
 }
 
 export function configurationBatch(configuration: Configuration): Batch {

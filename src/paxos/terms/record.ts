@@ -1,13 +1,13 @@
 /**
  * The records of a replica's log, and the one function that changes durable state.
  * A running replica applies each record when it hands it to the disk, and recovery applies the records that it reads back.
- * Both use `applyRecord`, so a restart reaches the same state. Besides it, only `evict` may write to `Durable`.
+ * Both use `applyRecord`, so a restart reaches the same state. Besides it, only `evict` and `leaveOnDisk` may write to `Durable`.
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { type Hash64, ZERO_HASH } from "../../base/hash64.js";
 import { LEVEL_MIN } from "../../base/levels.js";
 import { BALLOT_ZERO, type Ballot, compareBallots } from "./ballot.js";
-import type { Batch } from "./batch.js";
+import { type Batch, storedBatch } from "./batch.js";
 import { type Configuration, levelOf } from "./configuration.js";
 import {
   type ClusterId,
@@ -18,6 +18,7 @@ import {
   type ReplicaId,
   SLOT_ZERO,
   type Slot,
+  slot as slotOf,
   UNASSIGNED,
 } from "./ids.js";
 import type { SnapshotMeta } from "./message.js";
@@ -239,6 +240,31 @@ function dropUpTo(durable: Durable, last: Slot, chain: Hash64, configuration: Co
 export function evict({ accepted, learned }: Durable, slot: Slot): void {
   accepted.delete(slot);
   learned.delete(slot);
+}
+
+/** Drops the commands of a decided slot from memory, but not their digest: for a start, whose log may be larger than the memory. */
+export function leaveOnDisk({ accepted, learned }: Durable, slot: Slot): void {
+  const [entry, value] = [accepted.get(slot), learned.get(slot)];
+  if (entry !== undefined) {
+    accepted.set(slot, { ballot: entry.ballot, batch: storedBatch(entry.batch) });
+  }
+  if (value !== undefined) {
+    learned.set(slot, storedBatch(value));
+  }
+}
+
+/** The value held for a slot: the learned one if there is one, otherwise the accepted one. */
+export function heldValue({ accepted, learned }: Durable, slot: Slot): Batch | undefined {
+  return learned.get(slot) ?? accepted.get(slot)?.batch;
+}
+
+/** The last slot whose commands were left on disk; 0 if none were. The state machine has applied it before the replica starts. */
+export function lastStored(durable: Durable): Slot {
+  let last = durable.hint;
+  while (last > durable.trimmed && heldValue(durable, last)?.kind !== "stored") {
+    last = slotOf(last - 1);
+  }
+  return last > durable.trimmed ? last : SLOT_ZERO;
 }
 
 /** Copies the state. The batches are immutable, and are shared. */

@@ -289,6 +289,8 @@ export function describeBatch(batch: Batch, naming: Naming): string {
         ? `${batch.payload.length} bytes #${toHex(batch.payload.subarray(0, 4))}${batch.digest.slice(0, HASH_DIGITS)}`
         : `"${text}"`;
     }
+    case "stored":
+      return `${batch.bytes} bytes on disk`;
     default:
       return unreachable(batch);
   }

@@ -21,8 +21,8 @@ const BATCH_UNITS = 5;
 export type ApplierOptions = {
   readonly store: KvStore;
   readonly sink: ReplySink;
-  /** Called between batches, after `slot` with a payload of `bytes` was applied. Returns the units of work that the callback took. */
-  readonly onApplied: (slot: Slot, bytes: number) => number;
+  /** Called between batches, after `slot` was applied. Returns the units of work that the callback took. */
+  readonly onApplied: (slot: Slot) => number;
   /** Whether the next batch must wait for a later turn, because watchers have not received the previous one. */
   readonly isHeld: () => boolean;
   /** A batch cannot be read, and its level does not allow to skip it. Nothing is applied any more. */
@@ -76,6 +76,7 @@ export class Applier {
   /** Takes the batch of the next slot, and applies it now where nothing is ahead of it and it is small. */
   add(slot: Slot, batch: Batch, level: number = LEVEL_MIN): void {
     assert(slot === this.appliedSlot + this.backlog + 1, "slots are applied in order, without a gap");
+    assert(batch.kind !== "stored", "a batch that is applied has its payload");
     this.queue.push({ slot, batch, level });
     this.run();
   }
@@ -87,7 +88,7 @@ export class Applier {
     this.appliedSlot = slotOf(store.appliedSlot);
     this.queue = this.queue.slice(this.from).filter(({ slot }) => slot > store.appliedSlot);
     this.from = 0;
-    this.options.onApplied(this.appliedSlot, 0);
+    this.options.onApplied(this.appliedSlot);
     this.run();
   }
 
@@ -132,7 +133,7 @@ export class Applier {
     this.from++;
     this.appliedSlot = slot;
     const spent = Math.max(batch.kind === "commands" ? this.kv.spentUnits : 0, batch.payload.length / 256);
-    return BATCH_UNITS + Math.ceil(spent) + this.options.onApplied(slot, batch.payload.length);
+    return BATCH_UNITS + Math.ceil(spent) + this.options.onApplied(slot);
   }
 
   /**

@@ -1,70 +1,78 @@
 /** Says when a snapshot is worth its cost. It must never take one, and never ask for one while nothing changes. */
-import { MICROS_A_MILLI } from "../../base/time.js";
-import type { KvStore } from "../../kv/kv-store.js";
 import type { Micros } from "../../paxos/terms/ids.js";
+import { BLOCK_BYTES } from "../../storage/limits.js";
 import type { ServerConfig } from "../config.js";
 
-/** How often the reasons for an early snapshot are checked. */
-const CHECK_MS = 1000;
-/** An early snapshot must free, or spare a restart, at least this share of snapshotEveryBytes. */
+/** What a slot may take on disk besides its payload: the rest of its block, and a seal. */
+const SLOT_BYTES = 2 * BLOCK_BYTES;
+/** A snapshot of a shrunken state must free at least this share of snapshotEveryBytes. */
 const GAIN_SHARE_MIN = 1 / 32;
-/** Writes have calmed down when less than this share of the log came since the last check. */
-const CALM_SHARE = 1 / 3600;
-/** Calm is a reason for a snapshot at most this often, so that repeated bursts do not wear the disk. */
-const CALM_EVERY_MS = 600_000;
+/** A server's turn lasts as long as its snapshot takes at this pace. Bytes a microsecond, which is MB/s. */
+const TURN_PACE = 50;
+/** While the servers wait for their turns, the last one's log grows by at most this share. */
+const WAIT_SHARE = 0.5;
 
-/** The settings that bound the log. */
+/** The settings that give the least log between two snapshots. */
 export type ScheduleConfig = Pick<ServerConfig, "snapshotEverySlots" | "snapshotEveryBytes">;
 
-/** The schedule of one server, whose newest snapshot holds the state that `store` has now. */
+export type ScheduleFacts = {
+  readonly now: Micros;
+  /** The log since the newest snapshot. */
+  readonly slots: number;
+  readonly logBytes: number;
+  readonly stateBytes: number;
+  readonly freeBytes: number;
+  /** This server's place among the members, from 0. */
+  readonly rank: number;
+  readonly members: number;
+};
+
+/**
+ * A snapshot is due when the log is as large as the state, so it costs no more than the writes did, at any size. It is also due when
+ * the state has shrunk to less than half, so that the disk follows a large delete. All servers find that at the same slot, and so
+ * take turns.
+ */
 export class SnapshotSchedule {
-  /** The slot of the newest snapshot that was begun or loaded. */
-  lastSlot = 0;
-  private lastBytes = 0;
   private readonly config: ScheduleConfig;
-  private logBytes = 0;
-  private checked = { at: 0, logBytes: 0 };
-  private nextCalmAt: Micros = 0;
+  /** The size of the state in the newest snapshot. */
+  private lastBytes: number;
+  private dueSince: Micros | null = null;
 
-  constructor(config: ScheduleConfig, store: KvStore) {
+  constructor(config: ScheduleConfig, lastBytes: number) {
     this.config = config;
-    this.reset(store);
+    this.lastBytes = lastBytes;
   }
 
-  /** Counts from the state that `store` has now. */
-  reset(store: KvStore): void {
-    this.lastSlot = store.appliedSlot;
-    this.lastBytes = store.stats().dataBytes;
-    this.logBytes = 0;
-    this.checked.logBytes = 0;
+  /** A snapshot was begun or loaded. */
+  reset(stateBytes: number): void {
+    this.lastBytes = stateBytes;
+    this.dueSince = null;
   }
 
-  /** Counts a batch of `bytes` that was applied. */
-  add(bytes: number): void {
-    this.logBytes += bytes;
+  /** Whether the log has reached one of the settings. Below that, only a shrunken state makes a snapshot due. */
+  isLong(slots: number, logBytes: number): boolean {
+    return this.settingsFill(slots, logBytes) >= 1;
   }
 
-  /** Whether the log has reached one of its bounds. */
-  isDue({ appliedSlot }: KvStore): boolean {
-    return appliedSlot - this.lastSlot >= this.config.snapshotEverySlots || this.logBytes >= this.config.snapshotEveryBytes;
-  }
-
-  /**
-   * Whether a snapshot pays before it is due. If the state has shrunk to less than half, the disk then follows a large delete.
-   * If a burst of writes has ended, a restart then has little to replay. Ask only when a snapshot can begin.
-   */
-  checkEarly(store: KvStore, now: Micros): boolean {
-    const { checked, logBytes } = this;
-    if (now - checked.at < CHECK_MS * MICROS_A_MILLI) {
+  isDue(facts: ScheduleFacts): boolean {
+    const { now, stateBytes, rank, members } = facts;
+    const fill = this.fillOf(facts);
+    const hasShrunk = this.lastBytes - stateBytes > Math.max(stateBytes, this.config.snapshotEveryBytes * GAIN_SHARE_MIN);
+    if (fill < 1 && !hasShrunk) {
+      this.dueSince = null;
       return false;
     }
-    this.checked = { at: now, logBytes };
-    const { dataBytes } = store.stats();
-    const gainMin = this.config.snapshotEveryBytes * GAIN_SHARE_MIN;
-    if (logBytes > gainMin && logBytes - checked.logBytes < logBytes * CALM_SHARE && now >= this.nextCalmAt) {
-      this.nextCalmAt = now + CALM_EVERY_MS * MICROS_A_MILLI;
-      return true;
-    }
-    return this.lastBytes - dataBytes > Math.max(dataBytes, gainMin);
+    this.dueSince ??= now;
+    return now - this.dueSince >= (rank * stateBytes) / TURN_PACE || fill >= 1 + (WAIT_SHARE * rank) / members;
+  }
+
+  /** The log in units of its bound. Where it might leave no room for the snapshot, the settings alone bound it. */
+  private fillOf({ slots, logBytes, stateBytes, freeBytes }: ScheduleFacts): number {
+    const fill = this.settingsFill(slots, logBytes);
+    return freeBytes <= 2 * stateBytes ? fill : Math.min(fill, (logBytes + slots * SLOT_BYTES) / Math.max(1, stateBytes));
+  }
+
+  private settingsFill(slots: number, logBytes: number): number {
+    return Math.max(slots / this.config.snapshotEverySlots, logBytes / this.config.snapshotEveryBytes);
   }
 }

@@ -72,6 +72,7 @@ async function load(meta: SnapshotMeta): Promise<readonly string[]> {
   const snapshots = new Snapshots({
     config: { snapshotEverySlots: 1000, snapshotEveryBytes: 1 << 20 },
     clock,
+    durable: replica.durable,
     life: { guard: (work) => work(), fatal: (error) => seen.push(String(error)) },
     network: { send: () => {} },
     storage: (await openWorld(new TestDisk(), 1)).storage,
@@ -165,20 +166,48 @@ test("the disk follows a state that has shrunk, without further writes", async (
   await cluster.until(() => snapshotBytes() < 1000);
 });
 
-test("a burst of writes is followed by a snapshot, but the next burst is not", async () => {
-  const cluster = await TestCluster.started(1, { snapshotEveryBytes: 1_000_000 });
-  const server = cluster.server(0);
-  for (const key of ["first", "second"]) {
-    await cluster.outcomeOf(cluster.put(0, key, "v".repeat(100_000)));
-    const rested = server.nowMicros() + 4_000_000;
-    await cluster.until(() => server.nowMicros() > rested);
-    equal(Math.round((server.replicaState.durable.snapshot?.bytes ?? 0) / 100_000), 1);
+/** Puts `count` values of 20 KB under as many as `keys` keys. */
+async function putLarge(cluster: TestCluster, at: number, count: number, keys = count): Promise<void> {
+  for (let k = 0; k < count; k++) {
+    equal(await cluster.outcomeOf(cluster.put(at, `k${k % keys}`, `${k}`.padEnd(20_000))), "ok");
   }
+}
+
+test("snapshots cost no more than the log, however large the state is beside the settings", async () => {
+  const cluster = await TestCluster.started(1, { snapshotEveryBytes: 65_536, snapshotEverySlots: 5 });
+  const server = cluster.server(0);
+  await putLarge(cluster, 0, 100);
+  const sizes = new Map<number, number>();
+  for (let i = 0; i < 30; i++) {
+    await putLarge(cluster, 0, 1);
+    const { snapshot } = server.replicaState.durable;
+    sizes.set(snapshot?.index ?? 0, snapshot?.bytes ?? 0);
+  }
+  ok(sizes.size <= 2, `${[...sizes]}`);
+});
+
+test("a start replays a long log from the disk, and serves it to a server that was away", async () => {
+  const cluster = await TestCluster.started(3, { segmentBytes: 65_536, quorum: "majority" });
+  const at = present(cluster.coordinator(), "there is a coordinator");
+  const [away = 0, other = 0] = [0, 1, 2].filter((i) => i !== at);
+  cluster.kill(away);
+  await putLarge(cluster, at, 60, 7);
+  cluster.kill(at);
+  cluster.kill(other);
+  await cluster.start(at);
+  const { evicted, durable } = cluster.server(at).replicaState;
+  ok(evicted > 40 && durable.accepted.size < 20, `${durable.accepted.size} values are in memory`);
+  await cluster.start(away);
+  equal(await cluster.outcomeOf(cluster.get(away, "k3", 30_000)), "59".padEnd(20_000));
+  deepEqual([cluster.server(away).replicaState.durable.snapshot, cluster.exits], [null, []]);
+  equal(cluster.server(at).store.revision, 61);
+  await cluster.until(() => cluster.server(away).store.appliedSlot === cluster.server(at).store.appliedSlot);
+  equal(cluster.server(away).store.stateHash(), cluster.server(at).store.stateHash());
 });
 
 for (const isAway of [false, true]) {
   test(`below a snapshot, the log keeps ${isAway ? "keep_bytes for a server that is away" : "only a window if nobody lags"}`, async () => {
-    const cluster = await TestCluster.started(3, { snapshotEveryBytes: 100_000, windowBytes: 2000 });
+    const cluster = await TestCluster.started(isAway ? 3 : 1, { snapshotEverySlots: 10, windowBytes: 2000 });
     const at = present(cluster.coordinator(), "there is a coordinator");
     if (isAway) {
       cluster.kill(at === 0 ? 1 : 0);

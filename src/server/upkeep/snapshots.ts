@@ -8,9 +8,10 @@ import { MalformedBytes } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
 import type { KvStore, ReadView, Restore } from "../../kv/kv-store.js";
 import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
-import { snapshotBase } from "../../paxos/replica.js";
+import { bytesFrom, configurationAt, snapshotBase } from "../../paxos/replica.js";
 import { type Micros, type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
+import type { Durable } from "../../paxos/terms/record.js";
 import type { Clock } from "../../ports/clock.js";
 import type { PeerNetwork } from "../../ports/peer-network.js";
 import type { SnapshotBase, SnapshotReceiver, SnapshotWriter } from "../../ports/snapshot-store.js";
@@ -34,7 +35,9 @@ export type SnapshotsOptions = {
   readonly life: Pick<Lifecycle, "guard" | "fatal">;
   readonly log: Logger;
   readonly network: Pick<PeerNetwork, "send">;
-  readonly storage: Pick<ServerStorage, "snapshots" | "logDamage">;
+  readonly storage: Pick<ServerStorage, "snapshots" | "logDamage" | "freeBytes">;
+  /** As the start found it. */
+  readonly durable: Pick<Durable, "snapshot">;
   /** A fresh state machine to be filled from chunks; throws on bytes that are not a snapshot. */
   readonly restore: () => Restore;
   readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
@@ -57,6 +60,8 @@ export class Snapshots {
   /** The damage to the log that was reported last, and the snapshot of which a chunk could not be read. */
   private toldDamage = "";
   private unreadable: Slot | null = null;
+  /** The slot of the newest snapshot that was begun or loaded. */
+  private lastSlot: number;
   private readonly schedule: SnapshotSchedule;
   private receiver: SnapshotReceiver | null = null;
   /** The receiver takes one call at a time: each waits for the one before. */
@@ -64,18 +69,20 @@ export class Snapshots {
 
   constructor(options: SnapshotsOptions) {
     this.options = options;
-    this.schedule = new SnapshotSchedule(options.config, options.applier.store);
+    this.lastSlot = options.durable.snapshot?.index ?? 0;
+    this.schedule = new SnapshotSchedule(options.config, options.durable.snapshot?.bytes ?? 0);
   }
 
-  /** A batch of `bytes` was applied and the state machine is between two batches. */
-  onApplied(bytes: number): void {
-    this.schedule.add(bytes);
-    this.takeIf((store) => this.schedule.isDue(store));
+  /** A batch was applied and the state machine is between two batches. */
+  onApplied(): void {
+    if (this.schedule.isLong(this.slots, this.logBytes)) {
+      this.takeIfDue(this.options.clock.nowMicros());
+    }
   }
 
   tick(now: Micros): void {
     this.mend();
-    this.takeIf((store) => this.schedule.isDue(store) || this.schedule.checkEarly(store, now));
+    this.takeIfDue(now);
   }
 
   /** Takes a snapshot, unless one is in progress or nothing was applied since the last. */
@@ -103,16 +110,37 @@ export class Snapshots {
   }
 
   /** Reclaiming goes first: snapshots that follow each other closely would otherwise halt it for good. */
-  private takeIf(isWanted: (store: KvStore) => boolean): void {
-    const { store } = this.options.applier;
-    if (this.canBegin && !store.isReclaiming && isWanted(store)) {
+  private takeIfDue(now: Micros): void {
+    const { applier, driver, storage } = this.options;
+    const { store } = applier;
+    if (!this.canBegin || store.isReclaiming) {
+      return;
+    }
+    const { roster } = configurationAt(driver.replica, applier.applied);
+    const rank = roster.filter(({ replica }) => replica < driver.replica.durable.replica).length;
+    const sizes = { slots: this.slots, logBytes: this.logBytes, stateBytes: store.stats().dataBytes, freeBytes: storage.freeBytes() };
+    if (this.schedule.isDue({ now, rank, members: roster.length, ...sizes })) {
       this.begin();
     }
   }
 
+  /** The log since the newest snapshot. */
+  private get slots(): number {
+    return this.options.applier.applied - this.lastSlot;
+  }
+
+  private get logBytes(): number {
+    return bytesFrom(this.options.driver.replica, slotOf(this.lastSlot + 1));
+  }
+
+  private countFrom(store: KvStore): void {
+    this.lastSlot = store.appliedSlot;
+    this.schedule.reset(store.stats().dataBytes);
+  }
+
   private get canBegin(): boolean {
     const { applier } = this.options;
-    return applier.applied > this.schedule.lastSlot && !applier.store.busy && !this.writing && !this.loading && !this.stopped;
+    return applier.applied > this.lastSlot && !applier.store.busy && !this.writing && !this.loading && !this.stopped;
   }
 
   onEffect(effect: SnapshotEffect): void {
@@ -142,7 +170,7 @@ export class Snapshots {
     const view = applier.store.openReadView();
     const index = slotOf(view.slot);
     assert(index === applier.applied, "a view shows what was applied");
-    this.schedule.reset(applier.store);
+    this.countFrom(applier.store);
     this.taking = view;
     this.writing = true;
     this.begunAt = this.options.clock.nowMicros();
@@ -311,7 +339,7 @@ export class Snapshots {
       driver.deliver({ kind: "snapshotLoaded", meta, ok: false });
       return;
     }
-    this.schedule.reset(store);
+    this.countFrom(store);
     // This must come first: slots after the snapshot are applied at once, and their replies depend on knowing about the gap.
     writes.onGap();
     applier.replaceStore(store);

@@ -6,7 +6,8 @@
 import { ByteReader, MalformedBytes } from "../../base/bytes.js";
 import { readRecord } from "../../paxos/codec/record-codec.js";
 import { compareBallots, equalBallots } from "../../paxos/terms/ballot.js";
-import { applyRecord, copyDurable, type Durable, type WalRecord } from "../../paxos/terms/record.js";
+import { slot } from "../../paxos/terms/ids.js";
+import { applyRecord, copyDurable, type Durable, leaveOnDisk, type WalRecord } from "../../paxos/terms/record.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import { newerFormat, pathIn, segmentName } from "../directory/layout.js";
 import { LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
@@ -47,14 +48,25 @@ export type SegmentEnd = {
 type Opened = { readonly file: File; readonly at: SegmentFile; readonly head: Uint8Array; readonly header: SegmentHeader | null };
 type OpenedSegment = Opened & { readonly header: SegmentHeader };
 
-/** Recovers the log of `directory` from the segment files with these numbers; null where none of them is a segment and none ever was. */
-export async function recoverLog(fileSystem: FileSystem, directory: string, numbers: readonly number[]): Promise<RecoveredLog | null> {
+/** The newest segments, whose values always stay in memory. */
+const SEGMENTS_HELD = 2;
+
+/**
+ * Recovers the log of `directory` from the segment files with these numbers; null where none of them is a segment and none ever was.
+ * `isLean`: the decided commands of older segments are checked, but left on disk.
+ */
+export async function recoverLog(
+  fileSystem: FileSystem,
+  directory: string,
+  numbers: readonly number[],
+  isLean = false,
+): Promise<RecoveredLog | null> {
   const opened: Opened[] = [];
   try {
     for (const number of numbers) {
       opened.push(await openSegment(fileSystem, pathIn(directory, segmentName(number)), number));
     }
-    return await recoverFrom(opened, directory);
+    return await recoverFrom(opened, directory, isLean);
   } catch (error) {
     throw failureOf(error, directory, "read the log");
   } finally {
@@ -74,7 +86,7 @@ async function openSegment(fileSystem: FileSystem, path: string, number: number)
   return { file, at, head: head.slice(0, header?.bytes ?? 0), header };
 }
 
-async function recoverFrom(opened: readonly Opened[], directory: string): Promise<RecoveredLog | null> {
+async function recoverFrom(opened: readonly Opened[], directory: string, isLean: boolean): Promise<RecoveredLog | null> {
   const segments = opened.filter(isSegment).sort((a, b) => a.header.generation - b.header.generation);
   const newest = segments.at(-1);
   await refuseLostHeaders(opened, newest?.header.generation ?? 0);
@@ -88,7 +100,7 @@ async function recoverFrom(opened: readonly Opened[], directory: string): Promis
     throw corrupt(newest.at.path, `goes on in a segment of generation ${newest.header.generation + 1}, which is gone or damaged`);
   }
   const chain = chainOf(segments, newestScan.oldestLive, directory);
-  const { durable, live, ends } = await replayChain(chain, newestScan);
+  const { durable, live, ends } = await replayChain(chain, newestScan, isLean);
   // A segment is written in one format, and the newest header always holds our identity.
   const isResumable = newest.header.version === LAYOUT_VERSION && newest.header.base.replica === durable.replica;
   return {
@@ -174,10 +186,11 @@ function valuelessRecords({ at }: OpenedSegment, { batches }: SegmentScan): read
 
 type Replayed = Pick<RecoveredLog, "durable" | "live"> & { readonly ends: readonly SegmentEnd[] };
 
-async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentScan): Promise<Replayed> {
+async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentScan, isLean: boolean): Promise<Replayed> {
   const ends: SegmentEnd[] = [];
   const live: LiveSegment[] = [];
   let durable: Durable | null = null;
+  let stored = 0;
   for (const [i, segment] of chain.entries()) {
     refuseShort(segment);
     const next = chain[i + 1]?.header;
@@ -193,6 +206,10 @@ async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentS
       const { bodyBytes, first, last } = batch.header;
       replayBatch(durable, batch, segment.at.path);
       notePlace(replayed, { position: batch.position, bodyBytes, first, last });
+    }
+    const last = isLean && i < chain.length - SEGMENTS_HELD ? Math.min(durable.hint, replayed.maxSlot) : 0;
+    for (stored = Math.max(stored, durable.trimmed); stored < last; stored++) {
+      leaveOnDisk(durable, slot(stored + 1));
     }
     live.push(replayed);
     ends.push(endOf(segment, scan));

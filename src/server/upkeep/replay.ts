@@ -1,0 +1,73 @@
+/**
+ * Applies the old part of the log at start-up, piece by piece from the disk: the log may be as large as the state, and must not need
+ * as much memory again. No requests wait yet. The replica applies the rest, which it holds in memory.
+ */
+import { present } from "../../base/assert.js";
+import { MalformedBytes } from "../../base/bytes.js";
+import { rulesOf } from "../../base/levels.js";
+import type { KvStore } from "../../kv/kv-store.js";
+import { type Batch, batchBytes } from "../../paxos/terms/batch.js";
+import { levelOf } from "../../paxos/terms/configuration.js";
+import { type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
+import { type Durable, heldValue, lastStored } from "../../paxos/terms/record.js";
+import type { Storage } from "../../storage/storage.js";
+import { REMEDY_CORRUPT, StorageFailure } from "../../storage/storage-failure.js";
+
+/** The most that is read at once, unless one batch is larger. */
+const PIECE_BYTES = 4 * 1024 * 1024;
+const PIECE_SLOTS = 4096;
+
+type Log = Pick<Storage, "durable" | "wal">;
+
+/** Brings `store`, which holds the newest snapshot, to the last slot that recovery left on disk. Rejects with a StorageFailure. */
+export async function replayStored(store: KvStore, log: Log, directory: string): Promise<void> {
+  const { durable } = log;
+  const last = lastStored(durable);
+  let configuration = durable.snapshot?.configuration ?? durable.trimmedConfiguration;
+  while (store.appliedSlot < last) {
+    const from = slotOf(store.appliedSlot + 1);
+    const piece = await log.wal.read(from, digestsFrom(durable, from, last));
+    if (piece === null) {
+      throw new StorageFailure("corrupt", `slot ${from} of the log cannot be read a second time`, {
+        path: directory,
+        remedy: REMEDY_CORRUPT,
+      });
+    }
+    for (const batch of piece) {
+      const governing = present(configuration, "a log with values has a configuration");
+      apply(store, batch, levelOf(governing), directory);
+      configuration = batch.kind === "configuration" && batch.configuration.prevEpoch === governing.epoch ? batch.configuration : governing;
+    }
+    while (!store.maintain(Number.MAX_SAFE_INTEGER)) {
+      // What the piece has compacted is freed before the next one comes.
+    }
+  }
+}
+
+function digestsFrom(durable: Durable, from: Slot, last: Slot): readonly Batch["digest"][] {
+  const digests: Batch["digest"][] = [];
+  for (let bytes = 0; from + digests.length <= last && bytes < PIECE_BYTES && digests.length < PIECE_SLOTS; ) {
+    const batch = present(heldValue(durable, slotOf(from + digests.length)), "the log holds its decided slots");
+    digests.push(batch.digest);
+    bytes += batchBytes(batch);
+  }
+  return digests;
+}
+
+function apply(store: KvStore, { kind, payload }: Batch, level: number, directory: string): void {
+  const slot = store.appliedSlot + 1;
+  try {
+    kind === "commands" ? store.applyBatch(slot, payload, { onReply: () => {} }, level) : store.skipSlot(slot);
+  } catch (error) {
+    if (!(error instanceof MalformedBytes)) {
+      throw error;
+    }
+    if (!rulesOf(level).skipsUnreadable) {
+      throw new StorageFailure("corrupt", `slot ${slot} holds a command that this server cannot read (${error.message})`, {
+        path: directory,
+        remedy: "Start it with the version that the other servers run. If none can read it, stop all and use `synod recover`.",
+      });
+    }
+    store.abandonBatch(slot);
+  }
+}
