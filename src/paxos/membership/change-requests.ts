@@ -14,7 +14,7 @@ import { configurationBatch } from "../terms/batch.js";
 import { type Configuration, rosterEntry } from "../terms/configuration.js";
 import { address, type ReplicaId, SLOT_ZERO, type Slot } from "../terms/ids.js";
 import type { Change, ChangeReply, Join, MembershipChange } from "../terms/message.js";
-import { notice, type Outbox, send } from "../terms/outbox.js";
+import { isNamed, notice, type Outbox, send } from "../terms/outbox.js";
 import { type ChangeRequest, micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
 import { blockedSentence } from "../views/status.js";
 import { applyChange } from "./change.js";
@@ -49,7 +49,7 @@ export function onChangeRequest(
     });
     return;
   }
-  if (change.kind === "raiseLevel" && change.level <= currentLevel(state)) {
+  if (change.kind === "raiseLevel" && change.level <= currentLevel(state) && isNamed(state)) {
     out.push({ kind: "changeDone", id, slot: SLOT_ZERO, refusal: null, isOpen: false }); // the level never falls
     return;
   }
