@@ -17,6 +17,7 @@ import { Locks } from "./locks.js";
 import { Nemesis } from "./nemesis.js";
 import { Plan } from "./plan.js";
 import { Recorders } from "./recorders.js";
+import { Strangers } from "./strangers.js";
 import { isWhole, Watch } from "./watch.js";
 import { Windows } from "./windows.js";
 
@@ -47,6 +48,8 @@ export type Outcome = {
   readonly operations: Readonly<Record<string, number>>;
   /** Writes of keys that are written once. */
   readonly ownWrites: { readonly acknowledged: number; readonly unknown: number; readonly refused: number };
+  /** Writes of clients that know nothing of Synod, by what they concluded, and their large reads. */
+  readonly strangers: Readonly<Record<string, number>>;
   /** Totals of all followers; `compactions`: how often the next revision of one was compacted. */
   readonly watched: { readonly events: number; readonly streams: number; readonly compactions: number };
   readonly locksTaken: number;
@@ -151,6 +154,7 @@ class Campaign {
   private readonly recorders: Recorders;
   private readonly followers: Followers;
   private readonly locks: Locks;
+  private readonly strangers: Strangers;
   private readonly say: (text: string) => void;
   private readonly log: (text: string) => void;
   private readonly violations: string[] = [];
@@ -181,6 +185,7 @@ class Campaign {
     this.recorders = new Recorders(cluster, { clients, keys: KEYS, seed, restMsMax: Math.ceil((2 * clients * 1000) / rate) });
     this.followers = new Followers(cluster.endpoints, revision + 1);
     this.locks = new Locks(cluster.endpoints);
+    this.strangers = new Strangers(cluster.endpoints);
   }
 
   async fight(): Promise<Outcome> {
@@ -193,7 +198,7 @@ class Campaign {
       this.violations.push(text);
     }
     const seconds = Math.round((performance.now() - this.began) / 1000);
-    await Promise.all([this.recorders.stop(), this.load.stop(), this.locks.stop(), this.watch.stop()]);
+    await Promise.all([this.recorders.stop(), this.load.stop(), this.locks.stop(), this.strangers.stop(), this.watch.stop()]);
     this.followers.close();
     return this.outcome(seconds);
   }
@@ -250,7 +255,7 @@ class Campaign {
     await until("all servers to vote again", async () => (isWhole(await statuses()) ? true : null), WHOLE_MS);
     await cluster.awaitCoordinator();
     await this.locks.awaitChanges(RECOVERY_MS);
-    await Promise.all([this.recorders.stop(), this.load.stop(), this.locks.stop()]);
+    await Promise.all([this.recorders.stop(), this.load.stop(), this.locks.stop(), this.strangers.stop()]);
     await this.turn();
     for (const { index } of cluster.servers) {
       const client = cluster.clientOf(index);
@@ -263,8 +268,11 @@ class Campaign {
       const client = cluster.clientOf(index);
       const { lost, others } = await this.load.compareContents(client);
       const wrong = await this.windows.look(client);
+      const lies = await this.strangers.compare(cluster.server(index).clientAddress);
       this.lost = Math.max(this.lost, lost.length + wrong.length);
-      this.violations.push(...[...lost.map((key) => `${key} is lost`), ...others, ...wrong].map((text) => `server ${index}: ${text}`));
+      this.violations.push(
+        ...[...lost.map((key) => `${key} is lost`), ...others, ...wrong, ...lies].map((text) => `server ${index}: ${text}`),
+      );
     }
     this.assertSound();
   }
@@ -281,6 +289,7 @@ class Campaign {
       rounds: this.rounds,
       operations: outcomes,
       ownWrites: { acknowledged: load.acknowledged.size, unknown: load.unknown.size, refused: load.refused.size },
+      strangers: this.strangers.counts,
       watched: this.followers.counts,
       locksTaken: this.locks.taken,
       faults: sorted(nemesis.done),

@@ -27,6 +27,7 @@ function rows(outcome: Outcome): readonly (readonly [string, string])[] {
     ["duration", `${outcome.seconds} s, ${outcome.rounds} rounds, seed ${outcome.seed}`],
     ["recorded operations", `${operations}: ${counts(outcome.operations)}`],
     ["writes of keys of their own", counts(ownWrites)],
+    ["writes amid large reads", counts(outcome.strangers)],
     ["events heard by followers", `${watched.events} on ${watched.streams} streams, ${watched.compactions} gaps by compaction`],
     ["locks taken", `${outcome.locksTaken}`],
     ["faults", counts(outcome.faults)],
