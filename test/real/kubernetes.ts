@@ -3,9 +3,9 @@
  * checked.
  */
 import assert from "node:assert/strict";
+import { ApiServer } from "../support/api-server.js";
 import { freePorts } from "../support/processes.js";
 import { eachOf, until } from "../support/wait.js";
-import { ApiServer } from "./api-server.js";
 import { runScenario, type Stage, versionOf } from "./scenario.js";
 import { eventually, type Store } from "./store.js";
 

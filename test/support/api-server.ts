@@ -1,12 +1,13 @@
 /** One kube-apiserver on the loopback interface, and requests to it. It must never repeat a request: the scenario counts failures. */
 import assert from "node:assert/strict";
+import type { ChildProcess } from "node:child_process";
 import { generateKeyPairSync, randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { askHttp, type HttpAnswer, type HttpAsk, openHttp } from "../support/http-ask.js";
-import { startLogged } from "../support/processes.js";
-import { Hopeless, until } from "../support/wait.js";
+import { askHttp, type HttpAnswer, type HttpAsk, openHttp } from "./http-ask.js";
+import { ending, startLogged } from "./processes.js";
+import { Hopeless, until } from "./wait.js";
 
 const START_MS_MAX = 180_000;
 
@@ -21,6 +22,7 @@ export class ApiServer {
   private readonly folder: string;
   private readonly port: number;
   private readonly token = randomUUID();
+  private child: ChildProcess | undefined;
 
   constructor(folder: string, port: number) {
     this.folder = folder;
@@ -45,6 +47,7 @@ export class ApiServer {
       ...[`--service-account-key-file=${key}`, `--service-account-signing-key-file=${key}`],
     ];
     const child = startLogged([...command, ...flags], join(this.folder, "apiserver.log"));
+    this.child = child;
     const isReady = async (): Promise<true | null> => {
       if (child.exitCode !== null) {
         throw new Hopeless(`kube-apiserver exited with status ${child.exitCode}`);
@@ -52,6 +55,11 @@ export class ApiServer {
       return ((await this.ask("GET", "")).status === 200 && (await this.ask("GET", "/readyz")).status === 200) || null;
     };
     await until("kube-apiserver to be ready", isReady, START_MS_MAX);
+  }
+
+  /** kill -9, and waits for the end. It can be started again. */
+  async kill(): Promise<void> {
+    await (this.child?.kill("SIGKILL") && ending(this.child));
   }
 
   /** The answer, with any status. */
@@ -64,6 +72,17 @@ export class ApiServer {
     const { status, text } = await this.ask(method, path, body);
     assert.ok(status < 300, `${method} ${path}: ${status} ${text}`);
     return JSON.parse(text) as Resource;
+  }
+
+  /** The length of such an answer, which may be more than a string holds. */
+  async bytesOf(method: string, path: string, body?: object): Promise<number> {
+    const answer = await openHttp(...this.request(method, path, body));
+    let bytes = 0;
+    for await (const chunk of answer) {
+      bytes += chunk.length;
+    }
+    assert.ok((answer.statusCode ?? 0) < 300, `${method} ${path}: ${answer.statusCode}`);
+    return bytes;
   }
 
   /** Watches a kind of object from now on, and never reconnects. The returned list grows by lines such as `ADDED name`. */

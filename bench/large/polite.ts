@@ -1,0 +1,48 @@
+/** A client that asks for little: it holds a lease and a watch, and puts and gets one small key. It must never repeat a call. */
+import { KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
+import { ApiClient } from "../../test/support/api-client.js";
+
+const KEY = Buffer.from("polite");
+const VALUE = Buffer.alloc(256, "v");
+/** Calls leave at this pace whether or not answers come, so that a stall counts for all its length. */
+const CALL_EVERY_MS = 10;
+const LEASE_SECONDS = 5n;
+const CALLS_A_RENEWAL = 100;
+const TIMEOUT_MS = 60_000;
+
+/** `failures`: calls that failed, and one each for a lost lease and for a watch that missed a put. */
+export type Noticed = { readonly p99Ms: number; readonly failures: number };
+
+/** What the client notices at the server at `address` while `work` runs, and the result of that. */
+export async function politelyBeside<T>(address: string, work: () => Promise<T>): Promise<readonly [Noticed, T]> {
+  const client = new ApiClient(address);
+  const { ID: lease } = await client.call(Lease.method.leaseGrant, { TTL: LEASE_SECONDS });
+  const watch = client.watch();
+  watch.send({ requestUnion: { case: "createRequest", value: { key: KEY } } });
+  await watch.until("the watch", ({ created }) => created);
+  const millis: number[] = [];
+  let [puts, failures] = [0, 0];
+  const fail = (): void => void failures++;
+  const put = async (): Promise<void> => {
+    await client.call(KV.method.put, { key: KEY, value: VALUE, lease }, TIMEOUT_MS);
+    puts++;
+  };
+  const get = (): Promise<unknown> => client.call(KV.method.range, { key: KEY }, TIMEOUT_MS);
+  const renew = (): Promise<void> =>
+    client.call(Lease.method.leaseKeepAlive, { ID: lease }, TIMEOUT_MS).then(({ TTL }) => (TTL > 0n ? undefined : fail()), fail);
+  const timed = async (call: () => Promise<unknown>): Promise<void> => {
+    const from = performance.now();
+    await call().catch(fail);
+    millis.push(performance.now() - from);
+  };
+  const calls: Promise<void>[] = [];
+  const timer = setInterval(() => {
+    calls.push(calls.length % CALLS_A_RENEWAL === 0 ? renew() : timed(calls.length % 2 === 0 ? get : put));
+  }, CALL_EVERY_MS);
+  const result = await work().finally(() => clearInterval(timer));
+  await Promise.all([...calls, renew()]);
+  await watch.until("all events", () => watch.responses.flatMap(({ events }) => events).length >= puts).catch(fail);
+  await client.call(Lease.method.leaseRevoke, { ID: lease }).catch(fail);
+  client.close();
+  return [{ p99Ms: millis.sort((a, b) => b - a)[Math.floor(millis.length / 100)] ?? Number.NaN, failures }, result];
+}
