@@ -17,10 +17,10 @@ import { Store } from "../kv/store.js";
 import { atLevel, levelOf } from "../paxos/terms/configuration.js";
 import { address, slot } from "../paxos/terms/ids.js";
 import { loadStore } from "../server/upkeep/load-store.js";
+import { applyEntries } from "../server/upkeep/replay.js";
 import { hashChunk } from "../storage/snapshots/snapshot-file.js";
 import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.js";
 import { type BackupParts, readBackup, restoreBackup, writeBackup } from "./backup-file.js";
-import { applyEntries } from "./state.js";
 
 const FILE = "/backups/b";
 const ADDRESS = address("127.0.0.1:9007");

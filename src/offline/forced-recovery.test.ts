@@ -14,6 +14,7 @@ import { commandsBatch } from "../paxos/terms/batch.js";
 import { genesisConfiguration, MEMBERS_MAX } from "../paxos/terms/configuration.js";
 import { address, diskId, replicaId, slot } from "../paxos/terms/ids.js";
 import type { WalRecord } from "../paxos/terms/record.js";
+import { applyEntries } from "../server/upkeep/replay.js";
 import { openStorage } from "../storage/storage.js";
 import type { StorageFailure } from "../storage/storage-failure.js";
 import {
@@ -31,7 +32,6 @@ import {
 import { prepareRecovery, type RecoveryOptions } from "./forced-recovery.js";
 import { recoveryReport } from "./recovery-report.js";
 import { REVISIONS_SKIPPED, skipRevisions } from "./revision-skip.js";
-import { applyEntries } from "./state.js";
 
 const SNAPSHOT_AT = 4;
 const BYTES = 3000;
@@ -144,6 +144,20 @@ test("a second recovery from the same directory starts above the first, by the c
     revisions.push(state.revision);
   }
   assert.deepEqual(revisions, [250_000, 500_000]);
+});
+
+test("at level 10, a slot that no server can read is left out, and the report says so", async () => {
+  const disk = new TestDisk();
+  const { storage } = await openWorld(disk, 1, { directory: "/one" });
+  const founded = { ...identity(1), configuration: { ...CONFIGURATION, level: 10 } } as WalRecord;
+  await commit(storage, [founded, accept(1, 1, bytesOf(255)), accept(2, 1, skipRevisions({ by: 500, warning: null }).payload)]);
+  await storage.close();
+  const recovery = await prepareRecovery(options(disk, { from: ["/one"] }));
+  assert.match(recovery.warnings.join(), /Slot 1 holds a command that cannot be read/);
+  await recovery.carryOut();
+  await recovery.release();
+  const { learned } = (await openWorld(disk, 2, { directory: "/new" })).storage.durable;
+  assert.deepEqual([learned.get(slot(1))?.kind, learned.get(slot(2))?.kind], ["noop", "commands"]);
 });
 
 test("a disk that promised the last round there is can be recovered, and the new one has rounds left", async () => {

@@ -14,12 +14,13 @@ import type { Clock } from "../ports/clock.js";
 import type { FileSystem } from "../ports/file.js";
 import type { Random } from "../ports/random.js";
 import type { SnapshotBase } from "../ports/snapshot-store.js";
+import { applyEntries, levelsOf } from "../server/upkeep/replay.js";
 import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.js";
 import { type ReadDirectory, readDirectory } from "../storage/directory/read-directory.js";
 import { type Merged, mergeSurvivors } from "./merge.js";
 import { onlyVoter, recordsOfNewLife } from "./new-life.js";
 import { type RevisionSkip, revisionSkip, skipRevisions } from "./revision-skip.js";
-import { applyEntries, levelsOf, stateOf, stopsServers } from "./state.js";
+import { stateOf, stopsServers } from "./state.js";
 
 /** The ports needed to create a data directory. */
 export type Tools = { readonly fileSystem: FileSystem; readonly clock: Clock; readonly random: Random; readonly segmentBytes?: number };

@@ -86,6 +86,7 @@ async function answersPrometheus(cluster: Cluster): Promise<void> {
     ["grpc_server_started_total", WRITES + 2],
     ["grpc_server_handled_total", WRITES + 2],
     ["synod_keys", 0],
+    ["synod_cluster_level", 10],
     ["synod_revision", WRITES],
   ] as const) {
     equal(rise(name), by, name);

@@ -4,10 +4,10 @@
  */
 import { present } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
-import { rulesOf } from "../../base/levels.js";
+import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { type Batch, batchBytes } from "../../paxos/terms/batch.js";
-import { levelOf } from "../../paxos/terms/configuration.js";
+import { type Configuration, levelOf } from "../../paxos/terms/configuration.js";
 import { type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import { type Durable, heldValue, lastStored } from "../../paxos/terms/record.js";
 import type { Storage } from "../../storage/storage.js";
@@ -33,11 +33,13 @@ export async function replayStored(store: KvStore, log: Log, directory: string):
         remedy: REMEDY_CORRUPT,
       });
     }
-    for (const batch of piece) {
-      const governing = present(configuration, "a log with values has a configuration");
-      apply(store, batch, levelOf(governing), directory);
-      configuration = batch.kind === "configuration" && batch.configuration.prevEpoch === governing.epoch ? batch.configuration : governing;
+    const governing = present(configuration, "a log with values has a configuration");
+    try {
+      applyEntries(store, piece, levelsOf(governing, piece));
+    } catch (error) {
+      throw error instanceof MalformedBytes ? unreadable(store.appliedSlot + 1, error, directory) : error;
     }
+    configuration = piece.reduce(configurationAfter, governing);
     while (!store.maintain(Number.MAX_SAFE_INTEGER)) {
       // What the piece has compacted is freed before the next one comes.
     }
@@ -54,20 +56,39 @@ function digestsFrom(durable: Durable, from: Slot, last: Slot): readonly Batch["
   return digests;
 }
 
-function apply(store: KvStore, { kind, payload }: Batch, level: number, directory: string): void {
-  const slot = store.appliedSlot + 1;
-  try {
-    kind === "commands" ? store.applyBatch(slot, payload, { onReply: () => {} }, level) : store.skipSlot(slot);
-  } catch (error) {
-    if (!(error instanceof MalformedBytes)) {
-      throw error;
+function unreadable(slot: number, { message }: MalformedBytes, directory: string): StorageFailure {
+  return new StorageFailure("corrupt", `slot ${slot} holds a command that this server cannot read (${message})`, {
+    path: directory,
+    remedy: "Start it with the version that the other servers run. If none can read it, stop all and use `synod recover`.",
+  });
+}
+
+function configurationAfter(configuration: Configuration, batch: Batch): Configuration {
+  return batch.kind === "configuration" && batch.configuration.prevEpoch === configuration.epoch ? batch.configuration : configuration;
+}
+
+/** The level of each of `entries`, which follow the configuration `base`. */
+export function levelsOf(base: Configuration, entries: readonly Batch[]): readonly number[] {
+  let configuration = base;
+  return entries.map((batch) => {
+    const level = levelOf(configuration);
+    configuration = configurationAfter(configuration, batch);
+    return level;
+  });
+}
+
+/** Applies the values of the next slots as a server does. One that cannot be read is cut short, or throws MalformedBytes, by its level. */
+export function applyEntries(store: KvStore, entries: readonly Batch[], levels: readonly number[] = []): void {
+  for (const [i, { kind, payload }] of entries.entries()) {
+    const slot = store.appliedSlot + 1;
+    const level = levels[i] ?? LEVEL_MIN;
+    try {
+      kind === "commands" ? store.applyBatch(slot, payload, { onReply: () => {} }, level) : store.skipSlot(slot);
+    } catch (error) {
+      if (!(error instanceof MalformedBytes && rulesOf(level).skipsUnreadable)) {
+        throw error;
+      }
+      store.abandonBatch(slot);
     }
-    if (!rulesOf(level).skipsUnreadable) {
-      throw new StorageFailure("corrupt", `slot ${slot} holds a command that this server cannot read (${error.message})`, {
-        path: directory,
-        remedy: "Start it with the version that the other servers run. If none can read it, stop all and use `synod recover`.",
-      });
-    }
-    store.abandonBatch(slot);
   }
 }
