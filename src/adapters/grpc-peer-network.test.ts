@@ -84,6 +84,7 @@ function streamOf(network: GrpcPeerNetwork, seen: string[]): (message: Message) 
   let receive: (frame: Uint8Array) => void = () => {};
   const nothing = (): void => {};
   const stream: ServerStream = {
+    sendLong: () => false,
     metadata: EMPTY_METADATA,
     caller: callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 }),
     closed: false,

@@ -10,6 +10,7 @@ import type { StoreError } from "../server/requests/store-error.js";
 import type { WriteWaiter } from "../server/requests/write.js";
 import type { Server } from "../server/server.js";
 import { type ApiError, OUTCOME_TRAILERS, ofKvError, ofStoreError } from "./errors.js";
+import type { LongAnswer } from "./long/long-answer.js";
 
 /** We time out this share ahead of the client's deadline, up to the maximum below, so that the client still hears the reason. */
 const ANSWER_AHEAD_SHARE = 0.1;
@@ -65,12 +66,12 @@ export class WriteCall implements WriteWaiter {
   readonly needsCoordinator: boolean;
   private readonly responder: Responder;
   private readonly stream: number;
-  private readonly encode: (reply: Reply) => Uint8Array;
+  private readonly encode: (reply: Reply) => Uint8Array | LongAnswer;
   private readonly wording: Wording;
 
   constructor(
     { responder, stream, deadline, needsCoordinator = false }: CallOf,
-    encode: (reply: Reply) => Uint8Array,
+    encode: (reply: Reply) => Uint8Array | LongAnswer,
     wording: Wording = OWN_WORDING,
   ) {
     this.deadline = deadline;
@@ -85,7 +86,8 @@ export class WriteCall implements WriteWaiter {
     if (reply.kind === "error") {
       this.failWith(this.wording.ofRefusal(reply.error, isDoubtful));
     } else {
-      this.responder.reply(this.stream, this.encode(reply));
+      const answer = this.encode(reply);
+      answer instanceof Uint8Array ? this.responder.reply(this.stream, answer) : answer.reply(this.responder, this.stream);
     }
   }
 

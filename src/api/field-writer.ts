@@ -10,6 +10,7 @@ const FIELD_SHIFT = 3;
 /** Up to here a loop is cheaper than the view that a native copy needs. */
 const COPY_BY_HAND_BYTES = 48;
 const TWO_31 = 0x8000_0000;
+const TWO_56 = 1n << 56n;
 /** The most overhead that a field can have: a tag, and ten bytes of a number or five of a length. */
 export const FIELD_BYTES_MAX = 11;
 
@@ -20,6 +21,28 @@ function varintLength(value: number): number {
     length++;
   }
   return length;
+}
+
+/** The size of a field with `length` bytes in it. */
+export function fieldBytes(length: number): number {
+  return 1 + varintLength(length) + length;
+}
+
+/** The size of what `FieldWriter.number` writes. */
+export function numberBytes(value: number): number {
+  let bytes = value === 0 ? 0 : 2;
+  for (let bound = 0x80; value >= bound; bound *= 0x80) {
+    bytes++;
+  }
+  return bytes;
+}
+
+/** The size of what `FieldWriter.int64` writes. */
+export function int64Bytes(value: bigint): number {
+  if (value <= 0n) {
+    return value === 0n ? 0 : FIELD_BYTES_MAX;
+  }
+  return value >= TWO_56 ? FIELD_BYTES_MAX - 1 : 1 + Math.ceil(value.toString(2).length / 7);
 }
 
 export class FieldWriter {
@@ -66,10 +89,15 @@ export class FieldWriter {
   slice(field: number, source: Uint8Array, from = 0, end = source.length): this {
     const length = end - from;
     if (length > 0) {
-      this.bytes[this.at++] = (field << FIELD_SHIFT) | WIRE_BYTES;
-      this.varint(length);
-      this.copy(source, from, end);
+      this.head(field, length).copy(source, from, end);
     }
+    return this;
+  }
+
+  /** Begins a field of exactly `length` bytes, which follow. */
+  head(field: number, length: number): this {
+    this.bytes[this.at++] = (field << FIELD_SHIFT) | WIRE_BYTES;
+    this.varint(length);
     return this;
   }
 

@@ -84,7 +84,7 @@ function call(kind: "get" | "put" | "del" | "compareAndSet", message: Uint8Array
   };
   const responder: Responder = {
     reply: (stream, reply) => replies.push(reply) && answers.push(`${stream} ok ${text(reply.subarray(reply.length > 0 ? 2 : 0))}`),
-    replyParts: () => {},
+    replyLong: () => {},
     fail: (stream, status, why, trailers) => {
       answers.push(`${stream} ${status} ${why}`);
       outcomes.push(String(trailers?.[0]?.[1] ?? ""));

@@ -16,6 +16,9 @@ import { type CallOf, deadlines, refuseWrite, WriteCall } from "./calls.js";
 import { compareAndSetTxn, encodeCompareAndSet } from "./compare-and-set.js";
 import { type ApiError, ofStoreError, tooLargeRequest } from "./errors.js";
 import { decodeKeyValue, encodeSlice, type KeyValue } from "./key-value-codec.js";
+import { valuesIn } from "./long/forms.js";
+import { LongAnswer, SHORT_BYTES_MAX } from "./long/long-answer.js";
+import { items, message } from "./long/parts.js";
 import { readWriteNumber } from "./session-service.js";
 import { SessionTokens } from "./session-token.js";
 
@@ -88,6 +91,8 @@ function encodeNothing(): Uint8Array {
 
 /** Filled by each read in turn: reading and answering happen in one go. */
 const found = newFound();
+/** The field of a GetResponse. */
+const VALUE = valuesIn(1);
 
 class GetCall implements ReadWaiter {
   readonly deadline: number;
@@ -107,6 +112,11 @@ class GetCall implements ReadWaiter {
   answer(): number {
     if (!this.server.store.find(this.key, found)) {
       this.responder.fail(this.stream, GRPC_STATUS.NOT_FOUND, KEY_NOT_FOUND);
+      return 0;
+    }
+    const long = found.valueEnd - found.valueFrom > SHORT_BYTES_MAX ? this.server.store.pinRange({ key: this.key }) : undefined;
+    if (long !== undefined && "pin" in long) {
+      new LongAnswer(long, message([items(() => long.slices(), VALUE)])).reply(this.responder, this.stream);
       return 0;
     }
     this.responder.reply(this.stream, encodeSlice(found.bytes, found.valueFrom, found.valueEnd));

@@ -27,7 +27,7 @@ function call(handler: UnaryHandler, message: Uint8Array, deadlineMs?: number): 
   return new Promise((resolve) => {
     const responder: Responder = {
       reply: (_, reply) => resolve({ status: GRPC_STATUS.OK, text: "", message: reply.slice() }),
-      replyParts: () => {},
+      replyLong: () => {},
       fail: (_, status, text) => resolve({ status, text, message: new Uint8Array() }),
       metadata: () => [],
       deadlineMs: () => deadlineMs,

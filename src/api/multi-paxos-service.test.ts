@@ -35,7 +35,7 @@ function elect(views: Views, at: Address, message: Uint8Array, asked: { readonly
       resolve({ status, statusMessage, trailers: [], ending: "answered", message: undefined });
     const responder: Responder = {
       reply: () => end(GRPC_STATUS.OK, ""),
-      replyParts: () => {},
+      replyLong: () => {},
       fail: (_, status, text) => end(status, text),
       metadata: () => metadata,
       deadlineMs: () => undefined,

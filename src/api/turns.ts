@@ -3,20 +3,40 @@
 /** For all work together in one turn of the event loop. */
 const MS_A_TURN = 2;
 
+/** The size of a slice, in the state machine's units of about a microsecond. */
+export const SLICE_UNITS = 500;
+
 /** A slice of work, in a fraction of a millisecond; true when there is none left, or none for now. */
 export type Slice = () => boolean;
 
-export class Turns {
+class Turns {
   private readonly waiting: Slice[] = [];
   private endsAt = 0;
   private armed = false;
+  private isWorking = false;
 
-  /** Begins now if this turn has time left: short work ends before this returns. */
-  start(slice: Slice): void {
+  /** Whether the caller may do a slice of work now, ahead of nobody. */
+  hasTime(): boolean {
     if (!this.armed) {
       this.arm();
     }
-    if (this.waiting.length > 0 || performance.now() >= this.endsAt || !slice()) {
+    return !this.isWorking && this.waiting.length === 0 && performance.now() < this.endsAt;
+  }
+
+  /** Begins now if this turn has time left: short work ends before this returns. */
+  start(slice: Slice): void {
+    if (this.hasTime()) {
+      this.run(slice);
+    } else {
+      this.waiting.push(slice);
+    }
+  }
+
+  private run(slice: Slice): void {
+    this.isWorking = true;
+    const isDone = slice();
+    this.isWorking = false;
+    if (!isDone) {
       this.waiting.push(slice);
     }
   }
@@ -30,9 +50,7 @@ export class Turns {
   private turn(): void {
     this.endsAt = performance.now() + MS_A_TURN;
     for (let slice = this.waiting.shift(); slice !== undefined; slice = this.waiting.shift()) {
-      if (!slice()) {
-        this.waiting.push(slice);
-      }
+      this.run(slice);
       if (performance.now() >= this.endsAt) {
         break;
       }
@@ -43,3 +61,6 @@ export class Turns {
     }
   }
 }
+
+/** One for the process, as the event loop is. */
+export const turns = new Turns();

@@ -2,7 +2,7 @@
  * Limits the number and the total memory of a server's connections.
  * At the connection limit it closes an idle connection of the address that has the most. If all are busy, a port with places for guests
  * takes one from an address that has more than its share, or else lets the newcomer in as a guest.
- * At the memory limit it closes the connection that holds the most. It never evicts the newcomer or another server of the cluster.
+ * Near the memory limit it slows streams down, and at the limit it closes the connection that holds the most. It never evicts the newcomer or another server of the cluster.
  */
 import type { Socket } from "node:net";
 import { ERROR } from "../http2/frames.js";
@@ -39,6 +39,8 @@ export type Pressure = {
   readonly refused: number;
   /** Connections that held most when the memory was used up. */
   readonly heaviestEnded: number;
+  /** Times that a connection reached its limit of streams. Its client then holds further calls back, without an error. */
+  readonly crowded: number;
 };
 
 export type ConnectionsOptions = {
@@ -64,6 +66,8 @@ const REPORT_MS = 60_000;
 const ROOM_SHARE = 1 / 64;
 /** The minimum growth between two memory checks, as a share of the limit. The limit can be exceeded by that much. */
 const GROWTH_SHARE = 1 / 16;
+/** From this share of the limit on, streams queue as little as they can. */
+const TIGHT_SHARE = 1 / 4;
 
 /**
  * The memory charged for a TLS handshake.
@@ -93,6 +97,7 @@ export class Connections {
   /** Bytes by which memory may grow before it is checked. */
   private growthLeft: number;
   private looking = false;
+  private isTight = false;
   /** The origins whose connections were cut off for a flood, and when. */
   private readonly flooders = new Map<string, number>();
   private pressure: Pressure = NO_PRESSURE;
@@ -100,7 +105,7 @@ export class Connections {
 
   constructor(options: ConnectionsOptions) {
     this.options = options;
-    this.growthLeft = options.limits.heldBytesMax;
+    this.growthLeft = options.limits.heldBytesMax * TIGHT_SHARE;
     this.timer = setInterval(() => this.check(), CHECK_INTERVAL_MS).unref();
   }
 
@@ -142,7 +147,15 @@ export class Connections {
   /** The callbacks through which an added connection reports growth and floods. */
   watch(socket: Socket): LinkWatcher {
     const origin = originOf(socket);
-    return { grew: this.grew, flooded: () => this.flooders.set(origin, performance.now()) };
+    const entry = this.entries.get(socket);
+    return {
+      grew: this.grew,
+      flooded: () => this.flooders.set(origin, performance.now()),
+      isTight: () => this.isTight && entry !== undefined && !this.isPeer(entry),
+      crowded: () => {
+        this.pressure = { ...this.pressure, crowded: this.pressure.crowded + 1 };
+      },
+    };
   }
 
   /** `socket`, which was added, begins a TLS handshake. */
@@ -292,7 +305,8 @@ export class Connections {
         this.pressure = { ...this.pressure, heaviestEnded: this.pressure.heaviestEnded + 1 };
       }
     }
-    this.growthLeft = Math.max(heldBytesMax - total, heldBytesMax * GROWTH_SHARE);
+    this.isTight = total > heldBytesMax * TIGHT_SHARE;
+    this.growthLeft = Math.max(heldBytesMax * TIGHT_SHARE - total, heldBytesMax * GROWTH_SHARE);
   }
 
   /** Says goodbye and closes at once: its place and its memory are needed now. */
@@ -307,7 +321,7 @@ export class Connections {
   }
 }
 
-const NO_PRESSURE: Pressure = { idleEnded: 0, busyEnded: 0, refused: 0, heaviestEnded: 0 };
+const NO_PRESSURE: Pressure = { idleEnded: 0, busyEnded: 0, refused: 0, heaviestEnded: 0, crowded: 0 };
 
 type Placed = readonly [Socket, Entry];
 

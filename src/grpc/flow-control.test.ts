@@ -136,17 +136,13 @@ test("a socket that is not written holds DATA back in its streams, not in the ou
   assert.equal(frames.filter((frame) => frame.stream === 3).at(-1)?.fields?.["grpc-status"], "0");
 });
 
-test("unary replies that wait for a slow reader are bounded", () => {
-  const client = new WireClient(testServices({ repliesHeldBytesMax: 100_000 }).services, [[SETTING.INITIAL_WINDOW_SIZE, 0]]);
-  client.unary(1, u32(90_000), SIZE);
-  client.unary(3, u32(20_000), SIZE);
-  assert.equal(client.framesOf(3)[0]?.fields?.["grpc-status"], String(GRPC_STATUS.RESOURCE_EXHAUSTED));
-  client.send(encodeFrame(FRAME.RST_STREAM, 0, 1, u32(ERROR.CANCEL)));
-  client.unary(5, u32(90_000), SIZE);
-  assert.equal(client.framesOf(5)[0]?.fields?.["grpc-status"], undefined);
-  client.send(encodeFrame(FRAME.RST_STREAM, 0, 5, u32(ERROR.CANCEL)));
-  client.unary(7, u32(300_000), SIZE);
-  assert.equal(client.framesOf(7)[0]?.fields?.["grpc-status"], undefined, "a single one may be larger");
+test("a reply that waits for a slow reader is counted, and never becomes an error", () => {
+  const client = new WireClient(testServices().services, [[SETTING.INITIAL_WINDOW_SIZE, 0]]);
+  client.unary(1, u32(70_000_000), SIZE);
+  client.unary(3, u32(10), SIZE);
+  assert.ok(client.connection.held > 70_000_000);
+  client.send(encodeFrame(FRAME.WINDOW_UPDATE, 0, 3, u32(100)));
+  assert.equal(client.framesOf(3).at(-1)?.fields?.["grpc-status"], String(GRPC_STATUS.OK));
 });
 
 test("received DATA is granted back in bulk; the connection's window too", () => {

@@ -77,7 +77,7 @@ function serve(chunks: Iterable<Buffer>): Run {
     while (output.size > 0) {
       parts.push(...output.take().map((part) => Buffer.from(part)));
       output.giveBack();
-      sender.flushAll();
+      sender.onWritten();
     }
     port.runDeferred();
   }

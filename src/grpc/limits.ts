@@ -11,7 +11,7 @@ export interface GrpcLimits extends HandshakeLimits {
   readonly messageBytesMax: number;
   /** Sum of name + value + 32 over the headers of one request (RFC 9113 §6.5.2); more ends the call with HTTP 431. Default 16 KiB. */
   readonly headerListBytesMax: number;
-  /** Calls open at once on a connection; more are answered with REFUSED_STREAM, which clients may repeat safely. Default 4096. */
+  /** Calls open at once on a connection; more are answered with REFUSED_STREAM, which clients may repeat safely. Default 65,536. */
   readonly concurrentStreamsMax: number;
   /** Connections of a server. A new one beyond them takes the place of the one that was idle longest. Default 16,384. */
   readonly connectionsMax: number;
@@ -25,21 +25,19 @@ export interface GrpcLimits extends HandshakeLimits {
   readonly firstBytesMsMax: number;
   /** Bytes of incomplete or paused messages held for one connection; the call that exceeds it ends with RESOURCE_EXHAUSTED. Default 64 MiB. */
   readonly receiveHeldBytesMax: number;
-  /** Bytes of unary replies that wait for a slow reader's window; the reply that exceeds it becomes RESOURCE_EXHAUSTED. Default 64 MiB. */
-  readonly repliesHeldBytesMax: number;
   /** Bytes queued on one streaming call above which `send` refuses the next message. Default 4 MiB. */
   readonly streamQueueBytesMax: number;
 }
 
 /** The memory of this machine, or of the container where that has less. */
-function memoryBytes(): number {
+export function memoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 }
 
 export const DEFAULT_LIMITS: GrpcLimits = {
   messageBytesMax: 2 * 1024 * 1024,
   headerListBytesMax: 16 * 1024,
-  concurrentStreamsMax: 4096,
+  concurrentStreamsMax: 65_536,
   connectionsMax: 16_384,
   guestsMax: 0,
   idleMsMax: 0,
@@ -48,6 +46,5 @@ export const DEFAULT_LIMITS: GrpcLimits = {
   handshakesAtOnce: 1000,
   handshakesPerSecond: 250,
   receiveHeldBytesMax: 64 * 1024 * 1024,
-  repliesHeldBytesMax: 64 * 1024 * 1024,
   streamQueueBytesMax: 4 * 1024 * 1024,
 };

@@ -10,7 +10,7 @@ import { MessageReader } from "./message-reader.js";
 import { EMPTY_METADATA, type Metadata } from "./metadata.js";
 import { type RequestHead, requestMetadata } from "./request.js";
 import { type End, headerFields, trailerFields, trailersOnlyFields } from "./response-fields.js";
-import type { CancelReason, ServerStream, Unhandled } from "./service.js";
+import type { CancelReason, Outflow, ServerStream, Unhandled } from "./service.js";
 import { GRPC_STATUS, type GrpcStatus } from "./status.js";
 
 /** The memory charged for a call, besides its messages and headers. */
@@ -24,9 +24,12 @@ export interface CallHost {
   readonly session: Session;
   readonly caller: Caller;
   readonly messageBytesMax: number;
-  readonly streamQueueBytesMax: number;
   readonly unhandled: Unhandled | undefined;
   deadlineMs(stream: number): number | undefined;
+  /** A stream with more bytes queued takes no further message now. */
+  queueBytesMax(): number;
+  /** Monotonic milliseconds. */
+  now(): number;
   /** Runs `callback` soon, in a turn of the event loop of its own. */
   defer(callback: () => void): void;
   /** Counts memory held for this connection's requests; false where that is too much. */
@@ -43,6 +46,7 @@ export class ServerCall implements ServerStream {
   readonly stream: number;
   readonly head: RequestHead;
   readonly queue: SendQueue;
+  readonly openedAt: number;
   private readonly host: CallHost;
   private readonly reader: MessageReader;
   private readonly headBytes: number;
@@ -66,8 +70,8 @@ export class ServerCall implements ServerStream {
     this.stream = stream;
     this.head = head;
     this.host = host;
+    this.openedAt = host.now();
     this.queue = new SendQueue(stream, host.session.sender.streamWindow);
-    this.queue.drainBelow = host.streamQueueBytesMax / 2;
     const tooLarge = head.streaming === undefined ? host.unhandled?.tooLarge : undefined;
     this.reader = new MessageReader(host.messageBytesMax, (message) => this.onWholeMessage(message), tooLarge);
     // A unary request is held until the client has ended its stream.
@@ -89,7 +93,8 @@ export class ServerCall implements ServerStream {
   }
 
   get writable(): boolean {
-    return !this.ended && this.queue.bytes <= this.host.streamQueueBytesMax;
+    const { bytes, source } = this.queue;
+    return !this.ended && source === undefined && (bytes === 0 || bytes <= this.host.queueBytesMax());
   }
 
   deadlineMs(): number | undefined {
@@ -105,11 +110,27 @@ export class ServerCall implements ServerStream {
 
   send(message: Uint8Array, rest?: Uint8Array): boolean {
     if (!this.writable) {
-      this.queue.drainArmed = !this.ended;
+      this.armDrain();
       return false;
     }
     this.sendHeaders();
     this.host.session.sender.send(this.queue, rest === undefined ? [message] : [message, rest]);
+    return true;
+  }
+
+  sendLong(outflow: Outflow): boolean {
+    const { queue } = this;
+    const { sender } = this.host.session;
+    this.armDrain();
+    if (!this.writable) {
+      return false;
+    }
+    this.sendHeaders();
+    outflow.begin({
+      take: (piece, isLast) => sender.supply(queue, piece, isLast),
+      fail: (status, message, trailers) => this.abort({ status, message, trailers }, "cancelled"),
+    });
+    sender.pour(queue, outflow);
     return true;
   }
 
@@ -263,6 +284,11 @@ export class ServerCall implements ServerStream {
     }
     this.drop();
     this.host.unaryComplete(this, message);
+  }
+
+  private armDrain(): void {
+    this.queue.drainArmed = !this.ended;
+    this.queue.drainBelow = this.host.queueBytesMax() / 2;
   }
 
   private onWholeMessage(message: Uint8Array): boolean {

@@ -20,7 +20,7 @@ import { checkTrailers, type RequestHead, readRequest } from "./request.js";
 import { RequestCache } from "./request-cache.js";
 import type { End } from "./response-fields.js";
 import { type CallHost, ServerCall } from "./server-call.js";
-import type { CancelReason, GrpcServices, Responder, Unhandled } from "./service.js";
+import type { CancelReason, GrpcServices, Outflow, Responder, Unhandled } from "./service.js";
 import { GRPC_STATUS, type GrpcStatus } from "./status.js";
 import { UnaryReplies } from "./unary-replies.js";
 
@@ -31,12 +31,13 @@ const PRIORITY_BYTES = 5;
 const SHORT_BLOCK_BYTES_MAX = 1024;
 /** The memory charged for a call without an object of its own, including its headers. */
 const SMALL_CALL_BYTES = 256;
+/** To cancel a stream that is older than this is no flood: a client may end all its watches at once. */
+const RAPID_RESET_MS = 5000;
 
 export class ServerConnection implements Responder, SessionRole, CallHost {
   readonly session: Session;
   readonly caller: Caller;
   readonly messageBytesMax: number;
-  readonly streamQueueBytesMax: number;
   readonly unhandled: Unhandled | undefined;
   private readonly services: GrpcServices;
   private readonly limits: GrpcLimits;
@@ -63,10 +64,9 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     this.port = port;
     this.caller = caller;
     this.messageBytesMax = limits.messageBytesMax;
-    this.streamQueueBytesMax = limits.streamQueueBytesMax;
     this.session = new Session(this, port, limits.headerListBytesMax);
     this.cache = new RequestCache(this.session.decoder);
-    this.replies = new UnaryReplies(this.session, limits.repliesHeldBytesMax, () => this.leaveIfIdle());
+    this.replies = new UnaryReplies(this.session, () => this.leaveIfIdle());
     this.deadlines = new Deadlines((at) => port.wakeAt(at));
     this.calls = new OpenCalls(this.deadlines);
     this.session.start([
@@ -79,14 +79,16 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     return !this.session.reading;
   }
 
-  /** Whether the client is waiting for us: a unary call is with its handler, or a stream is open. */
+  /** Whether the client is waiting for us: a unary call is with its handler, a reply is on its way, or a stream is open. */
   get busy(): boolean {
-    return this.calls.size > 0 || this.streaming > 0;
+    return this.calls.size > 0 || this.streaming > 0 || this.replies.size > 0;
   }
 
   /** Memory held for this client: requests under way, and answers that it has not taken. */
   get held(): number {
-    return this.session.held + this.heldBytes + this.recent.bytes + (this.awaited.size + this.calls.size) * SMALL_CALL_BYTES;
+    return (
+      this.session.held + this.heldBytes + this.recent.bytes + (this.awaited.size + this.calls.size + this.replies.size) * SMALL_CALL_BYTES
+    );
   }
 
   get lastCall(): number {
@@ -107,10 +109,11 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     }
   }
 
-  replyParts(stream: number, parts: readonly Uint8Array[]): void {
+  replyLong(stream: number, outflow: Outflow): void {
     if (this.calls.end(stream, GRPC_STATUS.OK)) {
-      this.replies.replyParts(stream, parts);
-      this.leaveIfIdle();
+      this.replies.replyLong(stream, outflow);
+    } else {
+      outflow.close();
     }
   }
 
@@ -215,7 +218,9 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
       return this.session.spendControl(1);
     }
     this.cancelCall(stream, call, "cancelled");
-    this.session.spendReset();
+    if (call === undefined || this.port.now() - call.openedAt < RAPID_RESET_MS) {
+      this.session.spendReset();
+    }
     this.leaveIfIdle();
   }
 
@@ -277,6 +282,14 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   }
 
   // --- what calls report ------------------------------------------------------------------------------------------
+
+  queueBytesMax(): number {
+    return this.port.isTight?.() === true ? 0 : this.limits.streamQueueBytesMax;
+  }
+
+  now(): number {
+    return this.port.now();
+  }
 
   defer(callback: () => void): void {
     this.port.defer(callback);
@@ -399,6 +412,9 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   /** Takes the stream up and sets its deadline. */
   private begin(stream: number, head: RequestHead): void {
     this.session.lastProcessed = stream;
+    if (this.openCalls + 1 === this.limits.concurrentStreamsMax) {
+      this.port.crowded?.();
+    }
     if (head.timeoutMs !== undefined && head.timeoutMs <= TIMEOUT_MS_MAX) {
       this.deadlines.set(stream, this.port.now() + head.timeoutMs);
     }

@@ -36,6 +36,8 @@ export type Newcomer = {
   readonly caller: Caller;
   /** To be told of bytes that are held for this connection from now on. */
   readonly grew: (bytes: number) => void;
+  /** See `SessionPort.isTight`. */
+  readonly isTight: () => boolean;
 };
 
 export class GrpcServer {
@@ -239,7 +241,7 @@ export class GrpcServer {
     }
     socket.pause();
     socket.unshift(firstBytes);
-    this.begin(wire, socket, onOtherProtocol({ socket, caller, grew: this.open.watch(wire).grew }));
+    this.begin(wire, socket, onOtherProtocol({ socket, caller, ...this.open.watch(wire) }));
     socket.resume();
   }
 

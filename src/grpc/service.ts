@@ -2,6 +2,7 @@
  * The gRPC layer's interface to services: handlers by path, and what they may do with a call. Types only.
  * Nothing here knows HTTP/2 frames; nothing here may know keys or ballots.
  */
+import type { Source } from "../http2/sender.js";
 import type { CallCounts } from "./call-counts.js";
 import type { Caller } from "./caller.js";
 import type { GrpcLimits } from "./limits.js";
@@ -11,6 +12,19 @@ import type { GrpcStatus } from "./status.js";
 /** Why a call ended before its handler did: the client cancelled it, its deadline passed, or its connection is gone. */
 export type CancelReason = "cancelled" | "deadline" | "disconnected";
 
+/** Messages that are made as their client reads: their bytes as gRPC has them, each message behind its prefix. */
+export interface Outflow extends Source {
+  /** Called once, before the first `pull`. After `close`, the last piece or a failure, `sink` hears nothing more. */
+  begin(sink: OutflowSink): void;
+}
+
+export interface OutflowSink {
+  /** The answer to one `pull`. `piece` may be empty, and may be kept. */
+  take(piece: Uint8Array, isLast: boolean): void;
+  /** The outflow has given up, perhaps in the middle of a message: the call must end. */
+  fail(status: GrpcStatus, message: string, trailers: Metadata): void;
+}
+
 /**
  * One connection of a client, as a unary handler sees it; `stream` names the call. Answers may come in any order and at any later time
  * (group commit). An answer to a call that is gone, or was answered before, is dropped in silence. Answers of one turn of the event loop
@@ -19,8 +33,8 @@ export type CancelReason = "cancelled" | "deadline" | "disconnected";
 export interface Responder {
   /** Ends the call with OK. `message` is copied: the caller may reuse it at once. */
   reply(stream: number, message: Uint8Array): void;
-  /** The same for a long message in parts. They are not copied, so nobody may change them any more. */
-  replyParts(stream: number, parts: readonly Uint8Array[]): void;
+  /** The same for one long message. `outflow` is closed if the call ends before its last piece. */
+  replyLong(stream: number, outflow: Outflow): void;
   /** Ends the call with `status` (not OK); `message` is text for people. */
   fail(stream: number, status: GrpcStatus, message: string, trailers?: Metadata): void;
   /** The request's metadata; empty once the call has ended. */
@@ -63,6 +77,11 @@ export interface ServerStream {
    * that is the same and little that differs.
    */
   send(message: Uint8Array, rest?: Uint8Array): boolean;
+  /**
+   * Sends long messages behind those that are queued; false as for `send`. Until they have left, the stream takes nothing else, and then
+   * calls `onDrain`. `outflow`, once taken, is closed if the call ends before its last piece.
+   */
+  sendLong(outflow: Outflow): boolean;
   /** Each message as it is complete. It may be kept, at the price of holding the socket chunk it came in (up to 64 KiB). */
   onMessage(callback: (message: Uint8Array) => void): void;
   /** The client has sent its last message. */

@@ -1,36 +1,27 @@
 /**
  * Writes the answers of unary calls: at once into the connection's output where the peer's windows allow, which is nearly always, else
- * through a queue. Must never hold more for a slow reader than the limit says.
+ * through a queue. Must never put an error in the place of a reply: it may be that of a write.
  */
 import { copySmall, FLAG, FRAME, FRAME_HEADER_BYTES, WINDOW_MAX, writeFrameHeader, writeU32 } from "../http2/frames.js";
 import { RepeatedBlock } from "../http2/hpack-encoder.js";
 import { MESSAGE_PREFIX_BYTES, SendQueue } from "../http2/sender.js";
 import type { Session } from "../http2/session.js";
-import { EMPTY_METADATA } from "./metadata.js";
-import { type End, OK_HEADERS, OK_TRAILERS, trailersOnlyFields } from "./response-fields.js";
-import { GRPC_STATUS } from "./status.js";
-
-interface WaitingReply {
-  readonly queue: SendQueue;
-  readonly bytes: number;
-}
+import { type End, OK_HEADERS, OK_TRAILERS, trailerFields, trailersOnlyFields } from "./response-fields.js";
+import type { Outflow } from "./service.js";
 
 export class UnaryReplies {
   private readonly session: Session;
-  private readonly heldBytesMax: number;
   private readonly onDone: () => void;
   private readonly okHeaders = new RepeatedBlock(OK_HEADERS);
   private readonly okTrailers = new RepeatedBlock(OK_TRAILERS);
-  /** Replies that wait for a window, and the bytes they were counted with. */
-  private readonly waiting = new Map<number, WaitingReply>();
-  private heldBytes = 0;
+  /** Replies that wait for a window. */
+  private readonly waiting = new Map<number, SendQueue>();
   /** Window updates for calls that are not answered yet. They are rare, so they are not stored per call. */
   private readonly extraCredit = new Map<number, number>();
 
   /** `onDone` is called when a waiting reply has left or was dropped. */
-  constructor(session: Session, heldBytesMax: number, onDone: () => void) {
+  constructor(session: Session, onDone: () => void) {
     this.session = session;
-    this.heldBytesMax = heldBytesMax;
     this.onDone = onDone;
   }
 
@@ -49,16 +40,25 @@ export class UnaryReplies {
     const bytes = MESSAGE_PREFIX_BYTES + message.length;
     const sender = this.session.sender;
     if (!sender.fits(bytes, sender.streamWindow + extra)) {
-      return this.replyLater(stream, [new Uint8Array(message)], sender.streamWindow + extra);
+      return sender.send(this.wait(stream, sender.streamWindow + extra), [new Uint8Array(message)]);
     }
     sender.window -= bytes;
     this.session.controlGuard.earn();
     this.writeWhole(stream, message);
   }
 
-  /** The same for a message in parts, which are kept. */
-  replyParts(stream: number, parts: readonly Uint8Array[]): void {
-    this.replyLater(stream, parts, this.session.sender.streamWindow + this.takeCredit(stream));
+  /** The same for a message that is made as the client reads. */
+  replyLong(stream: number, outflow: Outflow): void {
+    const { sender, writer } = this.session;
+    const queue = this.wait(stream, sender.streamWindow + this.takeCredit(stream));
+    outflow.begin({
+      take: (piece, isLast) => sender.supply(queue, piece, isLast),
+      fail: (status, message, trailers) => {
+        writer.headers(stream, trailerFields({ status, message, trailers }), true);
+        this.forget(stream);
+      },
+    });
+    sender.pour(queue, outflow);
   }
 
   /** Ends a call without a message. */
@@ -70,18 +70,18 @@ export class UnaryReplies {
   /** The client cancelled a call, so its waiting reply is dropped. */
   forget(stream: number): void {
     this.takeCredit(stream);
-    const reply = this.waiting.get(stream);
-    if (reply !== undefined) {
-      this.session.sender.forget(reply.queue);
-      this.done(stream, reply);
+    const queue = this.waiting.get(stream);
+    if (queue !== undefined) {
+      this.session.sender.forget(queue);
+      this.done(stream);
     }
   }
 
   /** Adds to the window of a call that waits for its answer, or whose answer waits. False: beyond the limit. */
   credit(stream: number, increment: number): boolean {
-    const reply = this.waiting.get(stream);
-    if (reply !== undefined) {
-      return this.session.sender.credit(reply.queue, increment);
+    const queue = this.waiting.get(stream);
+    if (queue !== undefined) {
+      return this.session.sender.credit(queue, increment);
     }
     const extra = (this.extraCredit.get(stream) ?? 0) + increment;
     if (this.session.sender.streamWindow + extra > WINDOW_MAX) {
@@ -93,7 +93,7 @@ export class UnaryReplies {
 
   /** The peer changed all windows. False: one would exceed the limit. */
   changeWindows(difference: number): boolean {
-    for (const { queue } of [...this.waiting.values()]) {
+    for (const queue of [...this.waiting.values()]) {
       if (!this.session.sender.credit(queue, difference)) {
         return false;
       }
@@ -102,12 +102,11 @@ export class UnaryReplies {
   }
 
   clear(): void {
-    for (const { queue } of this.waiting.values()) {
+    for (const queue of this.waiting.values()) {
       this.session.sender.forget(queue);
     }
     this.waiting.clear();
     this.extraCredit.clear();
-    this.heldBytes = 0;
   }
 
   private takeCredit(stream: number): number {
@@ -139,28 +138,20 @@ export class UnaryReplies {
     copySmall(bytes, at + FRAME_HEADER_BYTES, trailers);
   }
 
-  /** A single reply may be larger than what many may hold together. */
-  private replyLater(stream: number, parts: readonly Uint8Array[], window: number): void {
-    const bytes = parts.reduce((sum, { length }) => sum + length, 0);
-    if (this.heldBytes > 0 && this.heldBytes + bytes > this.heldBytesMax) {
-      const text = `replies of over ${this.heldBytesMax} bytes wait for this connection to be read`;
-      return this.fail(stream, { status: GRPC_STATUS.RESOURCE_EXHAUSTED, message: text, trailers: EMPTY_METADATA });
-    }
-    const { sender, writer } = this.session;
+  /** Begins a reply whose message goes through a queue. */
+  private wait(stream: number, window: number): SendQueue {
+    const { writer } = this.session;
     const queue = new SendQueue(stream, window);
-    const reply = { queue, bytes };
-    this.waiting.set(stream, reply);
-    this.heldBytes += reply.bytes;
+    this.waiting.set(stream, queue);
     writer.headers(stream, OK_HEADERS, false);
     queue.afterLast = () => {
       writer.headers(stream, OK_TRAILERS, true);
-      this.done(stream, reply);
+      this.done(stream);
     };
-    sender.send(queue, parts);
+    return queue;
   }
 
-  private done(stream: number, reply: WaitingReply): void {
-    this.heldBytes -= reply.bytes;
+  private done(stream: number): void {
     this.waiting.delete(stream);
     this.onDone();
   }

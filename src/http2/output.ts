@@ -41,6 +41,11 @@ export class Output {
     return this.partBytes + this.used - this.sealedFrom;
   }
 
+  /** Whether nothing waits, and no write is under way. */
+  get isIdle(): boolean {
+    return this.size === 0 && this.inFlight === undefined;
+  }
+
   /** Room for `count` bytes in `bytes`, from the index returned; the caller fills all of it. */
   reserve(count: number): number {
     if (this.used + count > this.bytes.length) {

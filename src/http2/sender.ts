@@ -18,6 +18,8 @@ import { type Output, type OutputOwner, REFERENCE_BYTES_MIN } from "./output.js"
 
 /** With this much waiting to be written, DATA stays in its stream's queue: otherwise a slow socket's output would keep growing. */
 export const OUTPUT_BYTES_HIGH = 1024 * 1024;
+/** Once sources have made this much, they rest until the next write is done: short messages then find little ahead of them. */
+const SUPPLIED_BYTES_MAX = 64 * 1024;
 /** The length prefix of a gRPC message: a flag and four bytes of length. */
 export const MESSAGE_PREFIX_BYTES = 5;
 /** Consumed parts are removed from a queue in groups. */
@@ -30,6 +32,16 @@ export function messagePrefix(length: number): Uint8Array {
   const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES);
   new DataView(prefix.buffer).setUint32(1, length);
   return prefix;
+}
+
+/** The maker of bytes that are too many to be queued. */
+export interface Source {
+  /** Memory that it holds. */
+  readonly heldBytes: number;
+  /** Asks for one call of `Sender.supply`, now or later. */
+  pull(): void;
+  /** Nothing more is wanted. */
+  close(): void;
 }
 
 /** The pending data of one stream. Owned by its call; only a `Sender` changes it. */
@@ -47,6 +59,8 @@ export class SendQueue {
   onDrain: (() => void) | undefined;
   drainBelow = 0;
   drainArmed = false;
+  /** Makes what follows the queued bytes. */
+  source: Source | undefined;
   private parts: Uint8Array[] = [];
   private head = 0;
   private headOffset = 0;
@@ -57,6 +71,11 @@ export class SendQueue {
   constructor(stream: number, window: number) {
     this.stream = stream;
     this.window = window;
+  }
+
+  /** Whether all has left. */
+  get isEmpty(): boolean {
+    return this.bytes === 0 && this.source === undefined;
   }
 
   /** `waits`: other data is ahead of this part, so it will stay queued for a while. */
@@ -138,12 +157,30 @@ export class Sender {
   private readonly onFrame: () => void;
   /** Streams with bytes and an open window of their own, in the order of their turns. */
   private readonly waiting = new Set<SendQueue>();
+  private readonly sources = new Set<Source>();
+  /** Streams with an open window whose sources are to be asked, in the order of their turns. */
+  private readonly hungry = new Set<SendQueue>();
+  /** The stream whose source makes a piece, or whose piece waits for the connection. With one at a time, many cost no more than one. */
+  private fed: SendQueue | undefined;
+  private suppliedBytes = 0;
+  private isPulling = false;
+  private isFeeding = false;
+  private isStopped = false;
 
   /** `onFrame` is told of each DATA frame. */
   constructor(output: Output, owner: Pick<OutputOwner, "grew">, onFrame: () => void) {
     this.output = output;
     this.owner = owner;
     this.onFrame = onFrame;
+  }
+
+  /** Memory held for all streams. */
+  get held(): number {
+    let bytes = this.queued;
+    for (const { heldBytes } of this.sources) {
+      bytes += heldBytes;
+    }
+    return bytes;
   }
 
   /** Whether `bytes` can leave now, in one frame, on a stream with `window`. */
@@ -172,6 +209,29 @@ export class Sender {
     this.flushQueue(queue);
   }
 
+  /** Sends what `source` makes, as fast as the peer takes it. Nothing else may be sent on the stream until it has ended. */
+  pour(queue: SendQueue, source: Source): void {
+    assert(queue.source === undefined, "a stream has one source at a time");
+    queue.source = source;
+    this.sources.add(source);
+    this.owner.grew(source.heldBytes);
+    this.settle(queue);
+  }
+
+  /** A source's answer to `pull`. `piece` may be empty, and is kept. */
+  supply(queue: SendQueue, piece: Uint8Array, isLast: boolean): void {
+    assert(this.fed === queue && this.isPulling, "a source supplies once for each pull");
+    this.isPulling = false;
+    if (isLast) {
+      this.dropSource(queue);
+    }
+    queue.push(piece);
+    this.suppliedBytes += piece.length;
+    this.queued += piece.length;
+    this.owner.grew(piece.length);
+    this.flushQueue(queue);
+  }
+
   /** Lets END_STREAM follow the last byte: on the last DATA frame or, where nothing waits, on an empty one. */
   endWithData(queue: SendQueue): void {
     queue.endStream = true;
@@ -182,7 +242,7 @@ export class Sender {
 
   /** Calls `write` once all bytes have left: now, or later. */
   afterLast(queue: SendQueue, write: () => void): void {
-    if (queue.bytes === 0) {
+    if (queue.isEmpty) {
       write();
     } else {
       queue.afterLast = write;
@@ -209,8 +269,15 @@ export class Sender {
     return true;
   }
 
-  /** Sends what can go, each stream one frame in turn. To be called when the output was written too. */
+  /** What was taken from the output is written. */
+  onWritten(): void {
+    this.suppliedBytes = 0;
+    this.flushAll();
+  }
+
+  /** Sends what can go, each stream one frame in turn. */
   flushAll(): void {
+    this.feed();
     while (this.waiting.size > 0 && this.window > 0 && this.output.size < OUTPUT_BYTES_HIGH) {
       const queue = present(this.waiting.values().next().value, "a set that is not empty has a first element");
       this.waiting.delete(queue);
@@ -223,7 +290,47 @@ export class Sender {
   forget(queue: SendQueue): void {
     this.waiting.delete(queue);
     this.queued -= queue.bytes;
+    const { source } = queue;
     queue.clear();
+    if (source !== undefined || this.fed === queue) {
+      this.dropSource(queue);
+      source?.close();
+      this.hungry.delete(queue);
+      this.isPulling &&= this.fed !== queue;
+      this.fed = this.fed === queue ? undefined : this.fed;
+      this.feed();
+    }
+  }
+
+  /** The connection is over: no source is asked again. */
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  private dropSource(queue: SendQueue): void {
+    if (queue.source !== undefined) {
+      this.sources.delete(queue.source);
+      queue.source = undefined;
+    }
+  }
+
+  /** Asks sources in turn, as long as they answer at once and the peer takes what they make. */
+  private feed(): void {
+    if (this.hungry.size === 0 || this.isFeeding) {
+      return;
+    }
+    this.isFeeding = true;
+    for (const queue of this.hungry) {
+      const rests = this.suppliedBytes >= SUPPLIED_BYTES_MAX && !this.output.isIdle;
+      if (this.fed !== undefined || this.isStopped || this.window <= 0 || rests) {
+        break;
+      }
+      this.hungry.delete(queue);
+      this.fed = queue;
+      this.isPulling = true;
+      queue.source?.pull();
+    }
+    this.isFeeding = false;
   }
 
   /** Whether a message can leave now, in one frame and by a copy, with nothing before it and nothing to do after it. */
@@ -284,14 +391,21 @@ export class Sender {
     } else {
       this.waiting.delete(queue);
     }
-    if (queue.bytes === 0 && queue.afterLast !== undefined) {
+    if (this.fed === queue && !this.isPulling && !this.waiting.has(queue)) {
+      this.fed = undefined;
+    }
+    if (queue.source !== undefined && queue.bytes === 0 && queue.window > 0 && this.fed !== queue) {
+      this.hungry.add(queue);
+    }
+    if (queue.isEmpty && queue.afterLast !== undefined) {
       const write = queue.afterLast;
       queue.afterLast = undefined;
       write();
     }
-    if (queue.drainArmed && queue.bytes <= queue.drainBelow) {
+    if (queue.drainArmed && queue.bytes <= queue.drainBelow && queue.source === undefined) {
       queue.drainArmed = false;
       queue.onDrain?.();
     }
+    this.feed();
   }
 }

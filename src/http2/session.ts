@@ -36,6 +36,10 @@ export interface SessionPort extends OutputOwner {
   finish(): void;
   /** The peer flooded, and its connection ends. */
   flooded(): void;
+  /** Whether all connections together hold so much that a stream should queue only one message at a time. */
+  isTight?(): boolean;
+  /** The peer has as many streams as it may. */
+  crowded?(): void;
   /** Runs `callback` soon, in a turn of the event loop of its own. */
   defer(callback: () => void): void;
   /** Requests a call of `onTimer` no later than `at`, on the clock of `now`. */
@@ -119,7 +123,7 @@ export class Session implements FrameSink {
 
   /** Memory held for what is under way, in both directions. */
   get held(): number {
-    return this.partialBytes + this.output.size + this.sender.queued;
+    return this.partialBytes + this.output.size + this.sender.held;
   }
 
   /** Announces our settings (`extra` and the windows above) and grants the connection's window. */
@@ -483,6 +487,7 @@ export class Session implements FrameSink {
       this.over = true;
       this.block = undefined;
       this.partialBytes = 0;
+      this.sender.stop();
       this.role.onOver(reason);
     }
   }

@@ -17,8 +17,8 @@ export interface LinkEvents {
 }
 
 /** The callbacks that enforce the limits over all connections; see `SessionPort`. */
-export type LinkWatcher = Pick<SessionPort, "grew" | "flooded">;
-const UNWATCHED: LinkWatcher = { grew: () => {}, flooded: () => {} };
+export type LinkWatcher = Required<Pick<SessionPort, "grew" | "flooded" | "isTight" | "crowded">>;
+const UNWATCHED: LinkWatcher = { grew: () => {}, flooded: () => {}, isTight: () => false, crowded: () => {} };
 
 export class SocketLink implements SessionPort {
   readonly socket: Socket;
@@ -76,6 +76,14 @@ export class SocketLink implements SessionPort {
 
   flooded(): void {
     this.watcher.flooded();
+  }
+
+  isTight(): boolean {
+    return this.watcher.isTight();
+  }
+
+  crowded(): void {
+    this.watcher.crowded();
   }
 
   defer(callback: () => void): void {
@@ -165,7 +173,7 @@ export class SocketLink implements SessionPort {
 
   private written(session: Session): void {
     session.output.giveBack();
-    session.sender.flushAll();
+    session.sender.onWritten();
     if (this.socket.isPaused() && !session.congested) {
       this.socket.resume();
     }

@@ -38,6 +38,14 @@ export interface PinnedPairs {
   slices(): Iterable<PairList>;
 }
 
+export type EventsWanted = {
+  /** The first revision. It is above the compacted one, or the reader that follows is at it. */
+  readonly from: number;
+  readonly last: number;
+  readonly wants: (event: HistoryReader) => boolean;
+  readonly withPrevious: boolean;
+};
+
 export interface PinnedRange extends PinnedPairs {
   /** All but the pairs, once `slices` has come to its end. */
   result(): RangeResult;
@@ -116,6 +124,7 @@ export type KeyVersion = { readonly kind: "put"; readonly pair: Pair } | { reado
 /** The keys of a lease as they were when this was opened, in no particular order. It holds a pin: close it. */
 export interface LeaseKeys {
   readonly list: PairList;
+  readonly pin: Pin;
   /** A copy of the next key; undefined after the last. */
   next(): Uint8Array | undefined;
   close(): void;
@@ -188,11 +197,8 @@ export interface KvStore {
   openRange(request: RangeRequest, onPair?: (pair: Found) => void): RangeScan;
   /** A range that compaction cannot end. */
   pinRange(request: RangeRequest): PinnedRange | KvError;
-  /**
-   * The events of `revision` for which `wants` holds, each as two entries: its pair, and the previous pair or a gap. The revision is above
-   * the compacted one, or the reader that follows is at it.
-   */
-  pinEvents(revision: number, wants: (event: HistoryReader) => boolean, withPrevious: boolean): PinnedPairs;
+  /** Each event as two entries: its pair, and the previous pair or a gap. */
+  pinEvents(wanted: EventsWanted): PinnedPairs;
   /** A transaction that cannot write (txn.ts: `mayWrite`), answered from the visible state without a slot. */
   readTxn(txn: TxnRequest): TxnResult | KvError;
   /**

@@ -73,7 +73,12 @@ test("pins that overlap do not keep history for ever", () => {
 test("the events of a revision are pinned with their previous pairs", () => {
   const store = filled(3, "a");
   run(store, { kind: "deleteRange", ...ALL });
-  const events = store.pinEvents(store.revision, ({ bytes, keyFrom }) => bytes[keyFrom + 4] !== 0x31, true);
+  const events = store.pinEvents({
+    from: store.revision,
+    last: store.revision,
+    wants: ({ bytes, keyFrom }) => bytes[keyFrom + 4] !== 0x31,
+    withPrevious: true,
+  });
   compact(filled(3, "b", store));
   deepEqual(textsOf(events.slices()), ["00000", "00000a", "00002", "00002a"]);
 });

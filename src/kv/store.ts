@@ -24,6 +24,7 @@ import type { Hash64 } from "../base/hash64.js";
 import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../base/levels.js";
 import { type KvError, kvError } from "./error.js";
 import type {
+  EventsWanted,
   HistoryReader,
   KeyVersion,
   KeyWalk,
@@ -228,8 +229,8 @@ export class Store implements KvStore {
     return checkRange(this.mvcc, request, this.mvcc.visibleRevision) ?? new PinnedRangeRead(this.mvcc, request);
   }
 
-  pinEvents(at: number, wants: (event: HistoryReader) => boolean, withPrevious: boolean): PinnedPairs {
-    return pinEvents(this.mvcc, at, wants, withPrevious);
+  pinEvents(wanted: EventsWanted): PinnedPairs {
+    return pinEvents(this.mvcc, wanted);
   }
 
   readTxn(txn: TxnRequest): TxnResult | KvError {

@@ -97,6 +97,7 @@ class FakeServer implements BackupServer {
 
 /** A client that takes `room` messages until it is given more room. */
 class FakeStream implements ServerStream {
+  sendLong = (): boolean => false;
   readonly metadata = [];
   readonly caller = callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 });
   readonly parts: string[] = [];

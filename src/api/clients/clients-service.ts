@@ -3,18 +3,18 @@
  * requests: there may be a million of each.
  */
 
+import { concatBytes } from "../../base/bytes.js";
 import { Clients } from "../../gen/clients_pb.js";
 import type { UnaryHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import { decodeOr, encode } from "../messages.js";
 import { type Rpc, raw } from "../rpc.js";
-import { Turns } from "../turns.js";
+import { turns } from "../turns.js";
 import { type LeaseBackend, LeaseList } from "./lease-list.js";
 import { leaseUsers } from "./lease-users.js";
 import { type WatchBackend, watchList } from "./watch-list.js";
 
 export function clientsService(server: LeaseBackend & WatchBackend): readonly Rpc[] {
-  const turns = new Turns();
   const { list } = Clients.method;
   const handler: UnaryHandler = (message, responder, stream) => {
     const request = decodeOr(list.input, message, undefined);
@@ -30,10 +30,10 @@ export function clientsService(server: LeaseBackend & WatchBackend): readonly Rp
       }
       const isDone = leases?.step() ?? true;
       if (isDone) {
-        responder.replyParts(stream, [
-          encode(list.output, { ...watchList(server), leaseUsers: leaseUsers(server) }),
-          ...(leases?.parts ?? []),
-        ]);
+        responder.reply(
+          stream,
+          concatBytes([encode(list.output, { ...watchList(server), leaseUsers: leaseUsers(server) }), ...(leases?.parts ?? [])]),
+        );
       }
       return isDone;
     });

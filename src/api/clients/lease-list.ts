@@ -9,6 +9,7 @@ import type { Lease } from "../../kv/leases/lease-table.js";
 import { type Found, leaseId, NO_LEASE, prefixEnd } from "../../kv/model.js";
 import type { Server } from "../../server/server.js";
 import { encode } from "../messages.js";
+import { SLICE_UNITS } from "../turns.js";
 import { cut } from "./cut.js";
 
 const LEASES_MAX = 100;
@@ -20,8 +21,6 @@ const KEYS_A_LEASE_MAX = 20;
 const KEYS_TOLD_MAX = 3;
 const LOCKS_MAX = 100;
 const CLAIMS_SHOWN = 5;
-/** The work of a slice, in units of about a microsecond, and the most slices spent on the waiters of one lock. */
-const SLICE_UNITS = 500;
 const SLICES_A_LOCK_MAX = 4;
 const SLASH = 0x2f;
 

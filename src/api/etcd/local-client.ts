@@ -16,19 +16,14 @@ import type { Interest } from "../../server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../server/watch/watcher.js";
 import { REQUEST_MS_MAX } from "../calls.js";
 import { type Call, cold, type Door, type Rpc } from "../rpc.js";
-import type { Turns } from "../turns.js";
+import { SLICE_UNITS, turns } from "../turns.js";
 import type { CallOptions } from "./calls.js";
 import { ofKvError, ofStoreError, Refusal, stopped } from "./errors.js";
 
-/** The work of one slice of a range, in the state machine's units of about a microsecond. */
-const SLICE_UNITS = 200;
-
 const CANCELLED = { status: GRPC_STATUS.CANCELLED, text: "etcdserver: request canceled", trailers: [] };
 
-/** All clients of a server share `turns`. */
 export type LocalOptions = CallOptions & {
   readonly server: Pick<Server, "submit" | "read" | "readStale" | "store" | "watches" | "identity">;
-  readonly turns: Turns;
 };
 
 /** Declares a cold call that takes its steps through a LocalClient. */
@@ -85,7 +80,7 @@ export class LocalClient {
 
   /** Reads a range in slices, linearizably unless it `isStale`. `onPair`: see `KvStore.openRange`. */
   range(request: RangeRequest & { readonly isStale?: boolean }, onPair?: (pair: Found) => void): Promise<RangeResult> {
-    const { server, turns } = this.options;
+    const { server } = this.options;
     return this.wait((resolve, reject) => {
       const answer = (): number => {
         const scan = server.store.openRange(request, onPair);

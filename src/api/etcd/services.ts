@@ -5,7 +5,6 @@ import type { ServerConfig } from "../../server/config.js";
 import type { Server } from "../../server/server.js";
 import type { BackupStreams } from "../backup/backup-streams.js";
 import type { Rpc } from "../rpc.js";
-import { Turns } from "../turns.js";
 import { authService } from "./auth-service.js";
 import { fail } from "./calls.js";
 import { clusterService } from "./cluster/cluster-service.js";
@@ -35,17 +34,16 @@ export function etcdServices(options: EtcdOptions): readonly Rpc[] {
   const { server, config } = options;
   // Our election timeout may be shorter than etcd's, but reopening streams costs a client more than waiting for an election.
   const guard = new StreamGuard(server, Math.max(ETCD_ELECTION_MS, config.grantMs));
-  const turns = new Turns();
   const rpcs = [
     kvService(options),
     watchService({ ...options, guard }),
     leaseService(options).map((rpc) => guard.around(rpc)),
-    clusterService({ ...options, turns }),
+    clusterService(options),
     maintenanceService(options),
-    hashService({ ...options, turns }),
+    hashService(options),
     snapshotService(options),
-    lockService({ ...options, turns }),
-    electionService({ ...options, turns, guard }),
+    lockService(options),
+    electionService({ ...options, guard }),
     authService(options),
     healthService(options),
     reflectionService(),

@@ -10,14 +10,6 @@ export const NOT_FOUND = 404;
 export const SERVICE_UNAVAILABLE = 503;
 const SERVER_ERROR = 500;
 
-/** Making JSON of this many bytes takes a tenth of a second, in which the server does nothing else. */
-export const ANSWER_BYTES_MAX = 20 * 1024 * 1024;
-export const TOO_LONG: Failure = {
-  status: GRPC_STATUS.RESOURCE_EXHAUSTED,
-  text: `The answer has more than ${ANSWER_BYTES_MAX} bytes, too many for JSON. Ask for less with limit, or use gRPC.`,
-  trailers: [],
-};
-
 export function failure(status: GrpcStatus, text: string): Failure {
   return { status, text, trailers: [] };
 }

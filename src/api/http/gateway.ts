@@ -19,7 +19,6 @@ import { formatClusterId } from "../../paxos/terms/ids.js";
 import type { Server } from "../../server/server.js";
 import type { Failure } from "../calls.js";
 import { type Rpc, routesOf } from "../rpc.js";
-import { Turns } from "../turns.js";
 import { failure, NOT_FOUND, sendFailure, sendStatus } from "./answers.js";
 import { HttpConnection } from "./http-connection.js";
 import { callByJson, noMethod } from "./json-call.js";
@@ -60,7 +59,6 @@ export class Gateway {
   private readonly limits: GrpcLimits;
   private readonly http: HttpServer;
   private readonly connections = new WeakMap<Socket, HttpConnection>();
-  private readonly turns = new Turns();
   private readonly site: Site;
   private readonly webSockets: WebSockets;
   private readonly files: WebFiles | null;
@@ -141,7 +139,7 @@ export class Gateway {
         } else if (page !== undefined) {
           page.show(request);
         } else {
-          callByJson(method, body, request, { services: this.services, bodyBytesMax, queueBytesMax, turns: this.turns });
+          callByJson(method, body, request, { services: this.services, bodyBytesMax, queueBytesMax });
         }
       });
     }

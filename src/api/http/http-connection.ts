@@ -19,7 +19,10 @@ export class HttpConnection implements Conversation {
   readonly caller: Caller;
   lastCall = 0;
   /** Bytes of requests that are under way, or wait. */
-  held = 0;
+  private requestBytes = 0;
+  /** The memory of the last long answer. */
+  private flowBytes = (): number => 0;
+  readonly isTight: () => boolean;
   private readonly socket: Socket;
   private readonly grew: (bytes: number) => void;
   private readonly waiting: Turn[] = [];
@@ -29,12 +32,17 @@ export class HttpConnection implements Conversation {
   private isAtWork: (() => boolean) | undefined;
   private unanswered = 0;
 
-  constructor({ socket, caller, grew }: Newcomer) {
+  constructor({ socket, caller, grew, isTight }: Newcomer) {
+    this.isTight = isTight;
     this.socket = socket;
     this.caller = caller;
     this.grew = grew;
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
+  }
+
+  get held(): number {
+    return this.requestBytes + this.flowBytes();
   }
 
   get busy(): boolean {
@@ -59,12 +67,18 @@ export class HttpConnection implements Conversation {
   }
 
   hold(bytes: number): void {
-    this.held += bytes;
+    this.requestBytes += bytes;
     this.grew(bytes);
   }
 
   release(bytes: number): void {
-    this.held -= bytes;
+    this.requestBytes -= bytes;
+  }
+
+  /** A long answer begins. */
+  pours(heldBytes: () => number): void {
+    this.flowBytes = heldBytes;
+    this.grew(heldBytes());
   }
 
   /** Records that `bytes` of an answer wait on the socket. */

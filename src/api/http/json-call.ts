@@ -1,16 +1,16 @@
 /** A call with JSON request and responses. It runs the gRPC handler, which never sees the difference. */
 import { gunzipSync } from "node:zlib";
-import type { DescMethod } from "@bufbuild/protobuf";
+import type { DescMessage, DescMethod } from "@bufbuild/protobuf";
 import { asUtf8 } from "../../base/encoding.js";
 import { pathOf } from "../../grpc/path.js";
-import type { GrpcServices } from "../../grpc/service.js";
+import type { GrpcServices, Outflow } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import type { Failure } from "../calls.js";
 import { refusal } from "../etcd/errors.js";
-import type { Turns } from "../turns.js";
-import { ANSWER_BYTES_MAX, failure, JSON_TYPE, OK, sendFailure, sendJson, TOO_LONG } from "./answers.js";
+import { outflowOf } from "../long/outflows.js";
+import { failure, JSON_TYPE, OK, sendFailure, sendJson } from "./answers.js";
 import { bytesOfEachJson, bytesOfJson, jsonOfBytes } from "./json.js";
-import { SHORT_BYTES, sendLong } from "./long-answer.js";
+import { JsonFlow, SHORT_BYTES } from "./long-answer.js";
 import type { HttpRequest } from "./request.js";
 import { StreamCall } from "./stream-call.js";
 import { UnaryCall } from "./unary-call.js";
@@ -24,8 +24,6 @@ export type JsonCallOptions = {
   readonly bodyBytesMax: number;
   /** A stream accepts no further answer while the client has more than this many bytes unread. */
   readonly queueBytesMax: number;
-  /** Schedules the writing of long answers. */
-  readonly turns: Turns;
 };
 
 /** Makes the call with `body`, null where that is too long, and answers `request` with its outcome. */
@@ -39,7 +37,7 @@ export function callByJson(method: DescMethod, body: Buffer | null, request: Htt
   if ("status" in messages) {
     sendFailure(response, messages);
   } else if (onUnary !== undefined) {
-    onUnary(messages[0] ?? new Uint8Array(), unaryCall(method, request, options.turns), 1);
+    onUnary(messages[0] ?? new Uint8Array(), unaryCall(method, request), 1);
   } else if (onStream !== undefined) {
     const call = streamCall(method, request, options.queueBytesMax);
     onStream(call);
@@ -58,22 +56,37 @@ export function noMethod(path: string, services: GrpcServices): Failure {
 }
 
 /** Answers with the outcome of the call. */
-function unaryCall({ output }: DescMethod, request: HttpRequest, turns: Turns): UnaryCall {
+function unaryCall({ output }: DescMethod, request: HttpRequest): UnaryCall {
   const { connection, caller, metadata, response } = request;
   const call = new UnaryCall(caller, metadata, (outcome) => {
     if (!(outcome instanceof Uint8Array)) {
       sendFailure(response, outcome);
-    } else if (outcome.length > ANSWER_BYTES_MAX) {
-      sendFailure(response, TOO_LONG);
     } else if (outcome.length > SHORT_BYTES) {
-      sendLong(output, outcome.slice(), request, turns);
+      sendLong(output, outflowOf(outcome.slice()), request);
     } else {
       connection.answered(outcome.length);
       sendJson(response, OK, jsonOfBytes(output, outcome));
     }
   });
+  call.onLong = (outflow) => sendLong(output, outflow, request);
   response.once("close", () => call.cancel());
   return call;
+}
+
+/** Answers with the one message of `outflow`. */
+function sendLong(output: DescMessage, outflow: Outflow, { connection, response }: HttpRequest): void {
+  const flow = new JsonFlow(output, outflow, {
+    get hasRoom(): boolean {
+      return !response.writableNeedDrain;
+    },
+    write: (text) => void response.write(text),
+    end: (failure) => void (failure === undefined ? response.end() : response.destroy()),
+  });
+  connection.pours(() => flow.heldBytes);
+  response.writeHead(OK, { "content-type": JSON_TYPE });
+  response.on("drain", () => flow.resume());
+  response.once("close", () => flow.close());
+  flow.resume();
 }
 
 /** Answers with a line for each message of the call. */
@@ -82,16 +95,20 @@ function streamCall({ output }: DescMethod, { connection, caller, metadata, resp
     get waitingBytes(): number {
       return response.writableLength;
     },
+    get hasRoom(): boolean {
+      return !response.writableNeedDrain;
+    },
     open: (status: number): void => {
       response.writeHead(status, { "content-type": JSON_TYPE });
       response.flushHeaders();
     },
-    write: (text: string): void => void response.write(`${text}\n`),
+    write: (text: string, endsMessage: boolean): void => void response.write(endsMessage ? `${text}\n` : text),
+    destroy: (): void => void response.destroy(),
     end: (): void => void response.end(),
     pause: (): void => {}, // the requests have already arrived
     resume: (): void => {},
   };
-  const call = new StreamCall(line, { caller, metadata, output, queueBytesMax, onAnswer: (bytes) => connection.answered(bytes) });
+  const call = new StreamCall(line, { caller, metadata, output, queueBytesMax, connection });
   response.on("drain", () => call.drained());
   response.once("close", () => call.gone());
   return call;

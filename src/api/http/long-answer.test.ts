@@ -3,10 +3,12 @@ import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
 import { present } from "../../base/assert.js";
-import { RangeResponseSchema, TxnResponseSchema, WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
+import { LeaseTimeToLiveResponseSchema, RangeResponseSchema, TxnResponseSchema, WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
+import type { OutflowSink } from "../../grpc/service.js";
+import { messagePrefix } from "../../http2/sender.js";
 import { encode } from "../messages.js";
 import { jsonOfBytes } from "./json.js";
-import { jsonPieces } from "./long-answer.js";
+import { JsonFlow } from "./long-answer.js";
 import { ask, serve } from "./testing/serving.js";
 
 const kvs = Array.from({ length: 20_000 }, (_, i) => ({
@@ -15,22 +17,45 @@ const kvs = Array.from({ length: 20_000 }, (_, i) => ({
   modRevision: BigInt(i),
 }));
 
-test("the pieces together are the answer, at every depth, and none of them is long", () => {
-  const agree = <Desc extends DescMessage>(schema: Desc, init: MessageInitShape<Desc>): void => {
+/** The texts that a message becomes when its bytes come `step` at a time. */
+function jsonPieces(schema: DescMessage, message: Uint8Array, step: number): Promise<string[]> {
+  const bytes = Buffer.concat([messagePrefix(message.length), message]);
+  const texts: string[] = [];
+  let to: OutflowSink;
+  let at = 0;
+  const pull = () => {
+    at += step;
+    to.take(bytes.subarray(at - step, at), at >= bytes.length);
+  };
+  const outflow = { heldBytes: 0, begin: (sink: OutflowSink) => (to = sink), pull, close: () => {} };
+  return new Promise((resolve) =>
+    new JsonFlow(schema, outflow, { hasRoom: true, write: (text) => texts.push(text), end: () => resolve(texts) }).resume(),
+  );
+}
+
+test("the pieces together are the answer, at every depth and however the bytes are cut, and none of them is long", async () => {
+  const agree = async <Desc extends DescMessage>(schema: Desc, init: MessageInitShape<Desc>): Promise<void> => {
     const bytes = encode(schema, init);
-    const pieces = [...jsonPieces(schema, bytes)];
-    deepEqual(JSON.parse(pieces.join("")), JSON.parse(jsonOfBytes(schema, bytes)));
-    equal(Math.max(...pieces.map(({ length }) => length)) < 10_000, true);
+    for (const step of [7, 1_000_000]) {
+      const pieces = await jsonPieces(schema, bytes, step);
+      deepEqual(JSON.parse(pieces.join("")), JSON.parse(jsonOfBytes(schema, bytes)));
+      equal(
+        pieces.every(({ length }) => length < 100_000),
+        true,
+      );
+    }
   };
   const some = kvs.slice(0, 1000);
   const range = { header: { revision: 7n }, kvs: some, more: true, count: 30_000n };
-  agree(RangeResponseSchema, range);
-  agree(RangeResponseSchema, { kvs: some });
-  agree(TxnResponseSchema, {
+  await agree(RangeResponseSchema, range);
+  await agree(RangeResponseSchema, { kvs: some });
+  await agree(RangeResponseSchema, { kvs: [{ key: Buffer.from("k"), value: Buffer.alloc(200_000, "abcde"), lease: -1n }] });
+  await agree(LeaseTimeToLiveResponseSchema, { TTL: 5n, keys: some.map(({ key }) => key) });
+  await agree(TxnResponseSchema, {
     succeeded: true,
     responses: [{ response: { case: "responseRange", value: range } }, { response: { case: "responsePut", value: {} } }],
   });
-  agree(WatchResponseSchema, { created: true, events: some.map((kv) => ({ kv, prevKv: kv })) });
+  await agree(WatchResponseSchema, { created: true, events: some.map((kv) => ({ kv, prevKv: kv })) });
 });
 
 test("others are answered while a long answer is written", async (t) => {

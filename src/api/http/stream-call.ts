@@ -1,26 +1,36 @@
 /**
  * One streaming call by JSON: answers leave at once, each as a text of its own. Clients such as Patroni decode piece by piece as they come, so
- * an answer must never be split over two.
+ * only a long answer may be split.
  */
 import { STATUS_CODES } from "node:http";
 import type { DescMessage } from "@bufbuild/protobuf";
 import { concatBytes } from "../../base/bytes.js";
 import type { Caller } from "../../grpc/caller.js";
 import type { Metadata } from "../../grpc/metadata.js";
-import type { CancelReason, ServerStream } from "../../grpc/service.js";
+import type { CancelReason, Outflow, ServerStream } from "../../grpc/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/status.js";
 import type { Failure } from "../calls.js";
-import { ANSWER_BYTES_MAX, httpStatusOf, OK, TOO_LONG } from "./answers.js";
+import { httpStatusOf, OK } from "./answers.js";
+import type { HttpConnection } from "./http-connection.js";
 import { jsonOfBytes } from "./json.js";
+import { JsonFlow } from "./long-answer.js";
+
+/** An answer of up to this many characters is never split. */
+const WHOLE_CHARS_MAX = 4 * 1024 * 1024;
+const RESULT = '{"result":';
 
 /** The transport to and from a client. */
 export interface Line {
   /** Bytes of answers that the client has not read. */
   readonly waitingBytes: number;
+  /** Whether more of a long answer may be written; if not, `drained` follows. */
+  readonly hasRoom: boolean;
   /** Called once, before the first answer. */
   open(httpStatus: number): void;
-  write(text: string): void;
+  write(text: string, endsMessage: boolean): void;
   end(): void;
+  /** Ends the connection, in the middle of an answer. */
+  destroy(): void;
   /** Lets the client send no more, until `resume`. */
   pause(): void;
   resume(): void;
@@ -33,8 +43,8 @@ export type StreamCallOptions = {
   readonly output: DescMessage;
   /** No answer is accepted while the client has more than this many bytes unread. */
   readonly queueBytesMax: number;
-  /** Is told the bytes of each answer. */
-  readonly onAnswer: (bytes: number) => void;
+  /** Is told of the memory that answers hold. */
+  readonly connection: Pick<HttpConnection, "answered" | "pours" | "isTight">;
 };
 
 export class StreamCall implements ServerStream {
@@ -45,6 +55,9 @@ export class StreamCall implements ServerStream {
   private readonly options: StreamCallOptions;
   private isOpen = false;
   private isPaused = false;
+  /** The long answer under way, and the end of the call if that waits for it. */
+  private flow: JsonFlow | undefined;
+  private afterFlow: (() => void) | undefined;
   /** The events that arrived while the call was paused, in order. */
   private readonly held: (() => void)[] = [];
   private messageTo: (message: Uint8Array) => void = () => {};
@@ -73,13 +86,16 @@ export class StreamCall implements ServerStream {
 
   /** The client has taken what waited. */
   drained(): void {
-    if (!this.closed) {
+    if (this.flow !== undefined) {
+      this.flow.resume();
+    } else if (!this.closed) {
       this.drainTo();
     }
   }
 
   /** The client is gone. */
   gone(): void {
+    this.flow?.close();
     if (!this.closed) {
       this.closed = true;
       this.cancelTo("disconnected");
@@ -105,7 +121,9 @@ export class StreamCall implements ServerStream {
   // --- what the handler does -----------------------------------------------------------------------------------------
 
   get writable(): boolean {
-    return !this.closed && this.line.waitingBytes < this.options.queueBytesMax;
+    const { queueBytesMax, connection } = this.options;
+    const hasRoom = connection.isTight() ? this.line.hasRoom : this.line.waitingBytes < queueBytesMax;
+    return !this.closed && this.flow === undefined && hasRoom;
   }
 
   deadlineMs(): undefined {
@@ -121,13 +139,40 @@ export class StreamCall implements ServerStream {
       return false;
     }
     const whole = rest === undefined ? message : concatBytes([message, rest]);
-    if (whole.length > ANSWER_BYTES_MAX) {
-      this.abort(TOO_LONG);
+    this.open(OK);
+    this.options.connection.answered(whole.length);
+    this.line.write(`${RESULT}${jsonOfBytes(this.options.output, whole)}}`, true);
+    return true;
+  }
+
+  sendLong(outflow: Outflow): boolean {
+    if (!this.writable) {
       return false;
     }
+    const { line } = this;
+    let [opening, gathered] = [RESULT, ""];
     this.open(OK);
-    this.options.onAnswer(whole.length);
-    this.line.write(`{"result":${jsonOfBytes(this.options.output, whole)}}`);
+    const flow = new JsonFlow(this.options.output, outflow, {
+      get hasRoom(): boolean {
+        return line.hasRoom;
+      },
+      write: (text, endsMessage) => {
+        gathered += text;
+        if (endsMessage || opening === "" || gathered.length > WHOLE_CHARS_MAX) {
+          this.options.connection.answered(gathered.length);
+          line.write(`${opening}${gathered}${endsMessage ? "}" : ""}`, endsMessage);
+          [opening, gathered] = [endsMessage ? RESULT : "", ""];
+        }
+      },
+      end: (failure) => {
+        this.flow = undefined;
+        // Not at once: the handler may still be in `sendLong`.
+        failure === undefined ? queueMicrotask(this.afterFlow ?? (() => this.drained())) : line.destroy();
+      },
+    });
+    this.flow = flow;
+    this.options.connection.pours(() => flow.heldBytes + gathered.length);
+    flow.resume();
     return true;
   }
 
@@ -168,12 +213,17 @@ export class StreamCall implements ServerStream {
     }
     const httpStatus = httpStatusOf(status);
     this.open(httpStatus);
-    if (status !== GRPC_STATUS.OK) {
-      const error = { grpc_code: status, http_code: httpStatus, message: text, http_status: STATUS_CODES[httpStatus], code: status };
-      this.line.write(JSON.stringify({ error }));
-    }
     this.closed = true;
-    this.line.end();
+    this.afterFlow = () => {
+      if (status !== GRPC_STATUS.OK) {
+        const error = { grpc_code: status, http_code: httpStatus, message: text, http_status: STATUS_CODES[httpStatus], code: status };
+        this.line.write(JSON.stringify({ error }), true);
+      }
+      this.line.end();
+    };
+    if (this.flow === undefined) {
+      this.afterFlow();
+    }
   }
 
   private open(httpStatus: number): void {

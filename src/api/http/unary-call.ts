@@ -1,16 +1,18 @@
 /** One unary call that did not come by gRPC: the same handlers answer it, and its outcome goes to a callback, exactly once. */
-import { concatBytes } from "../../base/bytes.js";
 import type { Caller } from "../../grpc/caller.js";
 import { EMPTY_METADATA, type Metadata } from "../../grpc/metadata.js";
-import type { CancelReason, Responder } from "../../grpc/service.js";
+import type { CancelReason, Outflow, Responder } from "../../grpc/service.js";
 import type { GrpcStatus } from "../../grpc/status.js";
 import type { Failure } from "../calls.js";
+import { gather } from "../long/outflows.js";
 
 /** The bytes of the response are valid until the callback returns. */
 export type Outcome = Uint8Array | Failure;
 
 export class UnaryCall implements Responder {
   readonly caller: Caller;
+  /** Gets a long answer in place of `done`. By default it is read into memory, and is an outcome like any other. */
+  onLong = (outflow: Outflow): void => gather(outflow, this.done, (status, text, trailers) => this.done({ status, text, trailers }));
   private readonly given: Metadata;
   private readonly done: (outcome: Outcome) => void;
   private readonly withinMs: number | undefined;
@@ -40,8 +42,13 @@ export class UnaryCall implements Responder {
     this.end(message);
   }
 
-  replyParts(_stream: number, parts: readonly Uint8Array[]): void {
-    this.end(concatBytes(parts));
+  replyLong(_stream: number, outflow: Outflow): void {
+    if (this.isWaiting) {
+      this.isWaiting = false;
+      this.onLong(outflow);
+    } else {
+      outflow.close();
+    }
   }
 
   fail(_stream: number, status: GrpcStatus, text: string, trailers: Metadata = EMPTY_METADATA): void {

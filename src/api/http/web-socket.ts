@@ -21,7 +21,7 @@ export type WebSocketCall = {
   readonly connection: HttpConnection;
   /** Whether the client waits for anything, once it has sent a request. Otherwise its connection is idle. */
   readonly isWaiting: () => boolean;
-  readonly options: Omit<StreamCallOptions, "output" | "onAnswer">;
+  readonly options: Omit<StreamCallOptions, "output" | "connection">;
 };
 
 /** Loaded on demand: most servers never see a WebSocket, and the library would delay each start. */
@@ -65,13 +65,17 @@ function converse(client: WebSocket, socket: Duplex, { method, handler, connecti
     get waitingBytes(): number {
       return client.bufferedAmount;
     },
+    get hasRoom(): boolean {
+      return !socket.writableNeedDrain;
+    },
     open: (): void => {},
-    write: (text: string): void => client.send(text),
+    write: (text: string, endsMessage: boolean): void => client.send(text, { fin: endsMessage }),
+    destroy: (): void => client.terminate(),
     end: (): void => client.close(),
     pause: (): void => client.pause(),
     resume: (): void => client.resume(),
   };
-  const call = new StreamCall(line, { ...options, output: method.output, onAnswer: (bytes) => connection.answered(bytes) });
+  const call = new StreamCall(line, { ...options, output: method.output, connection });
   let arrivingBytes = 0;
   let hasAsked = false;
   connection.takeOver(() => hasAsked && isWaiting());

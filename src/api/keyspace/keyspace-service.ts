@@ -12,7 +12,7 @@ import { ofStoreError } from "../errors.js";
 import { Refusal } from "../etcd/errors.js";
 import { numberOf } from "../messages.js";
 import { cold, type Rpc } from "../rpc.js";
-import { Turns } from "../turns.js";
+import { turns } from "../turns.js";
 import type { KeyPage } from "./key-pages.js";
 import { PrefixPage } from "./prefix-page.js";
 import type { RevisionTimes } from "./revision-times.js";
@@ -37,7 +37,6 @@ type Reader<Response> = {
 };
 
 export function keyspaceService({ server, times }: KeyspaceOptions): readonly Rpc[] {
-  const turns = new Turns();
   const make = reading(server);
   /** Makes a page in slices, and hands it over unless its client is gone. */
   const gather = <Page extends KeyPage>(page: Page, { isOpen }: Pick<Reader<never>, "isOpen">, done: (page: Page) => void): void =>

@@ -175,7 +175,7 @@ export class WireClient {
         parts.push(new Uint8Array(part));
       }
       output.giveBack();
-      sender.flushAll();
+      sender.onWritten();
     }
     return Buffer.concat(parts);
   }

@@ -8,7 +8,7 @@ import type { Lease } from "./lease-table.js";
 
 export class LeaseKeyScan implements LeaseKeys {
   readonly list: Rows;
-  private readonly pin: Pin;
+  readonly pin: Pin;
   private at = 0;
 
   constructor(mvcc: Mvcc, lease: Lease, most: number) {

@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import type { KvError } from "../error.js";
-import type { HistoryReader, PinnedPairs, PinnedRange } from "../kv-store.js";
+import type { EventsWanted, PinnedPairs, PinnedRange } from "../kv-store.js";
 import type { PairList, Pin, RangeRequest, RangeResult } from "../model.js";
 import { HistoryWalk } from "../versions/history.js";
 import type { Mvcc } from "../versions/mvcc.js";
@@ -68,21 +68,22 @@ export class PinnedRangeRead implements PinnedRange {
   }
 }
 
-/** The events of revision `at` for which `wants` holds. They must still be in memory. */
-export function pinEvents(mvcc: Mvcc, at: number, wants: (event: HistoryReader) => boolean, withPrevious: boolean): PinnedPairs {
+/** See `KvStore.pinEvents`. */
+export function pinEvents(mvcc: Mvcc, { from, last, wants, withPrevious }: EventsWanted): PinnedPairs {
   const rows = new Rows(mvcc);
   function* slices(): Generator<PairList, undefined> {
-    const walk = new HistoryWalk(mvcc, at, false);
-    while (!walk.isLast) {
-      rows.clear();
-      for (let left = SLICE_EVENTS; left > 0 && !walk.isLast; left--) {
-        assert(walk.next() && walk.revision === at, "the events of a pinned revision stay");
-        if (wants(walk)) {
-          walk.addTo(rows, withPrevious);
-        }
+    const walk = new HistoryWalk(mvcc, from, false);
+    rows.clear();
+    for (let read = 1; walk.next() && walk.revision <= last; read++) {
+      if (wants(walk)) {
+        walk.addTo(rows, withPrevious);
       }
-      yield rows;
+      if (read % SLICE_EVENTS === 0) {
+        yield rows;
+        rows.clear();
+      }
     }
+    yield rows;
   }
-  return { pin: mvcc.pin(at), memoryBytes: 8 * SLICE_EVENTS, slices };
+  return { pin: mvcc.pin(from), memoryBytes: 8 * SLICE_EVENTS, slices };
 }

@@ -6,7 +6,7 @@
 import type { KvStore } from "../../kv/kv-store.js";
 import { type HistoryEvent, type Revision, revision } from "../../kv/model.js";
 import type { Budget, Sliced } from "../../kv/operations/budget.js";
-import { REVISION_BYTES_MAX, type Topic, TopicIndex } from "./topic-index.js";
+import { TOPIC_BYTES_MAX, type Topic, TopicIndex } from "./topic-index.js";
 import type { Watcher } from "./watcher.js";
 
 /** Limits of a turn: bytes and events gathered, and events read. */
@@ -131,8 +131,16 @@ export class CatchUp {
     if (watcher.state !== "behind") {
       return 0;
     }
-    if (upTo === null || topic.bytes > REVISION_BYTES_MAX) {
-      this.retry(watcher, upTo ?? 0);
+    if (upTo === null || topic.bytes > TOPIC_BYTES_MAX) {
+      const store = this.options.store();
+      if (watcher.next <= store.compactedRevision) {
+        watcher.state = "over";
+        watcher.client.onCompacted(revision(store.compactedRevision + 1));
+      } else if (upTo === null || upTo < watcher.next) {
+        this.add(watcher);
+      } else {
+        watcher.takeLong(store, upTo);
+      }
       return 1;
     }
     const events: readonly HistoryEvent[] = skipped === 0 ? topic.events : topic.events.slice(skipped);
@@ -149,16 +157,5 @@ export class CatchUp {
       }
     }
     return 1 + (isTaken ? events.length : 0);
-  }
-
-  /** The watcher got nothing from its turn. It waits for another, unless its next revision is compacted, or at most `lost`. */
-  private retry(watcher: Watcher, lost: number): void {
-    const last = Math.max(lost, this.options.store().compactedRevision);
-    if (watcher.next > last) {
-      this.add(watcher);
-      return;
-    }
-    watcher.state = "over";
-    watcher.client.onCompacted(revision(last + 1));
   }
 }

@@ -14,11 +14,8 @@ import type { Watcher } from "./watcher.js";
 const HASH_START = 0x811c9dc5 | 0;
 const HASH_PRIME = 0x01000193;
 
-/**
- * The most memory that one revision's events may take for a watcher. They are delivered together, and one delete can cover every key.
- * A watcher that exceeds this is told that it was compacted, and its client reads the keys again.
- */
-export const REVISION_BYTES_MAX = 128 * 1024 * 1024;
+/** The most memory that copies of events may take for a topic. Beyond it, its watchers read the events out of the history themselves. */
+export const TOPIC_BYTES_MAX = 4 * 1024 * 1024;
 /** The memory of an event, besides its keys and values. */
 const EVENT_BYTES = 400;
 /** The cost of an event and of each candidate topic, in units of about a microsecond. */
@@ -113,7 +110,7 @@ export class TopicIndex {
       if (topic.events.length === 0) {
         this.gathered.push(topic);
       }
-      if (topic.bytes <= REVISION_BYTES_MAX) {
+      if (topic.bytes <= TOPIC_BYTES_MAX) {
         const { withPrevious } = topic.interest;
         const form = withPrevious ? "withPrevious" : "plain";
         const event = copies[form] ?? this.copy(reader, withPrevious);

@@ -10,7 +10,7 @@ import type { Applier } from "../loop/applier.js";
 import { StoreError } from "../requests/store-error.js";
 import { CatchUp } from "./catch-up.js";
 import type { Interest } from "./interest.js";
-import { REVISION_BYTES_MAX, type Topic, TopicIndex } from "./topic-index.js";
+import { TOPIC_BYTES_MAX, type Topic, TopicIndex } from "./topic-index.js";
 import { type WatchClient, type WatchCounts, Watcher } from "./watcher.js";
 
 /** Work in one turn of the event loop, in units of about a microsecond, and the pause of those that catch up. */
@@ -279,15 +279,15 @@ export class WatchHub {
     if (watcher.next > horizon) {
       return; // it has them, or begins later
     }
-    const isWhole = bytes <= REVISION_BYTES_MAX;
+    const isWhole = bytes <= TOPIC_BYTES_MAX;
     const isTaken = isWhole && watcher.client.onEvents(events, horizon as Revision);
     this.handed += isTaken ? events.length : 0;
     if (!isTaken && watcher.state === "live") {
       this.leave(watcher);
       watcher.next = horizon;
       watcher.state = "full";
-      if (!isWhole) {
-        this.goBehind(watcher); // catch-up will end it as compacted
+      if (!isWhole && this.walk !== null) {
+        watcher.takeLong(this.walk.store, horizon);
       }
     }
   }

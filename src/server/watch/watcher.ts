@@ -1,7 +1,8 @@
 /** One watcher, as the hub knows it, and what it needs of the client behind it. */
+import type { KvStore, PinnedPairs } from "../../kv/kv-store.js";
 import type { HistoryEvent, Revision } from "../../kv/model.js";
 import type { StoreError } from "../requests/store-error.js";
-import type { Interest } from "./interest.js";
+import { type Interest, wants } from "./interest.js";
 
 /** The client of a watcher. Its methods must not call back into the hub, except to end watchers. */
 export interface WatchClient {
@@ -12,6 +13,11 @@ export interface WatchClient {
    * Return false to refuse them, and call `resume` once there is room: they are then delivered again, perhaps with more.
    */
   onEvents(events: readonly HistoryEvent[], revision: Revision): boolean;
+  /**
+   * The same for events that are too many to copy; there may also be none. They cannot be refused: release the pin, and call `resume`, once
+   * they are sent. A client without this method is told that they are compacted.
+   */
+  onLongEvents?(events: PinnedPairs, revision: Revision): void;
   /** The watcher ends, because its next revision was compacted. The history now starts at `lowest`. */
   onCompacted(lowest: Revision): void;
   /** The watcher ends, because this server has stopped serving. */
@@ -55,5 +61,19 @@ export class Watcher {
     this.owner = owner;
     this.since = since;
     this.next = next;
+  }
+
+  /** Gives the client the events from `next` to `last` as they lie in `store`. */
+  takeLong(store: KvStore, last: number): void {
+    const { client, interest, next: from } = this;
+    this.next = last + 1;
+    if (client.onLongEvents === undefined) {
+      this.state = "over";
+      client.onCompacted(this.next as Revision);
+      return;
+    }
+    this.state = "full";
+    const events = store.pinEvents({ from, last, wants: (event) => wants(interest, event), withPrevious: interest.withPrevious });
+    client.onLongEvents(events, last as Revision);
   }
 }

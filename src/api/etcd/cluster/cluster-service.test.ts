@@ -9,7 +9,6 @@ import { Cluster, Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import { pathOf } from "../../../grpc/path.js";
 import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
 import { handlersOf } from "../../rpc.js";
-import { Turns } from "../../turns.js";
 import { memberIdOf } from "../header.js";
 import { callUnary } from "../testing/store-backend.js";
 import { clusterService } from "./cluster-service.js";
@@ -28,7 +27,7 @@ function at(cluster: TestCluster, i: number, hasTls = false) {
     removeAfterMs: server.status().removeAfterMs,
     quorum: "shrinking" as const,
   };
-  const { unary } = handlersOf(clusterService({ server, config, turns: new Turns() }));
+  const { unary } = handlersOf(clusterService({ server, config }));
   const call = async <I extends DescMessage, O extends DescMessage>(method: DescMethodUnary<I, O>, request: MessageInitShape<I>) => {
     let isOver = false;
     const ended = callUnary(unary.get(pathOf(method)), [method.input, method.output], request, [], { isEncrypted: hasTls }).finally(() => {

@@ -1,8 +1,11 @@
 /** Replies of the state machine as messages of etcd's KV service, written by hand: they are the hot path. */
 import { uncleared } from "../../../base/native.js";
-import type { OperationResult } from "../../../kv/model.js";
+import type { OperationResult, PairList } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
+import { pairsIn } from "../../long/forms.js";
+import { LongAnswer } from "../../long/long-answer.js";
+import { fixed, items, message, nested, type Part } from "../../long/parts.js";
 import { writeHeader } from "../header.js";
 import { pairsBytesMax, writePairs } from "./pair-codec.js";
 
@@ -25,6 +28,8 @@ const RESPONSE_OF = { range: 1, put: 2, deleteRange: 3, txn: 4 } as const;
 const RESPONSE_BYTES_MAX = 10 * FIELD_BYTES_MAX;
 /** The typical size of a short response. */
 const RESPONSE_BYTES = 8;
+/** The memory of the parts of one operation in a long answer. */
+const PARTS_BYTES = 2048;
 /** Its content is copied before the next response. */
 const scratch = new Uint8Array(64 * 1024);
 const writer = new FieldWriter();
@@ -42,7 +47,70 @@ function bytesMaxOf(result: OperationResult): number {
   }
 }
 
-/** The response for the result of a call; valid until the next. */
+/** The response for the result of a command or transaction. Bytes are valid until the next. */
+export function answerOf(result: OperationResult, server: Pick<Server, "identity">): Uint8Array | LongAnswer {
+  const list = firstListOf(result);
+  if (list === undefined) {
+    return encodeResult(result, server);
+  }
+  const pinned = { pin: list.pin(), memoryBytes: listBytesOf(result) };
+  const header = encoded(() => writeHeader(writer, server, result.revision));
+  return new LongAnswer(pinned, message([nested(HEADER, [header]), ...partsOf(result)]));
+}
+
+function firstListOf(result: OperationResult): PairList | undefined {
+  if (result.kind !== "txn") {
+    return result.list;
+  }
+  for (const inner of result.results) {
+    const list = firstListOf(inner);
+    if (list !== undefined) {
+      return list;
+    }
+  }
+  return undefined;
+}
+
+/** The memory that the parts of a result hold. */
+function listBytesOf(result: OperationResult): number {
+  return result.kind === "txn"
+    ? result.results.reduce((sum, inner) => sum + listBytesOf(inner), 0)
+    : PARTS_BYTES + (result.list?.memoryBytes ?? bytesMaxOf(result));
+}
+
+/** What `writeBody` writes. The parts keep none of the copies that a result has beside its list. */
+function partsOf(result: OperationResult): readonly Part[] {
+  if (result.kind === "txn") {
+    const inners = result.results.map((inner) => {
+      const header = encoded(() => writer.number(REVISION, inner.kind === "txn" ? 0 : inner.revision));
+      return nested(RESPONSES, [nested(RESPONSE_OF[inner.kind], [nested(HEADER, [header]), ...partsOf(inner)])]);
+    });
+    return [encoded(() => writer.number(SUCCEEDED, result.succeeded ? 1 : 0)), ...inners];
+  }
+  if (result.list === undefined) {
+    return [encoded(() => writeBody(result), bytesMaxOf(result))];
+  }
+  switch (result.kind) {
+    case "range":
+      return [listed(result.list, PAIRS), encoded(() => writeBody({ ...result, pairs: [] }))];
+    case "put":
+      return [listed(result.list, PUT_PREVIOUS)];
+    case "deleteRange":
+      return [encoded(() => writeBody({ ...result, previous: [] })), listed(result.list, DELETE_PREVIOUS)];
+  }
+}
+
+function listed(list: PairList, field: number): Part {
+  return items(() => [list], pairsIn(field));
+}
+
+function encoded(write: () => void, bytesMax = RESPONSE_BYTES_MAX): Part {
+  writer.begin(bytesMax <= scratch.length ? scratch : uncleared(bytesMax));
+  write();
+  return fixed(writer.written().slice());
+}
+
+/** The response for a result that has copies of all its pairs; valid until the next. */
 export function encodeResult(result: OperationResult, server: Pick<Server, "identity">): Uint8Array {
   const bytes = bytesMaxOf(result);
   writer.begin(bytes <= scratch.length ? scratch : uncleared(bytes));

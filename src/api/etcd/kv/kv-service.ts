@@ -7,9 +7,8 @@ import { CompactionRequestSchema, CompactionResponseSchema, KV } from "../../../
 import type { ServerStream } from "../../../grpc/service.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { type KvError, kvError } from "../../../kv/error.js";
-import type { KvStore } from "../../../kv/kv-store.js";
 import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
-import type { OperationResult, RangeRequest, RangeResult, TxnRequest } from "../../../kv/model.js";
+import type { OperationResult, RangeRequest, TxnRequest } from "../../../kv/model.js";
 import type { Command } from "../../../kv/operations/command.js";
 import type { Reply } from "../../../kv/operations/reply.js";
 import { checkDeleteRange, checkPut, checkTxn } from "../../../kv/operations/txn-check.js";
@@ -19,6 +18,7 @@ import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
 import { type CallOf, deadlines, type Failure, REQUEST_MS_MAX, WriteCall } from "../../calls.js";
 import { FieldReader } from "../../field-reader.js";
+import { type LongAnswer, SHORT_BYTES_MAX } from "../../long/long-answer.js";
 import { decode, encode } from "../../messages.js";
 import { type Rpc, raw, streaming } from "../../rpc.js";
 import { SessionTokens } from "../../session-token.js";
@@ -26,8 +26,8 @@ import { type CallOptions, fail, ReadCall, serverStream, unaryHandlers } from ".
 import { ETCD_WORDING, ofKvError, ofStoreError, Refusal, refusal } from "../errors.js";
 import { headerOf } from "../header.js";
 import { type RangeRead, readDeleteRange, readPut, readRange, readTxnRequest } from "./kv-requests.js";
-import { encodeResult } from "./kv-responses.js";
-import { RangeReads } from "./range-reads.js";
+import { answerOf } from "./kv-responses.js";
+import { streamedRange, wholeRange } from "./range-reads.js";
 import { writeNumberOf } from "./write-number.js";
 
 /** The part of a server that the handlers use. */
@@ -71,26 +71,29 @@ function checkRange(range: RangeRead): RangeRead {
 
 class KvService {
   private readonly server: KvBackend;
-  private readonly ranges: RangeReads;
   private readonly tokens: SessionTokens;
   private readonly txnOperationsMax: number;
 
   constructor(server: KvBackend, txnOperationsMax: number) {
     this.txnOperationsMax = txnOperationsMax;
     this.server = server;
-    this.ranges = new RangeReads(server);
     this.tokens = new SessionTokens(server);
   }
 
   range(message: Uint8Array, call: CallOf): void {
     const range = checkRange(readRange(fields.begin(new Uint8Array(message))));
     const answer = (): number => {
-      if (range.rangeEnd === undefined) {
-        const result = wantsNewest(range) ? newestOf(this.server.store, range.key) : this.server.store.range(range);
-        return this.answer(call, "kind" in result ? result : { kind: "range", ...result });
+      const { store } = this.server;
+      if (range.rangeEnd === undefined && wantsNewest(range)) {
+        const pair = store.peek(range.key);
+        if ((pair?.value.length ?? 0) <= SHORT_BYTES_MAX) {
+          const pairs = pair === undefined ? [] : [pair];
+          return this.answer(call, { kind: "range", revision: store.revision, pairs, more: false, count: pairs.length });
+        }
       }
-      this.ranges.answer(range, call);
-      return 0; // a long answer is sent later, in slices
+      const pinned = store.pinRange(range);
+      "kind" in pinned ? fail(call, ofKvError(pinned)) : wholeRange(pinned, this.server).reply(call.responder, call.stream);
+      return 0; // its work takes turns
     };
     this.read(new ReadCall(call, answer), range.isStale);
   }
@@ -104,7 +107,14 @@ class KvService {
       deadline,
       needsCoordinator: true,
       answer: () => {
-        this.ranges.stream(range, stream);
+        const pinned = this.server.store.pinRange(range);
+        if ("kind" in pinned) {
+          const { status, text, trailers } = ofKvError(pinned);
+          stream.end(status, text, trailers);
+        } else {
+          const parts = streamedRange(pinned, this.server);
+          stream.sendLong(parts) ? stream.end() : parts.close();
+        }
         return 0;
       },
       isGone: () => stream.closed,
@@ -167,7 +177,11 @@ class KvService {
       fail({ responder, stream }, ofKvError(result));
       return 0;
     }
-    const response = encodeResult(result, this.server);
+    const response = answerOf(result, this.server);
+    if (!(response instanceof Uint8Array)) {
+      response.reply(responder, stream);
+      return response.heldBytes;
+    }
     responder.reply(stream, response);
     return response.length;
   }
@@ -188,12 +202,12 @@ class KvService {
     return writeNumberOf(responder.metadata(stream), this.tokens);
   }
 
-  private readonly encodeReply = (reply: Reply): Uint8Array => {
+  private readonly encodeReply = (reply: Reply): Uint8Array | LongAnswer => {
     switch (reply.kind) {
       case "put":
       case "deleteRange":
       case "txn":
-        return encodeResult(reply, this.server);
+        return answerOf(reply, this.server);
       default:
         return encode(CompactionResponseSchema, { header: headerOf(this.server, reply.revision) });
     }
@@ -222,12 +236,6 @@ function wantsNewest(range: RangeRequest): boolean {
 function isFiltered(range: RangeRequest): boolean {
   const { minModRevision = 0, maxModRevision = 0, minCreateRevision = 0, maxCreateRevision = 0 } = range;
   return minModRevision !== 0 || maxModRevision !== 0 || minCreateRevision !== 0 || maxCreateRevision !== 0;
-}
-
-/** The same result as `range`, at a fraction of the cost. */
-function newestOf(store: KvStore, key: Uint8Array): RangeResult {
-  const pair = store.peek(key);
-  return { revision: store.revision, pairs: pair === undefined ? [] : [pair], more: false, count: pair === undefined ? 0 : 1 };
 }
 
 /** Whether a transaction does nothing but read single keys. */

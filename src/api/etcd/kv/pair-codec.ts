@@ -3,21 +3,14 @@ import type { Found, Pair } from "../../../kv/model.js";
 import { FIELD_BYTES_MAX, type FieldWriter } from "../../field-writer.js";
 
 /** The fields of mvccpb.KeyValue. */
-const KEY = 1;
-const CREATE_REVISION = 2;
-const MOD_REVISION = 3;
-const VERSION = 4;
-const VALUE = 5;
-const LEASE = 6;
+export const PAIR = { key: 1, createRevision: 2, modRevision: 3, version: 4, value: 5, lease: 6 } as const;
+const { key: KEY, createRevision: CREATE_REVISION, modRevision: MOD_REVISION, version: VERSION, value: VALUE, lease: LEASE } = PAIR;
+/** The fields of mvccpb.Event, and the type of a deletion. */
+export const EVENT = { type: 1, pair: 2, previous: 3, deleteType: 1 } as const;
 /** An upper bound on the size of a pair without its key and value. */
 const PAIR_OVERHEAD_MAX = 7 * FIELD_BYTES_MAX;
 /** The typical size of its tags and numbers. */
 const PAIR_OVERHEAD = 16;
-
-/** The room that `writeFound` needs at most. */
-export function foundBytesMax({ keyFrom, valueEnd }: Found): number {
-  return PAIR_OVERHEAD_MAX + valueEnd - keyFrom;
-}
 
 /** A pair of the store as a message in `field`. */
 export function writeFound(writer: FieldWriter, field: number, found: Found): void {

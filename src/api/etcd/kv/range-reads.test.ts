@@ -81,7 +81,7 @@ test("a long range: the same whole and as a stream, at one revision, with other 
   );
 });
 
-test("a stream goes no faster than its client: what it has not read can be compacted meanwhile", async (t) => {
+test("a stream goes no faster than its client, and a compaction meanwhile does not end it", async (t) => {
   const { backend, stream } = await start(t);
   const events = new EventEmitter();
   const { call, end } = stream(ALL, () => events.emit("part"));
@@ -89,9 +89,10 @@ test("a stream goes no faster than its client: what it has not read can be compa
   await once(events, "part");
   backend.apply({ kind: "put", key: bytes("new"), value: bytes("") });
   backend.apply({ kind: "compact", revision: KEYS + 2 });
+  backend.store.maintain(1e9);
   call.resume();
-  const { status, statusMessage } = await end;
-  deepEqual([status, statusMessage], [GRPC_STATUS.OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted"]);
+  equal((await end).status, GRPC_STATUS.OK);
+  equal(backend.store.isReclaiming, true);
 });
 
 test("a stream in another order is not to be had", async (t) => {

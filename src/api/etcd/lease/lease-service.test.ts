@@ -170,6 +170,7 @@ function openStream(handler: ReturnType<typeof newService>["keepAlive"]) {
   let onHalfClose: () => void = () => {};
   const got: string[] = [];
   const stream: ServerStream = {
+    sendLong: () => false,
     metadata: [],
     caller: callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 }),
     closed: false,

@@ -24,7 +24,7 @@ import { headerOf } from "../header.js";
 import { writeNumberOf } from "../kv/write-number.js";
 import { GrantCall } from "./grant-call.js";
 import { keepAliveHandler } from "./keep-alive.js";
-import { LeaseLists } from "./lease-list.js";
+import { withKeys, withLeases } from "./lease-list.js";
 
 /** The shortest lease, whatever the settings. It is etcd's minimum with etcd's defaults. */
 const TTL_SECONDS_MIN = 2;
@@ -68,7 +68,6 @@ class LeaseService {
   private readonly ttlSecondsMin: number;
   private readonly requestTimeoutMs: number;
   private readonly tokens: SessionTokens;
-  private readonly lists = new LeaseLists();
 
   constructor({ server, random, config }: LeaseOptions) {
     this.server = server;
@@ -122,7 +121,7 @@ class LeaseService {
       new ReadCall(call, () => {
         const { store } = this.server;
         const head = encode(wire.LeaseLeasesResponseSchema, { header: headerOf(this.server, store.revision) });
-        this.lists.answerLeases(call, head, store.leases.openImage());
+        withLeases(head, store.leases).reply(call.responder, call.stream);
         return 0; // a long answer is sent later, in slices
       }),
     );
@@ -138,7 +137,7 @@ class LeaseService {
     const left = lease === undefined ? { TTL: GONE } : { TTL: BigInt(seconds ?? 0), grantedTTL: BigInt(lease.ttlSeconds) };
     const response = encode(wire.LeaseTimeToLiveResponseSchema, { header, ID: id, ...left });
     if (keys && lease !== undefined) {
-      this.lists.answerKeys(call, response, store.openLeaseKeys(lease));
+      withKeys(response, store.openLeaseKeys(lease)).reply(call.responder, call.stream);
       return 0; // a long answer is sent later, in slices
     }
     call.responder.reply(call.stream, response);

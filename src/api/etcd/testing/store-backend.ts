@@ -1,7 +1,7 @@
 /** A server for the handlers of etcd's services, played by a state machine alone: each write is decided at once, in a slot of its own. */
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { concatBytes } from "../../../base/bytes.js";
+import { LEVEL_MAX } from "../../../base/levels.js";
 import { type Caller, callerOf } from "../../../grpc/caller.js";
 import type { Metadata } from "../../../grpc/metadata.js";
 import type { Responder, UnaryHandler } from "../../../grpc/service.js";
@@ -14,6 +14,7 @@ import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { WriteNumber, WriteWaiter } from "../../../server/requests/write.js";
 import type { Failure } from "../../calls.js";
+import { gather } from "../../long/outflows.js";
 
 export class StoreBackend {
   readonly store = Store.empty();
@@ -37,7 +38,7 @@ export class StoreBackend {
   ): void {
     const builder = new BatchBuilder();
     builder.add(session, seq, firstUnacked, encodeCommand(command));
-    this.store.applyBatch(this.store.appliedSlot + 1, builder.finish(), { onReply: (_session, _seq, reply) => onReply(reply) });
+    this.store.applyBatch(this.store.appliedSlot + 1, builder.finish(), { onReply: (_session, _seq, reply) => onReply(reply) }, LEVEL_MAX);
   }
 
   read(waiter: ReadWaiter): void {
@@ -76,7 +77,7 @@ export function callBytes(
   return new Promise((resolve, reject) => {
     const responder: Responder = {
       reply: (_stream, bytes) => resolve(new Uint8Array(bytes)),
-      replyParts: (_stream, parts) => resolve(concatBytes(parts)),
+      replyLong: (_stream, outflow) => gather(outflow, resolve, (status, text, trailers) => resolve({ status, text, trailers })),
       fail: (_stream, status, text, trailers = []) => resolve({ status, text, trailers }),
       metadata: () => metadata,
       deadlineMs: () => undefined,

@@ -2,18 +2,20 @@
 import { concatBytes, EMPTY_BYTES } from "../../../base/bytes.js";
 import { uncleared } from "../../../base/native.js";
 import { WatchResponseSchema } from "../../../gen/etcd/rpc_pb.js";
+import type { PinnedPairs } from "../../../kv/kv-store.js";
 import { type HistoryEvent, NO_LEASE, type Pair, type Revision } from "../../../kv/model.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
+import { eventsIn } from "../../long/forms.js";
+import { LongAnswer } from "../../long/long-answer.js";
+import { fixed, inRuns, items, message } from "../../long/parts.js";
+import { piece, type Writing } from "../../long/piece.js";
 import { encode } from "../../messages.js";
 import type { Header } from "../header.js";
-import { pairsBytesMax, writePairs } from "../kv/pair-codec.js";
+import { EVENT, pairsBytesMax, writePairs } from "../kv/pair-codec.js";
 
-/** The field of WatchResponse, and those of mvccpb.Event. */
+/** The field of WatchResponse. */
 const EVENTS = 11;
-const TYPE = 1;
-const PAIR = 2;
-const PREVIOUS = 3;
-const TYPE_DELETE = 1;
+const LISTED_EVENTS = eventsIn(EVENTS);
 
 /** The fields of a response without events. */
 export type Answer = {
@@ -64,6 +66,28 @@ export class WatchResponses {
     return fragments.map(concatBytes);
   }
 
+  /** The same for events in the history. They make one response if it stays below `bytesMax`, and none if there are none. */
+  long(events: PinnedPairs, revision: Revision, { watchId, bytesMax }: FragmentOptions): LongAnswer {
+    const header = this.headerOf(revision);
+    const lastHead = encode(WatchResponseSchema, { header, watchId });
+    const head = encode(WatchResponseSchema, { header, watchId, fragment: true });
+    const all = items(() => events.slices(), LISTED_EVENTS);
+    function* responses(): Writing {
+      let left = yield* all.measure();
+      if (lastHead.length + left >= bytesMax) {
+        yield* inRuns(events.slices(), LISTED_EVENTS, bytesMax - head.length - 1, (run, bytes) => {
+          left -= bytes;
+          return message([fixed(left === 0 ? lastHead : head), run]);
+        });
+      } else if (left > 0) {
+        piece.prefix(lastHead.length + left);
+        yield* fixed(lastHead).write();
+        yield* all.write();
+      }
+    }
+    return new LongAnswer(events, responses());
+  }
+
   /** A response without events. `revision` 0: it says nothing of the store. */
   plain(revision: number, answer: Answer): Uint8Array {
     return encode(WatchResponseSchema, { ...answer, header: this.headerOf(revision) });
@@ -82,9 +106,9 @@ function encodeEvents(events: readonly HistoryEvent[], head: Uint8Array = EMPTY_
   for (const event of events) {
     const pair = pairOf(event);
     const mark = writer.open(EVENTS, pair.key.length + pair.value.length);
-    writer.number(TYPE, event.kind === "delete" ? TYPE_DELETE : 0);
-    writePairs(writer, PAIR, [pair]);
-    writePairs(writer, PREVIOUS, event.previous === undefined ? [] : [event.previous]);
+    writer.number(EVENT.type, event.kind === "delete" ? EVENT.deleteType : 0);
+    writePairs(writer, EVENT.pair, [pair]);
+    writePairs(writer, EVENT.previous, event.previous === undefined ? [] : [event.previous]);
     writer.close(mark);
   }
   return writer.written();

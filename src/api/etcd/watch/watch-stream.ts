@@ -4,7 +4,7 @@
  */
 import { compareBytes } from "../../../base/bytes.js";
 import { WatchCreateRequest_FilterType as Filter, type WatchCreateRequest, WatchRequestSchema } from "../../../gen/etcd/rpc_pb.js";
-import type { ServerStream } from "../../../grpc/service.js";
+import type { Outflow, ServerStream } from "../../../grpc/service.js";
 import { errorText } from "../../../kv/error.js";
 import { FIRST_KEY, type HistoryEvent, isOpenEnd, type Revision } from "../../../kv/model.js";
 import { StoreError } from "../../../server/requests/store-error.js";
@@ -12,6 +12,7 @@ import type { Server } from "../../../server/server.js";
 import type { Interest } from "../../../server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../../server/watch/watcher.js";
 import type { Failure } from "../../calls.js";
+import { outflowOf } from "../../long/outflows.js";
 import { decode, numberOf } from "../../messages.js";
 import { failureOf } from "../calls.js";
 import { ofStoreError, stopped } from "../errors.js";
@@ -19,6 +20,9 @@ import { type Answer, idBytes, type WatchResponses } from "./watch-responses.js"
 
 /** The watch id of responses that belong to no watcher: a refusal, or the progress of all. */
 const NO_WATCHER = -1n;
+
+/** Longer responses are sent in pieces, so that all their watchers together are charged for them once. */
+const QUEUED_BYTES_MAX = 256 * 1024;
 
 const EMPTY_RANGE = "mvcc: watcher range is empty";
 const TAKEN_ID = "mvcc: duplicate watch ID provided on the WatchStream";
@@ -53,7 +57,7 @@ export class WatchStream {
   /** The client reads slowly: nothing is even encoded for it until the stream takes messages again. */
   private isFull = false;
   /** Answers that wait for that. */
-  private held: Uint8Array[] = [];
+  private held: (Uint8Array | Outflow)[] = [];
   private asksProgress = false;
   private timer: NodeJS.Timeout | undefined;
 
@@ -78,6 +82,7 @@ export class WatchStream {
     }
     this.watchers.clear();
     this.entries.clear();
+    this.held.splice(0).forEach(drop);
   }
 
   private onRequest(message: Uint8Array): void {
@@ -166,6 +171,13 @@ export class WatchStream {
     return {
       address: this.stream.caller.address,
       onEvents: (events, revision) => this.sendEvents(entry, events, revision),
+      onLongEvents: (events, revision) => {
+        const { responses, fragmentBytesMax } = this.options;
+        entry.isQuiet = false;
+        this.push(
+          responses.long(events, revision, { watchId: entry.id, bytesMax: entry.fragment ? fragmentBytesMax : Number.POSITIVE_INFINITY }),
+        );
+      },
       // Its id stays taken until the client cancels it, as it does when it hears this.
       onCompacted: (lowest) => this.say(0, { watchId: entry.id, canceled: true, compactRevision: BigInt(lowest) }),
       onEnd: (error) => this.end(stopped(error.message)),
@@ -188,6 +200,8 @@ export class WatchStream {
       for (const other of others) {
         this.push(other);
       }
+    } else if (bytes.length > QUEUED_BYTES_MAX && this.stream.writable) {
+      this.push(outflowOf(bytes, entry.idBytes));
     } else if (!this.send(bytes, entry.idBytes)) {
       return false;
     }
@@ -228,16 +242,20 @@ export class WatchStream {
   }
 
   /** Sends an answer, or keeps it until there is room. */
-  private push(message: Uint8Array): void {
-    if (this.isFull || !this.send(message)) {
+  private push(message: Uint8Array | Outflow): void {
+    if (this.stream.closed) {
+      drop(message);
+    } else if (this.isFull || !this.send(message)) {
       this.held.push(message);
       this.stream.pause();
     }
   }
 
-  private send(message: Uint8Array, rest?: Uint8Array): boolean {
-    this.isFull = !this.stream.send(message, rest);
-    return !this.isFull;
+  private send(message: Uint8Array | Outflow, rest?: Uint8Array): boolean {
+    const isShort = message instanceof Uint8Array;
+    const isTaken = isShort ? this.stream.send(message, rest) : this.stream.sendLong(message);
+    this.isFull = !isTaken || !isShort;
+    return isTaken;
   }
 
   /** The client reads again. */
@@ -254,6 +272,12 @@ export class WatchStream {
         this.options.server.watches.resume(watcher);
       }
     }
+  }
+}
+
+function drop(answer: Uint8Array | Outflow): void {
+  if (!(answer instanceof Uint8Array)) {
+    answer.close();
   }
 }
 

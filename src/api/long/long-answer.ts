@@ -1,0 +1,146 @@
+/**
+ * An answer that is encoded from pinned versions as its client reads: the one way in which many or large pairs leave, by gRPC and by JSON.
+ * It is never refused. A connection asks for one piece at a time, so connections take turns, and so do the answers of each.
+ * Only a client that has stopped reading, or that keeps too much history from being freed, is cut off.
+ */
+import { assert } from "../../base/assert.js";
+import { uncleared } from "../../base/native.js";
+import { DEFAULT_LIMITS, memoryBytes } from "../../grpc/limits.js";
+import type { Outflow, OutflowSink, Responder } from "../../grpc/service.js";
+import { GRPC_STATUS } from "../../grpc/status.js";
+import { MESSAGE_PREFIX_BYTES } from "../../http2/sender.js";
+import type { Pin } from "../../kv/model.js";
+import { OUTCOME_TRAILERS } from "../errors.js";
+import { turns } from "../turns.js";
+import { PIECE_BYTES_MAX, piece, type Writing } from "./piece.js";
+
+/** A message up to this size is not worth a long answer. */
+export const SHORT_BYTES_MAX = 32 * 1024;
+/** The pieces of all answers together have about this many bytes: the more answers, the smaller each piece. */
+const PIECES_BYTES = DEFAULT_LIMITS.heldBytesMax / 8;
+const PIECE_BYTES_MIN = 16 * 1024;
+/** The memory of an answer besides what it pins. */
+const ANSWER_BYTES = 2048;
+const SLICE_MS = 0.5;
+
+/** An answer ends once its client has not taken a piece for this long, or its pin costs this much. */
+export const STALL_SECONDS_MAX = 60;
+export const PIN_BYTES_MAX = memoryBytes() / 4;
+const CHECK_MS = 1000;
+const STALLED = `The client has read nothing of this answer for ${STALL_SECONDS_MAX} s.`;
+const OVERTAKEN = "The client reads this answer so slowly that the server cannot keep its revision any longer.";
+
+/** What an answer is made from. */
+export type Pinned = { readonly pin: Pin; readonly memoryBytes: number };
+
+const open = new Set<LongAnswer>();
+let timer: NodeJS.Timeout | undefined;
+
+function checkAll(): void {
+  for (const answer of open) {
+    answer.check();
+  }
+  if (open.size === 0) {
+    clearInterval(timer);
+    timer = undefined;
+  }
+}
+
+export class LongAnswer implements Outflow {
+  private readonly pinned: Pinned;
+  private readonly writing: Writing;
+  private sink: OutflowSink | undefined;
+  /** What was written before the first pull. */
+  private first: Uint8Array | undefined;
+  /** Since the client took a piece; undefined while it waits for us. */
+  private idleSeconds: number | undefined;
+  private isOver = false;
+
+  /** `writing` makes whole messages. The pin is released when the answer ends, in whichever way. */
+  constructor(pinned: Pinned, writing: Writing) {
+    this.pinned = pinned;
+    this.writing = writing;
+    open.add(this);
+    timer ??= setInterval(checkAll, CHECK_MS).unref();
+  }
+
+  get heldBytes(): number {
+    return ANSWER_BYTES + this.pinned.memoryBytes;
+  }
+
+  /** Answers a unary call: like any other, if the message turns out to be short and this turn has time for it. */
+  reply(responder: Responder, stream: number): void {
+    if (turns.hasTime()) {
+      piece.begin(2 * SHORT_BYTES_MAX);
+      if (this.write(SHORT_BYTES_MAX)) {
+        responder.reply(stream, piece.writer.bytes.subarray(MESSAGE_PREFIX_BYTES, piece.writer.at));
+        return;
+      }
+      this.first = piece.writer.written().slice();
+    }
+    responder.replyLong(stream, this);
+  }
+
+  begin(sink: OutflowSink): void {
+    this.sink = sink;
+    this.idleSeconds = 0;
+  }
+
+  pull(): void {
+    this.idleSeconds = undefined;
+    turns.start(this.slice);
+  }
+
+  close(): void {
+    this.isOver = true;
+    open.delete(this);
+    this.pinned.pin.release();
+  }
+
+  /** Once a second. */
+  check(): void {
+    const { sink } = this;
+    if (sink === undefined) {
+      return; // it waits behind another answer, which is checked
+    }
+    if (this.idleSeconds !== undefined) {
+      this.idleSeconds++;
+    }
+    const isStalled = (this.idleSeconds ?? 0) > STALL_SECONDS_MAX;
+    if (isStalled || this.pinned.pin.costBytes() > PIN_BYTES_MAX) {
+      this.close();
+      // It may be the answer of a write, so the status must not be one that stands for a refusal.
+      sink.fail(GRPC_STATUS.UNAVAILABLE, isStalled ? STALLED : OVERTAKEN, OUTCOME_TRAILERS.unknown);
+    }
+  }
+
+  private readonly slice = (): true => {
+    if (!this.isOver) {
+      assert(this.sink !== undefined, "an outflow begins before it is pulled");
+      const { writer } = piece;
+      piece.begin(Math.max(PIECE_BYTES_MIN, Math.min(PIECE_BYTES_MAX, Math.floor(PIECES_BYTES / open.size))));
+      if (this.first !== undefined) {
+        writer.copy(this.first);
+        this.first = undefined;
+      }
+      const isLast = this.write(Number.POSITIVE_INFINITY);
+      const bytes = uncleared(writer.at);
+      bytes.set(writer.written());
+      this.idleSeconds = 0;
+      this.sink.take(bytes, isLast);
+    }
+    return true;
+  };
+
+  /** Writes for one slice, or until a message above `messageBytesMax` begins. True at the end. */
+  private write(messageBytesMax: number): boolean {
+    const endsAt = performance.now() + SLICE_MS;
+    while (piece.room > 0 && piece.messageBytes <= messageBytesMax && performance.now() < endsAt) {
+      if (this.writing.next().done === true) {
+        this.close();
+        return true;
+      }
+    }
+    return false;
+  }
+}
