@@ -5,6 +5,7 @@ import type { GrpcServices, StreamHandler, Unhandled } from "../grpc/service.js"
 import { address as addressOf } from "../paxos/terms/ids.js";
 import type { Random } from "../ports/random.js";
 import { REPLICAS_MAX, type ServerConfig } from "../server/config.js";
+import { bufferBytes } from "../server/memory.js";
 import type { Server } from "../server/server.js";
 import { type Admission, barAt } from "./access.js";
 import { statusService } from "./admin-service.js";
@@ -85,6 +86,9 @@ function admissionOf({ clientCertificate, plainText }: ServerConfig): Admission 
 
 /** Places for probes and operators beyond max_connections. They count towards the open files that a server keeps for itself. */
 const GUESTS_MAX = 8;
+/** What all client connections together may hold: bytes, and at least so many of the largest requests. */
+const HELD_BYTES_MAX = 256 * 1024 * 1024;
+const REQUESTS_HELD_MIN = 4;
 /** A starved server may take long to say anything. Silent strangers are the first to lose their places. */
 const PEER_FIRST_BYTES_MS = 120_000;
 
@@ -124,6 +128,8 @@ export function clientServices(options: ServicesOptions): ClientServices {
     limits: {
       messageBytesMax: config.maxRequestBytes + ENVELOPE_BYTES,
       connectionsMax: config.maxConnections,
+      concurrentStreamsMax: config.maxConcurrentStreams,
+      heldBytesMax: Math.max(bufferBytes(config.maxMemoryBytes, 1 / 8, HELD_BYTES_MAX), REQUESTS_HELD_MIN * config.maxRequestBytes),
       guestsMax: GUESTS_MAX,
       idleMsMax: config.idleTimeoutMs,
     },

@@ -78,6 +78,7 @@ export type ClusterOptions = {
   readonly stableMs?: Duration;
   readonly minVoters?: number;
   readonly maxConnections?: number;
+  readonly maxConcurrentStreams?: number;
   readonly idleTimeoutMs?: Duration;
   readonly watchProgressMs?: Duration;
   readonly drainMs?: Duration;

@@ -104,7 +104,7 @@ test("a full house of idle connections shuts nobody out: the one that was idle l
   assert.equal(await client(t, port).echo("let in"), "let in");
   assert.equal(await idle[0]?.ended, ERROR.NO_ERROR);
   assert.equal(server.connections, 4);
-  assert.deepEqual(await pressure, { idleEnded: 1, busyEnded: 0, refused: 0, heaviestEnded: 0 });
+  assert.deepEqual(await pressure, { idleEnded: 1, busyEnded: 0, refused: 0, heaviestEnded: 0, crowded: 0 });
 });
 
 test("an address that opens connections without end pays with its own, although others were idle longer", linuxOnly, async (t) => {
@@ -133,7 +133,7 @@ test("connections whose calls wait for the server are not ended for a newcomer",
   const late = createConnection({ port, host: "127.0.0.1" });
   late.on("error", () => {});
   await new Promise((resolve) => late.once("close", resolve));
-  assert.deepEqual(await pressure, { idleEnded: 0, busyEnded: 0, refused: 1, heaviestEnded: 0 });
+  assert.deepEqual(await pressure, { idleEnded: 0, busyEnded: 0, refused: 1, heaviestEnded: 0, crowded: 0 });
   assert.equal(log.held.length, 1);
 });
 

@@ -187,7 +187,7 @@ const CONNECTION_ERRORS: ReadonlyArray<readonly [what: string, code: number, byt
 
 /** A client whose streams 1 and 3 are open. */
 function openClient(): { readonly client: WireClient; readonly cancels: readonly string[] } {
-  const { services, log } = testServices();
+  const { services, log } = testServices({ concurrentStreamsMax: 4096 });
   const client = new WireClient(services);
   client.unary(1, HELLO, HOLD);
   client.send(client.headers(3, requestFields("/test.Service/Raw")));

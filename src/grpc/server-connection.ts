@@ -300,7 +300,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     if (difference > 0) {
       this.port.grew(difference);
     }
-    return difference <= 0 || this.heldBytes <= this.limits.receiveHeldBytesMax;
+    return difference <= 0 || this.heldBytes <= this.limits.receiveHeldBytesMax + this.messageBytesMax;
   }
 
   reset(stream: number, code: number): void {

@@ -230,12 +230,13 @@ function metricsPort(options: Pick<GatewayOptions, "server" | "config" | "pages"
 }
 
 /** The log message for a port that reached its limits. */
-function pressureText(port: string, { idleEnded, busyEnded, refused, heaviestEnded }: Pressure): string {
+function pressureText(port: string, { idleEnded, busyEnded, refused, heaviestEnded, crowded }: Pressure): string {
   const parts = [
     idleEnded > 0 ? `${idleEnded} idle connections were ended to make room for new ones` : "",
     busyEnded > 0 ? `${busyEnded} busy connections of the addresses with the most were ended for other clients` : "",
     refused > 0 ? `${refused} new connections were refused or only served probes and operators, since all others are busy` : "",
     heaviestEnded > 0 ? `${heaviestEnded} connections were ended for holding too much memory` : "",
+    crowded > 0 ? "a connection had as many open calls as max_concurrent_streams allows, so its client held further ones back" : "",
   ];
   return `The connections on ${port} reached their limits: ${parts.filter((part) => part !== "").join("; ")}.`;
 }

@@ -162,6 +162,7 @@ export const SETTING_TABLE = {
   stableMs: number("duration", [0, 3000, HOUR], "a server that is back gets its vote after this time"),
   minVoters: number("count", [1, 1, REPLICAS_MAX], "quorum shrinking: minimum number of voters that remove_after_ms leaves"),
   maxConnections: number("count", [1, 10_000, 1_000_000], "maximum number of client connections; the limit of open files may allow less"),
+  maxConcurrentStreams: number("count", [1, 65_536, 2 ** 32 - 1], "calls that one client connection may have open; further ones wait"),
   idleTimeoutMs: number("duration", [0, 0, 7 * DAY], "idle timeout of client connections; 0: none until max_connections is reached"),
   watchProgressMs: number("duration", [100, 10 * MINUTE, DAY], "interval of progress notifications for idle watchers"),
   drainMs: number("duration", [0, 5000, 10 * MINUTE], "time for running requests to finish when the server stops"),

@@ -64,7 +64,7 @@ type Wire = { key: Uint8Array; value: Uint8Array; createRevision: bigint; modRev
 
 function samePairs(got: readonly (Wire | undefined)[], wanted: readonly Pair[]): void {
   const facts = (pair: Wire | Pair | undefined) =>
-    `${pair?.key} ${pair?.createRevision} ${pair?.modRevision} ${pair?.version} ${pair?.lease}`;
+    `${Buffer.from(pair?.key ?? [])} ${pair?.createRevision} ${pair?.modRevision} ${pair?.version} ${pair?.lease}`;
   deepEqual(got.map(facts), wanted.map(facts));
   ok(wanted.every(({ value }, i) => Buffer.compare(value, got[i]?.value ?? Buffer.of(0)) === 0));
 }

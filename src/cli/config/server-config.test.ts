@@ -89,6 +89,7 @@ test("defaults", () => {
     join: [],
     electable: true,
     maxConnections: 10_000,
+    maxConcurrentStreams: 65_536,
     idleTimeoutMs: 0,
     watchProgressMs: 600_000,
     drainMs: 5000,

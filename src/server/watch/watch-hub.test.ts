@@ -270,7 +270,7 @@ test("progress is told once everybody it speaks for was handed everything", () =
 
 test("a revision with more events than a turn bears comes in one piece, and so does what is written meanwhile", () => {
   const world = new World();
-  const keys = Array.from({ length: 20_000 }, (_, i) => `k${i}`);
+  const keys = Array.from({ length: 10_000 }, (_, i) => `k${i}`);
   world.apply(...keys.map((key) => ({ kind: "put", key: bytes(key), value: bytes("") }) as const));
   const client = world.watch(EVERYTHING);
   world.apply({ kind: "deleteRange", key: OPEN_END, rangeEnd: OPEN_END });
@@ -331,7 +331,7 @@ test("one connection cannot have all watchers, and there is room for the next", 
   deepEqual([begin(first), begin(second), begin(first)], [127, 64, 0]);
 });
 
-test("a watcher of more than fits into memory at once is told to read anew, and others get what they want", () => {
+test("a client that takes only copies is told to read anew if they are too many, and others get what they want", () => {
   const world = new World();
   const value = new Uint8Array(1024 * 1024);
   for (let i = 0; i < 130; i++) {

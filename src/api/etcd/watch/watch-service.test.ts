@@ -346,3 +346,40 @@ test("a server that stops ends the calls, those without watchers too", async (co
   world.takesStreams = false;
   equal((await idle.status).code, GRPC_STATUS.UNAVAILABLE);
 });
+
+test("a revision too large to copy reaches every watcher, whole or in fragments, live or from the history", async (t) => {
+  const world = await World.start(t);
+  const keys = Array.from({ length: 12_000 }, (_, i) => `k${String(i).padStart(5, "0")}`);
+  const valueAt = (i: number): string => (i % 4000 === 0 ? "v".repeat(600_000) : "v");
+  world.put(...keys.map((key, i) => `${key}=${valueAt(i)}`));
+  const at = world.store.revision + 1;
+  const expected = keys.map((key, i) => `-${key}/${at} after ${valueAt(i)}/${i + 2}`);
+  const hearAll = async (watch: Watch, isFragmented: boolean): Promise<void> => {
+    const answers = [await watch.next()];
+    while (answers.at(-1)?.fragment) {
+      answers.push(await watch.next());
+    }
+    deepEqual(
+      answers.flatMap(({ events }) => events.map(describeEvent)),
+      expected,
+    );
+    equal(answers.length > 1, isFragmented);
+    ok(!isFragmented || answers.every((one) => one.events.length === 1 || toBinary(WatchResponseSchema, one).length < FRAGMENT_BYTES));
+  };
+  const interest = { ...ALL, prevKv: true };
+  const live = world
+    .watch()
+    .begin("k", interest)
+    .begin("k", { ...interest, fragment: true });
+  await live.hear(2);
+  world.apply({ kind: "deleteRange", key: bytes("k"), rangeEnd: bytes("l") });
+  const late = world.watch().begin("k", { ...interest, startRevision: BigInt(at) });
+  await late.hear(1);
+  await hearAll(late, false);
+  world.put("next=1");
+  world.apply({ kind: "compact", revision: at });
+  world.store.maintain(1e9);
+  await hearAll(live, false);
+  await hearAll(live, true);
+  deepEqual((await live.hear(2)).sort(), [`@${at + 1} 0 next=1`, `@${at + 1} 1 next=1`]);
+});

@@ -42,6 +42,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["quota-backend-bytes", mapped("quota_bytes", (text) => (/^-\d+$/.test(text) ? "1TiB" : unlessZero(text)))],
   ["max-request-bytes", mapped("max_request_bytes")],
   ["max-txn-ops", mapped("max_txn_ops")],
+  ["max-concurrent-streams", mapped("max_concurrent_streams", unlessZero)],
   ["snapshot-catchup-entries", mapped("keep_slots")],
   ["watch-progress-notify-interval", mapped("watch_progress_ms", unlessZero)],
   ["log-level", mapped("log_level", (text) => text.toLowerCase().replace(/^panic$/, "fatal"))],
@@ -66,7 +67,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
     downgrade-check-time enable-lease-checkpoint? enable-lease-checkpoint-persist? feature-gates initial-cluster-token
     initial-election-tick-advance? max-learners pre-vote? strict-reconfig-check?
 
-    enable-grpc-gateway? grpc-keepalive-interval grpc-keepalive-min-time grpc-keepalive-timeout max-concurrent-streams raft-read-timeout
+    enable-grpc-gateway? grpc-keepalive-interval grpc-keepalive-min-time grpc-keepalive-timeout raft-read-timeout
     raft-write-timeout socket-reuse-address? socket-reuse-port?
 
     client-cert-file client-key-file cors peer-auto-tls? peer-skip-client-san-verification?

@@ -16,7 +16,8 @@ export type Given = ReadonlyMap<string, Value & EtcdFlag>;
 export type FileEntry = { readonly key: string; readonly text: string; readonly line: number; readonly isPlain: boolean };
 
 /** The flags that Synod reads and that are numbers in the file. */
-const NUMBER_FLAG = /(heartbeat-interval|election-timeout|-bytes|catchup-entries|notify-interval|max-txn-ops|bcrypt-cost|token-ttl)$/;
+const NUMBER_FLAG =
+  /(heartbeat-interval|election-timeout|-bytes|catchup-entries|notify-interval|max-txn-ops|-streams|bcrypt-cost|token-ttl)$/;
 
 /** Reads flags as the parser hands them over. */
 export function etcdFlags(flags: Flags): Given {
