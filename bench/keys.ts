@@ -18,6 +18,8 @@ export const keyOf = (number: number): Buffer => Buffer.from(nameOf(number));
 
 /** The keys 0 to `count` - 1 of the server at `port`. */
 export class Keys {
+  /** The puts that were sent. */
+  puts = 0;
   private readonly port: number;
   private readonly count: number;
   private readonly client: ApiClient;
@@ -89,6 +91,7 @@ export class Keys {
 
   private takeNext(): number {
     const { next } = this;
+    this.puts++;
     this.next = (next + STRIDE) % this.count;
     return next;
   }

@@ -121,15 +121,25 @@ async function* writers(store: Store, size: number): AsyncGenerator<Figure> {
 async function* written(store: Store, size: number): AsyncGenerator<Figure> {
   const count = scaled(500_000, size);
   const keys = new Keys(store.port, count, LARGE_VALUE_BYTES);
-  const figure = async (name: string, puts: number, write: (puts: number) => Promise<void>): Promise<Figure> => {
-    const before = store.writtenBytes;
-    await write(puts);
+  const figure = async (name: string, write: () => Promise<void>): Promise<Figure> => {
+    const [bytesBefore, putsBefore] = [store.writtenBytes, keys.puts];
+    await write();
     await store.rest();
-    return { name, value: (store.writtenBytes - before) / (puts * LARGE_VALUE_BYTES), target: { timesEtcd: 1.5 } };
+    const value = (store.writtenBytes - bytesBefore) / ((keys.puts - putsBefore) * LARGE_VALUE_BYTES);
+    return { name, value, target: { timesEtcd: 1.5 } };
   };
-  yield await figure("filling", count, (puts) => keys.write(puts));
-  yield await figure("a trickle of 5 MB", TRICKLE_BYTES / LARGE_VALUE_BYTES, (puts) => keys.writeSingly(puts));
-  yield await figure("overwriting all", count, (puts) => keys.write(puts));
+  // Synod's figure would be too good if the writes ended just before a snapshot.
+  const snapshotSlot = async (): Promise<bigint> => (await store.servers.cluster.awaitStatus(0, "an answer", () => true)).snapshotSlot;
+  const overwrite = async (): Promise<void> => {
+    const before = store.servers.kind === "Synod" ? await snapshotSlot() : null;
+    await keys.write(count);
+    while (before !== null && (await snapshotSlot()) === before) {
+      await keys.write(scaled(count, 0.05));
+    }
+  };
+  yield await figure("filling", () => keys.write(count));
+  yield await figure("a trickle of 5 MB", () => keys.writeSingly(TRICKLE_BYTES / LARGE_VALUE_BYTES));
+  yield await figure("overwriting", overwrite);
 }
 
 async function* pages(store: Store, size: number): AsyncGenerator<Figure> {
@@ -146,8 +156,8 @@ async function* pages(store: Store, size: number): AsyncGenerator<Figure> {
   yield { name: "CPU, s", value: store.cpuSeconds - cpuBefore, target: { timesEtcd: 0.1 } };
 }
 
-/** Each watcher has a quiet key, whose only event follows all the others. */
-async function* watchers(store: Store, size: number): AsyncGenerator<Figure> {
+/** Each watcher has a quiet key, whose only event follows all the others. Go's client opens watchers in turn. */
+async function* watchers(store: Store, size: number, opened: "in turn" | "at once"): AsyncGenerator<Figure> {
   const count = scaled(100_000, size);
   await new Keys(store.port, count).write(count);
   const client = new ApiClient(store.address);
@@ -156,13 +166,18 @@ async function* watchers(store: Store, size: number): AsyncGenerator<Figure> {
   await store.rest();
   const cpuBefore = store.cpuSeconds;
   const watch = client.watch();
-  for (const key of quiet) {
-    watch.send({ requestUnion: { case: "createRequest", value: { key, startRevision: 2n } } });
+  const from = performance.now();
+  for (const [at, key] of quiet.entries()) {
+    const id = BigInt(at + 1);
+    watch.send({ requestUnion: { case: "createRequest", value: { key, startRevision: 2n, watchId: id } } });
+    if (opened === "in turn") {
+      await watch.until("a watcher", ({ watchId }) => watchId === id);
+    }
   }
   const served = (): number => new Set(watch.responses.filter(({ events }) => events.length === 1).map(({ watchId }) => watchId)).size;
-  const seconds = await secondsOf(() => until("an event for each watcher", () => served() === WATCHERS || null, PATIENCE_MS));
+  await until("an event for each watcher", () => served() === WATCHERS || null, PATIENCE_MS);
   yield { name: "CPU, s", value: store.cpuSeconds - cpuBefore, target: { timesEtcd: 0.5 } };
-  yield { name: "until all have their event, s", value: seconds };
+  yield { name: "until all have their event, s", value: (performance.now() - from) / 1000 };
 }
 
 async function* largest(store: Store, size: number): AsyncGenerator<Figure> {
@@ -196,6 +211,7 @@ export const ROWS: readonly Row[] = [
   { name: "writers", title: "1,000 puts in flight on one connection", measure: writers },
   { name: "written", title: "bytes for a byte put, at 2 GB", measure: written },
   { name: "pages", title: "1,000,000 keys, 500 at a time", measure: pages },
-  { name: "watchers", title: "1,000 behind 100,000 events", measure: watchers },
+  { name: "watchers", title: "1,000 behind 100,000 events, opened in turn", measure: (store, size) => watchers(store, size, "in turn") },
+  { name: "watch-burst", title: "the same, opened at once", measure: (store, size) => watchers(store, size, "at once") },
   { name: "largest", title: "8 GB, Synod alone", measure: largest, isAlone: true },
 ];

@@ -9,7 +9,7 @@ import { type System, start } from "../systems.js";
 const QUOTA_BYTES = 16 * 2 ** 30;
 const SAMPLE_MS = 20;
 /** A server is at rest when it has written less than REST_BYTES in REST_MS. */
-const REST_MS = 2500;
+const REST_MS = 1500;
 const REST_BYTES = 100_000;
 
 function numberIn(pid: number, file: string, name: string): number {
