@@ -87,6 +87,8 @@ export class Machine {
   delayOf: (from: Address, message: Message) => number | "lost" = () => 0;
   /** Called whenever the process has died. */
   onDeath: (how: string) => void = () => {};
+  /** Settings that a test has changed for the next start. */
+  overrides: Partial<ServerConfig> = {};
 
   constructor(options: MachineOptions) {
     this.options = options;
@@ -239,7 +241,13 @@ export class Machine {
   private async serve(host: Host, storage: Storage, store: KvStore): Promise<void> {
     const { network, monitor, address, index } = this.options;
     const { join, policy } = this;
-    const told = { ...this.options.config, quorum: policy, levelMax: this.levelMax, ...(this.isFailing && { failRate: 1 }) };
+    const told = {
+      ...this.options.config,
+      quorum: policy,
+      levelMax: this.levelMax,
+      ...this.overrides,
+      ...(this.isFailing && { failRate: 1 }),
+    };
     const config = join.length === 0 ? told : { ...told, replicas: [address], join };
     const port = network.portOf(host, address);
     const server = new Server({

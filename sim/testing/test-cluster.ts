@@ -98,6 +98,11 @@ export class TestCluster {
     await this.until(() => this.cluster.server(i) !== null);
   }
 
+  /** Changes settings of server `i` from its next start on. */
+  reconfigure(i: number, changes: Partial<ServerConfig>): void {
+    Object.assign(this.cluster.machine(i).overrides, changes);
+  }
+
   /** Cuts the power of server `i`. */
   kill(i: number): void {
     this.cluster.machine(i).losePower();

@@ -4,11 +4,13 @@ import { type Metadata, metadataGet } from "../grpc/metadata.js";
 
 const VERSION = "synod-version";
 const LEVEL_MAX = "synod-level-max";
+const MEMORY_BYTES = "synod-memory-bytes";
 
-export function buildHeaders({ version, levelMax }: Build): Metadata {
+export function buildHeaders({ version, levelMax, memoryBytes }: Build): Metadata {
   return [
     [VERSION, version],
     [LEVEL_MAX, String(levelMax)],
+    ...(memoryBytes === undefined ? [] : [[MEMORY_BYTES, String(memoryBytes)] as const]),
   ];
 }
 
@@ -16,5 +18,7 @@ export function buildHeaders({ version, levelMax }: Build): Metadata {
 export function buildInHeaders(metadata: Metadata): Build | undefined {
   const version = String(metadataGet(metadata, VERSION));
   const levelMax = Number(metadataGet(metadata, LEVEL_MAX));
-  return /^\d[\w.+-]{0,63}$/.test(version) && Number.isSafeInteger(levelMax) && levelMax >= LEVEL_MIN ? { version, levelMax } : undefined;
+  const memoryBytes = Number(metadataGet(metadata, MEMORY_BYTES));
+  const build = Number.isSafeInteger(memoryBytes) && memoryBytes > 0 ? { version, levelMax, memoryBytes } : { version, levelMax };
+  return /^\d[\w.+-]{0,63}$/.test(version) && Number.isSafeInteger(levelMax) && levelMax >= LEVEL_MIN ? build : undefined;
 }

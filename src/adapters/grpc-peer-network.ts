@@ -1,6 +1,6 @@
 /**
  * The streams to the other servers over gRPC (MultiPaxos.Exchange). Each server opens one to each other server, and sends only on its own.
- * A message for several peers is encoded once. It must never repeat, reorder or judge a message.
+ * A message for several peers is encoded once. It must never repeat or judge a message, and lets small ones pass only large batches.
  */
 import { MalformedBytes } from "../base/bytes.js";
 import type { ServerStream, StreamHandler } from "../grpc/service.js";
@@ -10,7 +10,7 @@ import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
 import type { PeerEvents, PeerNetwork } from "../ports/peer-network.js";
 import { buildInHeaders } from "./build-headers.js";
-import { decodePeerFrame, encodePeerFrame, type PeerFrame } from "./peer-frame.js";
+import { decodePeerFrame, encodePeerFrame, type PeerFrame, PieceJoiner } from "./peer-frame.js";
 import { PeerLink, type PeerLinkOptions } from "./peer-link.js";
 
 /** How long `stop` lets queued messages leave. */
@@ -62,7 +62,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
     let frame: PeerFrame | null = null;
     for (const peer of to) {
       const link = this.links.get(peer);
-      if (link?.connected) {
+      if (link?.connected && !link.takesInBulk(header, message)) {
         frame ??= encodePeerFrame(header, message);
         link.send(frame, message.kind === "hello");
       }
@@ -101,8 +101,13 @@ export class GrpcPeerNetwork implements PeerNetwork {
     let peer: Address | null = null;
     let link: PeerLink | undefined;
     const build = buildInHeaders(stream.metadata);
-    stream.onMessage((frame) => {
+    const joiner = new PieceJoiner();
+    stream.onMessage((bytes) => {
       try {
+        const frame = peer === null ? bytes : joiner.take(bytes);
+        if (frame === null) {
+          return;
+        }
         const { header, message } = decodeEnvelope(decodePeerFrame(frame));
         if (message.kind === "hello") {
           const isNewStream = peer === null;

@@ -1,6 +1,8 @@
 /** PeerFrame, the protobuf message around each protocol message between servers: one bytes field. By hand, since every batch passes here. */
-import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
+import { ByteReader, ByteWriter, EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
+import { uncleared } from "../base/native.js";
 import { encodeHead } from "../paxos/codec/message-codec.js";
+import { BATCH_PAYLOAD_MAX } from "../paxos/terms/batch.js";
 import type { Header, Message } from "../paxos/terms/message.js";
 
 /** Field 1, length-delimited. */
@@ -8,6 +10,12 @@ const TAG = 0x0a;
 const LENGTH_BYTES_MAX = 5;
 /** The most bytes that stand before the payload. */
 const HEAD_BYTES_MAX = 1 + LENGTH_BYTES_MAX;
+/** Fields 2, a number, and 3, length-delimited. */
+const LEFT_TAG = 0x10;
+const PIECE_TAG = 0x1a;
+const PIECE_HEAD_BYTES_MAX = 2 * HEAD_BYTES_MAX;
+/** The largest batch, and what is around it. */
+const JOINED_BYTES_MAX = BATCH_PAYLOAD_MAX + 1024 * 1024;
 
 /** A frame in two pieces that follow each other; the second may be empty. */
 export type PeerFrame = readonly [Uint8Array, Uint8Array];
@@ -30,7 +38,7 @@ export function encodePeerFrame(header: Header, message: Message): PeerFrame {
   return [bytes.subarray(from), payload];
 }
 
-/** The payload as a view into `frame`; throws MalformedBytes. Other fields have no meaning yet, so a frame with any is refused. */
+/** The payload as a view into `frame`; throws MalformedBytes. A frame with any other field is refused. */
 export function decodePeerFrame(frame: Uint8Array): Uint8Array {
   if (frame[0] !== TAG) {
     throw new MalformedBytes("a frame between servers begins with its payload");
@@ -51,4 +59,35 @@ export function decodePeerFrame(frame: Uint8Array): Uint8Array {
     }
   }
   throw new MalformedBytes(`frame of ${frame.length} bytes whose payload length does not match`);
+}
+
+/** A part of a large frame, and how many bytes of that frame follow it. */
+export function encodePiece(piece: Uint8Array, bytesLeft: number): PeerFrame {
+  return [new ByteWriter(PIECE_HEAD_BYTES_MAX).u8(LEFT_TAG).varint(bytesLeft).u8(PIECE_TAG).varint(piece.length).finish(), piece];
+}
+
+/** Puts the pieces on one stream together. Whole frames may come between them. */
+export class PieceJoiner {
+  private whole: Uint8Array | null = null;
+  private filled = 0;
+
+  /** The frame that `frame` is or completes; null if more is to come. Throws MalformedBytes. */
+  take(frame: Uint8Array): Uint8Array | null {
+    if (frame[0] !== LEFT_TAG) {
+      return frame;
+    }
+    const reader = new ByteReader(frame.subarray(1));
+    const left = reader.below(JOINED_BYTES_MAX, "the rest of a frame");
+    const tag = reader.u8();
+    const piece = reader.bytes();
+    reader.end();
+    const whole = this.whole ?? uncleared(piece.length + left);
+    if (tag !== PIECE_TAG || this.filled + piece.length + left !== whole.length) {
+      throw new MalformedBytes("a piece that does not continue its frame");
+    }
+    whole.set(piece, this.filled);
+    this.whole = left > 0 ? whole : null;
+    this.filled = left > 0 ? this.filled + piece.length : 0;
+    return left > 0 ? null : whole;
+  }
 }

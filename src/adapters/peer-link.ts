@@ -15,7 +15,9 @@ import { EMPTY_METADATA, type Metadata } from "../grpc/metadata.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 import { NOT_PROVED, type Security } from "../grpc/tls-client.js";
 import type { Address } from "../paxos/terms/ids.js";
+import type { Header, Message } from "../paxos/terms/message.js";
 import type { Clock, TimerHandle } from "../ports/clock.js";
+import { BulkQueue } from "./bulk-queue.js";
 import type { PeerFrame } from "./peer-frame.js";
 import { PeerName, type PeerNameOptions } from "./peer-name.js";
 
@@ -44,7 +46,7 @@ export const DEAF_CHECKS = 2;
 export const STRAY_END_MS = 100;
 /** Bytes queued to one peer above which messages to it are dropped: it gets them by catch-up. */
 export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
-/** The largest message between servers: a batch or a snapshot chunk of 4 MiB, and what is around it. */
+/** The largest frame between servers: a batch or a snapshot chunk of 4 MiB, and what is around it. Larger batches go in pieces. */
 export const PEER_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 
 export type Connect = (options: ConnectOptions, events: ChannelEvents) => Channel;
@@ -69,6 +71,7 @@ export class PeerLink {
   private readonly options: PeerLinkOptions;
   private channel: Channel | null = null;
   private stream: ClientStream | null = null;
+  private bulk: BulkQueue | null = null;
   private helloSent = false;
   private stopped = false;
   private wasConnected = false;
@@ -179,6 +182,11 @@ export class PeerLink {
     }
   }
 
+  /** Takes a message that is large, or that must stay behind one. False: it is for `send`. */
+  takesInBulk(header: Header, message: Message): boolean {
+    return this.helloSent && this.bulk?.take(header, message) === true;
+  }
+
   /** Queues a frame. Drops it without an open stream, before the Hello on it, or if the queue is full. */
   send([head, payload]: PeerFrame, isHello: boolean): void {
     if (this.stream === null || !(this.helloSent || isHello)) {
@@ -195,6 +203,7 @@ export class PeerLink {
   stop(): void {
     this.stopped = true;
     this.name?.stop();
+    this.bulk?.stop();
     this.timer?.cancel();
     this.watch?.cancel();
     const { channel, stream } = this;
@@ -224,6 +233,15 @@ export class PeerLink {
       },
       { metadata: this.options.metadata ?? EMPTY_METADATA },
     );
+    this.bulk = new BulkQueue({
+      stream: this.stream,
+      clock: this.options.clock,
+      bytesMax: PEER_QUEUE_BYTES_MAX,
+      onSent: (bytes) => {
+        this.sentBytes += bytes;
+      },
+      onDropped: () => this.dropped++,
+    });
     this.age = 0;
     this.look(0);
     this.options.onConnected();
@@ -293,6 +311,8 @@ export class PeerLink {
   private onLost(refused: boolean): void {
     this.channel = null;
     this.stream = null;
+    this.bulk?.stop();
+    this.bulk = null;
     this.timer?.cancel();
     this.watch?.cancel();
     this.silentChecks = 0;

@@ -12,6 +12,10 @@ export type LevelRules = {
   readonly format: number;
   /** The most compares, and the most operations in either branch, of one transaction. A nested one has what its parent leaves. */
   readonly txnOperationsMax: number;
+  /** The longest key that a command may name, in bytes. */
+  readonly keyBytesMax: number;
+  /** The most bytes of a batch. Decoders take those of the newest level; the lower ones are checked where a write arrives. */
+  readonly batchBytesMax: number;
   /** Whether a decided batch that cannot be read is cut short. Otherwise the server applies nothing more. */
   readonly skipsUnreadable: boolean;
   /** Whether a command fails if its reply has more than REPLY_BYTES_MAX. Otherwise it runs, and its session keeps only that it did. */
@@ -23,9 +27,27 @@ export const LEVEL_MIN = 9;
 /** The newest level that this build knows. */
 export const LEVEL_MAX = 10;
 
+const MIB = 1024 * 1024;
+
 const LEVELS: readonly LevelRules[] = [
-  { release: "0.1.0", format: 7, txnOperationsMax: 128, skipsUnreadable: true, refusesLongReplies: true },
-  { release: "0.2.0", format: 8, txnOperationsMax: 1024, skipsUnreadable: false, refusesLongReplies: false },
+  {
+    release: "0.1.0",
+    format: 7,
+    txnOperationsMax: 128,
+    keyBytesMax: 64 * 1024,
+    batchBytesMax: 4 * MIB,
+    skipsUnreadable: true,
+    refusesLongReplies: true,
+  },
+  {
+    release: "0.2.0",
+    format: 8,
+    txnOperationsMax: 65_536,
+    keyBytesMax: 1.5 * MIB,
+    batchBytesMax: 68 * MIB,
+    skipsUnreadable: false,
+    refusesLongReplies: false,
+  },
 ];
 
 export function rulesOf(level: number): LevelRules {
@@ -38,8 +60,8 @@ export function lowestLevel(isEnough: (rules: LevelRules) => boolean): number | 
   return at < 0 ? undefined : LEVEL_MIN + at;
 }
 
-/** What a server runs: its version for people, and the newest level that it knows. */
-export type Build = { readonly version: string; readonly levelMax: number };
+/** What a server runs: its version for people, the newest level that it knows, and the memory that it may use. */
+export type Build = { readonly version: string; readonly levelMax: number; readonly memoryBytes?: number };
 
 /** The build of a server that announces none. */
 export const UNANNOUNCED_BUILD: Build = { version: rulesOf(LEVEL_MIN).release, levelMax: LEVEL_MIN };

@@ -162,6 +162,8 @@ export interface KvStore {
   /** The newest visible revision. */
   readonly revision: Revision;
   readonly compactedRevision: Revision;
+  /** As in `stats`, without the cost of the rest. */
+  readonly liveBytes: number;
 
   /** Applies a batch of commands to its end, however long that takes. Slots rise. Throws MalformedBytes on a corrupt payload. */
   applyBatch(slot: number, payload: Uint8Array, sink: ReplySink, level?: number): void;

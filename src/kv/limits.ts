@@ -4,12 +4,14 @@
  * server never belong here.
  */
 
+import { LEVEL_MAX, rulesOf } from "../base/levels.js";
+
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;
 
-/** The longest key the model holds, in bytes; a server may allow less. */
-export const KEY_BYTES_MAX = 64 * KIB;
+/** The longest key the model holds at any level, in bytes; a server may allow less. */
+export const KEY_BYTES_MAX = rulesOf(LEVEL_MAX).keyBytesMax;
 /** The longest value the model holds, in bytes; a server may allow less. */
 export const VALUE_BYTES_MAX = 64 * MIB;
 

@@ -203,18 +203,19 @@ describe("options of a put", () => {
 
   test("sizes: a key and a value at their limits, and one above", () => {
     const small = Store.empty();
-    const key = new Uint8Array(KEY_BYTES_MAX).fill(1);
-    assert.equal(run(small, { kind: "put", key, value: bytes("v") }).kind, "put");
-    assert.deepEqual(small.get(key)?.value, bytes("v"));
-    const long = run(small, { kind: "put", key: new Uint8Array(KEY_BYTES_MAX + 1), value: bytes("v") });
-    assert.deepEqual(long.kind === "error" ? long.error : undefined, {
-      kind: "key-too-large",
-      limit: KEY_BYTES_MAX,
-      size: KEY_BYTES_MAX + 1,
-    });
+    for (const [level, limit] of [
+      [9, 65_536],
+      [10, KEY_BYTES_MAX],
+    ] as const) {
+      const key = new Uint8Array(limit).fill(1);
+      assert.equal(run(small, { kind: "put", key, value: bytes("v") }, level).kind, "put");
+      assert.deepEqual(small.get(key)?.value, bytes("v"));
+      const long = run(small, { kind: "put", key: new Uint8Array(limit + 1), value: bytes("v") }, level);
+      assert.deepEqual(long.kind === "error" ? long.error : undefined, { kind: "key-too-large", limit, size: limit + 1 });
+      assert.equal(refused(run(small, { kind: "deleteRange", key: new Uint8Array(limit + 1) }, level)), "key-too-large");
+    }
     const huge = run(small, { kind: "put", key: bytes("v"), value: new Uint8Array(VALUE_BYTES_MAX + 1) });
     assert.deepEqual(huge.kind === "error" ? huge.error.kind : undefined, "value-too-large");
-    assert.equal(refused(run(small, { kind: "deleteRange", key: new Uint8Array(KEY_BYTES_MAX + 1) })), "key-too-large");
   });
 });
 

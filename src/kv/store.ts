@@ -40,7 +40,7 @@ import type {
 } from "./kv-store.js";
 import { LeaseKeyScan } from "./leases/lease-keys.js";
 import type { Lease } from "./leases/lease-table.js";
-import { KEY_BYTES_MAX, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "./limits.js";
+import { TXN_OPERATIONS_MAX, VALUE_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "./limits.js";
 import {
   type Found,
   NO_SESSION,
@@ -78,6 +78,9 @@ import { NO_ROW } from "./versions/versions.js";
 
 /** The reclaiming done for each write, in units of work: twice what it leaves behind, so that no load can outrun it. */
 const RECLAIM_UNITS_PER_WRITE = 4;
+
+/** The longest key that every level allows. */
+const PLAIN_KEY_BYTES_MAX = rulesOf(LEVEL_MIN).keyBytesMax;
 
 /** The error for each way in which a session refuses a request. */
 const REFUSED_AS = { stale: "stale-sequence", "too-many": "too-many-outstanding", expired: "session-expired" } as const;
@@ -134,6 +137,10 @@ export class Store implements KvStore {
 
   get compactedRevision(): Revision {
     return revision(this.mvcc.compactedRevision);
+  }
+
+  get liveBytes(): number {
+    return this.mvcc.liveBytes;
   }
 
   get busy(): boolean {
@@ -427,7 +434,7 @@ export class Store implements KvStore {
   }
 
   private admitsPlainPut(keyLength: number, valueLength: number): boolean {
-    const isValid = keyLength > 0 && keyLength <= KEY_BYTES_MAX && valueLength <= VALUE_BYTES_MAX;
+    const isValid = keyLength > 0 && keyLength <= PLAIN_KEY_BYTES_MAX && valueLength <= VALUE_BYTES_MAX;
     return isValid && this.context.quota.hasRoomFor(keyLength + valueLength + VERSION_OVERHEAD_BYTES);
   }
 

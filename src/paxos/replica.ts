@@ -40,6 +40,7 @@ export { ownDisk, unsyncedFor } from "./safety/suspicion.js";
 export { headerOf, isNamed } from "./terms/outbox.js";
 export { createReplica, type ReplicaOptions, type ReplicaState } from "./terms/state.js";
 export { fullDisksSentence } from "./views/disks.js";
+export { smallestMemory } from "./views/memory.js";
 export { riskSentence } from "./views/risk.js";
 export { blockedSentence, type ReplicaStatus, statusOf } from "./views/status.js";
 

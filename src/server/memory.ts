@@ -43,6 +43,6 @@ export function leasesWithin(memoryBytes: number): number {
 /** The quota of a new cluster, in whole MiB. It leaves history its usual size, or a quarter of the room on a small machine. */
 export function quotaWithin(memoryBytes: number): number {
   const room = storeBytesWithin(memoryBytes);
-  const bytes = room - Math.min(room / 4, LIMITS.historyMaxBytes.default);
+  const bytes = Math.min(dataBytesWithin(memoryBytes), room - Math.min(room / 4, LIMITS.historyMaxBytes.default));
   return Math.min(LIMITS.quotaBytes.default, Math.max(1, Math.floor(bytes / MIB)) * MIB);
 }

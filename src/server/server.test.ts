@@ -3,11 +3,12 @@ import { deepEqual, equal, fail, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../sim/testing/test-cluster.js";
 import { present } from "../base/assert.js";
+import { rulesOf } from "../base/levels.js";
 import { utf8Encode } from "../base/utf8.js";
 import { OPEN_END } from "../kv/model.js";
 import { encodePlainPut } from "../kv/operations/command.js";
 import { ANSWER_BYTES_A_TURN } from "./requests/reads.js";
-import { COMMAND_BYTES_MAX } from "./server.js";
+import { commandBytesMax } from "./server.js";
 import { isKept } from "./testing/is-kept.js";
 
 test("three servers found a cluster; each takes writes and reads what the others wrote", async () => {
@@ -244,17 +245,45 @@ test("the quota of the configuration reaches the replicated state and refuses wr
   equal(await cluster.outcomeOf(cluster.put(1, "k", "small")), "ok");
 });
 
-test("the largest write goes through every server, whatever the coordinator's limits; a larger one is refused at once", async () => {
+test("a large write goes through every server, whatever the coordinator's limits; one that no batch holds is refused at once", async () => {
   const cluster = await TestCluster.started(3, { maxRequestBytes: 1024, batchMaxBytes: 1024, windowBytes: 1024 });
-  const room = COMMAND_BYTES_MAX - encodePlainPut(utf8Encode("k"), new Uint8Array()).length;
+  const roomAt = (level: number) => commandBytesMax(rulesOf(level)) - encodePlainPut(utf8Encode("k"), new Uint8Array()).length;
   for (let i = 0; i < 3; i++) {
-    equal(await cluster.outcomeOf(cluster.put(i, "k", "v".repeat(room))), "ok");
-    const { outcome } = cluster.put(i, "k", "v".repeat(room + 1));
-    equal(outcome?.error?.outcome, "not-applied");
-    equal(
-      outcome?.text,
-      `The write takes ${COMMAND_BYTES_MAX + 1} bytes, at most ${COMMAND_BYTES_MAX} are allowed, whatever max_request_bytes says. Nothing was written.`,
-    );
+    equal(await cluster.outcomeOf(cluster.put(i, "k", "v".repeat(roomAt(9) + 2000))), "ok");
+  }
+  const { outcome } = cluster.put(0, "k", "v".repeat(roomAt(10) + 1));
+  equal(outcome?.error?.outcome, "not-applied");
+  equal(outcome?.text, "The write takes 71302145 bytes, at most 71302144 are allowed. Nothing was written.");
+});
+
+test("a large write that was accepted and not decided reaches the next coordinator in a Promise", async () => {
+  const cluster = await TestCluster.started(3);
+  const first = present(cluster.coordinator(), "there is a coordinator");
+  const [holder, next] = [(first + 1) % 3, (first + 2) % 3];
+  equal(await cluster.outcomeOf(cluster.put(first, "k", "small")), "ok");
+  const value = "v".repeat(5_000_000);
+  cluster.lose = (from, to, { kind }) =>
+    kind === "accepted" ||
+    (kind === "propose" && to === cluster.addresses[next]) ||
+    (kind === "prepare" && from === cluster.addresses[holder]);
+  cluster.put(first, "k", value);
+  await cluster.run(50);
+  cluster.kill(first);
+  await cluster.until(() => cluster.coordinator() === next);
+  cluster.lose = () => false;
+  equal((await cluster.outcomeOf(cluster.get(next, "k"))).length, value.length);
+});
+
+test("at level 9 a write above 4 MiB and a key above 64 KiB are refused with the remedy", async () => {
+  const cluster = new TestCluster(1);
+  cluster.reconfigure(0, { levelMax: 9 });
+  await cluster.start(0);
+  await cluster.until(() => cluster.coordinator() !== undefined);
+  const room = commandBytesMax(rulesOf(9)) - encodePlainPut(utf8Encode("k"), new Uint8Array()).length;
+  equal(await cluster.outcomeOf(cluster.put(0, "k", "v".repeat(room))), "ok");
+  equal(await cluster.outcomeOf(cluster.put(0, "k".repeat(65_536), "v")), "ok");
+  for (const box of [cluster.put(0, "k", "v".repeat(room + 1)), cluster.put(0, "k".repeat(65_537), "v")]) {
+    match(await cluster.outcomeOf(box), /needs cluster level 10.*synod upgrade finish.*Nothing was written/);
   }
 });
 

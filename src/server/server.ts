@@ -7,7 +7,7 @@
  * `onEffect` is told when the batch is decided, `onApplied` that it is applied. The queue answers the call in between.
  */
 import { unreachable } from "../base/assert.js";
-import { LEVEL_MAX } from "../base/levels.js";
+import { LEVEL_MAX, LEVEL_MIN, type LevelRules, lowestLevel, rulesOf } from "../base/levels.js";
 import { seedPrng } from "../base/prng.js";
 import { MICROS_A_MILLI } from "../base/time.js";
 import type { KvStore } from "../kv/kv-store.js";
@@ -24,7 +24,6 @@ import {
   riskSentence,
   statusOf,
 } from "../paxos/replica.js";
-import { BATCH_PAYLOAD_MAX } from "../paxos/terms/batch.js";
 import { levelOf } from "../paxos/terms/configuration.js";
 import { type Address, type ClusterId, type Lineage, NO_CLUSTER, type ReplicaId, type Slot } from "../paxos/terms/ids.js";
 import type { MembershipChange } from "../paxos/terms/message.js";
@@ -40,6 +39,7 @@ import { Intake } from "./loop/intake.js";
 import { Pulse } from "./loop/pulse.js";
 import { ReplicaDriver, type ServerEffect } from "./loop/replica-driver.js";
 import { replicaOptions } from "./loop/replica-options.js";
+import { bufferBytes } from "./memory.js";
 import { type Observation, RequestMeter } from "./meters/request-meter.js";
 import { WorkMeter } from "./meters/work-meter.js";
 import { Happenings } from "./recording/happenings.js";
@@ -52,7 +52,7 @@ import { Proposals } from "./requests/proposals.js";
 import { Reads, type ReadWaiter } from "./requests/reads.js";
 import { StoreError } from "./requests/store-error.js";
 import type { WriteNumber, WriteWaiter } from "./requests/write.js";
-import type { WriteQueue } from "./requests/write-queue.js";
+import { WRITES_WAITING_BYTES_MAX, type WriteQueue } from "./requests/write-queue.js";
 import type { ServerOptions } from "./server-options.js";
 import type { ServerCounts, ServerStatus } from "./status.js";
 import { Backup } from "./upkeep/backup.js";
@@ -60,14 +60,18 @@ import { DiskWatch } from "./upkeep/disk-watch.js";
 import { Housekeeping } from "./upkeep/housekeeping.js";
 import { LogSender } from "./upkeep/log-sender.js";
 import { MemberNews } from "./upkeep/member-news.js";
+import { MemoryWatch } from "./upkeep/memory-watch.js";
 import { Notices } from "./upkeep/notices.js";
 import { QuotaWatch } from "./upkeep/quota-watch.js";
 import { Reclaimer } from "./upkeep/reclaimer.js";
+import { Retention } from "./upkeep/retention.js";
 import { Snapshots } from "./upkeep/snapshots.js";
-import { WatchHub } from "./watch/watch-hub.js";
+import { WATCHERS_BYTES_MAX, WatchHub } from "./watch/watch-hub.js";
 
 /** The largest command that fits, alone, in a batch and in a Forward. */
-export const COMMAND_BYTES_MAX = BATCH_PAYLOAD_MAX - 1024;
+export function commandBytesMax({ batchBytesMax }: LevelRules): number {
+  return batchBytesMax - 1024;
+}
 
 export type Identity = {
   readonly clusterId: ClusterId;
@@ -100,6 +104,8 @@ export class Server {
   private readonly reclaimer: Reclaimer;
   private readonly disk: DiskWatch;
   private readonly quota: QuotaWatch;
+  private readonly memory: MemoryWatch;
+  private readonly retention: Retention;
   private readonly notices: Notices;
   private readonly memberNews: MemberNews;
   private readonly departure: Departure;
@@ -136,10 +142,11 @@ export class Server {
       onTurnEnd: (mayCut) => this.onTurnEnd(mayCut),
     });
     const loop = { ...options, life: this.life, driver: this.driver, meter: this.meter, recorder: this.recorder };
-    const caps = { bytes: Math.min(config.batchMaxBytes, COMMAND_BYTES_MAX), commands: config.batchMaxCommands };
+    const caps = { bytes: Math.min(config.batchMaxBytes, commandBytesMax(rulesOf(LEVEL_MIN))), commands: config.batchMaxCommands };
+    const waitingBytesMax = bufferBytes(config.maxMemoryBytes, 1 / 32, WRITES_WAITING_BYTES_MAX);
     this.notices = new Notices({ ...loop, blocked: () => blockedSentence(replica), risk: () => riskSentence(replica) });
     this.memberNews = new MemberNews({ ...loop, replica });
-    this.proposals = new Proposals({ ...loop, notices: this.notices, caps });
+    this.proposals = new Proposals({ ...loop, notices: this.notices, caps, waitingBytesMax });
     this.writes = this.proposals.writes;
     this.applier = new Applier({
       ...loop,
@@ -149,7 +156,11 @@ export class Server {
       onUnreadable: (text) => this.onUnreadable(text),
       isHeld: () => this.watches.isBehind,
     });
-    this.watches = new WatchHub({ ...loop, applier: this.applier });
+    this.watches = new WatchHub({
+      ...loop,
+      bytesMax: bufferBytes(config.maxMemoryBytes, 1 / 8, WATCHERS_BYTES_MAX),
+      applier: this.applier,
+    });
     this.reads = new Reads(this.driver, this.applier, this.meter);
     this.changes = new Changes(loop);
     const parts = { ...loop, proposals: this.proposals, writes: this.writes, applier: this.applier, reads: this.reads };
@@ -158,7 +169,10 @@ export class Server {
     this.intake = new Intake({ ...parts, leases: this.leases, notices: this.notices, failRate });
     this.snapshots = new Snapshots(parts);
     this.logSender = new LogSender(parts);
-    this.housekeeping = new Housekeeping(parts);
+    this.memory = new MemoryWatch(parts);
+    this.retention = new Retention({ ...parts, memory: this.memory });
+    const isNew = given.durable.clusterId === NO_CLUSTER;
+    this.housekeeping = new Housekeeping({ ...parts, memory: this.memory, retention: this.retention, isNew });
     this.reclaimer = new Reclaimer(this.life, this.applier);
     this.disk = new DiskWatch(parts);
     this.quota = new QuotaWatch(parts);
@@ -187,19 +201,20 @@ export class Server {
       waiter.fail(this.life.absence());
       return;
     }
-    const { refusal } = this.disk;
+    const refusal = this.disk.refusal ?? this.memory.refusalOf(command);
     if (refusal !== null) {
       waiter.fail(new StoreError("no-space", "not-applied", `${refusal} Nothing was written.`));
       return;
     }
     const encoded = encodeCommand(command, this.arena.take);
-    if (encoded.length > COMMAND_BYTES_MAX) {
-      const text = `The write takes ${encoded.length} bytes, at most ${COMMAND_BYTES_MAX} are allowed, whatever max_request_bytes says. Nothing was written.`;
+    const levelBySize = lowestLevel((rules) => encoded.length <= commandBytesMax(rules));
+    if (levelBySize === undefined) {
+      const text = `The write takes ${encoded.length} bytes, at most ${commandBytesMax(rulesOf(LEVEL_MAX))} are allowed. Nothing was written.`;
       waiter.fail(new StoreError("too-large", "not-applied", text));
       return;
     }
     const level = currentLevel(this.driver.replica);
-    const needed = level === LEVEL_MAX ? level : levelOfCommand(command);
+    const needed = level === LEVEL_MAX ? level : Math.max(levelBySize, levelOfCommand(command));
     if (needed <= level) {
       this.writes.submit(encoded, waiter, number);
     } else if (hasIdentity(this.driver.replica)) {
@@ -422,6 +437,8 @@ export class Server {
         ...replica.warnings,
         ...[disk, storage.logDamage()?.text].filter((text) => text != null),
         ...this.quota.warnings,
+        ...this.memory.warnings,
+        ...this.retention.warningsAt(this.nowMicros()),
         ...this.notices.warnings,
       ],
     };
@@ -436,7 +453,8 @@ export class Server {
   counts(): ServerCounts {
     const { meter, work } = this;
     const waiting = { waiting: this.writes.waiting, waitingMs: meter.waitingMs };
-    return { ...meter.totals(), ...waiting, work, watches: this.watches.counts(), leases: this.store.leases.size };
+    const limits = { dataBytesMax: this.memory.dataBytesMax, retentionCuts: this.retention.cuts };
+    return { ...meter.totals(), ...waiting, ...limits, work, watches: this.watches.counts(), leases: this.store.leases.size };
   }
 
   // --- time, and the end --------------------------------------------------------------------------------------------
@@ -461,6 +479,7 @@ export class Server {
     this.proposals.tick(now);
     this.notices.tick(now);
     this.quota.tick(now);
+    this.memory.tick(now);
     this.memberNews.tick();
     this.housekeeping.tick(now);
     if (this.serves) {

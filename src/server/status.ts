@@ -10,6 +10,10 @@ export type ServerCounts = RequestTotals & {
   readonly work: WorkCounts;
   readonly watches: WatchCounts;
   readonly leases: number;
+  /** The most data that the memory of the smallest server holds. */
+  readonly dataBytesMax: number;
+  /** Compactions by this server that cut a retention short. */
+  readonly retentionCuts: number;
   /** Writes without an answer. */
   readonly waiting: number;
   /** For how long a write has waited and none was answered. */

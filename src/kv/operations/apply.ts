@@ -59,7 +59,11 @@ function writeSetOf({ mvcc, budget, level }: ApplyContext): WriteSet {
 
 function* applyPut(context: ApplyContext, put: PutRequest): Sliced<Reply> {
   const { mvcc } = context;
-  const refused = checkPut(put) ?? checkLease(mvcc, put) ?? checkExisting(mvcc, put) ?? context.quota.admitPuts([put]);
+  const refused =
+    checkPut(put, rulesOf(context.level).keyBytesMax) ??
+    checkLease(mvcc, put) ??
+    checkExisting(mvcc, put) ??
+    context.quota.admitPuts([put]);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }
@@ -75,7 +79,7 @@ function* applyPut(context: ApplyContext, put: PutRequest): Sliced<Reply> {
 
 function* applyDeleteRange(context: ApplyContext, request: DeleteRangeRequest): Sliced<Reply> {
   const { mvcc } = context;
-  const refused = checkDeleteRange(request);
+  const refused = checkDeleteRange(request, rulesOf(context.level).keyBytesMax);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }
@@ -91,7 +95,8 @@ function* applyDeleteRange(context: ApplyContext, request: DeleteRangeRequest): 
 
 function* applyTxn(context: ApplyContext, txn: TxnRequest): Sliced<Reply> {
   const { mvcc } = context;
-  const refused = checkTxn(txn, undefined, rulesOf(context.level).txnOperationsMax);
+  const { txnOperationsMax, keyBytesMax } = rulesOf(context.level);
+  const refused = checkTxn(txn, undefined, txnOperationsMax, keyBytesMax);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }

@@ -6,7 +6,7 @@
 
 import { assert, unreachable } from "../../base/assert.js";
 import { ByteReader, ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import { LEVEL_MIN } from "../../base/levels.js";
+import { LEVEL_MIN, lowestLevel } from "../../base/levels.js";
 import { SESSION_SECRET_BYTES } from "../limits.js";
 import {
   type DeleteRangeRequest,
@@ -256,5 +256,8 @@ function checkCommand(payload: Uint8Array, from: number, end: number): void {
 
 /** The lowest level at which `command` may be proposed. One that no level takes is refused when it is applied. */
 export function levelOfCommand(command: Command): number {
+  if (command.kind === "put" || command.kind === "deleteRange") {
+    return lowestLevel(({ keyBytesMax }) => command.key.length <= keyBytesMax) ?? LEVEL_MIN;
+  }
   return (command.kind === "txn" ? levelOfTxn(command) : undefined) ?? LEVEL_MIN;
 }

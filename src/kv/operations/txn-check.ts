@@ -2,22 +2,22 @@
  * The checks of a request that need no state: empty keys, sizes, too many operations, and a key that one transaction would put twice.
  * The rules and their order are etcd's (server/etcdserver/api/v3rpc/key.go). Never touches the store.
  */
-import { byteString, compareBytes } from "../../base/bytes.js";
+import { byteString } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
 import { lowestLevel } from "../../base/levels.js";
 import { type KvError, type KvErrorKind, kvError } from "../error.js";
 import { KEY_BYTES_MAX, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX } from "../limits.js";
 import { type DeleteRangeRequest, isOpenEnd, NO_LEASE, type Operation, type PutRequest, type TxnRequest } from "../model.js";
 
-function checkKey(key: Uint8Array): KvError | undefined {
+function checkKey(key: Uint8Array, bytesMax: number): KvError | undefined {
   if (key.length === 0) {
     return kvError("key-not-provided");
   }
-  return key.length > KEY_BYTES_MAX ? kvError("key-too-large", KEY_BYTES_MAX, key.length) : undefined;
+  return key.length > bytesMax ? kvError("key-too-large", bytesMax, key.length) : undefined;
 }
 
-export function checkPut(put: PutRequest): KvError | undefined {
-  const refused = checkKey(put.key);
+export function checkPut(put: PutRequest, keyBytesMax: number = KEY_BYTES_MAX): KvError | undefined {
+  const refused = checkKey(put.key, keyBytesMax);
   if (refused !== undefined) {
     return refused;
   }
@@ -30,8 +30,8 @@ export function checkPut(put: PutRequest): KvError | undefined {
   return put.value.length > VALUE_BYTES_MAX ? kvError("value-too-large", VALUE_BYTES_MAX, put.value.length) : undefined;
 }
 
-export function checkDeleteRange({ key }: DeleteRangeRequest): KvError | undefined {
-  return checkKey(key);
+export function checkDeleteRange({ key }: DeleteRangeRequest, keyBytesMax: number = KEY_BYTES_MAX): KvError | undefined {
+  return checkKey(key, keyBytesMax);
 }
 
 /** Errors that an API found in operations and that the model cannot express. Each is reported in its turn among the other refusals. */
@@ -39,29 +39,37 @@ export type Flaws = ReadonlyMap<Operation, KvErrorKind>;
 const NO_FLAWS: Flaws = new Map();
 
 /** Checks counts and keys, then duplicates. */
-export function checkTxn(txn: TxnRequest, flaws: Flaws = NO_FLAWS, operationsMax: number = TXN_OPERATIONS_MAX): KvError | undefined {
-  return checkShape(txn, operationsMax, flaws) ?? checkBranches(txn);
+export function checkTxn(
+  txn: TxnRequest,
+  flaws: Flaws = NO_FLAWS,
+  operationsMax: number = TXN_OPERATIONS_MAX,
+  keyBytesMax: number = KEY_BYTES_MAX,
+): KvError | undefined {
+  return checkShape(txn, operationsMax, flaws, keyBytesMax) ?? checkBranches(txn);
 }
 
 /** The lowest level at which the state machine takes this transaction. */
 export function levelOfTxn(txn: TxnRequest): number | undefined {
-  return lowestLevel(({ txnOperationsMax }) => checkShape(txn, txnOperationsMax, NO_FLAWS)?.kind !== "too-many-operations");
+  return lowestLevel(({ txnOperationsMax, keyBytesMax }) => {
+    const kind = checkShape(txn, txnOperationsMax, NO_FLAWS, keyBytesMax)?.kind;
+    return kind !== "too-many-operations" && kind !== "key-too-large";
+  });
 }
 
 /** Recursion ends where the budget does: each level takes at least one operation from it. */
-function checkShape(txn: TxnRequest, budget: number, flaws: Flaws): KvError | undefined {
+function checkShape(txn: TxnRequest, budget: number, flaws: Flaws, keyBytesMax: number): KvError | undefined {
   const most = Math.max(txn.compares.length, txn.success.length, txn.failure.length);
   if (most > budget) {
     return kvError("too-many-operations", budget, most);
   }
   for (const compare of txn.compares) {
-    const refused = checkKey(compare.key);
+    const refused = checkKey(compare.key, keyBytesMax);
     if (refused !== undefined) {
       return refused;
     }
   }
   for (const operation of [...txn.success, ...txn.failure]) {
-    const refused = checkOperation(operation, budget - most, flaws);
+    const refused = checkOperation(operation, budget - most, flaws, keyBytesMax);
     const flaw = flaws.get(operation);
     if (refused !== undefined || flaw !== undefined) {
       return refused ?? (flaw && kvError(flaw));
@@ -70,27 +78,16 @@ function checkShape(txn: TxnRequest, budget: number, flaws: Flaws): KvError | un
   return undefined;
 }
 
-function checkOperation(operation: Operation, budget: number, flaws: Flaws): KvError | undefined {
+function checkOperation(operation: Operation, budget: number, flaws: Flaws, keyBytesMax: number): KvError | undefined {
   switch (operation.kind) {
     case "put":
-      return checkPut(operation);
+      return checkPut(operation, keyBytesMax);
     case "deleteRange":
     case "range":
-      return checkKey(operation.key);
+      return checkKey(operation.key, keyBytesMax);
     case "txn":
-      return checkShape(operation, budget, flaws);
+      return checkShape(operation, budget, flaws, keyBytesMax);
   }
-}
-
-/** The keys that a branch puts, indexed by their string form. */
-type Puts = ReadonlyMap<string, Uint8Array>;
-/** The writes of one branch. */
-type Writes = { readonly puts: Puts; readonly deletes: readonly DeleteRangeRequest[] };
-
-/** Ranges without an end cover nothing here: etcd lets a transaction delete from a key on and put above it, in their order. */
-function covers({ key: from, rangeEnd }: DeleteRangeRequest, key: Uint8Array): boolean {
-  const order = compareBytes(key, from);
-  return rangeEnd === undefined ? order === 0 : order >= 0 && !isOpenEnd(rangeEnd) && compareBytes(key, rangeEnd) < 0;
 }
 
 function checkBranches({ success, failure }: TxnRequest): KvError | undefined {
@@ -111,8 +108,9 @@ function putsDistinctKeys(branch: readonly Operation[]): boolean {
 }
 
 /** Gathers the writes of one branch, refusing a key put twice, or put and deleted. */
-class BranchWrites implements Writes {
-  readonly puts = new Map<string, Uint8Array>();
+class BranchWrites {
+  /** The keys that are put, as strings, each with the number of `deletes` that count for it. */
+  readonly puts = new Map<string, number>();
   readonly deletes: DeleteRangeRequest[] = [];
 
   /** False where the branch breaks the rule. Deletes of this level count for all puts, those of nested transactions for later ones. */
@@ -127,7 +125,7 @@ class BranchWrites implements Writes {
         return false;
       }
     }
-    return operations.every((operation) => operation.kind !== "put" || this.addPut(byteString(operation.key), operation.key));
+    return operations.every((operation) => operation.kind !== "put" || this.addPut(byteString(operation.key))) && !this.deletesAPut();
   }
 
   /** Only one side of a nested transaction runs, so both may put the same key. */
@@ -137,13 +135,13 @@ class BranchWrites implements Writes {
     if (!success.collect(txn.success) || !failure.collect(txn.failure)) {
       return false;
     }
-    for (const [name, key] of success.puts) {
-      if (!this.addPut(name, key)) {
+    for (const name of success.puts.keys()) {
+      if (!this.addPut(name)) {
         return false;
       }
     }
-    for (const [name, key] of failure.puts) {
-      if (!success.puts.has(name) && !this.addPut(name, key)) {
+    for (const name of failure.puts.keys()) {
+      if (!success.puts.has(name) && !this.addPut(name)) {
         return false;
       }
     }
@@ -153,11 +151,29 @@ class BranchWrites implements Writes {
     return true;
   }
 
-  private addPut(name: string, key: Uint8Array): boolean {
-    if (this.puts.has(name) || this.deletes.some((range) => covers(range, key))) {
-      return false;
-    }
-    this.puts.set(name, key);
-    return true;
+  private addPut(name: string): boolean {
+    const isNew = !this.puts.has(name);
+    this.puts.set(name, this.deletes.length);
+    return isNew;
   }
+
+  /** Ranges without an end cover nothing here: etcd lets a transaction delete from a key on and put above it, in their order. */
+  private deletesAPut(): boolean {
+    const names = this.deletes.length > 0 ? [...this.puts.keys()].sort() : [];
+    const counts = names.map((name) => this.puts.get(name) ?? 0);
+    return this.deletes.some(({ key, rangeEnd }, i) => {
+      const from = byteString(key);
+      const end = rangeEnd === undefined ? `${from}\0` : isOpenEnd(rangeEnd) ? from : byteString(rangeEnd);
+      return counts.slice(countBelow(names, from), countBelow(names, end)).some((count) => count > i);
+    });
+  }
+}
+
+function countBelow(sorted: readonly string[], name: string): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    [low, high] = (sorted[middle] as string) < name ? [middle + 1, high] : [low, middle];
+  }
+  return low;
 }

@@ -33,13 +33,13 @@ export function payloadOf(requests: readonly Request[]): Uint8Array {
 }
 
 /** Applies one command without a session at the next slot. */
-export function run(store: KvStore, command: Command): Reply {
-  return runIn(store, { session: NO_SESSION, seq: 1, firstUnacked: 0, command });
+export function run(store: KvStore, command: Command, level?: number): Reply {
+  return runIn(store, { session: NO_SESSION, seq: 1, firstUnacked: 0, command }, level);
 }
 
-export function runIn(store: KvStore, request: Request): Reply {
+export function runIn(store: KvStore, request: Request, level?: number): Reply {
   const recorder = new Recorder();
-  store.applyBatch(store.appliedSlot + 1, payloadOf([request]), recorder);
+  store.applyBatch(store.appliedSlot + 1, payloadOf([request]), recorder, level);
   return (recorder.heard[0] as Heard).reply;
 }
 

@@ -150,7 +150,7 @@ export function peekHelloVersion(bytes: Uint8Array): number | null {
 }
 
 /** The size of the message's payloads, so that hot messages are written into a buffer that never grows. */
-function payloadBytes(message: Message): number {
+export function payloadBytes(message: Message): number {
   switch (message.kind) {
     case "snapshotChunk":
       return message.bytes.length;

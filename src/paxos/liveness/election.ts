@@ -6,7 +6,7 @@ import { nextInt } from "../../base/prng.js";
 import { nack, onPrepare } from "../safety/acceptor.js";
 import { hasRoundLeft, startCandidacy } from "../safety/candidate.js";
 import { isLoading } from "../safety/log.js";
-import { recentLongest } from "../safety/patience.js";
+import { patienceWithBatches, recentLongest } from "../safety/patience.js";
 import { hasIdentity, hasQuorum, isFounded, otherVoters, votes } from "../safety/peers.js";
 import { isDiskOk, isHeard, longestDelay, ownDiskTime } from "../safety/suspicion.js";
 import { BALLOT_ZERO, compareBallots, equalBallots } from "../terms/ballot.js";
@@ -56,7 +56,8 @@ export function tickElection(state: ReplicaState, out: Outbox): void {
   }
   if (candidate !== null) {
     const patience = Math.max(micros(ATTEMPT_MS), TRIPS * longestDelay(state));
-    if (candidate.preparedAt !== null && state.now - candidate.lastProgress > patience && !isLoading(state)) {
+    const waited = state.now - candidate.lastProgress;
+    if (candidate.preparedAt !== null && waited > patience && waited > patienceWithBatches(state) && !isLoading(state)) {
       state.candidate = null;
     }
     return;

@@ -3,6 +3,7 @@
  * way when another voter can do better. A wrong guess here costs an election, never agreement.
  */
 import { nextInt } from "../../base/prng.js";
+import { patienceWithBatches } from "../safety/patience.js";
 import { hasQuorum, isCounted, otherVoters, peerOf, quorumWithMe } from "../safety/peers.js";
 import { stepDown } from "../safety/proposer.js";
 import { isDiskOk, isLive, longestDelay, supports, unsyncedFor } from "../safety/suspicion.js";
@@ -142,6 +143,7 @@ function isStuck(state: ReplicaState, { proposals, adopted, lastProgress }: Coor
   return (
     proposals.size + adopted.length > 0 &&
     waited > micros(Math.max(STUCK_MS, suspectMs + pingMs)) &&
-    waited > 2 * (longestDelay(state) + state.syncTime + micros(pingMs))
+    waited > 2 * (longestDelay(state) + state.syncTime + micros(pingMs)) &&
+    waited > patienceWithBatches(state)
   );
 }

@@ -4,6 +4,7 @@
  */
 
 import { currentConfiguration, informPart } from "../safety/log.js";
+import { transferTime } from "../safety/patience.js";
 import { otherVoters, peerOf } from "../safety/peers.js";
 import { isHeard } from "../safety/suspicion.js";
 import { equalBallots } from "../terms/ballot.js";
@@ -134,7 +135,8 @@ export function tickResend(state: ReplicaState, out: Outbox): void {
       peer.failing.clear();
     }
     if (state.now >= peer.resendAt) {
-      const isOld = (_slot: Slot, proposal: Proposal | null): boolean => proposal === null || state.now - proposal.sentAt >= baseWait(peer);
+      const isOld = (_slot: Slot, proposal: Proposal | null): boolean =>
+        proposal === null || state.now - proposal.sentAt >= baseWait(peer) + transferTime(proposal.batch.payload.length);
       askAgain(state, out, peer, isOld);
       peer.resendWait = Math.min(peer.resendWait * 2, micros(RESEND_MS_MAX));
       peer.resendAt = state.now + peer.resendWait;

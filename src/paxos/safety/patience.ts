@@ -9,6 +9,10 @@ import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 const SHRINK_SHARE = 1 / 200;
 /** It shrinks by at most this share of the time that passes, so that stalls of minutes are still known when the next one comes. */
 const SHRINK_RATE_MAX = 1 / 10;
+/** A batch above this size is expected to travel at 20 MB a second, and is given up only if it takes TRANSFERS times as long. */
+const USUAL_BYTES_MAX = 4 * 1024 * 1024;
+const BYTES_A_MICRO = 20;
+const TRANSFERS = 10;
 
 /**
  * Advances the replica's clock to the machine's time `now`. Ticks come several times in a Ping interval, so a longer gap between two events
@@ -37,6 +41,20 @@ export function noteRoundTrip(state: ReplicaState, peer: Peer, sentAt: Micros): 
     peer.overdueAt = roundTrip === patience ? state.now : peer.overdueAt;
   }
   return roundTrip;
+}
+
+/** The time for `bytes` of batches to reach a peer and its disk, beyond its round trip. That covers batches of the usual size. */
+export function transferTime(bytes: number): Micros {
+  return bytes > USUAL_BYTES_MAX ? Math.ceil(bytes / BYTES_A_MICRO) : 0;
+}
+
+/** How much longer than usual a ballot may go without progress, because large batches that we have accepted are on their way. */
+export function patienceWithBatches({ durable, decided }: ReplicaState): Micros {
+  let time = 0;
+  for (const [slot, { batch }] of durable.accepted) {
+    time += slot > decided ? transferTime(batch.payload.length) : 0;
+  }
+  return TRANSFERS * time;
 }
 
 /** Called once in a Ping interval. */

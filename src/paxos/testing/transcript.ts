@@ -203,8 +203,8 @@ class Runner {
         this.makeCoordinator(name);
         return true;
       case "propose":
-        for (const text of words.texts) {
-          cluster.step(name, { kind: "propose", batch: commandsBatch(utf8Encode(text)), now });
+        for (const batch of words.named.has("bytes") ? [textBatch(words)] : words.texts.map((text) => commandsBatch(utf8Encode(text)))) {
+          cluster.step(name, { kind: "propose", batch, now });
         }
         return true;
       case "read":

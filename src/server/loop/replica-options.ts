@@ -6,8 +6,8 @@ import { address } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../config.js";
 
 /** The build that a server announces. */
-export function buildOf({ version, levelMax = LEVEL_MAX }: ServerConfig): Build {
-  return { version, levelMax };
+export function buildOf({ version, levelMax = LEVEL_MAX, maxMemoryBytes }: ServerConfig): Build {
+  return { version, levelMax, memoryBytes: maxMemoryBytes };
 }
 
 /** The options of a replica that draws from `seed`. */

@@ -20,7 +20,7 @@ import type { RequestMeter } from "../meters/request-meter.js";
 import type { Recorder } from "../recording/recorder.js";
 import type { Notices } from "../upkeep/notices.js";
 import { ForwardReplies, readForward, readForwardedReplies } from "./forwards.js";
-import { type BatchCaps, WriteQueue } from "./write-queue.js";
+import { type BatchCaps, WRITES_WAITING_BYTES_MAX, WriteQueue } from "./write-queue.js";
 
 /** A Forward that nobody answered for this long is sent again. */
 export const FORWARD_RETRY_MS = 1000;
@@ -38,6 +38,7 @@ const NONE = [] as const;
 
 export type ProposalsOptions = {
   readonly caps: BatchCaps;
+  readonly waitingBytesMax?: number;
   readonly clock: Pick<Clock, "nowMicros">;
   readonly random: Random;
   readonly notices: Pick<Notices, "unreadable">;
@@ -62,8 +63,8 @@ export class Proposals {
   constructor(options: ProposalsOptions) {
     this.options = options;
     this.replies = new ForwardReplies(options.driver);
-    const { driver, meter, random } = options;
-    this.writes = new WriteQueue({ nonce: drawNonce(random), driver, replies: this.replies, meter });
+    const { driver, meter, random, waitingBytesMax = WRITES_WAITING_BYTES_MAX } = options;
+    this.writes = new WriteQueue({ nonce: drawNonce(random), driver, replies: this.replies, meter, waitingBytesMax });
     this.nextForward = Number(BigInt.asUintN(FORWARD_ID_BITS, drawNonce(options.random)));
   }
 

@@ -31,6 +31,8 @@ export type BatchCaps = { readonly bytes: number; readonly commands: number };
 export type WriteQueueOptions = {
   /** 64 unpredictable bits, by which this server knows the reply to its registration. */
   readonly nonce: bigint;
+  /** Less than WRITES_WAITING_BYTES_MAX where memory is short. */
+  readonly waitingBytesMax?: number;
   /** Calls for the end of the turn, in which the queue is sent. */
   readonly driver: Pick<ReplicaDriver, "wantTurn">;
   /** For other servers, whose writes are applied here. */
@@ -68,6 +70,11 @@ export class WriteQueue implements ReplySink {
     this.registration = this.register();
   }
 
+  /** The write that crosses this bound is still taken, so that one of any size gets through. */
+  private get bytesMax(): number {
+    return this.options.waitingBytesMax ?? WRITES_WAITING_BYTES_MAX;
+  }
+
   /** Calls of clients that wait for an answer. */
   get waiting(): number {
     return this.calls;
@@ -80,8 +87,8 @@ export class WriteQueue implements ReplySink {
 
   /** Queues a client's write, or attaches the call to the same write if it is already in progress. `command` is encoded, and is kept. */
   submit(command: Uint8Array, waiter: WriteWaiter, number?: WriteNumber): void {
-    if (this.calls >= WRITES_WAITING_MAX || this.ofClients.bytes + command.length > WRITES_WAITING_BYTES_MAX) {
-      const limit = `${WRITES_WAITING_MAX} writes or ${WRITES_WAITING_BYTES_MAX} bytes of them`;
+    if (this.calls >= WRITES_WAITING_MAX || this.ofClients.bytes >= this.bytesMax) {
+      const limit = `${WRITES_WAITING_MAX} writes or ${this.bytesMax} bytes of them`;
       waiter.fail(new StoreError("overloaded", "not-applied", `At most ${limit} may wait, and ${this.calls} do. Nothing was written.`));
       return;
     }
@@ -113,8 +120,7 @@ export class WriteQueue implements ReplySink {
    */
   submitForwarded(asked: readonly ForwardedCommand[], call: ForwardedCall): boolean {
     const fresh = asked.filter(({ session, seq }) => this.find(session, seq) === undefined);
-    const bytes = fresh.reduce((sum, { command }) => sum + command.length, 0);
-    if (this.ofServers.writes + fresh.length > WRITES_WAITING_MAX || this.ofServers.bytes + bytes > WRITES_WAITING_BYTES_MAX) {
+    if (this.ofServers.writes + fresh.length > WRITES_WAITING_MAX || (fresh.length > 0 && this.ofServers.bytes >= this.bytesMax)) {
       return false;
     }
     const isPart = fresh.length < asked.length; // do not keep the whole message alive for a part of it

@@ -10,7 +10,10 @@ import { type Command, encodeCommand } from "../../kv/operations/command.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../config.js";
 import type { Applier } from "../loop/applier.js";
+import type { ReplicaDriver } from "../loop/replica-driver.js";
+import { quotaWithin } from "../memory.js";
 import type { WriteQueue } from "../requests/write-queue.js";
+import type { Retention } from "./retention.js";
 
 /** How often the coordinator checks, which is also the precision of ages. */
 export const CHECK_INTERVAL_MS = 1000;
@@ -20,14 +23,18 @@ export const SAMPLES_MAX = 1200;
 export const SESSION_IDLE_MS = 3_600_000;
 /** Sessions are not expired until this many slots were used, so that an idle cluster writes nothing. */
 export const SESSION_EXPIRY_SLOTS_MIN = 1000;
-/** History that exceeds its limit is cut to this share of it, so that compactions are rare. */
-const HISTORY_SHARE_KEPT = 0.5;
 /** A command whose effect does not show in the state is proposed again after this. */
 const REPEAT_MS = 5000;
 
 export type HousekeepingOptions = {
-  readonly config: Pick<ServerConfig, "historyMaxAgeMs" | "historyMaxBytes" | "quotaBytes">;
+  readonly config: Pick<ServerConfig, "historyMaxAgeMs" | "quotaBytes" | "isSet">;
   readonly applier: Pick<Applier, "store">;
+  readonly driver: Pick<ReplicaDriver, "replica">;
+  readonly retention: Retention;
+  /** The memory of the smallest server. */
+  readonly memory: { readonly bytes: number };
+  /** Whether this server started without data. */
+  readonly isNew: boolean;
   readonly writes: Pick<WriteQueue, "submitOwn">;
 };
 
@@ -37,6 +44,8 @@ export class Housekeeping {
   private readonly options: HousekeepingOptions;
   private samples: Sample[] = [];
   private active = false;
+  /** The last slot that earlier coordinators may have decided. */
+  private inherited = 0;
   private nextCheck: Micros = 0;
   private compactingTo = 0;
   private expiredBelow = 0;
@@ -48,7 +57,9 @@ export class Housekeeping {
 
   /** Discards the samples when the coordinator or its ballot changes. */
   onCoordination(active: boolean): void {
+    const { decided, coordinator } = this.options.driver.replica;
     this.active = active;
+    this.inherited = Math.max(decided, coordinator?.recovered ?? 0);
     this.samples = [];
     this.compactingTo = 0;
     this.repeatAt = 0;
@@ -56,22 +67,37 @@ export class Housekeeping {
   }
 
   tick(now: Micros): void {
-    if (!this.active || now < this.nextCheck) {
+    const store = this.options.applier.store;
+    // Until it has applied what its predecessors decided, a coordinator sees an old quota and an old size.
+    if (!this.active || store.appliedSlot < this.inherited) {
+      return;
+    }
+    if (now < this.nextCheck) {
+      if (this.options.retention.isUrgent(store)) {
+        this.compact(now, store);
+      }
       return;
     }
     this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
-    const store = this.options.applier.store;
     this.sample({ at: now, revision: store.revision, slot: store.appliedSlot });
     if (now >= this.repeatAt) {
       this.repeatAt = now + REPEAT_MS * MICROS_A_MILLI;
       this.compactingTo = 0;
-      const { quotaBytes, quotaCountsHistory } = store.stats();
-      if (quotaCountsHistory || quotaBytes !== this.options.config.quotaBytes) {
-        this.propose({ kind: "setQuota", bytes: this.options.config.quotaBytes });
-      }
+      this.setQuota(store);
     }
     this.compact(now, store);
     this.expireSessions(now, store);
+  }
+
+  /** Without a setting, a new cluster gets the quota that its memory allows, and an existing one keeps what it has. */
+  private setQuota(store: KvStore): void {
+    const { config, memory, isNew } = this.options;
+    const { quotaBytes, quotaCountsHistory: wasNeverSet } = store.stats();
+    const usual = wasNeverSet && isNew ? quotaWithin(memory.bytes) : quotaBytes;
+    const bytes = config.isSet.quotaBytes ? config.quotaBytes : usual;
+    if (wasNeverSet || bytes !== quotaBytes) {
+      this.propose({ kind: "setQuota", bytes });
+    }
   }
 
   private sample(sample: Sample): void {
@@ -86,8 +112,11 @@ export class Housekeeping {
   }
 
   private compact(now: Micros, store: KvStore): void {
+    const { retention } = this.options;
+    const expired = Math.max(this.targetByAge(now), retention.targetByRevisions(now, store));
+    const byBytes = this.compactingTo <= store.compactedRevision ? retention.targetByBytes(now, store, expired) : 0;
     // Keep the newest revision: clients that read it watch from there, even if nothing was written for a long time.
-    const target = Math.min(Math.max(this.targetByAge(now), this.targetByBytes(store)), store.revision - 1);
+    const target = Math.min(Math.max(expired, byBytes), store.revision - 1);
     if (target > store.compactedRevision && target > this.compactingTo) {
       this.compactingTo = target;
       this.propose({ kind: "compact", revision: target });
@@ -98,14 +127,6 @@ export class Housekeeping {
   private targetByAge(now: Micros): number {
     const horizon = now - this.options.config.historyMaxAgeMs * MICROS_A_MILLI;
     return this.samples.findLast(({ at }) => at <= horizon)?.revision ?? 0;
-  }
-
-  /** The history may not outgrow the quota either, so that a small quota means a small server. */
-  private targetByBytes(store: KvStore): number {
-    const { historyMaxBytes, quotaBytes } = this.options.config;
-    const limit = Math.min(historyMaxBytes, quotaBytes);
-    const isDue = this.compactingTo <= store.compactedRevision && store.stats().historyBytes > limit;
-    return isDue ? store.revisionLeaving(limit * HISTORY_SHARE_KEPT) : 0;
   }
 
   private expireSessions(now: Micros, store: KvStore): void {

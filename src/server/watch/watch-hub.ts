@@ -38,6 +38,8 @@ type Question = { readonly watchers: ReadonlySet<Watcher>; readonly tell: Tell; 
 export type WatchHubOptions = {
   readonly applier: Pick<Applier, "store">;
   readonly life: Pick<Lifecycle, "after" | "endOfTurn" | "takesStreams" | "absence">;
+  /** Less than WATCHERS_BYTES_MAX where memory is short. */
+  readonly bytesMax?: number;
   /** Less in tests only. */
   readonly sliceUnits?: number;
 };
@@ -100,7 +102,7 @@ export class WatchHub {
       return life.absence();
     }
     const weight = weightOf(interest);
-    if (weight + (this.bytesOf.get(owner) ?? 0) > WATCHERS_BYTES_MAX - this.bytes - weight) {
+    if (weight + (this.bytesOf.get(owner) ?? 0) > (this.options.bytesMax ?? WATCHERS_BYTES_MAX) - this.bytes - weight) {
       const text = "This connection has its share of the watchers that this server can hold: ask another server, or end some of them.";
       return new StoreError("overloaded", "not-applied", text);
     }

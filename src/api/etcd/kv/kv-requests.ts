@@ -64,8 +64,8 @@ const TXN = { compare: bytesTag(1), success: bytesTag(2), failure: bytesTag(3) }
  * The log holds no deeper one, whatever `max_txn_ops` allows. */
 const DEPTH_MAX = 2 * TXN_OPERATIONS_MAX;
 /**
- * Operations of a transaction and all that are nested in it. etcd bounds each list alone, so that one request may hold 160,000 of them; the
- * rule of duplicate keys compares every put with every delete, and would keep each server busy for a minute.
+ * Operations of a transaction and all that are nested in it. etcd bounds each list alone, so that one request may hold 160,000 of them,
+ * which every server would have to check in one go.
  */
 const ALL_OPERATIONS_MAX = 8 * TXN_OPERATIONS_MAX;
 /** Compares and two branches: a transaction that fills all three always fits. */

@@ -1,12 +1,11 @@
 /** Synod's own metrics. Each name says its unit, and the help what it means for people who are paged by it. */
 
 import { MILLIS_A_SECOND } from "../../../base/time.js";
-import type { ServerStatus } from "../../../server/status.js";
 import type { Facts } from "./facts.js";
 import { counter, type Family, gauge, histogram } from "./family.js";
 
 export function ownMetrics(facts: Facts): readonly Family[] {
-  return [...requests(facts), ...agreement(facts), ...store(facts.status), ...peers(facts)];
+  return [...requests(facts), ...agreement(facts), ...store(facts), ...peers(facts)];
 }
 
 function requests({ counts }: Facts): readonly Family[] {
@@ -52,7 +51,7 @@ function agreement({ status, counts: { work } }: Facts): readonly Family[] {
   ];
 }
 
-function store({ store: stats, diskBytes }: ServerStatus): readonly Family[] {
+function store({ status: { store: stats, diskBytes }, counts }: Facts): readonly Family[] {
   return [
     gauge("synod_revision", "Newest revision of the store.", stats.revision),
     gauge("synod_compacted_revision", "Revision up to which the history is gone.", stats.compactedRevision),
@@ -60,6 +59,8 @@ function store({ store: stats, diskBytes }: ServerStatus): readonly Family[] {
     gauge("synod_data_bytes", "Bytes of current keys, values and leases. The quota limits them.", stats.liveBytes),
     gauge("synod_history_bytes", "Bytes of old versions. A compaction frees them.", stats.historyBytes),
     gauge("synod_quota_bytes", "Limit of synod_data_bytes. Above it, writes are refused.", stats.quotaBytes),
+    gauge("synod_data_max_bytes", "Data that the memory of the smallest server holds. Above it, writes are refused.", counts.dataBytesMax),
+    counter("synod_retention_cuts_total", "Compactions by this server that came before the retention was over.", counts.retentionCuts),
     gauge("synod_store_memory_bytes", "Memory that this server uses for the store.", stats.memoryBytes),
     gauge("synod_disk_bytes", "Bytes in the data directory.", diskBytes),
     gauge("synod_sessions", "Sessions of clients and servers.", stats.sessions),
