@@ -1,11 +1,11 @@
 /** Starts the web page. It must never write text of the cluster as markup: keys and values may hold anything. */
 import { render } from "preact";
 import { Members } from "./members/members.js";
-import { takeToken } from "./members/token.js";
-import { Shell } from "./shell/shell.js";
+import { storedUser, takeToken } from "./members/token.js";
+import { Gate } from "./shell/gate.js";
 import { applyTheme } from "./shell/theme.js";
 
 applyTheme();
 const token = takeToken(location, history, sessionStorage);
-const members = new Members({ home: location.host, scheme: location.protocol, token });
-render(<Shell members={members} />, document.body);
+const members = new Members({ home: location.host, scheme: location.protocol, token, user: storedUser(sessionStorage) });
+render(<Gate members={members} />, document.body);

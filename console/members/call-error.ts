@@ -1,7 +1,7 @@
 /** The error of a failed call. It must never claim that nothing happened if that is not known. */
 
 /** Status codes of gRPC that the page tells apart. */
-export const CODE = { unavailable: 14, unauthenticated: 16 } as const;
+export const CODE = { permissionDenied: 7, unavailable: 14, unauthenticated: 16 } as const;
 
 export class CallError extends Error {
   override readonly name = "CallError";
@@ -21,4 +21,9 @@ export class CallError extends Error {
     this.isAnswered = options.isAnswered;
     this.isLate = options.isLate ?? false;
   }
+}
+
+/** Whether the user lacks a right. Nothing has happened then, and asking again does not help. */
+export function isDenied(error: unknown): boolean {
+  return error instanceof CallError && error.code === CODE.permissionDenied;
 }

@@ -5,6 +5,7 @@
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { parseAddress } from "../../src/base/address.js";
 import { Admin } from "../../src/gen/admin_pb.js";
+import { Auth } from "../../src/gen/etcd/rpc_pb.js";
 import { compareRows, gatherStatus, type ServerRow } from "../../src/operator/gather.js";
 import { type Health, judge } from "../../src/operator/health.js";
 import { membersOf } from "../../src/operator/members.js";
@@ -12,6 +13,7 @@ import { CallError, CODE } from "./call-error.js";
 import { inOrder } from "./choose.js";
 import { type CallOptions, callAt } from "./http-call.js";
 import { type StreamMethod, streamAt } from "./http-stream.js";
+import { Identity, needsLogin } from "./identity.js";
 import { Patience } from "./patience.js";
 import { Statuses } from "./statuses.js";
 
@@ -37,11 +39,16 @@ const READ_MS_MIN = 2000;
 /** A frozen server does not end its streams, so the page checks this often whether it has moved to another server. */
 const LOOK_EVERY_MS = 250;
 
+/** `home`: the server that the page came from, as the address bar names it; `scheme`: "http:" or "https:". */
+type Start = { readonly home: string; readonly scheme: string; readonly token: string; readonly user?: string };
+
 export class Members {
+  identity: Identity;
+  /** Called when the server behind the page refuses `ended`. The page is a visitor from then on. */
+  onLoginNeeded: (ended: Identity) => void = () => {};
   private readonly home: string;
   private readonly homeOrigin: string;
   private readonly scheme: string;
-  private readonly token: string;
   /** All that can be asked, the best first. */
   private endpoints: readonly string[];
   private last: Cluster | undefined;
@@ -49,19 +56,13 @@ export class Members {
   /** By endpoint and method. */
   private readonly patience = new Map<string, Patience>();
 
-  /** `home`: the server that the page came from, as the address bar names it; `scheme`: "http:" or "https:". */
-  constructor({ home, scheme, token }: { readonly home: string; readonly scheme: string; readonly token: string }) {
+  constructor({ home, scheme, token, user }: Start) {
     const address = parseAddress(home, { defaultPort: scheme === "https:" ? 443 : 80 });
     this.home = "canonical" in address ? address.canonical : home;
     this.homeOrigin = `${scheme}//${home}`;
     this.scheme = scheme;
-    this.token = token;
+    this.identity = new Identity(token, user);
     this.endpoints = [this.home];
-  }
-
-  /** Whether the page knows the cluster's secret, and so may change members. */
-  get isOperator(): boolean {
-    return this.token !== "";
   }
 
   get via(): string {
@@ -78,6 +79,21 @@ export class Members {
     this.endpoints = inOrder(rows, this.via);
     this.last = { rows, health: judge(rows), slow, isBreakable, via: this.via, atMs };
     return this.last;
+  }
+
+  /** Brings the roles of a logged-in user up to date. */
+  async refreshRoles(): Promise<void> {
+    const { identity } = this;
+    if (identity.user === "") {
+      return;
+    }
+    const { enabled, authRevision } = await this.read(Auth.method.authStatus, {});
+    if (!enabled) {
+      this.end(identity);
+    } else if (authRevision !== identity.rightsRevision) {
+      identity.roles = (await this.read(Auth.method.userGet, { name: identity.user })).roles;
+      identity.rightsRevision = authRevision;
+    }
   }
 
   /** A call that changes nothing: where a server does not answer, the next one is asked. */
@@ -121,14 +137,18 @@ export class Members {
     this.patience.set(kind, patience);
     const timeoutMs = (options.timeoutMs ?? CALL_MS_MIN) + patience.extraMs;
     const askedAt = performance.now();
+    const { identity } = this;
     try {
-      const answer = await callAt({ origin: this.originOf(endpoint), token: this.token }, method, request, { ...options, timeoutMs });
+      const answer = await callAt({ origin: this.originOf(endpoint), token: identity.token }, method, request, { ...options, timeoutMs });
       patience.answered(performance.now() - askedAt);
       this.statuses.heard(endpoint);
       return answer;
     } catch (error) {
       if (error instanceof CallError && error.isLate) {
         patience.missed(timeoutMs);
+      }
+      if (needsLogin(error) && endpoint === this.via) {
+        this.end(identity);
       }
       throw error;
     }
@@ -147,9 +167,22 @@ export class Members {
     const moved = new AbortController();
     const look = setInterval(() => this.via !== endpoint && moved.abort(), LOOK_EVERY_MS);
     try {
-      yield* streamAt({ origin: this.originOf(endpoint), token: this.token }, method, request, AbortSignal.any([signal, moved.signal]));
+      yield* streamAt(
+        { origin: this.originOf(endpoint), token: this.identity.token },
+        method,
+        request,
+        AbortSignal.any([signal, moved.signal]),
+      );
     } finally {
       clearInterval(look);
+    }
+  }
+
+  /** Of the many calls that are refused together, only the first counts. */
+  private end(identity: Identity): void {
+    if (identity === this.identity) {
+      this.identity = new Identity("");
+      this.onLoginNeeded(identity);
     }
   }
 

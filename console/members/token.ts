@@ -1,9 +1,10 @@
 /**
- * The proof that the page may change things: a token made from the cluster's secret, passed in the fragment of the page's address, which
+ * The page's token: that of a login, or one made from the cluster's secret and passed in the fragment of the page's address, which
  * browsers send to nobody. It must never stay in the address bar, where people copy it, nor outlive the tab.
  */
 
 const NAME = "token";
+const USER = "user";
 
 /** Moves the token from the address into the tab's storage; returns what is stored, "" without one. */
 export function takeToken(
@@ -13,8 +14,19 @@ export function takeToken(
 ): string {
   const prefix = `#${NAME}=`;
   if (address.hash.startsWith(prefix)) {
-    storage.setItem(NAME, decodeURIComponent(address.hash.slice(prefix.length)));
+    storeLogin(storage, { user: "", token: decodeURIComponent(address.hash.slice(prefix.length)) });
     history.replaceState(null, "", "#");
   }
   return storage.getItem(NAME) ?? "";
+}
+
+/** The user whose token is stored; "" for the token of `synod console`, and without one. */
+export function storedUser(storage: Pick<Storage, "getItem">): string {
+  return storage.getItem(USER) ?? "";
+}
+
+/** Keeps a login for the tab's next load. Two empty texts forget it. */
+export function storeLogin(storage: Pick<Storage, "setItem">, { user, token }: { readonly user: string; readonly token: string }): void {
+  storage.setItem(NAME, token);
+  storage.setItem(USER, user);
 }

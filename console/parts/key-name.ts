@@ -45,6 +45,11 @@ export function textOf(name: KeyName): string {
   return shown.replace(UNSHOWN_SPACE, "\\x20");
 }
 
+/** The name of a user or role, shown as a key is. */
+export function shownText(text: string): string {
+  return textOf(nameOf(utf8Encode(text)));
+}
+
 /** The key that a person means by `text`: the inverse of `textOf`. */
 export function nameOfText(text: string): KeyName {
   const names = text.split(ESCAPE).map((part, index) => {

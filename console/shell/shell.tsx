@@ -17,6 +17,7 @@ const STATUS_EVERY_MS = 1000;
 
 export function Shell({ members }: { readonly members: Members }): JSX.Element {
   const { value: cluster } = usePoll(STATUS_EVERY_MS, () => members.gather());
+  usePoll(STATUS_EVERY_MS, () => members.refreshRoles());
   const route = useRoute();
   const help = useRef<HTMLDialogElement>(null);
   const main = useRef<HTMLElement>(null);

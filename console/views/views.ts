@@ -6,6 +6,7 @@ import { ClientsView } from "./clients/clients.js";
 import { ClusterView } from "./cluster/cluster.js";
 import { KeysView } from "./keys/keys.js";
 import { MembersView } from "./members/members.js";
+import { UsersView } from "./users/users.js";
 
 export type View = {
   /** As it stands in the address: `#keys`. */
@@ -23,4 +24,5 @@ export const VIEWS: readonly View[] = [
   { id: "keys", title: "Keys", Component: KeysView },
   { id: "clients", title: "Clients", Component: ClientsView },
   { id: "members", title: "Members", Component: MembersView },
+  { id: "users", title: "Users", Component: UsersView },
 ];

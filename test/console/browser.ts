@@ -86,7 +86,7 @@ async function open(browser: Browser, address: string, look: Look, complaints: s
     }
   });
   await page.goto(`http://${address}/#${view}`);
-  await page.locator("header .state").waitFor();
+  await page.locator("header .state, .login").waitFor();
   return page;
 }
 

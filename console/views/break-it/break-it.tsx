@@ -19,7 +19,7 @@ const EVERY_MS = 250;
 const ANSWER_MS_MIN = 500;
 
 export function BreakItView(): JSX.Element {
-  const { isOperator } = useMembers();
+  const { hasConsoleToken } = useMembers().identity;
   return (
     <div class="wrap break-it">
       <h1>Try to make it lose a write</h1>
@@ -27,7 +27,7 @@ export function BreakItView(): JSX.Element {
         A client writes one key after another, and reads each back. Break what you like. These buttons exist because <code>synod up</code>{" "}
         started this cluster.
       </p>
-      {isOperator ? <Trials /> : <Closed />}
+      {hasConsoleToken ? <Trials /> : <Closed />}
     </div>
   );
 }

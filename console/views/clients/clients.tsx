@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { Clients } from "../../../src/gen/clients_pb.js";
 import { useCluster, useMembers } from "../../members/context.js";
 import { useNews } from "../../members/news.js";
+import { NeedsRoot } from "../../parts/read-only.js";
 import { coordinatorOf } from "../../parts/server-glyph.js";
 import { joined } from "./joined.js";
 import { Leases } from "./leases.js";
@@ -13,6 +14,16 @@ import "./clients.css";
 const EVERY_MS = 1000;
 
 export function ClientsView(): JSX.Element {
+  const { user, isRoot } = useMembers().identity;
+  return (
+    <div class="wrap clients">
+      <h1>Clients: locks, watches, leases</h1>
+      {user === "" || isRoot ? <Lists /> : <NeedsRoot what="This view shows the keys of all users, so it" />}
+    </div>
+  );
+}
+
+function Lists(): JSX.Element | null {
   const members = useMembers();
   const answering = useCluster()?.rows.filter(({ status }) => status !== undefined) ?? [];
   // Only the coordinator knows how much time leases have left.
@@ -25,16 +36,11 @@ export function ClientsView(): JSX.Element {
   const full = told.filter(({ watchesOnly }) => !watchesOnly);
   const source = full.find(({ endpoint }) => endpoint === first) ?? full[0];
   const now = source && joined(told, source.answer);
-  return (
-    <div class="wrap clients">
-      <h1>Clients: locks, watches, leases</h1>
-      {now !== undefined && (
-        <>
-          <Locks now={now} />
-          <Watches now={now} />
-          <Leases now={now} />
-        </>
-      )}
-    </div>
+  return now === undefined ? null : (
+    <>
+      <Locks now={now} />
+      <Watches now={now} />
+      <Leases now={now} />
+    </>
   );
 }

@@ -5,6 +5,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { utf8Decode, utf8Encode } from "../../../src/base/utf8.js";
+import { isDenied } from "../../members/call-error.js";
 import { useMembers } from "../../members/context.js";
 import { countText } from "../../parts/format.js";
 import type { KeyName } from "../../parts/key-name.js";
@@ -107,7 +108,12 @@ function Review({ name, draft, onChange, onSaved, children }: Props & { readonly
         onChange({ ...draft, base: outcome.base, step: "conflict" });
       }
     } catch (error) {
-      setProblem(error instanceof Error ? error.message : String(error));
+      const reason = error instanceof Error ? error.message : String(error);
+      setProblem(
+        isDenied(error)
+          ? "Not saved: you need the rights to read and to write this key. Your text is kept."
+          : `Not saved, as far as this page knows: ${reason}. Your text is kept. Saving again is safe.`,
+      );
     } finally {
       setBusy(false);
     }
@@ -122,7 +128,7 @@ function Review({ name, draft, onChange, onSaved, children }: Props & { readonly
       {children}
       {problem !== "" && (
         <p class="note hot" role="alert">
-          Not saved, as far as this page knows: {problem}. Your text is kept. Saving again is safe.
+          {problem}
         </p>
       )}
       <div class="row actions">

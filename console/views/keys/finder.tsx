@@ -30,6 +30,8 @@ export function Finder({ selected, drafts, onSelect, onCreate }: Props): JSX.Ele
   const [withDeleted, setWithDeleted] = useState(false);
   const [, draw] = useState({});
   const tree = useMemo(() => new KeyTree(members, () => draw({})), [members]);
+  const { rightsRevision } = members.identity; // rights change what is listed, and move no revision of the store
+  useEffect(() => (rightsRevision === 0n ? undefined : tree.reload()), [tree, rightsRevision]);
   const { found, error: searchError } = useSearch(text, withDeleted);
   const inView = useRef<readonly Row[]>([]);
   useShortcuts([{ keys: ["/"], label: "Search keys", act: () => box.current?.focus() }]);
@@ -67,7 +69,7 @@ export function Finder({ selected, drafts, onSelect, onCreate }: Props): JSX.Ele
           value={text}
           onInput={({ currentTarget }) => setText(currentTarget.value.trim())}
         />
-        <button type="button" disabled={!members.isOperator} onClick={onCreate}>
+        <button type="button" disabled={!members.identity.mayWrite} onClick={onCreate}>
           New key
         </button>
       </div>
@@ -128,6 +130,10 @@ function useSearch(text: string, withDeleted: boolean): { readonly found: Found;
 function Counts({ text, found: { entries, searched, state } }: { readonly text: string; readonly found: Found }): JSX.Element {
   const cluster = useCluster();
   const status = cluster?.rows.find(({ endpoint }) => endpoint === cluster.via)?.status;
+  const { isLimited } = useMembers().identity;
+  if (text === "" && isLimited) {
+    return <>Only the keys that you may read are listed.</>;
+  }
   if (text === "") {
     return (
       <>{status && `${countText(status.keys)} keys, ${sizeText(Number(status.dataBytes))} of ${sizeText(Number(status.quotaBytes))}.`}</>

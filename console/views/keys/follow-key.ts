@@ -5,6 +5,7 @@
 import type { Event } from "../../../src/gen/etcd/data_pb.js";
 import { Watch } from "../../../src/gen/etcd/rpc_pb.js";
 import { Keyspace } from "../../../src/gen/keyspace_pb.js";
+import { isDenied } from "../../members/call-error.js";
 import type { Members } from "../../members/members.js";
 import { pause, visible } from "../../members/poll.js";
 import { bytesOf, type KeyName } from "../../parts/key-name.js";
@@ -22,7 +23,7 @@ export type Follower = {
   readonly fail: (error: unknown) => void;
 };
 
-/** Follows the key until `signal`. */
+/** Follows the key until `signal`, or until the user may not read it. */
 export async function followKey(members: Pick<Members, "read" | "stream">, name: KeyName, follower: Follower): Promise<void> {
   const { signal, change, fail } = follower;
   const key = bytesOf(name);
@@ -41,6 +42,10 @@ export async function followKey(members: Pick<Members, "read" | "stream">, name:
     } catch (error) {
       if (!signal.aborted) {
         fail(error);
+      }
+      if (isDenied(error)) {
+        change(() => undefined);
+        return;
       }
     }
     await pause(RETRY_MS);

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { utf8Decode } from "../../../src/base/utf8.js";
 import { Keyspace } from "../../../src/gen/keyspace_pb.js";
+import { isDenied } from "../../members/call-error.js";
 import { useMembers } from "../../members/context.js";
 import { countText, sizeText, whenText } from "../../parts/format.js";
 import { bytesOf, type KeyName, textOf } from "../../parts/key-name.js";
@@ -31,7 +32,7 @@ export function KeyPane({ name, draft, onDraft }: Props): JSX.Element {
     const stopped = new AbortController();
     void followKey(members, name, { signal: stopped.signal, change: setLog, fail: setError });
     return () => stopped.abort();
-  }, [members, name]);
+  }, [members, name, members.identity.rightsRevision]);
   const newest = log?.versions[0];
   const onMore = async (): Promise<void> => {
     const before = log?.versions.at(-1)?.revision ?? 0n;
@@ -49,7 +50,7 @@ export function KeyPane({ name, draft, onDraft }: Props): JSX.Element {
       <ReadOnly />
       {error instanceof Error && (
         <p class="note hot" role="status">
-          This key may have changed: {error.message}. The page tries again.
+          {isDenied(error) ? "You may not read this key." : `This key may have changed: ${error.message}. The page tries again.`}
         </p>
       )}
       {draft !== undefined && (log !== undefined || draft.base === undefined) ? (
@@ -75,7 +76,9 @@ export function KeyPane({ name, draft, onDraft }: Props): JSX.Element {
           {log !== undefined && newest !== undefined && (
             <History
               log={log}
-              onRestore={members.isOperator ? ({ value, revision }) => begin({ value, restores: revision, step: "review" }) : undefined}
+              onRestore={
+                members.identity.mayWrite ? ({ value, revision }) => begin({ value, restores: revision, step: "review" }) : undefined
+              }
               onMore={() => void onMore().catch(setError)}
             />
           )}
@@ -129,7 +132,7 @@ type PresentProps = {
 
 /** The value as it is, or the way back to the last one. */
 function Present({ newest: { value }, versions, onBegin }: PresentProps): JSX.Element {
-  const mayWrite = useMembers().isOperator;
+  const { mayWrite } = useMembers().identity;
   const last = versions.find((version) => version.value !== undefined);
   if (value === undefined) {
     return (

@@ -52,7 +52,13 @@ export class KeyTree {
 
   showDeleted(withDeleted: boolean): void {
     this.withDeleted = withDeleted;
+    this.reload();
+  }
+
+  /** Forgets what was loaded, and what is being loaded. Open folders stay open. */
+  reload(): void {
     this.listings = new Map();
+    this.loading.clear();
     this.seen = { stretches: "", revision: 0n };
     this.draw();
   }

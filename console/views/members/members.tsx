@@ -7,7 +7,7 @@ import { useState } from "preact/hooks";
 import { newest } from "../../../src/operator/health.js";
 import { configurationLine, membersOf } from "../../../src/operator/members.js";
 import { useCluster } from "../../members/context.js";
-import { ReadOnly } from "../../parts/read-only.js";
+import { NeedsRoot, ReadOnly } from "../../parts/read-only.js";
 import { coordinatorOf } from "../../parts/server-glyph.js";
 import { Addition } from "./addition.js";
 import { Removal } from "./removal.js";
@@ -27,6 +27,7 @@ export function MembersView(): JSX.Element {
     <div class="wrap members">
       <h1>Members</h1>
       <ReadOnly />
+      <NeedsRoot what="Changing the members" />
       {view === undefined ? (
         <p class={cluster === undefined ? "soft" : "note hot"}>
           {cluster === undefined ? "Asking the servers ..." : "No server answers. Start one."}

@@ -36,7 +36,7 @@ export function useChanges(view: StatusResponse | undefined): Changes {
     tell(members.write(Admin.method.changeMembers, { change: wanted, target }, options).then(() => done));
   return {
     outcome,
-    isOpen: members.isOperator && !isBusy,
+    isOpen: members.identity.isRoot && !isBusy,
     remove: ({ replicaId }) => change({ case: "remove", value: replicaId }, `Server ${replicaId} was removed.`),
     promote: ({ replicaId }) => change({ case: "promote", value: replicaId }, `Server ${replicaId} votes.`),
     handOver: () =>

@@ -22,7 +22,7 @@ const HARMLESS = {
 export function TestWrite(): JSX.Element {
   const members = useMembers();
   const [problem, setProblem] = useState("");
-  if (!members.isOperator) {
+  if (!members.identity.isRoot) {
     return (
       <p class="soft">
         Try <code>synod put city Paris</code>.

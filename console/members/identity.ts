@@ -1,0 +1,49 @@
+/** Whom the page calls as. It only decides what the page offers: the servers decide what is allowed. */
+import { CallError } from "./call-error.js";
+
+/** The role that allows everything. */
+export const ROOT_ROLE = "root";
+
+/** etcd's texts for a caller that has to log in. The codes alone would not tell them from other refusals. */
+const NEEDS_LOGIN = /^etcdserver: (user name is empty|invalid auth token|revision of auth store is old)/;
+
+export class Identity {
+  /** "" for a visitor, and with the token of `synod console`. */
+  readonly user: string;
+  /** "" for a visitor. */
+  readonly token: string;
+  /** The user's roles; undefined until they are known. */
+  roles: readonly string[] | undefined;
+  /** Rises with each change of any user or role. */
+  rightsRevision = 0n;
+
+  constructor(token: string, user = "") {
+    this.token = token;
+    this.user = user;
+  }
+
+  /** Whether the page may try to change keys. */
+  get mayWrite(): boolean {
+    return this.token !== "";
+  }
+
+  /** Whether the page has the token of `synod console`, which counts as root. */
+  get hasConsoleToken(): boolean {
+    return this.token !== "" && this.user === "";
+  }
+
+  /** Whether the page may change members. */
+  get isRoot(): boolean {
+    return this.hasConsoleToken || this.roles?.includes(ROOT_ROLE) === true;
+  }
+
+  /** Whether a user is logged in who is known to lack the role root. */
+  get isLimited(): boolean {
+    return this.roles !== undefined && !this.isRoot;
+  }
+}
+
+/** Whether a call failed for want of a login. */
+export function needsLogin(error: unknown): boolean {
+  return error instanceof CallError && NEEDS_LOGIN.test(error.message);
+}
