@@ -39,11 +39,17 @@ export function believedUntil(sentAt: number, ttlSeconds: bigint): number {
 
 /** A client of the server at `host:port`. It never repeats a call, and dials again for the next one if the connection is lost. */
 export class ApiClient {
+  /** The token of a login, sent with each call; "" for none. */
+  token = "";
   private readonly address: string;
   private dialled: Channel | undefined;
 
   constructor(address: string) {
     this.address = address;
+  }
+
+  private get metadata(): Metadata {
+    return this.token === "" ? [] : [["token", this.token]];
   }
 
   private get channel(): Channel {
@@ -85,7 +91,10 @@ export class ApiClient {
     request: MessageInitShape<I>,
     timeoutMs = CALL_MS,
   ): Promise<UnaryReply> {
-    return this.channel.unary(pathOf(method), toBinary(method.input, create(method.input, request)), { timeoutMs });
+    return this.channel.unary(pathOf(method), toBinary(method.input, create(method.input, request)), {
+      timeoutMs,
+      metadata: this.metadata,
+    });
   }
 
   /** All messages of the answer to one request. */
@@ -96,7 +105,7 @@ export class ApiClient {
     const messages: MessageShape<O>[] = [];
     const end = await new Promise<CallStatus>((onEnd) => {
       const onMessage = (message: Uint8Array): void => void messages.push(fromBinary(method.output, message));
-      const call = this.channel.open(pathOf(method), { onMessage, onEnd }, { timeoutMs: CALL_MS });
+      const call = this.channel.open(pathOf(method), { onMessage, onEnd }, { timeoutMs: CALL_MS, metadata: this.metadata });
       call.send(toBinary(method.input, create(method.input, request)));
       call.halfClose();
     });
@@ -104,7 +113,7 @@ export class ApiClient {
     return messages;
   }
 
-  watch(metadata: Metadata = []): WatchStream {
+  watch(metadata: Metadata = this.metadata): WatchStream {
     return new WatchStream(this.channel, metadata);
   }
 

@@ -38,6 +38,12 @@ export function etcdToCompare(): Etcd | null {
   return etcd;
 }
 
+/** As `etcdToCompare`, but it fetches nothing, and takes only 3.5.30 or newer: older ones lack checks of users' rights. */
+export function etcdWithAllChecks(): Etcd | undefined {
+  const found = [process.env["SYNOD_ETCD"] || "etcd", join(FETCHED, "usr", "bin", "etcd")].flatMap((program) => etcdAt(program) ?? []);
+  return found.find(({ version }) => version.localeCompare("3.5.30", "en", { numeric: true }) >= 0);
+}
+
 /** One founding member. Addresses are `host:port`. */
 export type Member = {
   readonly index: number;

@@ -17,6 +17,11 @@ export const KINDS = ["Synod", "etcd"] as const;
 /** One of `KINDS`. */
 export type Kind = (typeof KINDS)[number];
 
+/** The password that `enableUsers` gives to root. */
+export const ROOT_PASSWORD = "root's secret";
+/** Options under which a login takes next to no time. */
+export const CHEAP_LOGINS = { settings: { bcrypt_cost: 4 }, etcdFlags: ["--bcrypt-cost", "4"] } as const;
+
 const ASK_MS = 2000;
 const TEST_MS = 300_000;
 
@@ -55,6 +60,8 @@ export class Servers {
   readonly kind: Kind;
   /** The processes, their folders and logs. Its calls of Synod's own API work only for Synod. */
   readonly cluster: Cluster;
+  /** The token that `ask` sends; "" for none. */
+  token = "";
   private readonly options: StoreOptions;
   /** The servers that are killed, paused or isolated. */
   private readonly away = new Set<number>();
@@ -124,10 +131,36 @@ export class Servers {
   /** Calls the JSON gateway of a server, such as `ask(0, "kv/compaction", { revision })`. */
   async ask<Answer>(index: number, path: string, request: object = {}): Promise<Answer> {
     const { ca } = this.options;
-    const asked = askHttp(this.endpoint(index), `/v3/${path}`, JSON.stringify(request), ca === undefined ? {} : { ca });
+    const headers = this.token === "" ? {} : { authorization: this.token };
+    const asked = askHttp(this.endpoint(index), `/v3/${path}`, JSON.stringify(request), { headers, ...(ca !== undefined && { ca }) });
     const { status, text } = await within(`an answer to ${path}`, asked, path === "maintenance/status" ? ASK_MS : undefined);
     assert.equal(status, 200, text);
     return JSON.parse(text);
+  }
+
+  /** Logs in, so that `ask` and `leader` call as that user from now on. */
+  async logIn(name: string, password: string): Promise<void> {
+    this.token = "";
+    this.token = (await this.ask<{ token: string }>(0, "auth/authenticate", { name, password })).token;
+  }
+
+  /** Adds a user with a role of the same name, which may read and write the keys that begin with `prefix`, an ASCII text. */
+  async addUser(name: string, password: string, prefix?: string): Promise<void> {
+    await this.ask(0, "auth/user/add", { name, password });
+    await this.ask(0, "auth/role/add", { name });
+    await this.ask(0, "auth/user/grant", { user: name, role: name });
+    if (prefix !== undefined) {
+      const end = prefix.replace(/.$/, (last) => String.fromCharCode(last.charCodeAt(0) + 1));
+      const perm = { permType: "READWRITE", key: btoa(prefix || "\0"), range_end: btoa(end || "\0") };
+      await this.ask(0, "auth/role/grant", { name, perm });
+    }
+  }
+
+  /** Adds root, turns users on, and logs in as root. */
+  async enableUsers(): Promise<void> {
+    await this.addUser("root", ROOT_PASSWORD);
+    await this.ask(0, "auth/enable");
+    await this.logIn("root", ROOT_PASSWORD);
   }
 
   /** kill -9, and waits for the end. */
@@ -209,10 +242,13 @@ export async function withServers(kind: Kind, options: StoreOptions, body: (serv
   }
 }
 
-/** Runs `body` with one new server of each kind, and a temporary folder. */
-export function withBoth(body: (endpoints: readonly [synod: string, etcd: string], folder: string) => Promise<void>): Promise<void> {
-  return withServers("etcd", { waits: false }, (etcd) =>
-    withServers("Synod", {}, async (synod) => {
+/** Runs `body` with one new server of each kind, and a temporary folder. `program` starts etcd. */
+export function withBoth(
+  body: (endpoints: readonly [synod: string, etcd: string], folder: string) => Promise<void>,
+  program = "etcd",
+): Promise<void> {
+  return withServers("etcd", { ...CHEAP_LOGINS, program: [program], waits: false }, (etcd) =>
+    withServers("Synod", CHEAP_LOGINS, async (synod) => {
       await etcd.leader();
       await body([synod.endpoint(0), etcd.endpoint(0)], synod.cluster.folder);
     }),
