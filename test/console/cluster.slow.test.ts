@@ -8,7 +8,7 @@ import { checkLooks, LACKS_BROWSER, withConsole } from "./browser.js";
 
 const SIZE = 5;
 /** All but Break it. */
-const VIEWS = 4;
+const VIEWS = 5;
 /** No poll that has begun takes longer; and each begins within this time. */
 const UNDER_WAY_MS = 2500;
 /** Longer than two rounds of statuses. */
