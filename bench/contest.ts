@@ -97,6 +97,7 @@ export class Contest {
     try {
       for (const system of systems) {
         clusters.push({ system, servers: await start(system, row.servers) });
+        await system.prepare?.((clusters.at(-1) as Cluster).servers);
       }
       for (const cluster of clusters) {
         await this.again(`${row.name}: warming up ${cluster.system.name}`, () => this.warmUp(row, cluster));
@@ -208,9 +209,10 @@ export class Contest {
   }
 }
 
-function baseJob(cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" | "ports" | "pids" | "warmUpMs"> {
+function baseJob(cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" | "token" | "ports" | "pids" | "warmUpMs"> {
   return {
     ...cluster.system.protocol,
+    token: cluster.servers.token,
     ports: view.servers.slice(0, 1).map((server) => server.port),
     pids: view.servers.map((server) => server.pid),
     warmUpMs: 0,

@@ -20,6 +20,8 @@ export type System = {
   readonly protocol: Protocol;
   readonly kind: Kind;
   readonly options: StoreOptions;
+  /** Sets a new cluster up. If it logs in, the load runs as that user. */
+  readonly prepare?: (servers: Servers) => Promise<void>;
 };
 
 export type Server = { readonly port: number; readonly pid: number };

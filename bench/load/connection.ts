@@ -43,6 +43,7 @@ export class Connection implements FrameSink {
   readonly ready: Promise<void>;
   private readonly socket: Socket;
   private readonly events: ConnectionEvents;
+  private readonly token: string;
   private readonly reader = new FrameReader(this, FRAME_BYTES_DEFAULT);
   private readonly encoder = new HpackEncoder();
   private readonly status = new StatusReader(new HpackDecoder(WINDOW_DEFAULT));
@@ -59,8 +60,9 @@ export class Connection implements FrameSink {
   private onReady: () => void = () => {};
 
   /** `open` returns a socket that passes incoming bytes to its argument. The bytes are valid only during that call. */
-  constructor(open: (onBytes: (bytes: Buffer) => void) => Socket, events: ConnectionEvents) {
+  constructor(open: (onBytes: (bytes: Buffer) => void) => Socket, events: ConnectionEvents, token = "") {
     this.events = events;
+    this.token = token;
     this.ready = new Promise((resolve) => {
       this.onReady = resolve;
     });
@@ -162,7 +164,8 @@ export class Connection implements FrameSink {
     let head = this.heads.get(path);
     if (head === undefined) {
       const fields = [":method", "POST", ":scheme", "http", ":path", path, ":authority", "bench"];
-      head = new RepeatedBlock([...fields, "content-type", "application/grpc", "te", "trailers"]);
+      const login = this.token === "" ? [] : ["token", this.token];
+      head = new RepeatedBlock([...fields, "content-type", "application/grpc", "te", "trailers", ...login]);
       this.heads.set(path, head);
     }
     return head;

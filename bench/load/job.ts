@@ -16,6 +16,8 @@ export type Job = {
   readonly work?: Work;
   /** Connections use TLS. */
   readonly isEncrypted: boolean;
+  /** The token of a login, sent with each call. */
+  readonly token?: string;
   /** Connections are spread over these ports of the loopback interface. */
   readonly ports: readonly number[];
   readonly connections: number;
