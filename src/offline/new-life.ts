@@ -65,8 +65,9 @@ export function onlyVoter(before: Configuration, address: Address, diskId: DiskI
   const others = before.roster.filter((entry) => entry.address !== address);
   const roster = others.map((entry) => ({ ...entry, electable: entry.electable || isVoter(before, entry.replica) }));
   assert(!roster.some((entry) => entry.replica === replica), "an id that nobody had");
+  const { origin: _, ...lasting } = before;
   return {
-    ...before,
+    ...lasting,
     epoch: before.epoch + 1,
     prevEpoch: before.epoch,
     voters: [replica],

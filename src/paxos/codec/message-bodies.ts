@@ -5,7 +5,7 @@
 import { assert } from "../../base/assert.js";
 import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.js";
 import { BATCH_PAYLOAD_MAX } from "../terms/batch.js";
-import { MEMBERS_MAX, readReplicaId } from "../terms/configuration.js";
+import { MEMBERS_MAX, ORIGIN_LEVEL, readOrigin, readReplicaId } from "../terms/configuration.js";
 import { type Address, BOOTS_END, type ReplicaId, type Slot } from "../terms/ids.js";
 import { readLabel, writeLabel } from "../terms/label.js";
 import type {
@@ -72,6 +72,9 @@ export function writeHello(writer: ByteWriter, hello: Hello): void {
     writer.text(listed);
   }
   writer.varint(hello.decided).varint(hello.highestRound);
+  if (hello.origin !== undefined) {
+    writer.bytes(hello.origin);
+  }
 }
 
 export function readHello(reader: ByteReader, peerVersion: number): Hello {
@@ -85,7 +88,9 @@ export function readHello(reader: ByteReader, peerVersion: number): Hello {
     list.push(readAddress(reader));
   }
   const decided = readSlot(reader);
-  return { kind: "hello", peerVersion, diskId, boot, beginning, address, label, list, decided, highestRound: reader.varint() };
+  const highestRound = reader.varint();
+  const origin = peerVersion >= ORIGIN_LEVEL && reader.remaining > 0 ? { origin: readOrigin(reader) } : {};
+  return { kind: "hello", peerVersion, diskId, boot, beginning, address, label, list, decided, highestRound, ...origin };
 }
 
 export function writeReminder(writer: ByteWriter, { diskId, boot, start, held, promised }: Reminder): void {

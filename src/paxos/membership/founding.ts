@@ -11,7 +11,7 @@ import { askEverythingAgain, hastenResend } from "../liveness/resend.js";
 import { hasForgotten, isContinued, isFormerLife, noteDisk, remind } from "../safety/disk-memory.js";
 import { currentConfiguration, resetLog } from "../safety/log.js";
 import { allPeers, currentLevel, hasIdentity, isCounted, sameCluster } from "../safety/peers.js";
-import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, rosterEntry } from "../terms/configuration.js";
+import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, ORIGIN_LEVEL, rosterEntry } from "../terms/configuration.js";
 import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
 import type { DiskMemory, Genesis, Header, Hello } from "../terms/message.js";
@@ -40,7 +40,20 @@ function ownHello(state: ReplicaState): Hello {
     list: options.join.length > 0 ? [] : sorted(options.list),
     decided: state.decided,
     highestRound: state.highestRound,
+    ...originPart(state),
   };
+}
+
+/**
+ * A founder's origin raises the version of its Hello, so no build that would ignore it founds with this server. The exception is
+ * a cluster of such builds that exists already: this server has lost its disk, and must be heard to join.
+ */
+function originPart(state: ReplicaState): Partial<Pick<Hello, "peerVersion" | "origin">> {
+  const { origin, join } = state.options;
+  const isOldMember = ({ replica, hello }: Peer): boolean =>
+    replica !== UNASSIGNED && hello !== null && buildOf(hello).levelMax < ORIGIN_LEVEL;
+  const isFounder = !hasIdentity(state) && join.length === 0 && ![...state.peers.values()].some(isOldMember);
+  return origin !== undefined && isFounder ? { peerVersion: ORIGIN_LEVEL, origin } : {};
 }
 
 /** Hello names an identity, so it is a pledge: it is sent only after all pending records are synced. */
@@ -149,6 +162,7 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
   }
   const members: { address: Address; diskId: DiskId }[] = [];
   let level = state.options.build.levelMax;
+  let origin: Uint8Array | undefined;
   for (const listed of list) {
     const hello = listed === state.options.address ? ownHello(state) : state.peers.get(listed)?.hello;
     const isNew = listed === state.options.address || state.peers.get(listed)?.replica === UNASSIGNED;
@@ -157,10 +171,14 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
     }
     members.push({ address: listed, diskId: hello.diskId });
     level = Math.min(level, buildOf(hello).levelMax);
+    origin ??= hello.origin;
+  }
+  if (origin !== undefined && level < ORIGIN_LEVEL) {
+    return; // `peerWarnings` names the server that is too old
   }
   const drawn = (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) | 1n;
   const lineage = { number: 1, random: (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) };
-  const configuration = atLevel(withLabels(state, genesisConfiguration(members)), level);
+  const configuration = { ...atLevel(withLabels(state, genesisConfiguration(members)), level), ...(origin && { origin }) };
   giveGenesis(state, out, { clusterId: clusterId(drawn), lineage, configuration });
   notice(state, out, "info", "founded", `Founding a cluster of ${members.length}: ${list.join(", ")}.`);
 }

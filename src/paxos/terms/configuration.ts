@@ -45,6 +45,8 @@ export type Configuration = {
   readonly nextReplicaId: ReplicaId;
   /** The cluster's level (PROTOCOL §4.10); absent at the lowest. It never falls. */
   readonly level?: number;
+  /** What the state machine holds before slot 1, if not nothing (PROTOCOL §4.8). Only in the first configuration; opaque here. */
+  readonly origin?: Uint8Array;
 };
 
 export function levelOf({ level = LEVEL_MIN }: Configuration): number {
@@ -72,6 +74,10 @@ const LABELLED = 2;
 
 /** In place of the epoch, which is never 0: the level and the epoch follow. Level 9 has no such mark. */
 const LEVELLED = 0;
+/** In place of the level, which is never 0: the origin and the level follow. */
+const WITH_ORIGIN = 0;
+/** Bounds what a decoder allocates. */
+const ORIGIN_BYTES_MAX = 1024;
 
 const VOTER_WEIGHT = 2;
 const TIE_BREAK_WEIGHT = 3;
@@ -135,7 +141,11 @@ export function genesisConfiguration(members: ReadonlyArray<{ readonly address: 
 
 export function writeConfiguration(writer: ByteWriter, configuration: Configuration): void {
   if (configuration.level !== undefined) {
-    writer.varint(LEVELLED).varint(configuration.level);
+    writer.varint(LEVELLED);
+    if (configuration.origin !== undefined) {
+      writer.varint(WITH_ORIGIN).bytes(configuration.origin);
+    }
+    writer.varint(configuration.level);
   }
   writer.varint(configuration.epoch).varint(configuration.prevEpoch).varint(configuration.voters.length);
   for (const voter of configuration.voters) {
@@ -150,23 +160,35 @@ export function writeConfiguration(writer: ByteWriter, configuration: Configurat
 
 export function readConfiguration(reader: ByteReader): Configuration {
   const first = reader.below(EPOCHS_END, "an epoch");
-  const level = first === LEVELLED ? readLevel(reader) : LEVEL_MIN;
+  const { level, ...origin } = first === LEVELLED ? readLevelled(reader) : { level: LEVEL_MIN };
   const epoch = first === LEVELLED ? reader.below(EPOCHS_END, "an epoch") : first;
   const prevEpoch = reader.varint();
   const voters = Array.from({ length: readCount(reader) }, () => readReplicaId(reader));
   const tieBreak = readReplicaId(reader);
   const roster = Array.from({ length: readCount(reader) }, () => readRosterEntry(reader));
   const nextReplicaId = readReplicaId(reader);
-  const configuration = { epoch, prevEpoch, voters, tieBreak, roster, nextReplicaId };
+  const configuration = { epoch, prevEpoch, voters, tieBreak, roster, nextReplicaId, ...origin };
   if (!isSound(configuration)) {
     throw new MalformedBytes(`configuration of epoch ${epoch} that contradicts itself`);
   }
   return atLevel(configuration, level);
 }
 
+function readLevelled(reader: ByteReader): { readonly level: number; readonly origin?: Uint8Array } {
+  const first = reader.varint();
+  return first === WITH_ORIGIN ? { origin: readOrigin(reader), level: readLevel(reader) } : { level: checkLevel(first) };
+}
+
+export function readOrigin(reader: ByteReader): Uint8Array {
+  return new Uint8Array(reader.raw(reader.below(ORIGIN_BYTES_MAX + 1, "the length of an origin")));
+}
+
 /** A level above the lowest, which is never written. */
 export function readLevel(reader: ByteReader): number {
-  const level = reader.varint();
+  return checkLevel(reader.varint());
+}
+
+function checkLevel(level: number): number {
   if (level <= LEVEL_MIN || level > LEVEL_MAX) {
     throw new MalformedBytes(`level ${level}, this server knows ${LEVEL_MIN} to ${LEVEL_MAX}`);
   }
@@ -235,3 +257,5 @@ function readRosterDiskId(reader: ByteReader): DiskId | null {
 
 /** The epoch of the configuration that Genesis names. */
 export const FOUNDING_EPOCH = 1;
+/** The lowest level of a cluster with an origin. */
+export const ORIGIN_LEVEL = 10;

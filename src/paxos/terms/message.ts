@@ -47,7 +47,7 @@ export type DiskMemory = Omit<Beginning, "startBefore"> & { readonly diskId: Dis
 /** First on every connection, and again when the sender gets an identity. */
 export type Hello = {
   readonly kind: "hello";
-  /** The level of the sender's cluster; the lowest from a new server. */
+  /** The level of the sender's cluster; from a new server the lowest, or the lowest that its `origin` needs. */
   readonly peerVersion: number;
   /** It travels in the headers of the stream, because a Hello of level 9 cannot grow. Absent from a server of that level's release. */
   readonly build?: Build;
@@ -62,6 +62,8 @@ export type Hello = {
   readonly list: readonly Address[];
   readonly decided: Slot;
   readonly highestRound: number;
+  /** From a new server that wants its cluster to begin with this state. */
+  readonly origin?: Uint8Array;
 };
 
 /** The coordinator of `ballot` announces that all slots up to `decided` are decided, and hash to `chain`. */

@@ -45,6 +45,8 @@ export type ReplicaOptions = {
   readonly build: Build;
   /** All servers that found the cluster, this one included, in any order. */
   readonly list: readonly Address[];
+  /** What the state machine shall begin with, if this server is a founder. */
+  readonly origin?: Uint8Array | undefined;
   /** Seeds the replica's generator; from true randomness outside tests. */
   readonly seed: number;
   /** h: interval of the all-to-all Ping. Default 100. */

@@ -2,9 +2,11 @@
  * Explanations of founding, joining and removal, for operators. They must never change the state, and no rule may depend on their wording.
  */
 
+import { rulesOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
 import { currentConfiguration } from "../safety/log.js";
 import { allPeers, hasIdentity } from "../safety/peers.js";
 import { ROUND_ELECTED_MAX } from "../terms/ballot.js";
+import { ORIGIN_LEVEL } from "../terms/configuration.js";
 import { type Address, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf, kinshipText } from "../terms/kinship.js";
 import type { Hello } from "../terms/message.js";
@@ -65,6 +67,12 @@ export function peerWarnings(state: ReplicaState, peer: Peer): string[] {
   }
   if (peer.contradicts) {
     warnings.push(`${address} is not counted: its log holds other decided values than this server's.`);
+  }
+  const wantsOrigin = !hasIdentity(state) && state.options.origin !== undefined && peer.replica === UNASSIGNED;
+  if (wantsOrigin && (hello.build ?? UNANNOUNCED_BUILD).levelMax < ORIGIN_LEVEL) {
+    warnings.push(
+      `${address} is too old to found a cluster with a root password: start it with ${rulesOf(ORIGIN_LEVEL).release} or later.`,
+    );
   }
   const difference = listDifference(state, hello);
   if (difference !== null) {
