@@ -2,6 +2,7 @@
  * The reference model: the store, written a second time and as plainly as possible. The property tests of src/kv and the
  * simulator's checkers compare the real store with it. It shares types and limits with the store, and must never share logic.
  */
+import { NOBODY } from "../../src/kv/auth/model.js";
 import type { KvError, KvErrorKind } from "../../src/kv/error.js";
 import {
   LEASE_OVERHEAD_BYTES,
@@ -25,20 +26,30 @@ import {
   type SessionId,
   type TxnRequest,
 } from "../../src/kv/model.js";
-import type { Command, GrantLease } from "../../src/kv/operations/command.js";
+import type { Command, GrantLease, Signature } from "../../src/kv/operations/command.js";
 import type { Reply } from "../../src/kv/operations/reply.js";
 import { checkIntervals, checkKey, checkPut, checkTxn, holds, Refused, select } from "./rules.js";
+import { Users } from "./users.js";
 import { nameOf, Versions, weightOf } from "./versions.js";
 
-type Session = { lastSlot: number; lastUse: number; prunedTo: number; readonly replies: Map<number, Reply> };
+type Session = { readonly owner: number; lastSlot: number; lastUse: number; prunedTo: number; readonly replies: Map<number, Reply> };
 /** The place of a request in the log; session 0 means no session. */
-export type Origin = { readonly slot: number; readonly session: number; readonly seq: number; readonly firstUnacked: number };
+export type Origin = {
+  readonly slot: number;
+  readonly session: number;
+  readonly seq: number;
+  readonly firstUnacked: number;
+  readonly signature?: Signature;
+};
+
+const UNSIGNED: Signature = { caller: NOBODY, passwordStamp: 0 };
 
 /** Answers every command and every range as the store must. */
 export class Model {
   revision = 1 as Revision;
   quotaBytes = QUOTA_BYTES_DEFAULT;
   readonly versions = new Versions();
+  readonly users = new Users();
   readonly sessions = new Map<number, Session>();
   /** The slot that granted each lease. */
   readonly leases = new Map<LeaseId, number>();
@@ -96,7 +107,7 @@ export class Model {
 
   request(use: Origin, command: Command): Reply {
     if (use.session === 0) {
-      return this.execute(command, use.slot);
+      return this.execute(command, use);
     }
     const session = this.sessions.get(use.session);
     if (session === undefined) {
@@ -116,9 +127,10 @@ export class Model {
     const kept = session.replies.get(use.seq);
     if (kept !== undefined) {
       this.counts.repeated++;
-      return kept;
+      const isReadable = pairsOf(kept).every(({ key }) => this.users.may((use.signature ?? UNSIGNED).caller, "read", { key }));
+      return isReadable ? kept : { kind: "error", revision: kept.revision, error: { kind: "reply-dropped", limit: 0, size: 0 } };
     }
-    const reply = this.execute(command, use.slot);
+    const reply = this.execute(command, use);
     session.replies.set(use.seq, reply);
     return reply;
   }
@@ -128,11 +140,13 @@ export class Model {
     return { kind: "error", revision: this.revision, error: { kind, limit: 0, size: 0 } };
   }
 
-  private execute(command: Command, slot: number): Reply {
+  private execute(command: Command, { slot, session, signature = UNSIGNED }: Origin): Reply {
     this.counts.executed++;
     this.refusedBytes = this.isFull ? this.refusedBytes : 0;
     try {
-      const reply = this.run(command, slot);
+      const owners = [session, command.kind === "closeSession" ? command.session : 0].map((id) => this.sessions.get(id)?.owner ?? NOBODY);
+      this.users.check(signature, command, owners, (lease) => this.leaseKeys(lease));
+      const reply = this.run(command, slot, signature.caller);
       this.revision = reply.revision;
       return reply;
     } catch (error) {
@@ -149,7 +163,7 @@ export class Model {
     return Math.max(this.revision, this.versions.all.at(-1)?.revision ?? 0) as Revision;
   }
 
-  private run(command: Command, slot: number): Reply {
+  private run(command: Command, slot: number, caller: number): Reply {
     const { revision } = this;
     switch (command.kind) {
       case "put":
@@ -165,6 +179,7 @@ export class Model {
       case "compact":
         return this.compact(command.revision);
       case "skipRevisions":
+        this.users.tokens = [];
         this.versions.compact(revision + command.by);
         return { kind: "compact", revision: (revision + command.by) as Revision };
       case "grantLease":
@@ -180,7 +195,7 @@ export class Model {
         this.takeOvers++;
         return { kind: "leasesTakenOver", revision };
       case "registerSession":
-        return { kind: "registered", revision, session: this.register(slot), nonce: command.nonce };
+        return { kind: "registered", revision, session: this.register(slot, this.users.isEnabled ? caller : NOBODY), nonce: command.nonce };
       case "closeSession":
         return { kind: "sessionsExpired", revision, count: this.sessions.delete(command.session) ? 1 : 0 };
       case "expireSessions":
@@ -190,11 +205,14 @@ export class Model {
         this.quotaCountsHistory = command.countsHistory === true;
         this.refusedBytes = 0;
         return { kind: "quotaSet", revision };
+      case "auth":
+        this.users.change(command.change);
+        return { kind: "auth", revision, authRevision: this.users.revision, slot };
     }
   }
 
-  private register(slot: number): SessionId {
-    this.sessions.set(this.nextSession, { lastSlot: slot, lastUse: ++this.uses, prunedTo: 0, replies: new Map() });
+  private register(slot: number, owner: number): SessionId {
+    this.sessions.set(this.nextSession, { owner, lastSlot: slot, lastUse: ++this.uses, prunedTo: 0, replies: new Map() });
     if (this.sessions.size > this.sessionsMax) {
       const oldest = Math.min(...[...this.sessions.values()].map(({ lastUse }) => lastUse));
       this.expire(({ lastUse }) => lastUse === oldest);
@@ -351,4 +369,11 @@ export class Model {
     };
     return { kind: "txn", revision, succeeded, results: (succeeded ? txn.success : txn.failure).map(runOne) };
   }
+}
+
+function pairsOf(reply: Reply | OperationResult): readonly Pair[] {
+  if (reply.kind === "txn") {
+    return reply.results.flatMap(pairsOf);
+  }
+  return reply.kind === "range" ? reply.pairs : "previous" in reply ? [reply.previous ?? []].flat() : [];
 }

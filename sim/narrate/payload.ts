@@ -68,6 +68,8 @@ function describeCommand(command: Command): string {
       return `end lease ${showLease(command.lease)}, granted in slot ${command.grantSlot}, as of take-over ${command.takeOvers}`;
     case "takeOverLeases":
       return "take over the leases";
+    case "auth":
+      return `change users: ${command.change.kind}`;
     default:
       return unreachable(command);
   }

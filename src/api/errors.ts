@@ -1,6 +1,7 @@
 /** Expected errors as gRPC statuses. Each text says what is wrong, what is allowed, and whether a write may have happened. */
 import type { Metadata } from "../grpc/metadata.js";
 import { GRPC_STATUS, type GrpcStatus } from "../grpc/status.js";
+import { type AuthErrorKind, isAuthError } from "../kv/auth/errors.js";
 import { errorText, type KvError } from "../kv/error.js";
 import type { StoreError } from "../server/requests/store-error.js";
 
@@ -39,8 +40,33 @@ export const STALE_SEQ = "STALE_SEQ";
 
 type Refused = ApiError & { readonly outcome: StoreError["outcome"] };
 
+/** etcd's codes, at every door. */
+export const STATUS_OF_AUTH: Readonly<Record<AuthErrorKind, GrpcStatus>> = {
+  "user-empty": GRPC_STATUS.INVALID_ARGUMENT,
+  "invalid-auth-token": GRPC_STATUS.UNAUTHENTICATED,
+  "auth-revision-old": GRPC_STATUS.INVALID_ARGUMENT,
+  "permission-denied": GRPC_STATUS.PERMISSION_DENIED,
+  "auth-failed": GRPC_STATUS.INVALID_ARGUMENT,
+  "auth-not-enabled": GRPC_STATUS.FAILED_PRECONDITION,
+  "root-user-missing": GRPC_STATUS.FAILED_PRECONDITION,
+  "root-role-missing": GRPC_STATUS.FAILED_PRECONDITION,
+  "invalid-auth-management": GRPC_STATUS.INVALID_ARGUMENT,
+  "user-exists": GRPC_STATUS.FAILED_PRECONDITION,
+  "user-not-found": GRPC_STATUS.FAILED_PRECONDITION,
+  "role-exists": GRPC_STATUS.FAILED_PRECONDITION,
+  "role-not-found": GRPC_STATUS.FAILED_PRECONDITION,
+  "role-not-granted": GRPC_STATUS.FAILED_PRECONDITION,
+  "permission-not-granted": GRPC_STATUS.FAILED_PRECONDITION,
+  "role-empty": GRPC_STATUS.INVALID_ARGUMENT,
+  "permission-not-given": GRPC_STATUS.INVALID_ARGUMENT,
+  "too-many-users": GRPC_STATUS.RESOURCE_EXHAUSTED,
+};
+
 /** A refusal of the state machine, and what it says of the write. `isDoubtful`: see `WriteWaiter.done`. */
 export function ofKvError(error: KvError, isDoubtful: boolean): Refused {
+  if (isAuthError(error.kind)) {
+    return { status: STATUS_OF_AUTH[error.kind], text: errorText(error.kind), outcome: "not-applied" };
+  }
   switch (error.kind) {
     case "quota-exceeded":
       return {

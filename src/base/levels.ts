@@ -18,6 +18,8 @@ export type LevelRules = {
   readonly batchBytesMax: number;
   /** Whether a decided batch that cannot be read is cut short. Otherwise the server applies nothing more. */
   readonly skipsUnreadable: boolean;
+  /** Whether there are users: commands that change them, and commands that name their caller. */
+  readonly hasUsers: boolean;
   /** Whether a command fails if its reply has more than REPLY_BYTES_MAX. Otherwise it runs, and its session keeps only that it did. */
   readonly refusesLongReplies: boolean;
 };
@@ -37,6 +39,7 @@ const LEVELS: readonly LevelRules[] = [
     keyBytesMax: 64 * 1024,
     batchBytesMax: 4 * MIB,
     skipsUnreadable: true,
+    hasUsers: false,
     refusesLongReplies: true,
   },
   {
@@ -46,6 +49,7 @@ const LEVELS: readonly LevelRules[] = [
     keyBytesMax: 1.5 * MIB,
     batchBytesMax: 68 * MIB,
     skipsUnreadable: false,
+    hasUsers: true,
     refusesLongReplies: false,
   },
 ];

@@ -3,8 +3,10 @@
  * Each kind has etcd's text where etcd has the case; kinds are numbered for the codec and never renumbered.
  */
 import { MalformedBytes } from "../base/bytes.js";
+import { AUTH_ERROR_TEXTS, type AuthErrorKind } from "./auth/errors.js";
 
 export type KvErrorKind =
+  | AuthErrorKind
   | "key-not-provided"
   | "key-not-found"
   | "value-provided"
@@ -53,9 +55,11 @@ const KINDS: readonly KvErrorKind[] = [
   "lease-exists",
   "lease-ttl-too-large",
   "too-many-leases",
+  ...(Object.keys(AUTH_ERROR_TEXTS) as AuthErrorKind[]),
 ];
 
 const TEXTS: Readonly<Record<KvErrorKind, string>> = {
+  ...AUTH_ERROR_TEXTS,
   "key-not-provided": "etcdserver: key is not provided",
   "key-not-found": "etcdserver: key not found",
   "value-provided": "etcdserver: value is provided",

@@ -3,6 +3,8 @@
  * Everything is synchronous and determined by the log. Only the memory layout depends on when `maintain` is called.
  */
 import type { Hash64 } from "../base/hash64.js";
+import type { Auth } from "./auth/auth-table.js";
+import type { Caller, UserListing } from "./auth/model.js";
 import type { KvError } from "./error.js";
 import type { Lease, LeaseTable } from "./leases/lease-table.js";
 import type {
@@ -224,6 +226,16 @@ export interface KvStore {
    * decided one may have.
    */
   sessionSecret(session: SessionId): Uint8Array | "gone" | "unseen";
+  /** Who registered the session; nobody if users were off then, or if it is unknown. */
+  sessionOwner(session: SessionId): Caller;
+
+  /** Users, roles and tokens; `auth/rights.ts` decides by them. */
+  readonly auth: Auth;
+  /**
+   * Gives users to a store that never had any, and that no server runs yet. `listingProblem` must find nothing.
+   * Its snapshots then need a level that has users.
+   */
+  loadUsers(listing: UserListing): void;
 
   /** The lowest revision to compact to so that at most `historyBytes` remain. */
   revisionLeaving(historyBytes: number): number;

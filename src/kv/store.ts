@@ -14,6 +14,7 @@
  *   carry the next revision and become visible together; reads between slices see the state before.
  * - `session-table.ts` and `session.ts` make a repeated request happen once.
  * - `leases/` holds the leases and the keys attached to them; the coordinator decides when one expires.
+ * - `auth/` holds users, roles and tokens, and decides what a command's caller may do.
  * - `snapshot-view.ts` and `snapshot-restore.ts` turn the state into chunks and back.
  * - `command.ts`, `operation-codec.ts`, `batch.ts`, `reply.ts` are the formats.
  */
@@ -22,6 +23,10 @@ import { assert } from "../base/assert.js";
 import { MalformedBytes } from "../base/bytes.js";
 import type { Hash64 } from "../base/hash64.js";
 import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../base/levels.js";
+import { type Auth, AuthTable } from "./auth/auth-table.js";
+import { loadUsers } from "./auth/listing.js";
+import { type Caller, NOBODY, type UserListing } from "./auth/model.js";
+import { checkOwner, checkRange as checkRight, isProofStale, mayReadReply } from "./auth/rights.js";
 import { type KvError, kvError } from "./error.js";
 import type {
   EventsWanted,
@@ -56,7 +61,7 @@ import {
 import { applyCommand } from "./operations/apply.js";
 import { BatchCursor } from "./operations/batch.js";
 import { type Budget, runToEnd, type Sliced } from "./operations/budget.js";
-import { COMMAND_TAG, decodeCommand } from "./operations/command.js";
+import { COMMAND_TAG, decodeCommand, readSignature } from "./operations/command.js";
 import { type ApplyContext, refusal } from "./operations/context.js";
 import { PinnedRangeRead, pinEvents } from "./operations/pinned.js";
 import { Quota } from "./operations/quota.js";
@@ -108,18 +113,18 @@ export class Store implements KvStore {
   private workFrom = 0;
 
   private constructor(state: RestoredState) {
-    const { mvcc, sessions, slot, quota } = state;
+    const { mvcc, sessions, slot, quota, auth } = state;
     this.mvcc = mvcc;
     this.sessions = sessions;
     this.applied = slot;
-    this.context = { mvcc, sessions, budget: this.budget, quota, slot, level: LEVEL_MIN };
+    this.context = { mvcc, sessions, budget: this.budget, quota, auth, slot, level: LEVEL_MIN, caller: NOBODY, passwordStamp: 0 };
     this.reclaimer = new Reclaimer(mvcc);
   }
 
   /** An empty store, at revision 1. `limits` are smaller in tests only: they are part of what the log means. */
   static empty(limits: SessionLimits = SESSION_LIMITS): Store {
     const mvcc = new Mvcc();
-    return new Store({ mvcc, sessions: new SessionTable(limits), slot: 0, quota: new Quota(mvcc) });
+    return new Store({ mvcc, sessions: new SessionTable(limits), slot: 0, quota: new Quota(mvcc), auth: new AuthTable() });
   }
 
   /** A store from the chunks of a read view. */
@@ -271,6 +276,18 @@ export class Store implements KvStore {
     return this.sessions.secretOf(session);
   }
 
+  sessionOwner(session: SessionId): Caller {
+    return this.sessions.ownerOf(session);
+  }
+
+  get auth(): Auth {
+    return this.context.auth;
+  }
+
+  loadUsers(listing: UserListing): void {
+    loadUsers(this.context.auth, listing);
+  }
+
   revisionLeaving(historyBytes: number): number {
     return this.mvcc.revisionLeaving(historyBytes);
   }
@@ -286,7 +303,7 @@ export class Store implements KvStore {
   stateHash(): Hash64 {
     assert(!this.busy, "the state between the slices of a batch has no hash");
     const { mvcc, sessions, hasher } = this;
-    const { quota } = this.context;
+    const { quota, auth } = this.context;
     hasher.begin(HASH_SEED.state).number(mvcc.visibleRevision).number(mvcc.compactedRevision);
     hasher.number(quota.bytes).number(sessions.nextId).number(mvcc.keys);
     for (const sum of [mvcc.retained, sessions.sum]) {
@@ -300,6 +317,10 @@ export class Store implements KvStore {
     }
     if (!quota.countsHistory) {
       hasher.number(quota.wantedBytes);
+    }
+    if (!auth.isUnused) {
+      hasher.word(auth.sum.high).word(auth.sum.low).number(auth.sum.count);
+      hasher.word(Number(auth.isEnabled)).number(auth.revision).number(auth.nextUser);
     }
     hasher.end();
     return hashText(hasher.high, hasher.low);
@@ -324,8 +345,8 @@ export class Store implements KvStore {
 
   openReadView(): ReadView {
     assert(!this.busy, "a view is of the state between batches");
-    const { mvcc, sessions } = this;
-    return new SnapshotView({ mvcc, sessions, slot: this.applied, quota: this.context.quota, stateHash: this.stateHash() });
+    const { mvcc, sessions, quota, auth } = this.context;
+    return new SnapshotView({ mvcc, sessions, slot: this.applied, quota, auth, stateHash: this.stateHash() });
   }
 
   private nextGroup(batch: Batch): boolean {
@@ -341,7 +362,7 @@ export class Store implements KvStore {
   /** Admits the command at the cursor and runs it, to its end where it is a plain put. */
   private startCommand(batch: Batch): void {
     const { cursor } = batch;
-    const { session } = this;
+    const { session, context } = this;
     if (session === undefined) {
       if (cursor.session !== NO_SESSION) {
         this.refuse(batch, kvError("session-expired"));
@@ -350,7 +371,7 @@ export class Store implements KvStore {
     } else {
       const admission = this.sessions.admit(session, cursor.seq);
       if (admission === "repeat") {
-        batch.sink.onReply(session.id, cursor.seq, replyFromKept(session.replyOf(cursor.seq)));
+        batch.sink.onReply(session.id, cursor.seq, this.repeatedReply(cursor, session));
         return;
       }
       if (admission !== "execute") {
@@ -359,12 +380,29 @@ export class Store implements KvStore {
       }
     }
     const { payload, commandFrom, commandEnd } = cursor;
-    if (payload[commandFrom] !== COMMAND_TAG.plainPut || !this.plainPut(batch, commandFrom + 1)) {
-      this.work = applyCommand(this.context, decodeCommand(payload.subarray(commandFrom, commandEnd)));
+    const tagAt = readSignature(payload, commandFrom, commandEnd, context);
+    if ((tagAt > commandFrom || payload[tagAt] === COMMAND_TAG.auth) && !rulesOf(context.level).hasUsers) {
+      throw new MalformedBytes(`command of kind ${payload[commandFrom]} at level ${context.level}`);
+    }
+    if (payload[tagAt] !== COMMAND_TAG.plainPut || !this.plainPut(batch, tagAt + 1)) {
+      this.work = applyCommand(context, decodeCommand(payload.subarray(commandFrom, commandEnd)), session?.owner ?? NOBODY);
       // Hold the rows: one freed now could be reused at this command's revision, and stale links to it would look valid.
       this.mvcc.holds++;
       this.workFrom = this.mvcc.log.end;
     }
+  }
+
+  /** The first outcome, whatever the rights are now: a refusal would say that the write was not applied. Only its pairs need a right. */
+  private repeatedReply({ payload, commandFrom, commandEnd, seq }: BatchCursor, session: Session): Reply {
+    const { context } = this;
+    const reply = replyFromKept(session.replyOf(seq));
+    if (!context.auth.isEnabled) {
+      return reply;
+    }
+    readSignature(payload, commandFrom, commandEnd, context);
+    return mayReadReply(context.auth, context.caller, reply)
+      ? reply
+      : { kind: "error", revision: reply.revision, error: kvError("reply-dropped") };
   }
 
   /** True when the command ended. */
@@ -396,6 +434,9 @@ export class Store implements KvStore {
     if (!this.admitsPlainPut(this.keyLength, valueLength)) {
       return false;
     }
+    if (this.context.auth.isEnabled && !this.mayPut(cursor.payload.subarray(keyFrom, valueFrom))) {
+      return false;
+    }
     mvcc.draftPair(cursor.payload, keyFrom, valueFrom, cursor.commandEnd);
     const next = mvcc.visibleRevision + 1;
     mvcc.putDraft(mvcc.locateDraft(), next);
@@ -410,6 +451,12 @@ export class Store implements KvStore {
     }
     batch.sink.onReply(cursor.session as SessionId, cursor.seq, { kind: "put", revision: next as Revision });
     return true;
+  }
+
+  private mayPut(key: Uint8Array): boolean {
+    const { auth, caller, passwordStamp } = this.context;
+    const refused = checkRight(auth, caller, "write", { key }) ?? checkOwner(auth, caller, this.session?.owner ?? NOBODY);
+    return refused === undefined && !isProofStale(auth, caller, passwordStamp);
   }
 
   private keyLength = 0;

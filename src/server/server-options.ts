@@ -19,6 +19,8 @@ export type ServerOptions = {
   readonly trace: Trace | null;
   /** Whether the cluster is a local one, which finishes an upgrade by itself when a request needs the new level. Default: false. */
   readonly finishesUpgrade?: boolean;
+  /** If this server founds a cluster, it begins with users enabled and this hash for root (PROTOCOL §5.5). Otherwise it is ignored. */
+  readonly rootPasswordHash?: Uint8Array | undefined;
   /** The state that recovery read from the log, with its boot raised and synced. */
   readonly durable: Durable;
   /** The state of the newest snapshot, or an empty one. */

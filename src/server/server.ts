@@ -10,8 +10,10 @@ import { unreachable } from "../base/assert.js";
 import { LEVEL_MAX, LEVEL_MIN, type LevelRules, lowestLevel, rulesOf } from "../base/levels.js";
 import { seedPrng } from "../base/prng.js";
 import { MICROS_A_MILLI } from "../base/time.js";
+import { type Caller, NOBODY } from "../kv/auth/model.js";
+import { stampOf } from "../kv/auth/rights.js";
 import type { KvStore } from "../kv/kv-store.js";
-import { type Command, encodeCommand, levelOfCommand } from "../kv/operations/command.js";
+import { type Command, encodeCommand, encodeSigned, levelOfCommand } from "../kv/operations/command.js";
 import {
   blockedSentence,
   CHECKPOINT_SLOTS,
@@ -50,6 +52,8 @@ import { whatIsMissing } from "./requests/explain.js";
 import { reachLevel } from "./requests/level-gate.js";
 import { Proposals } from "./requests/proposals.js";
 import { Reads, type ReadWaiter } from "./requests/reads.js";
+import { checkAtDoor, secondLook } from "./requests/rights-gate.js";
+import { RightsNews } from "./requests/rights-news.js";
 import { StoreError } from "./requests/store-error.js";
 import type { WriteNumber, WriteWaiter } from "./requests/write.js";
 import { WRITES_WAITING_BYTES_MAX, type WriteQueue } from "./requests/write-queue.js";
@@ -62,6 +66,7 @@ import { LogSender } from "./upkeep/log-sender.js";
 import { MemberNews } from "./upkeep/member-news.js";
 import { MemoryWatch } from "./upkeep/memory-watch.js";
 import { Notices } from "./upkeep/notices.js";
+import { takeOrigin } from "./upkeep/origin.js";
 import { QuotaWatch } from "./upkeep/quota-watch.js";
 import { Reclaimer } from "./upkeep/reclaimer.js";
 import { Retention } from "./upkeep/retention.js";
@@ -96,6 +101,8 @@ export class Server {
   private readonly reads: Reads;
   /** Everything that this server applies, for those who watch it. */
   readonly watches: WatchHub;
+  /** Changes of users, for those who must end a stream or write a log. */
+  readonly rights: RightsNews;
   private readonly changes: Changes;
   private readonly intake: Intake;
   private readonly snapshots: Snapshots;
@@ -124,7 +131,7 @@ export class Server {
     this.startedAt = clock.nowMicros();
     this.meter = new RequestMeter(clock);
     this.work = new WorkMeter(clock);
-    const replica = createReplica(replicaOptions(config, drawSeed(random)));
+    const replica = createReplica({ ...replicaOptions(config, drawSeed(random)), origin: given.rootPasswordHash });
     this.happenings = new Happenings(clock, given.log, () => replica.durable.replica);
     const options = { ...given, log: this.happenings };
     this.options = options;
@@ -148,11 +155,13 @@ export class Server {
     this.memberNews = new MemberNews({ ...loop, replica });
     this.proposals = new Proposals({ ...loop, notices: this.notices, caps, waitingBytesMax });
     this.writes = this.proposals.writes;
+    this.rights = new RightsNews(store.auth);
     this.applier = new Applier({
       ...loop,
       store,
       sink: this.writes,
       onApplied: (slot) => this.onApplied(slot),
+      onChanged: ({ auth }) => this.rights.tell(auth),
       onUnreadable: (text) => this.onUnreadable(text),
       isHeld: () => this.watches.isBehind,
     });
@@ -194,9 +203,9 @@ export class Server {
 
   /**
    * Takes a client's command on its way into the log. Its byte fields are copied before this returns. `number`: where the client has a
-   * session; else the write runs under this server's own.
+   * session; else the write runs under this server's own. The rights of `caller` are checked when the command is applied.
    */
-  submit(command: Command, waiter: WriteWaiter, number?: WriteNumber): void {
+  submit(command: Command, waiter: WriteWaiter, number?: WriteNumber, caller: Caller = NOBODY): void {
     if (!this.life.serves) {
       waiter.fail(this.life.absence());
       return;
@@ -206,16 +215,22 @@ export class Server {
       waiter.fail(new StoreError("no-space", "not-applied", `${refusal} Nothing was written.`));
       return;
     }
-    const encoded = encodeCommand(command, this.arena.take);
+    const { store } = this;
+    const level = currentLevel(this.driver.replica);
+    const encoded =
+      caller !== NOBODY && (rulesOf(level).hasUsers || command.kind === "auth")
+        ? encodeSigned({ caller, passwordStamp: stampOf(store.auth, caller) }, command, this.arena.take)
+        : encodeCommand(command, this.arena.take);
     const levelBySize = lowestLevel((rules) => encoded.length <= commandBytesMax(rules));
     if (levelBySize === undefined) {
       const text = `The write takes ${encoded.length} bytes, at most ${commandBytesMax(rulesOf(LEVEL_MAX))} are allowed. Nothing was written.`;
       waiter.fail(new StoreError("too-large", "not-applied", text));
       return;
     }
-    const level = currentLevel(this.driver.replica);
     const needed = level === LEVEL_MAX ? level : Math.max(levelBySize, levelOfCommand(command));
-    if (needed <= level) {
+    if (store.auth.isEnabled && checkAtDoor(store, caller, command, number) !== undefined) {
+      this.read(secondLook(this, { encoded, caller, number, waiter }, () => this.writes.submit(encoded, waiter, number)));
+    } else if (needed <= level) {
       this.writes.submit(encoded, waiter, number);
     } else if (hasIdentity(this.driver.replica)) {
       const gate = { finishesUpgrade: this.options.finishesUpgrade === true, clock: this.options.clock, changes: this.changes };
@@ -238,6 +253,9 @@ export class Server {
 
   /** Runs an effect of the replica. Messages and records are not among them: the driver takes them to the network and the log. */
   private onEffect(effect: ServerEffect): void {
+    if (takeOrigin(this.store, this.driver.replica.durable)) {
+      this.rights.tellOfRights();
+    }
     switch (effect.kind) {
       case "apply": // its slot is decided; the state machine's replies go to the queue of writes, which answers the calls
         return this.applier.add(effect.slot, effect.batch, levelOf(configurationAt(this.driver.replica, effect.slot)));

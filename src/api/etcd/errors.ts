@@ -7,10 +7,11 @@ import { GRPC_STATUS, type GrpcStatus } from "../../grpc/status.js";
 import { errorText, type KvError, type KvErrorKind, kvError } from "../../kv/error.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Failure, Wording } from "../calls.js";
-import { ofKvError as inOwnWords, OUTCOME_TRAILERS } from "../errors.js";
+import { ofKvError as inOwnWords, OUTCOME_TRAILERS, STATUS_OF_AUTH } from "../errors.js";
 
 /** Kinds that are not listed have INVALID_ARGUMENT. */
 const STATUS_OF: Partial<Readonly<Record<KvErrorKind, GrpcStatus>>> = {
+  ...STATUS_OF_AUTH,
   compacted: GRPC_STATUS.OUT_OF_RANGE,
   "future-revision": GRPC_STATUS.OUT_OF_RANGE,
   "quota-exceeded": GRPC_STATUS.RESOURCE_EXHAUSTED,

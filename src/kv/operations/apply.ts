@@ -1,6 +1,9 @@
 /** Applies commands; long ones run in slices. `store.ts` has a shortcut for plain puts, and handles each request's session. */
 
 import { rulesOf } from "../../base/levels.js";
+import { applyAuth } from "../auth/apply-auth.js";
+import { type Caller, NOBODY } from "../auth/model.js";
+import { checkApplied } from "../auth/rights.js";
 import { kvError } from "../error.js";
 import { applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.js";
 import { type DeleteRangeRequest, type PutRequest, revision, type TxnRequest } from "../model.js";
@@ -13,9 +16,13 @@ import { runTxn } from "./txn.js";
 import { checkDeleteRange, checkPut, checkTxn } from "./txn-check.js";
 import { checkExisting, checkLease, WriteSet } from "./write.js";
 
-/** Applies one command. */
-export function* applyCommand(context: ApplyContext, command: Command): Sliced<Reply> {
-  const { mvcc, sessions } = context;
+/** Applies one command of a session that belongs to `owner`. Rights come first, because other refusals reveal the state. */
+export function* applyCommand(context: ApplyContext, command: Command, owner: Caller): Sliced<Reply> {
+  const { mvcc, sessions, auth } = context;
+  const denied = auth.isEnabled ? yield* checkApplied(context, command, owner) : undefined;
+  if (denied !== undefined) {
+    return refusal(mvcc, denied);
+  }
   switch (command.kind) {
     case "put":
       return yield* applyPut(context, command);
@@ -26,7 +33,7 @@ export function* applyCommand(context: ApplyContext, command: Command): Sliced<R
     case "compact":
       return applyCompact(mvcc, command.revision);
     case "registerSession": {
-      const session = sessions.register(context.slot, command.secret);
+      const session = sessions.register(context.slot, command.secret, auth.isEnabled ? context.caller : NOBODY);
       return { kind: "registered", revision: revision(mvcc.visibleRevision), session, nonce: command.nonce };
     }
     case "expireSessions":
@@ -39,6 +46,7 @@ export function* applyCommand(context: ApplyContext, command: Command): Sliced<R
       context.quota.set(command.bytes, command.countsHistory === true);
       return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
     case "skipRevisions":
+      auth.endAllTokens(); // the old cluster may have ended some of them since
       mvcc.visibleRevision += command.by;
       return applyCompact(mvcc, mvcc.visibleRevision);
     case "grantLease":
@@ -50,6 +58,8 @@ export function* applyCommand(context: ApplyContext, command: Command): Sliced<R
     case "takeOverLeases":
       mvcc.leases.takeOver(command.office);
       return { kind: "leasesTakenOver", revision: revision(mvcc.visibleRevision) };
+    case "auth":
+      return applyAuth(context, command.change);
   }
 }
 

@@ -7,6 +7,8 @@
 import { assert, unreachable } from "../../base/assert.js";
 import { ByteReader, ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { LEVEL_MIN, lowestLevel } from "../../base/levels.js";
+import { readChange, writeChange } from "../auth/codec.js";
+import type { AuthChange, Caller } from "../auth/model.js";
 import { SESSION_SECRET_BYTES } from "../limits.js";
 import {
   type DeleteRangeRequest,
@@ -54,7 +56,8 @@ export type Command =
   | { readonly kind: "revokeLease"; readonly lease: LeaseId }
   | ({ readonly kind: "endLease" } & EndLease)
   /** `office`: 64 bits drawn for the ballot, by which its coordinator knows its own take-over. */
-  | { readonly kind: "takeOverLeases"; readonly office: bigint };
+  | { readonly kind: "takeOverLeases"; readonly office: bigint }
+  | { readonly kind: "auth"; readonly change: AuthChange };
 
 /** The first byte of a command, which gives its kind. Never change an existing number. */
 export const COMMAND_TAG = {
@@ -77,7 +80,16 @@ export const COMMAND_TAG = {
   endLease: 14,
   takeOverLeases: 15,
   setQuota: 16,
+  auth: 32,
 } as const;
+
+/**
+ * Who asked for a command; one without a signature is nobody's. `passwordStamp` names the user's password at the time (auth/rights.ts).
+ * It goes before the command's bytes, as SIGNATURE_TAG and two 32-bit numbers, so batches and Forwards carry it without knowing.
+ */
+export type Signature = { caller: Caller; passwordStamp: number };
+export const SIGNATURE_TAG = 33;
+export const SIGNATURE_BYTES = 9;
 
 /** The most revisions that one command may skip: far from the end of the safe integers, however often it is done. */
 export const SKIP_REVISIONS_MAX = 2 ** 40;
@@ -161,10 +173,56 @@ export function encodeCommand(command: Command, allocate: (length: number) => Ui
     case "takeOverLeases":
       writer.big64(command.office);
       break;
+    case "auth":
+      writeChange(writer, command.change);
+      break;
     default:
       unreachable(command);
   }
   return writer.finish();
+}
+
+/** As `encodeCommand`, with a signature. */
+export function encodeSigned(signature: Signature, command: Command, allocate: (length: number) => Uint8Array = newArray): Uint8Array {
+  let signed: Uint8Array = EMPTY_BYTES;
+  const behindSignature = (length: number): Uint8Array => {
+    signed = allocate(SIGNATURE_BYTES + length);
+    return signed.subarray(SIGNATURE_BYTES);
+  };
+  const body = encodeCommand(command, behindSignature);
+  if (signed.length === 0) {
+    behindSignature(body.length).set(body); // only a plain put is encoded in place
+  }
+  signed[0] = SIGNATURE_TAG;
+  for (let i = 0; i < 4; i++) {
+    signed[1 + i] = signature.caller >>> (8 * i);
+    signed[5 + i] = signature.passwordStamp >>> (8 * i);
+  }
+  return signed;
+}
+
+/** Fills `signature` from the command in `bytes[from, end)`, and returns where its own tag is. Throws MalformedBytes. */
+export function readSignature(bytes: Uint8Array, from: number, end: number, signature: Signature): number {
+  let caller = 0;
+  let passwordStamp = 0;
+  const at = tagAt(bytes, from);
+  if (at > from) {
+    if (at >= end) {
+      throw new MalformedBytes("a signature without a command");
+    }
+    for (let i = 3; i >= 0; i--) {
+      caller = caller * 256 + (bytes[from + 1 + i] as number);
+      passwordStamp = passwordStamp * 256 + (bytes[from + 5 + i] as number);
+    }
+  }
+  signature.caller = caller as Caller;
+  signature.passwordStamp = passwordStamp;
+  return at;
+}
+
+/** Where the tag of the command at `from` is: behind its signature, if it has one. */
+export function tagAt(bytes: Uint8Array, from = 0): number {
+  return bytes[from] === SIGNATURE_TAG ? from + SIGNATURE_BYTES : from;
 }
 
 function readBody(tag: number, reader: ByteReader): Command {
@@ -203,6 +261,8 @@ function readBody(tag: number, reader: ByteReader): Command {
       return { kind: "endLease", lease: leaseId(reader.big64()), grantSlot: reader.varint(), takeOvers: reader.varint() };
     case COMMAND_TAG.takeOverLeases:
       return { kind: "takeOverLeases", office: reader.big64() };
+    case COMMAND_TAG.auth:
+      return { kind: "auth", change: readChange(reader) };
     default:
       throw new MalformedBytes(`command of kind ${tag}`);
   }
@@ -225,9 +285,10 @@ function readSkip(reader: ByteReader): number {
   return by;
 }
 
-/** The command of `bytes`, its byte fields being views into them; throws MalformedBytes. */
+/** The command of `bytes` without its signature, its byte fields being views into them; throws MalformedBytes. */
 export function decodeCommand(bytes: Uint8Array): Command {
   const reader = new ByteReader(bytes);
+  reader.take(tagAt(bytes));
   const command = readBody(reader.u8(), reader);
   reader.end();
   return command;
@@ -248,8 +309,9 @@ export function checkBatch(payload: Uint8Array): void {
 
 function checkCommand(payload: Uint8Array, from: number, end: number): void {
   // Nearly all are plain puts with a short key: no object is made for them.
-  const keyLength = payload[from + 1] as number;
-  if (payload[from] !== COMMAND_TAG.plainPut || keyLength >= 0x80 || from + 2 + keyLength > end) {
+  const at = tagAt(payload, from);
+  const keyLength = payload[at + 1] ?? 0;
+  if (payload[at] !== COMMAND_TAG.plainPut || keyLength >= 0x80 || at + 2 + keyLength > end) {
     decodeCommand(payload.subarray(from, end));
   }
 }
@@ -258,6 +320,9 @@ function checkCommand(payload: Uint8Array, from: number, end: number): void {
 export function levelOfCommand(command: Command): number {
   if (command.kind === "put" || command.kind === "deleteRange") {
     return lowestLevel(({ keyBytesMax }) => command.key.length <= keyBytesMax) ?? LEVEL_MIN;
+  }
+  if (command.kind === "auth") {
+    return lowestLevel(({ hasUsers }) => hasUsers) ?? LEVEL_MIN;
   }
   return (command.kind === "txn" ? levelOfTxn(command) : undefined) ?? LEVEL_MIN;
 }

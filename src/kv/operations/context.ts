@@ -1,4 +1,6 @@
 /** The parts of the state that commands act on, and how they refuse. */
+import type { AuthTable } from "../auth/auth-table.js";
+import type { Caller } from "../auth/model.js";
 import type { KvError } from "../error.js";
 import { revision } from "../model.js";
 import type { SessionTable } from "../sessions/session-table.js";
@@ -12,10 +14,14 @@ export type ApplyContext = {
   readonly sessions: SessionTable;
   readonly budget: Budget;
   readonly quota: Quota;
+  readonly auth: AuthTable;
   /** The slot being applied. */
   slot: number;
   /** The level of that slot, which fixes what its commands mean. */
   level: number;
+  /** Who asked for the command being applied, and under which password: see `Signature`. */
+  caller: Caller;
+  passwordStamp: number;
 };
 
 export function refusal(mvcc: Mvcc, error: KvError): Reply {

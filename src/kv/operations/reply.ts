@@ -31,6 +31,8 @@ export type Reply =
   | { readonly kind: "leaseGranted"; readonly revision: Revision; readonly lease: LeaseId; readonly ttlSeconds: number }
   | { readonly kind: "leaseEnded"; readonly revision: Revision }
   | { readonly kind: "leasesTakenOver"; readonly revision: Revision }
+  /** `authRevision` is that after the change, and `slot` the one that made it. */
+  | { readonly kind: "auth"; readonly revision: Revision; readonly authRevision: number; readonly slot: number }
   | { readonly kind: "error"; readonly revision: Revision; readonly error: KvError };
 
 /** Receives each reply in the order of application. The reply may be kept. Must not call the store. */
@@ -68,6 +70,7 @@ const TAG = {
   leaseGranted: 10,
   leaseEnded: 11,
   leasesTakenOver: 12,
+  auth: 32,
 } as const;
 
 function writePair(writer: ByteWriter, pair: Pair): void {
@@ -200,6 +203,9 @@ export function encodeReply(reply: Reply): Uint8Array {
     case "leaseGranted":
       writer.u8(TAG.leaseGranted).varint(reply.revision).big64(reply.lease).varint(reply.ttlSeconds);
       break;
+    case "auth":
+      writer.u8(TAG.auth).varint(reply.revision).varint(reply.authRevision).varint(reply.slot);
+      break;
     case "error": {
       const { kind, limit, size } = reply.error;
       writer.u8(TAG.error).varint(reply.revision).u8(errorNumber(kind)).varint(limit).varint(size);
@@ -243,6 +249,8 @@ function readReply(reader: ByteReader): Reply {
     }
     case TAG.sessionsExpired:
       return { kind: "sessionsExpired", revision: at, count: reader.varint() };
+    case TAG.auth:
+      return { kind: "auth", revision: at, authRevision: reader.varint(), slot: reader.varint() };
     case TAG.error: {
       const kind = errorKindOf(reader.u8());
       const limit = reader.varint();

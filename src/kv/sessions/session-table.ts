@@ -5,6 +5,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { Chain } from "../../base/chain.js";
+import { type Caller, NOBODY } from "../auth/model.js";
 import { CACHED_REPLIES_MAX, CACHED_REPLY_BYTES_MAX, SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../limits.js";
 import { type SessionId, sessionId } from "../model.js";
 import { HashSum, ItemHasher } from "../versions/state-hash.js";
@@ -47,8 +48,8 @@ export class SessionTable {
   }
 
   /** A new session, used at `slot`; where there are too many, the one used least recently expires. Keeps `secret`. */
-  register(slot: number, secret: Uint8Array): SessionId {
-    const session = new Session(sessionId(this.nextId++), secret);
+  register(slot: number, secret: Uint8Array, owner: Caller = NOBODY): SessionId {
+    const session = new Session(sessionId(this.nextId++), secret, owner);
     session.lastSlot = slot;
     this.insert(session);
     if (this.sessions.size > this.limits.sessions) {
@@ -83,6 +84,10 @@ export class SessionTable {
   /** The secret that the session's client must present. */
   secretOf(id: SessionId): Uint8Array | "gone" | "unseen" {
     return this.sessions.get(id)?.secret ?? (id < this.nextId ? "gone" : "unseen");
+  }
+
+  ownerOf(id: SessionId): Caller {
+    return this.sessions.get(id)?.owner ?? NOBODY;
   }
 
   holds(session: Session): boolean {

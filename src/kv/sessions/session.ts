@@ -4,6 +4,7 @@
  * All of it is replicated state: which session expires and which reply is kept depends on the log alone.
  */
 import { assert } from "../../base/assert.js";
+import { type Caller, NOBODY } from "../auth/model.js";
 import type { SessionId } from "../model.js";
 import { HASH_SEED, type ItemHasher } from "../versions/state-hash.js";
 
@@ -34,6 +35,8 @@ export class Session {
   readonly id: SessionId;
   /** The secret that its client must present; empty if no client may use the session. Do not modify. */
   readonly secret: Uint8Array;
+  /** Who registered it while users were on; otherwise nobody. */
+  readonly owner: Caller;
   /** The slot that used the session last. */
   lastSlot = 0;
   /** Requests below it were acknowledged and are never executed. */
@@ -53,9 +56,10 @@ export class Session {
   private details = new Float64Array(RING_MIN);
   private bytes: (Uint8Array | undefined)[] | undefined;
 
-  constructor(id: SessionId, secret: Uint8Array) {
+  constructor(id: SessionId, secret: Uint8Array, owner: Caller = NOBODY) {
     this.id = id;
     this.secret = secret;
+    this.owner = owner;
   }
 
   /** REPLY_STATE of a request at or above `prunedTo`. */
@@ -125,7 +129,7 @@ export class Session {
 
   /** A copy that further requests do not change. */
   clone(): Session {
-    const copy = new Session(this.id, this.secret);
+    const copy = new Session(this.id, this.secret, this.owner);
     copy.lastSlot = this.lastSlot;
     copy.prunedTo = this.prunedTo;
     copy.executedEnd = this.executedEnd;
@@ -142,6 +146,9 @@ export class Session {
     hasher.begin(HASH_SEED.session).number(this.id).number(this.lastSlot).number(this.prunedTo);
     if (this.secret.length > 0) {
       hasher.bytes(this.secret); // snapshots from before sessions had secrets keep their hash
+    }
+    if (this.owner !== NOBODY) {
+      hasher.word(this.owner);
     }
     hasher.end();
   }

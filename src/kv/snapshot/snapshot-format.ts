@@ -1,6 +1,7 @@
 /**
  * The layout of a snapshot, for the writer and the reader alike. Chunks of at most SNAPSHOT_CHUNK_BYTES, each beginning with its kind;
- * records back to back in it; a record too large for one chunk is cut into pieces. Order: header, sessions (least recently used first),
+ * records back to back in it; a record too large for one chunk is cut into pieces. Order: header, roles, users and
+ * tokens, sessions (least recently used first),
  * leases (in the order of their grants), versions (keys ascending, newest version first), events (in the order written), end. Equal states
  * make equal bytes. Damage is detected by the checksums of storage and wire, and by the state hash at the end.
  */
@@ -8,13 +9,15 @@
 /** First field of the header record. */
 export const SNAPSHOT_MAGIC = "synod-kv";
 /** Raise it with any change of layout; a reader refuses what is newer than itself, and reads what is older. */
-export const SNAPSHOT_VERSION = 4;
+export const SNAPSHOT_VERSION = 5;
 /** The first version in which sessions have secrets. */
 export const SECRETS_VERSION = 2;
 /** The first version with leases. */
 export const LEASES_VERSION = 3;
 /** The first version whose quota may count only live bytes. */
 export const LIVE_QUOTA_VERSION = 4;
+/** The first version with users. A state that never had any is written in the version before, which level 9 reads. */
+export const USERS_VERSION = 5;
 
 /** First byte of a chunk. */
 export const CHUNK_KIND = {
@@ -38,6 +41,8 @@ export const RECORD_TAG = {
   events: 5,
   end: 6,
   lease: 7,
+  /** A role, a user or a token. */
+  auth: 8,
 } as const;
 
 export const VERSION_FLAG = { tombstone: 1, lease: 2 } as const;

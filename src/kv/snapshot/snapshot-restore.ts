@@ -4,6 +4,9 @@
  */
 import { assert } from "../../base/assert.js";
 import { ByteReader, ByteWriter, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
+import { AuthTable } from "../auth/auth-table.js";
+import { readItem } from "../auth/codec.js";
+import { type Caller, NOBODY } from "../auth/model.js";
 import { LEAF_KEYS_MAX } from "../index/index-leaves.js";
 import type { KvStore, Restore } from "../kv-store.js";
 import { leaseId, sessionId } from "../model.js";
@@ -23,6 +26,7 @@ import {
   SNAPSHOT_MAGIC,
   SNAPSHOT_VERSION,
   SnapshotFailure,
+  USERS_VERSION,
   VERSION_FLAG,
   VERSION_FLAGS_KNOWN,
 } from "./snapshot-format.js";
@@ -44,6 +48,7 @@ type Header = {
   readonly office: bigint;
   readonly quotaCountsHistory: boolean;
   readonly wantedBytes: number;
+  readonly auth: Pick<AuthTable, "isEnabled" | "revision" | "nextUser"> | undefined;
 };
 
 /** The state that a finished restore passes to the new store. */
@@ -52,6 +57,7 @@ export type RestoredState = {
   readonly sessions: SessionTable;
   readonly slot: number;
   readonly quota: Quota;
+  readonly auth: AuthTable;
 };
 
 function readHeader(reader: ByteReader): Header {
@@ -82,6 +88,7 @@ function readHeader(reader: ByteReader): Header {
     office: version < LEASES_VERSION ? 0n : reader.big64(),
     quotaCountsHistory: version < LIVE_QUOTA_VERSION || reader.u8() !== 0,
     wantedBytes: version < LIVE_QUOTA_VERSION ? 0 : reader.varint(),
+    auth: version < USERS_VERSION ? undefined : { isEnabled: reader.boolean(), revision: reader.varint(), nextUser: reader.varint() },
   };
 }
 
@@ -94,6 +101,7 @@ function expectEqual(what: string, found: number | string, expected: number | st
 export class SnapshotRestore implements Restore {
   private readonly mvcc = new Mvcc();
   private readonly sessions: SessionTable;
+  private readonly auth = new AuthTable();
   private readonly makeStore: (state: RestoredState) => KvStore;
   private header: Header | undefined;
   private hasSecrets = false;
@@ -179,7 +187,7 @@ export class SnapshotRestore implements Restore {
     const quota = new Quota(mvcc);
     quota.set(header.quotaBytes, header.quotaCountsHistory);
     quota.wantedBytes = header.wantedBytes;
-    const store = this.makeStore({ mvcc, sessions, slot: header.slot, quota });
+    const store = this.makeStore({ mvcc, sessions, slot: header.slot, quota, auth: this.auth });
     expectEqual("state hash", store.stateHash(), header.stateHash);
     return store;
   }
@@ -195,6 +203,11 @@ export class SnapshotRestore implements Restore {
       case RECORD_TAG.header:
         this.start(readHeader(reader));
         return 1;
+      case RECORD_TAG.auth: {
+        const from = reader.position;
+        this.auth.restore(readItem(reader));
+        return 3 + (reader.position - from) / 32;
+      }
       case RECORD_TAG.session:
         return this.readSession(reader);
       case RECORD_TAG.lease:
@@ -224,11 +237,13 @@ export class SnapshotRestore implements Restore {
     this.mvcc.leases.takeOvers = header.takeOvers;
     this.mvcc.leases.office = header.office;
     this.sessions.nextId = header.nextSession;
+    Object.assign(this.auth, header.auth);
   }
 
   private readSession(reader: ByteReader): number {
     const id = sessionId(reader.varint());
-    const session = new Session(id, this.hasSecrets ? readSecret(reader) : EMPTY_BYTES);
+    const secret = this.hasSecrets ? readSecret(reader) : EMPTY_BYTES;
+    const session = new Session(id, secret, this.header?.auth === undefined ? NOBODY : (reader.u32() as Caller));
     session.lastSlot = reader.varint();
     session.prunedTo = reader.varint();
     session.executedEnd = session.prunedTo;

@@ -5,6 +5,8 @@
 import { assert } from "../../base/assert.js";
 import { ByteWriter } from "../../base/bytes.js";
 import type { Hash64 } from "../../base/hash64.js";
+import type { AuthTable } from "../auth/auth-table.js";
+import { type AuthItem, writeItem } from "../auth/codec.js";
 import { IndexCursor } from "../index/index-cursor.js";
 import type { ReadView } from "../kv-store.js";
 import type { LeaseImage } from "../leases/lease-table.js";
@@ -21,7 +23,7 @@ import {
   EVENTS_PER_RECORD,
   RECORD_TAG,
   SNAPSHOT_MAGIC,
-  SNAPSHOT_VERSION,
+  USERS_VERSION,
   VERSION_FIELDS_BYTES,
   VERSION_FLAG,
 } from "./snapshot-format.js";
@@ -32,6 +34,7 @@ export type ViewSource = {
   readonly sessions: SessionTable;
   readonly slot: number;
   readonly quota: Quota;
+  readonly auth: AuthTable;
   readonly stateHash: Hash64;
 };
 
@@ -69,6 +72,8 @@ export class SnapshotView implements ReadView {
   private readonly eventEnd: number;
   private readonly image: SessionImage;
   private readonly leases: LeaseImage;
+  private readonly hasUsers: boolean;
+  private readonly authItems: Iterable<AuthItem>;
   private readonly budget: Budget = { left: 0 };
   private readonly chunks: Chunks;
   private readonly ordinals = new Ordinals();
@@ -87,6 +92,8 @@ export class SnapshotView implements ReadView {
     this.eventEnd = mvcc.log.end;
     this.image = sessions.openImage();
     this.leases = mvcc.leases.openImage();
+    this.hasUsers = !source.auth.isUnused;
+    this.authItems = source.auth.items();
     mvcc.holds++;
     this.writer.u8(CHUNK_KIND.records);
     this.writeHeader();
@@ -122,17 +129,24 @@ export class SnapshotView implements ReadView {
   }
 
   private writeHeader(): void {
-    const { mvcc, sessions, slot, quota, stateHash } = this.source;
-    this.writer.u8(RECORD_TAG.header).text(SNAPSHOT_MAGIC).varint(SNAPSHOT_VERSION);
+    const { mvcc, sessions, slot, quota, auth, stateHash } = this.source;
+    this.writer
+      .u8(RECORD_TAG.header)
+      .text(SNAPSHOT_MAGIC)
+      .varint(this.hasUsers ? USERS_VERSION : USERS_VERSION - 1);
     this.writer.varint(slot).varint(mvcc.visibleRevision).varint(mvcc.compactedRevision);
     this.writer.varint(quota.bytes).varint(sessions.nextId);
     this.writer.varint(this.image.ids.length).varint(mvcc.retained.count).varint(mvcc.retained.bytes);
     this.writer.varint(this.eventEnd - this.eventFrom).text(stateHash);
     this.writer.varint(this.leases.size).varint(mvcc.leases.takeOvers).big64(mvcc.leases.office);
     this.writer.u8(quota.countsHistory ? 1 : 0).varint(quota.wantedBytes);
+    if (this.hasUsers) {
+      this.writer.boolean(auth.isEnabled).varint(auth.revision).varint(auth.nextUser);
+    }
   }
 
   private *run(): Chunks {
+    yield* this.writeAuth();
     for (const id of this.image.ids) {
       yield* this.writeSession(this.source.sessions.imageOf(this.image, id));
     }
@@ -253,6 +267,24 @@ export class SnapshotView implements ReadView {
     }
   }
 
+  private *writeAuth(): Chunks {
+    const scratch = new ByteWriter();
+    for (const item of this.authItems) {
+      writeItem(scratch.rewind().u8(RECORD_TAG.auth), item);
+      const record = scratch.finish();
+      if (record.length >= SNAPSHOT_CHUNK_BYTES) {
+        yield* this.writeLarge(record.length, () => this.writer.raw(record));
+      } else {
+        yield* this.makeRoom(record.length);
+        this.writer.raw(record);
+      }
+      this.budget.left -= 1 + record.length / 64;
+      if (this.budget.left <= 0) {
+        yield undefined;
+      }
+    }
+  }
+
   private *writeLeases(): Chunks {
     while (!this.leases.done) {
       const lease = this.leases.next();
@@ -287,6 +319,9 @@ export class SnapshotView implements ReadView {
   private writeSessionRecord(session: Session): void {
     const { writer } = this;
     writer.u8(RECORD_TAG.session).varint(session.id).bytes(session.secret);
+    if (this.hasUsers) {
+      writer.u32(session.owner);
+    }
     writer.varint(session.lastSlot).varint(session.prunedTo).varint(session.kept);
     for (let seq = session.prunedTo; seq < session.executedEnd; seq++) {
       const reply = session.replyOf(seq);

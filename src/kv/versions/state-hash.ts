@@ -15,6 +15,7 @@ export const HASH_SEED = {
   reply: 0x5eed_0003,
   state: 0x5eed_0004,
   lease: 0x5eed_0005,
+  auth: 0x5eed_0006,
 } as const;
 
 /** Hashes one item: `begin`, words, `end`; then `high` and `low` hold its hash. One instance is used over and over. */

@@ -23,6 +23,8 @@ export type ApplierOptions = {
   readonly sink: ReplySink;
   /** Called between batches, after `slot` was applied. Returns the units of work that the callback took. */
   readonly onApplied: (slot: Slot) => number;
+  /** Called whenever the state may have changed, also between the slices of a batch, and before `onApplied`. */
+  readonly onChanged?: (store: KvStore) => void;
   /** Whether the next batch must wait for a later turn, because watchers have not received the previous one. */
   readonly isHeld: () => boolean;
   /** A batch cannot be read, and its level does not allow to skip it. Nothing is applied any more. */
@@ -88,6 +90,7 @@ export class Applier {
     this.appliedSlot = slotOf(store.appliedSlot);
     this.queue = this.queue.slice(this.from).filter(({ slot }) => slot > store.appliedSlot);
     this.from = 0;
+    this.options.onChanged?.(store);
     this.options.onApplied(this.appliedSlot);
     this.run();
   }
@@ -125,7 +128,9 @@ export class Applier {
     if (batch.kind !== "commands") {
       this.kv.skipSlot(slot);
     } else {
-      if (!this.applySlice(next, Math.min(units, SLICE_UNITS))) {
+      const isDone = this.applySlice(next, Math.min(units, SLICE_UNITS));
+      this.options.onChanged?.(this.kv);
+      if (!isDone) {
         return Math.min(units, SLICE_UNITS);
       }
     }

@@ -2,7 +2,7 @@
  * Checks that a reply is of the right kind for its command. A mismatch comes from a faulty coordinator, or from a client that reuses a
  * sequence number and gets the first write's reply. It must never reach code that relies on the reply's type.
  */
-import { COMMAND_TAG } from "../../kv/operations/command.js";
+import { COMMAND_TAG, tagAt } from "../../kv/operations/command.js";
 import type { Reply } from "../../kv/operations/reply.js";
 
 /** Each command, and its reply unless that is a refusal. */
@@ -23,19 +23,20 @@ const REPLIES: Readonly<Record<keyof typeof COMMAND_TAG, Reply["kind"]>> = {
   revokeLease: "leaseEnded",
   endLease: "leaseEnded",
   takeOverLeases: "leasesTakenOver",
+  auth: "auth",
 };
 
-/** By the first byte of an encoded command. */
+/** By the tag of an encoded command. */
 const REPLY_OF = new Map<number | undefined, Reply["kind"]>(
   Object.entries(COMMAND_TAG).map(([name, tag]) => [tag, REPLIES[name as keyof typeof COMMAND_TAG]]),
 );
 
 /** `command` is encoded. */
 export function isReplyTo(command: Uint8Array, { kind }: Reply): boolean {
-  return kind === "error" || kind === REPLY_OF.get(command[0]);
+  return kind === "error" || kind === REPLY_OF.get(command[tagAt(command)]);
 }
 
 /** Whether two writes under one number are of the same kind. The bytes are not compared, because that would slow every retry. */
 export function isSameSort(command: Uint8Array, other: Uint8Array): boolean {
-  return command[0] === other[0];
+  return command[tagAt(command)] === other[tagAt(other)];
 }

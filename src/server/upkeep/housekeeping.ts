@@ -5,8 +5,9 @@
  */
 
 import { MICROS_A_MILLI } from "../../base/time.js";
+import { SERVER } from "../../kv/auth/model.js";
 import type { KvStore } from "../../kv/kv-store.js";
-import { type Command, encodeCommand } from "../../kv/operations/command.js";
+import { type Command, encodeCommand, encodeSigned } from "../../kv/operations/command.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../config.js";
 import type { Applier } from "../loop/applier.js";
@@ -138,7 +139,10 @@ export class Housekeeping {
     }
   }
 
+  /** Clients compact too, so that needs a signature. One that was proposed just before users were enabled is refused, and repeated. */
   private propose(command: Command): void {
-    this.options.writes.submitOwn(encodeCommand(command));
+    const { applier, writes } = this.options;
+    const isSigned = applier.store.auth.isEnabled;
+    writes.submitOwn(isSigned ? encodeSigned({ caller: SERVER, passwordStamp: 0 }, command) : encodeCommand(command));
   }
 }

@@ -12,6 +12,7 @@ import { type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import { type Durable, heldValue, lastStored } from "../../paxos/terms/record.js";
 import type { Storage } from "../../storage/storage.js";
 import { REMEDY_CORRUPT, StorageFailure } from "../../storage/storage-failure.js";
+import { takeOrigin } from "./origin.js";
 
 /** The most that is read at once, unless one batch is larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
@@ -23,6 +24,7 @@ type Log = Pick<Storage, "durable" | "wal">;
 export async function replayStored(store: KvStore, log: Log, directory: string): Promise<void> {
   const { durable } = log;
   const last = lastStored(durable);
+  takeOrigin(store, durable);
   let configuration = durable.snapshot?.configuration ?? durable.trimmedConfiguration;
   while (store.appliedSlot < last) {
     const from = slotOf(store.appliedSlot + 1);
