@@ -86,11 +86,11 @@ async function answersPrometheus(cluster: Cluster): Promise<void> {
     ["grpc_server_started_total", WRITES + 2],
     ["grpc_server_handled_total", WRITES + 2],
     ["synod_keys", 0],
-    ["synod_cluster_level", 10],
     ["synod_revision", WRITES],
   ] as const) {
     equal(rise(name), by, name);
   }
+  deepEqual([after.get("synod_cluster_level"), after.get("synod_quorum_disks")], [10, 1], "of two voters, the tie-break alone is a quorum");
   for (const name of [
     "synod_log_commit_duration_seconds_count",
     "etcd_network_client_grpc_sent_bytes_total",

@@ -12,7 +12,9 @@ import type { Watcher } from "./watcher.js";
 /** Limits of a turn: bytes and events gathered, and events read. */
 const TURN_BYTES = 1024 * 1024;
 const TURN_EVENTS = 1000;
-const TURN_EVENTS_READ = 20_000;
+const TURN_EVENTS_READ = 200_000;
+/** After a turn, one slice is left out for this many events read. Watchers that reconnect one by one gather meanwhile, and share the next. */
+const REST_EVENTS_READ = 2000;
 /** Each watcher of a turn raises its limits by this share, so that taking them along stays a small part of the work. */
 const WATCHER_SHARE = 1 / 1000;
 /** Costs in units of about a microsecond: taking a watcher along, and the bytes copied and encoded in one unit. */
@@ -29,7 +31,7 @@ export type CatchUpOptions = {
 
 /** A watcher in a turn. It gets the events of its topic but the first `skipped`, which were gathered before the turn reached it. */
 type Rider = { readonly watcher: Watcher; readonly topic: Topic; readonly skipped: number };
-type Turn = { readonly index: TopicIndex; readonly riders: Rider[] };
+type Turn = { readonly index: TopicIndex; readonly riders: Rider[]; read: number };
 
 export class CatchUp {
   private readonly options: CatchUpOptions;
@@ -71,13 +73,16 @@ export class CatchUp {
 
   private *takeTurns(): Sliced<undefined> {
     for (const from of this.waiting.keys()) {
-      const turn: Turn = { index: new TopicIndex(), riders: [] };
+      const turn: Turn = { index: new TopicIndex(), riders: [], read: 0 };
       yield* this.board(turn, from);
       const upTo = turn.riders.length === 0 ? from : yield* this.read(turn, from);
       for (const rider of turn.riders) {
         if (this.spend(this.hand(rider, upTo))) {
           yield;
         }
+      }
+      for (let rest = turn.read; rest >= REST_EVENTS_READ; rest -= REST_EVENTS_READ) {
+        yield;
       }
     }
   }
@@ -106,13 +111,14 @@ export class CatchUp {
       return null;
     }
     const reader = store.history(from);
-    for (let read = 1; reader.next() && reader.revision <= this.options.horizon(); read++) {
+    while (reader.next() && reader.revision <= this.options.horizon()) {
+      turn.read++;
       const { revision: at, isLast } = reader;
       const { bytes } = index;
       if (this.spend(index.gather(reader) + (index.bytes - bytes) / UNIT_BYTES)) {
         yield;
       }
-      const fill = Math.max(index.bytes / TURN_BYTES, index.events / TURN_EVENTS, read / TURN_EVENTS_READ);
+      const fill = Math.max(index.bytes / TURN_BYTES, index.events / TURN_EVENTS, turn.read / TURN_EVENTS_READ);
       if (isLast && fill >= 1 + riders.length * WATCHER_SHARE) {
         return at;
       }

@@ -457,7 +457,7 @@ test("the end of the server ends every watcher, with its reason", () => {
   deepEqual([client.error, client.keys], [GONE, ""]);
 });
 
-test("watchers that are behind share one walk of the history, wherever in it they start", () => {
+test("watchers that are behind share one walk of the history, wherever in it they start, and whenever they come", () => {
   const world = new World();
   const old = 30_000;
   world.apply(...Array.from({ length: old }, (_, i) => request(`old${i}`).command));
@@ -477,4 +477,12 @@ test("watchers that are behind share one walk of the history, wherever in it the
   ok(clients.every(({ keys }, i) => keys === `quiet${i}`));
   deepEqual([early.events.length, late.events.length], [old, old - 500]);
   ok(read < 3 * old, `${read} events were read`);
+  read = 0;
+  const oneByOne = clients.map((_, i) => {
+    world.clock.advance(1);
+    return world.watch(ofKey(`quiet${i}`), 2);
+  });
+  world.settle();
+  ok(oneByOne.every(({ keys }, i) => keys === `quiet${i}`));
+  ok(read < 12 * old, `${read} events were read for watchers that came one by one`);
 });
