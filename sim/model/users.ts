@@ -47,6 +47,18 @@ export class Users {
     this.named("root").passwordRevision = this.revision;
   }
 
+  /** The users as they are now, without their tokens. */
+  copy(): Users {
+    const all = this.all.map((user) => ({ ...user, roles: new Set(user.roles) }));
+    const roles = new Map([...this.roles].map(([name, permissions]) => [name, new Map(permissions)]));
+    return Object.assign(new Users(), { isEnabled: this.isEnabled, all, roles });
+  }
+
+  /** Whether the command is refused, whatever its session and its leases are. */
+  refuses({ caller }: Signature, command: Command): boolean {
+    return this.isEnabled && !this.allows(caller, command, () => true);
+  }
+
   /** Steps from permission to permission until the range ends. */
   may(caller: number, access: Access, keys: Keys): boolean {
     if (!this.isEnabled || this.isRoot(caller)) {
