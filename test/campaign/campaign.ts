@@ -254,8 +254,8 @@ class Campaign {
     const statuses = () => Promise.all(cluster.servers.map((server) => server.status()));
     await until("all servers to vote again", async () => (isWhole(await statuses()) ? true : null), WHOLE_MS);
     await cluster.awaitCoordinator();
-    await this.locks.awaitChanges(RECOVERY_MS);
-    await Promise.all([this.recorders.stop(), this.load.stop(), this.locks.stop(), this.strangers.stop()]);
+    await Promise.all([this.locks.awaitChanges(RECOVERY_MS), this.strangers.stop()]);
+    await Promise.all([this.recorders.stop(), this.load.stop(), this.locks.stop()]);
     await this.turn();
     for (const { index } of cluster.servers) {
       const client = cluster.clientOf(index);
