@@ -143,3 +143,17 @@ test("a client that never finishes its headers is cut off", async (t) => {
   const { port } = await serve(t, "anybody", { firstBytesMsMax: 20 });
   match(await say(createConnection({ port, host: "127.0.0.1" }), "POST /v3/kv/put HTTP/1.1\r\nhost", /^$/), /^HTTP\/1.1 408 /);
 });
+
+test("noise is answered with 400, but not behind a write that runs: its client would take that for a refusal", async (t) => {
+  const { port, calls } = await serve(t);
+  const heard = async (socket: Socket): Promise<string> => (await socket.toArray().catch(() => [])).join("");
+  const [idle, busy] = [createConnection({ port, host: "127.0.0.1" }), createConnection({ port, host: "127.0.0.1" })];
+  idle.write("POST noise\r\n\r\n");
+  match(await heard(idle), /^HTTP\/1.1 400 Bad Request/);
+  busy.write(post("/v3/kv/put"));
+  while (calls.length === 0) {
+    await new Promise(setImmediate);
+  }
+  busy.write("POST noise\r\n\r\n");
+  equal(await heard(busy), "");
+});

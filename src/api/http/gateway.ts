@@ -3,7 +3,14 @@
  * It must never take a call from a page of another website: a browser sends those to localhost, too.
  */
 
-import { createServer, type Server as HttpServer, type IncomingHttpHeaders, type IncomingMessage, ServerResponse } from "node:http";
+import {
+  createServer,
+  type Server as HttpServer,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  ServerResponse,
+  STATUS_CODES,
+} from "node:http";
 import type { Socket } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { Watch } from "../../gen/etcd/rpc_pb.js";
@@ -37,6 +44,12 @@ const CHECK_INTERVAL_MS = 1000;
 /** Bytes are a third longer in base64; the rest is for names. */
 const JSON_SHARE = 2;
 
+const BAD_REQUEST = 400;
+const UNREADABLE_STATUS: ReadonlyMap<string | undefined, number> = new Map([
+  ["ERR_HTTP_REQUEST_TIMEOUT", 408],
+  ["HPE_CHUNK_EXTENSIONS_OVERFLOW", 413],
+  ["HPE_HEADER_OVERFLOW", 431],
+]);
 const METHOD_NOT_ALLOWED = 405;
 const BEARER = /^Bearer (\S+)$/i;
 
@@ -79,6 +92,7 @@ export class Gateway {
     };
     this.http = createServer(limits, (request, response) => this.onRequest(request, response));
     this.http.on("upgrade", (request, _socket, head) => this.onUpgrade(request, head));
+    this.http.on("clientError", (error, socket) => this.onUnreadable(error, socket as Socket));
     // It is given connections and never listens, but Node looks for late requests only from this event on.
     this.http.emit("listening");
     this.pages = new Map([...pagesOf(services), ...pages]);
@@ -143,6 +157,15 @@ export class Gateway {
         }
       });
     }
+  }
+
+  /** Answers as Node does, unless a request runs: its client would take the refusal of a later one for the answer. */
+  private onUnreadable({ code }: NodeJS.ErrnoException, socket: Socket): void {
+    if (socket.writable && this.connections.get(socket)?.busy !== true) {
+      const status = UNREADABLE_STATUS.get(code) ?? BAD_REQUEST;
+      socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`);
+    }
+    socket.destroy();
   }
 
   private onUpgrade(incoming: IncomingMessage, head: Buffer): void {

@@ -197,6 +197,14 @@ test("a deadline ends a write that was never sent as not applied, one that was s
   deepEqual(world.sent(), ["7.2/2"]);
 });
 
+test("a write that goes on for another call is not said to be refused", () => {
+  const world = new World();
+  world.ask("k", { deadline: 10, seq: 1 });
+  world.ask("k", { deadline: 20, seq: 1 });
+  world.writes.expire(10, () => "Nobody answers.");
+  deepEqual(world.told, ["k: unavailable, unknown: Nobody answers. The write may still be applied."]);
+});
+
 test("a server that stops tells everybody", () => {
   const world = new World();
   world.ask("sent", { seq: 2 });

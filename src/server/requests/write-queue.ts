@@ -375,7 +375,8 @@ export class WriteQueue implements ReplySink {
     if (over.length === 0) {
       return;
     }
-    const [outcome, consequence] = write.wasSent
+    const goesOn = write.wasSent || write.forwardedBy !== null || over.length < write.waiters.length;
+    const [outcome, consequence] = goesOn
       ? (["unknown", "The write may still be applied."] as const)
       : (["not-applied", "Nothing was written."] as const);
     this.calls -= over.length;
@@ -385,7 +386,7 @@ export class WriteQueue implements ReplySink {
       this.release(write);
     }
     for (const waiter of over) {
-      waiter.fail(new StoreError(code, outcome, `${why} ${consequence}`));
+      waiter.fail(new StoreError(goesOn ? "unavailable" : code, outcome, `${why} ${consequence}`));
     }
   }
 

@@ -10,7 +10,8 @@ import { KEY_BYTES_MAX } from "../../../kv/limits.js";
 import { type LeaseId, type Operation, type Pair, prefixEnd, type Revision } from "../../../kv/model.js";
 import type { Command } from "../../../kv/operations/command.js";
 import type { Reply } from "../../../kv/operations/reply.js";
-import { ofKvError, Refusal } from "../errors.js";
+import { StoreError } from "../../../server/requests/store-error.js";
+import { ofKvError, ofStoreError, Refusal } from "../errors.js";
 import type { LocalClient } from "../local-client.js";
 
 /** A contender's key, as one call wrote it. */
@@ -20,6 +21,7 @@ export type Holder = { readonly pair: Pair | undefined; readonly revision: Revis
 /** A Holder without its value, which is too large to keep during a wait. */
 export type Seen = { readonly key: Uint8Array | undefined; readonly revision: Revision };
 
+const STILL_QUEUED = new StoreError("unavailable", "unknown", "The call failed, but its key may stay in the queue until its lease ends.");
 const CHANGES = { puts: true, deletes: true, withPrevious: false };
 const DELETES = { ...CHANGES, puts: false };
 
@@ -81,7 +83,9 @@ export class LockQueue {
         );
       }
     } catch (error) {
-      await this.leave(place);
+      await this.leave(place).catch(() => {
+        throw new Refusal(ofStoreError(STILL_QUEUED)); // the failure itself may say that nothing was written
+      });
       throw error;
     }
   }
