@@ -89,6 +89,8 @@ const GUESTS_MAX = 8;
 /** What all client connections together may hold: bytes, and at least so many of the largest requests. */
 const HELD_BYTES_MAX = 256 * 1024 * 1024;
 const REQUESTS_HELD_MIN = 4;
+/** The large requests of one connection that are at work together: a few batches. */
+const INTAKE_BYTES_MAX = 4 * 1024 * 1024;
 /** A starved server may take long to say anything. Silent strangers are the first to lose their places. */
 const PEER_FIRST_BYTES_MS = 120_000;
 
@@ -120,6 +122,7 @@ export function clientRpcs({ server, config, random, memoryBytes, call, trial }:
 export function clientServices(options: ServicesOptions): ClientServices {
   const { config } = options;
   const rpcs = clientRpcs(options);
+  const heldBytesMax = Math.max(bufferBytes(config.maxMemoryBytes, 1 / 8, HELD_BYTES_MAX), REQUESTS_HELD_MIN * config.maxRequestBytes);
   const forServers = elsewhere([MULTI_PAXOS], `this port is for clients (my_addr); servers use ${config.paxosAddress} (my_paxos)`);
   return {
     ...handlersOf(rpcs),
@@ -129,7 +132,9 @@ export function clientServices(options: ServicesOptions): ClientServices {
       messageBytesMax: config.maxRequestBytes + ENVELOPE_BYTES,
       connectionsMax: config.maxConnections,
       concurrentStreamsMax: config.maxConcurrentStreams,
-      heldBytesMax: Math.max(bufferBytes(config.maxMemoryBytes, 1 / 8, HELD_BYTES_MAX), REQUESTS_HELD_MIN * config.maxRequestBytes),
+      heldBytesMax,
+      receiveHeldBytesMax: heldBytesMax / 2,
+      intakeBytesMax: INTAKE_BYTES_MAX,
       guestsMax: GUESTS_MAX,
       idleMsMax: config.idleTimeoutMs,
     },

@@ -13,6 +13,7 @@ import { testServices } from "./testing/services.js";
 import { dataFrame, grpcMessage, messagesOf, requestFields, type SeenFrame, u32, WireClient } from "./testing/wire.js";
 
 const SIZE = requestFields("/test.Service/Size");
+const HOLD = requestFields("/test.Service/Hold");
 const RAW = requestFields("/test.Service/Raw");
 
 function dataBytes(frames: readonly SeenFrame[], stream: number): number {
@@ -253,4 +254,44 @@ test("no window of the peer is ever exceeded, and with enough credit every reply
     }),
     { numRuns: 150 },
   );
+});
+
+test("large requests are let in a few at a time, in order, and small ones pass them", () => {
+  const { services, log } = testServices({ intakeBytesMax: 150_000 });
+  const client = new WireClient(services);
+  const sizes = () => log.held.map(({ message }) => message.length);
+  const large = grpcMessage(new Uint8Array(100_000));
+  const granted = () => client.frames().flatMap(({ type, stream }) => (type === FRAME.WINDOW_UPDATE && stream > 0 ? [stream] : []));
+  for (const stream of [1, 3, 5]) {
+    client.send(client.headers(stream, HOLD), dataFrame(stream, large.subarray(0, 65_535), false));
+  }
+  client.unary(7, new Uint8Array(10_000), HOLD);
+  client.unary(9, new Uint8Array(10), HOLD);
+  assert.deepEqual([granted(), sizes()], [[1], [10]]);
+  client.send(dataFrame(1, large.subarray(65_535), true), encodeFrame(FRAME.RST_STREAM, 0, 3, u32(ERROR.CANCEL)));
+  assert.deepEqual([granted(), sizes()], [[], [10, 100_000]]);
+  client.connection.reply(1, new Uint8Array());
+  client.port.runDeferred();
+  assert.deepEqual([granted(), sizes()], [[5], [10, 100_000, 10_000]]);
+});
+
+test("a call that waits long gives up its share of the intake", () => {
+  const { services, log } = testServices({ intakeBytesMax: 1 });
+  const client = new WireClient(services);
+  client.unary(1, new Uint8Array(10_000), HOLD);
+  client.unary(3, new Uint8Array(10_000), HOLD);
+  assert.equal(log.held.length, 1);
+  client.port.time += 1000;
+  client.connection.onTimer();
+  assert.equal(log.held.length, 2);
+});
+
+test("before a connection is ended for its weight, calls that have run hear UNAVAILABLE", () => {
+  const client = new WireClient(testServices().services, [[SETTING.INITIAL_WINDOW_SIZE, 0]]);
+  client.unary(1, u32(10), HOLD);
+  client.unary(3, u32(10), SIZE);
+  client.frames();
+  client.connection.close(ERROR.ENHANCE_YOUR_CALM, "too heavy");
+  const said = client.frames().map(({ stream, fields }) => `${stream} ${fields?.["grpc-status"]}`);
+  assert.deepEqual(said, ["1 14", "3 14", "0 undefined"]);
 });

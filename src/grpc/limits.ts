@@ -23,8 +23,10 @@ export interface GrpcLimits extends HandshakeLimits {
   readonly heldBytesMax: number;
   /** Milliseconds within which a new connection must have revealed its protocol; else it is closed. Default 10,000. */
   readonly firstBytesMsMax: number;
-  /** Bytes of incomplete or paused messages held for one connection; the call that exceeds it ends with RESOURCE_EXHAUSTED. Default 64 MiB. */
+  /** Bytes of incomplete or paused messages held for one connection, besides one of the largest; the call that exceeds it ends with RESOURCE_EXHAUSTED. Default 64 MiB. */
   readonly receiveHeldBytesMax: number;
+  /** Bytes of large requests of one connection that are arriving or with their handlers; further ones wait. Default: no bound. */
+  readonly intakeBytesMax: number;
   /** Bytes queued on one streaming call above which `send` refuses the next message. Default 4 MiB. */
   readonly streamQueueBytesMax: number;
 }
@@ -46,5 +48,6 @@ export const DEFAULT_LIMITS: GrpcLimits = {
   handshakesAtOnce: 1000,
   handshakesPerSecond: 250,
   receiveHeldBytesMax: 64 * 1024 * 1024,
+  intakeBytesMax: Number.POSITIVE_INFINITY,
   streamQueueBytesMax: 4 * 1024 * 1024,
 };

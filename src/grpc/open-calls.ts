@@ -3,6 +3,7 @@
  * meaning of its header block. Each ends once, and is counted then.
  */
 import type { Deadlines } from "./deadlines.js";
+import type { Intake } from "./intake.js";
 import { EMPTY_METADATA, type Metadata } from "./metadata.js";
 import { type RequestHead, requestMetadata } from "./request.js";
 import type { CancelReason } from "./service.js";
@@ -14,9 +15,11 @@ export class OpenCalls {
   private readonly heads = new Map<number, RequestHead>();
   private readonly cancels = new Map<number, OnCancel>();
   private readonly deadlines: Deadlines;
+  private readonly intake: Intake;
 
-  /** `deadlines` is shared by all calls of the connection. A call's deadline is removed when it ends here. */
-  constructor(deadlines: Deadlines) {
+  /** Both are shared by all calls of the connection. A call is removed from them when it ends here. */
+  constructor(deadlines: Deadlines, intake: Intake) {
+    this.intake = intake;
     this.deadlines = deadlines;
   }
 
@@ -52,6 +55,7 @@ export class OpenCalls {
     this.heads.delete(stream);
     head.counts.end(status);
     this.deadlines.delete(stream);
+    this.intake.leave(stream);
     if (this.cancels.size > 0) {
       this.cancels.delete(stream);
     }

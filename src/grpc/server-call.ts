@@ -2,10 +2,11 @@
  * One call that needs state of its own on the server: every streaming call, and a unary one until its request is complete. Owns the stream's
  * receive window, its reader and its send queue. Must never call a handler back after the call has ended.
  */
-import { ERROR } from "../http2/frames.js";
-import { SendQueue } from "../http2/sender.js";
+import { ERROR, readU32 } from "../http2/frames.js";
+import { MESSAGE_PREFIX_BYTES, SendQueue } from "../http2/sender.js";
 import { RECEIVE_STREAM_WINDOW, type Session } from "../http2/session.js";
 import type { Caller } from "./caller.js";
+import type { Intake } from "./intake.js";
 import { MessageReader } from "./message-reader.js";
 import { EMPTY_METADATA, type Metadata } from "./metadata.js";
 import { type RequestHead, requestMetadata } from "./request.js";
@@ -17,6 +18,7 @@ import { GRPC_STATUS, type GrpcStatus } from "./status.js";
 const CALL_BYTES = 1024;
 /** A held message costs this besides its bytes, so that empty ones are bounded too. */
 const HELD_MESSAGE_OVERHEAD = 64;
+const EARLY_FRAME_OVERHEAD = 256;
 const ONE_MESSAGE = "a unary call takes exactly one message";
 
 /** The part of its connection that a call uses. */
@@ -25,6 +27,9 @@ export interface CallHost {
   readonly caller: Caller;
   readonly messageBytesMax: number;
   readonly unhandled: Unhandled | undefined;
+  readonly intake: Intake;
+  /** What the peer may send on a stream before it is granted more. */
+  readonly streamWindow: number;
   deadlineMs(stream: number): number | undefined;
   /** A stream with more bytes queued takes no further message now. */
   queueBytesMax(): number;
@@ -50,7 +55,9 @@ export class ServerCall implements ServerStream {
   private readonly host: CallHost;
   private readonly reader: MessageReader;
   private readonly headBytes: number;
-  private receiveWindow = RECEIVE_STREAM_WINDOW;
+  private receiveWindow: number;
+  /** The DATA of a unary request that the intake has not let in yet. It counts in `heldBytes`. */
+  private early: Buffer[] | undefined;
   private receivedBytes = 0;
   private headersSent = false;
   /** END_STREAM has been seen, though what came before it may still be in delivery. */
@@ -70,6 +77,7 @@ export class ServerCall implements ServerStream {
     this.stream = stream;
     this.head = head;
     this.host = host;
+    this.receiveWindow = host.streamWindow;
     this.openedAt = host.now();
     this.queue = new SendQueue(stream, host.session.sender.streamWindow);
     const tooLarge = head.streaming === undefined ? host.unhandled?.tooLarge : undefined;
@@ -229,6 +237,9 @@ export class ServerCall implements ServerStream {
     if (flowBytes > this.receiveWindow) {
       return this.violate(ERROR.FLOW_CONTROL_ERROR);
     }
+    if (this.receivedBytes === 0 && this.head.unary !== undefined && data.length >= MESSAGE_PREFIX_BYTES) {
+      this.enter(readU32(data, 1));
+    }
     this.receiveWindow -= flowBytes;
     this.receivedBytes += data.length;
     this.allReceived = endStream;
@@ -237,25 +248,44 @@ export class ServerCall implements ServerStream {
       this.halfClosed = endStream;
       return this.returnCredit();
     }
-    const fault = this.reader.push(data);
+    if (this.take(data)) {
+      endStream ? this.onEndStream() : this.returnCredit();
+    }
+  }
+
+  /** Asks the intake for a request of `bytes`, unless that is about to be refused. */
+  private enter(bytes: number): void {
+    const { intake, messageBytesMax } = this.host;
+    if (bytes <= messageBytesMax && !intake.enters(this.stream, bytes)) {
+      this.early = [];
+      intake.wait(this.stream, bytes, () => this.letIn());
+    }
+  }
+
+  private letIn(): void {
+    const early = Buffer.concat(this.early ?? []);
+    this.early = undefined;
+    this.heldBytes = 0;
+    if (this.take(early)) {
+      this.halfClosed ? this.onAllRead() : this.returnCredit();
+    }
+  }
+
+  /** Reads DATA, or keeps it for later. False if the call has ended by that. */
+  private take(data: Buffer): boolean {
+    const fault = this.early === undefined ? this.reader.push(data) : undefined;
+    if (this.early !== undefined) {
+      this.early.push(Buffer.from(data));
+      this.heldBytes += data.length + EARLY_FRAME_OVERHEAD;
+    }
     if (fault !== undefined) {
-      return this.refuse(fault.status, fault.message, "cancelled");
+      this.refuse(fault.status, fault.message, "cancelled");
+    } else if (this.head.unary !== undefined && this.held.length > 1) {
+      this.refuse(GRPC_STATUS.INTERNAL, ONE_MESSAGE);
+    } else if (!this.ended && !this.count()) {
+      this.refuse(GRPC_STATUS.RESOURCE_EXHAUSTED, "too many bytes of incomplete or waiting requests on this connection", "cancelled");
     }
-    if (this.ended) {
-      return;
-    }
-    if (this.head.unary !== undefined && this.held.length > 1) {
-      return this.refuse(GRPC_STATUS.INTERNAL, ONE_MESSAGE);
-    }
-    if (!this.count()) {
-      const message = "too many bytes of incomplete or waiting requests on this connection";
-      return this.refuse(GRPC_STATUS.RESOURCE_EXHAUSTED, message, "cancelled");
-    }
-    if (endStream) {
-      this.onEndStream();
-    } else {
-      this.returnCredit();
-    }
+    return !this.ended;
   }
 
   /** The client has sent all. */
@@ -268,9 +298,12 @@ export class ServerCall implements ServerStream {
     }
     this.allReceived = true;
     this.halfClosed = true;
-    if (this.ended) {
-      return;
+    if (!this.ended && this.early === undefined) {
+      this.onAllRead();
     }
+  }
+
+  private onAllRead(): void {
     if (this.reader.midway) {
       return this.refuse(GRPC_STATUS.INTERNAL, "the last message is cut short", "cancelled");
     }
@@ -333,9 +366,9 @@ export class ServerCall implements ServerStream {
     this.host.callOver(this, !this.allReceived);
   }
 
-  /** Grants back what was consumed, in bulk. A unary request must be able to come in whole; a paused stream stays closed. */
+  /** Grants back what was consumed, in bulk. A unary request that is let in can come in whole; a paused stream stays closed. */
   private returnCredit(): void {
-    const keepsShut = this.paused && this.head.unary === undefined && !this.ended;
+    const keepsShut = !this.ended && (this.head.unary === undefined ? this.paused : !this.reader.midway);
     if (!keepsShut && !this.halfClosed && this.receiveWindow < RECEIVE_STREAM_WINDOW / 2) {
       this.host.session.writer.grant(this.stream, RECEIVE_STREAM_WINDOW - this.receiveWindow);
       this.receiveWindow = RECEIVE_STREAM_WINDOW;
@@ -352,6 +385,7 @@ export class ServerCall implements ServerStream {
   /** Lets go of what was received. */
   private drop(): void {
     this.reader.discard();
+    this.early = undefined;
     this.held = [];
     this.heldBytes = 0;
     this.host.hold(-this.countedBytes);

@@ -329,7 +329,7 @@ test("calls above MAX_CONCURRENT_STREAMS are refused, and taken again when there
 });
 
 test("bytes of incomplete requests are bounded for the connection; the others go on", () => {
-  const { services, log } = testServices({ receiveHeldBytesMax: 300_000 });
+  const { services, log } = testServices({ receiveHeldBytesMax: 100_000, messageBytesMax: 200_000 });
   const client = new WireClient(services);
   const half = grpcMessage(new Uint8Array(200_000)).subarray(0, 100_000);
   client.send(client.headers(1, HOLD), dataFrame(1, half, false));

@@ -6,13 +6,25 @@
 
 import { assert } from "../base/assert.js";
 import { frameFlags, frameStream, frameType } from "../http2/frame-reader.js";
-import { ERROR, FLAG, FRAME, FRAME_HEADER_BYTES, readU24, readU32, SETTING, STREAM_ID_MAX, WINDOW_MAX } from "../http2/frames.js";
+import {
+  ERROR,
+  FLAG,
+  FRAME,
+  FRAME_HEADER_BYTES,
+  readU24,
+  readU32,
+  SETTING,
+  STREAM_ID_MAX,
+  WINDOW_DEFAULT,
+  WINDOW_MAX,
+} from "../http2/frames.js";
 import type { HeaderFields } from "../http2/hpack-decoder.js";
 import { RecentStreams } from "../http2/recent-streams.js";
 import { MESSAGE_PREFIX_BYTES } from "../http2/sender.js";
-import { Session, type SessionPort, type SessionRole } from "../http2/session.js";
+import { RECEIVE_STREAM_WINDOW, Session, type SessionPort, type SessionRole } from "../http2/session.js";
 import type { Caller } from "./caller.js";
 import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
+import { Intake } from "./intake.js";
 import type { GrpcLimits } from "./limits.js";
 import { EMPTY_METADATA, type Metadata } from "./metadata.js";
 import { OpenCalls } from "./open-calls.js";
@@ -39,6 +51,8 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   readonly caller: Caller;
   readonly messageBytesMax: number;
   readonly unhandled: Unhandled | undefined;
+  readonly intake: Intake;
+  readonly streamWindow: number;
   private readonly services: GrpcServices;
   private readonly limits: GrpcLimits;
   private readonly port: SessionPort;
@@ -68,11 +82,16 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     this.cache = new RequestCache(this.session.decoder);
     this.replies = new UnaryReplies(this.session, () => this.leaveIfIdle());
     this.deadlines = new Deadlines((at) => port.wakeAt(at));
-    this.calls = new OpenCalls(this.deadlines);
-    this.session.start([
-      [SETTING.MAX_CONCURRENT_STREAMS, limits.concurrentStreamsMax],
-      [SETTING.MAX_HEADER_LIST_SIZE, limits.headerListBytesMax],
-    ]);
+    this.intake = new Intake(limits.intakeBytesMax, port);
+    this.calls = new OpenCalls(this.deadlines, this.intake);
+    this.streamWindow = Number.isFinite(limits.intakeBytesMax) ? WINDOW_DEFAULT : RECEIVE_STREAM_WINDOW;
+    this.session.start(
+      [
+        [SETTING.MAX_CONCURRENT_STREAMS, limits.concurrentStreamsMax],
+        [SETTING.MAX_HEADER_LIST_SIZE, limits.headerListBytesMax],
+      ],
+      this.streamWindow,
+    );
   }
 
   get closed(): boolean {
@@ -150,6 +169,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
       const end: End = { status: GRPC_STATUS.DEADLINE_EXCEEDED, message: "the call's deadline has passed", trailers: EMPTY_METADATA };
       this.endCall(stream, end, "deadline");
     }
+    this.intake.onTimer();
   }
 
   /** Takes no new calls, finishes those that are open, then leaves. */
@@ -266,6 +286,17 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     return stream % 2 === 0 || stream > this.session.lastProcessed;
   }
 
+  /** Some clients report the calls of a connection that ends with ENHANCE_YOUR_CALM as refused. Those that have run are ended first. */
+  onClosing(code: number, text: string): void {
+    if (code === ERROR.ENHANCE_YOUR_CALM) {
+      const end: End = { status: GRPC_STATUS.UNAVAILABLE, message: text, trailers: EMPTY_METADATA };
+      for (const stream of this.calls.streams()) {
+        this.replies.fail(stream, end);
+      }
+      this.replies.breakOff(end);
+    }
+  }
+
   onOver(_reason: string): void {
     const streams = [...this.streams.values()];
     const cancels = this.calls.clear();
@@ -325,6 +356,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
       this.streaming--;
     }
     this.deadlines.delete(call.stream);
+    this.intake.leave(call.stream);
     if (unread) {
       this.recent.add(call.stream);
     }
@@ -367,7 +399,10 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
       length <= this.messageBytesMax &&
       bytes[from] === 0 &&
       readU32(bytes, from + 1) === length - MESSAGE_PREFIX_BYTES;
-    if (head?.unary === undefined || !whole || (head.contentLength ?? length) !== length || !this.session.countData(length)) {
+    if (head?.unary === undefined || !whole || (head.contentLength ?? length) !== length) {
+      return 0;
+    }
+    if (length > this.streamWindow || !this.intake.enters(stream, length) || !this.session.countData(length)) {
       return 0;
     }
     this.session.controlGuard.earn();

@@ -101,6 +101,13 @@ export class UnaryReplies {
     return true;
   }
 
+  /** Ends all waiting replies where they are. `clear` follows. */
+  breakOff(end: End): void {
+    for (const stream of this.waiting.keys()) {
+      this.session.writer.headers(stream, trailerFields(end), true);
+    }
+  }
+
   clear(): void {
     for (const queue of this.waiting.values()) {
       this.session.sender.forget(queue);

@@ -65,6 +65,8 @@ export interface SessionRole {
   onGoaway(lastStream: number, code: number, text: string): void;
   /** Whether a stream was never opened: most frames on it are violations. */
   isIdle(stream: number): boolean;
+  /** We are about to end the connection with `code`. Frames may still be written. */
+  onClosing?(code: number, text: string): void;
   /** The connection is over, by either side; called once. */
   onOver(reason: string): void;
 }
@@ -127,12 +129,12 @@ export class Session implements FrameSink {
   }
 
   /** Announces our settings (`extra` and the windows above) and grants the connection's window. */
-  start(extra: ReadonlyArray<readonly [setting: number, value: number]>): void {
+  start(extra: ReadonlyArray<readonly [setting: number, value: number]>, streamWindow = RECEIVE_STREAM_WINDOW): void {
     this.writer.frame(
       FRAME.SETTINGS,
       0,
       0,
-      encodeSettings([[SETTING.INITIAL_WINDOW_SIZE, RECEIVE_STREAM_WINDOW], [SETTING.MAX_FRAME_SIZE, RECEIVE_FRAME_BYTES_MAX], ...extra]),
+      encodeSettings([[SETTING.INITIAL_WINDOW_SIZE, streamWindow], [SETTING.MAX_FRAME_SIZE, RECEIVE_FRAME_BYTES_MAX], ...extra]),
     );
     this.refillWindow();
   }
@@ -158,6 +160,7 @@ export class Session implements FrameSink {
   /** Says goodbye with `code` and ends the connection: what waits is written, nothing is read any more. */
   close(code: number, text: string): void {
     if (!this.over) {
+      this.role.onClosing?.(code, text);
       this.writer.goaway(code, text, this.lastProcessed);
       this.end(text);
       this.port.finish();
