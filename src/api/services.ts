@@ -9,6 +9,7 @@ import { bufferBytes } from "../server/memory.js";
 import type { Server } from "../server/server.js";
 import { type Admission, barAt } from "./access.js";
 import { statusService } from "./admin-service.js";
+import type { Users } from "./auth/users.js";
 import { backupService } from "./backup/backup-service.js";
 import { BackupStreams } from "./backup/backup-streams.js";
 import { clientsService } from "./clients/clients-service.js";
@@ -32,10 +33,9 @@ const RECORDING = "/synod.Recording";
 /** All services of etcd's API. */
 const ETCD = "/etcdserverpb.";
 
-/** Synod's alternatives to etcd calls that it does not serve, per call or per service. */
+/** Synod's alternatives to etcd calls that it does not serve. */
 const REMEDIES: ReadonlyMap<string, string> = new Map([
   [`${ETCD}Maintenance/Downgrade`, "Synod has no cluster version to lower"],
-  [`${ETCD}Auth`, "there are no users yet. To restrict access, set `client_ca`"],
 ]);
 
 /** Requests up to this many bytes above `max_request_bytes` reach their handler, which refuses them in the words of its API. */
@@ -45,6 +45,7 @@ export type ServicesOptions = {
   readonly server: Server;
   readonly config: ServerConfig;
   readonly random: Random;
+  readonly users: Users;
   /** Resident memory of the process, bytes. */
   readonly memoryBytes: () => number;
   /** One unary call to another server's Paxos port. */
@@ -73,7 +74,7 @@ function elsewhere(others: readonly string[], where: string): (path: string) => 
 }
 
 function remedyFor(path: string): string | undefined {
-  const remedy = REMEDIES.get(path) ?? REMEDIES.get(path.slice(0, path.lastIndexOf("/")));
+  const remedy = REMEDIES.get(path);
   return remedy && `no method ${path}; ${remedy}`;
 }
 
@@ -97,12 +98,12 @@ const PEER_FIRST_BYTES_MS = 120_000;
 export type ClientServices = GrpcServices & { readonly counts: CallCounts; readonly rpcs: readonly Rpc[] };
 
 /** The calls on my_addr. */
-export function clientRpcs({ server, config, random, memoryBytes, call, trial }: ServicesOptions): readonly Rpc[] {
+export function clientRpcs({ server, config, random, users, memoryBytes, call, trial }: ServicesOptions): readonly Rpc[] {
   const { get, put, del, compareAndSet } = keyValueHandlers(server, config);
   const { method } = KeyValueStore;
   const backups = new BackupStreams(server);
   return [
-    ...etcdServices({ backups, server, config, random }),
+    ...etcdServices({ backups, server, config, random, users }),
     raw(method.getValue, { access: "reader" }, get),
     raw(method.putPair, { access: "writer" }, put),
     raw(method.deletePair, { access: "writer" }, del),

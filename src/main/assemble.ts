@@ -18,7 +18,10 @@ import type { Pressure } from "../grpc/connections.js";
 import { GrpcServer } from "../grpc/server.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { Store } from "../kv/store.js";
-import { address } from "../paxos/terms/ids.js";
+import { address, NO_CLUSTER } from "../paxos/terms/ids.js";
+import { durableDecided } from "../paxos/terms/record.js";
+import { startUsers, type Users } from "../api/auth/users.js";
+import { openUserParts, type UserParts } from "./user-parts.js";
 import type { ServerConfig } from "../server/config.js";
 import { EXIT_STATUS } from "../server/lifecycle/exit-status.js";
 import { until } from "../server/lifecycle/waiting.js";
@@ -79,7 +82,7 @@ export type RunningServer = {
 /** Starts the server and resolves once both ports listen. Closes the disk before it rejects. */
 export async function assemble(parts: Parts): Promise<RunningServer> {
   const { config, log, disk, credentials, supervisor } = parts;
-  const store = await recoverStore(parts);
+  const { store, userParts } = await recover(parts);
   let ended: (ending: Ending) => void = () => {};
   const closed = new Promise<Ending>((resolve) => {
     ended = resolve;
@@ -105,18 +108,20 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
     finishesUpgrade: parts.isLocal === true || supervisor != null,
     durable: disk.storage.durable,
     store,
+    rootPasswordHash: userParts.rootPasswordHash,
     restore: Store.restore,
     onLeaving: () => void ports.client.drain(config.drainMs),
     onStuck: parts.onStuck ?? (() => shut(EXIT_STATUS.storage, new Error(`The disk of ${config.dataDir} hangs: its files stay open.`))),
     onFatal: (status) => shut(status),
   });
-  const ports = portsOf(parts, server, network);
+  const users = startUsers({ ...userParts, server, config, appliedBefore: durableDecided(disk.storage.durable) });
+  const ports = portsOf(parts, server, network, users);
   const shut = (status: number, failure = server.life.failure): void => {
     credentials.close();
     for (const part of Object.values(ports)) {
       part.close();
     }
-    ended({ status, failure });
+    void users.close().then(() => ended({ status, failure }));
   };
   try {
     await listen(parts, ports);
@@ -180,10 +185,11 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
   }
 }
 
-function portsOf({ config, credentials, log, supervisor }: Parts, server: Server, network: GrpcPeerNetwork): AllPorts {
+function portsOf({ config, credentials, log, supervisor }: Parts, server: Server, network: GrpcPeerNetwork, users: Users): AllPorts {
   const services = {
     server,
     config,
+    users,
     random: new NodeRandom(),
     memoryBytes: () => process.memoryUsage.rss(),
     call: peerCaller(credentials),
@@ -242,15 +248,16 @@ function pressureText(port: string, { idleEnded, busyEnded, refused, heaviestEnd
 }
 
 /** The state machine after the newest snapshot and the old part of the log. The replica applies the rest. */
-async function recoverStore({ config, disk, log }: Parts): Promise<KvStore> {
+async function recover({ config, disk, log }: Parts): Promise<{ readonly store: KvStore; readonly userParts: UserParts }> {
   const { storage } = disk;
   const { snapshot } = storage.durable;
   try {
     checkDirectory(disk, config);
+    const userParts = await openUserParts(config, log, storage.durable.clusterId === NO_CLUSTER);
     logStart(config, storage, log);
     const store = snapshot === null ? Store.empty() : await loadStore(storage.snapshots, snapshot, Store.restore());
     await replayStored(store, storage, config.dataDir);
-    return store;
+    return { store, userParts };
   } catch (error) {
     await storage.close();
     throw error;

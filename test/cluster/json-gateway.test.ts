@@ -95,7 +95,6 @@ test("OpenStack's bare numbers, and what is refused, with etcd's texts", async (
     deepEqual((await refused("/v3/kv/put", "{key")).slice(0, 2), [400, 3]);
     const unserved = [
       ["maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade", "Synod has no cluster version to lower"],
-      ["auth/user/add", "etcdserverpb.Auth/UserAdd", "there are no users yet. To restrict access, set `client_ca`"],
     ];
     for (const [path = "", method = "", remedy = ""] of unserved) {
       deepEqual(await refused(`/v3/${path}`, "{}"), [501, 12, `no method /${method}; ${remedy}`]);

@@ -62,7 +62,7 @@ const CALLS: readonly Call[] = [
   ["a request of 8 MiB", PUT, sized(8 * MIB), "INVALID_ARGUMENT", /8388608 bytes, at most 1572864/],
   ["an unknown method", "/keyvaluestore.KeyValueStore/Frobnicate", bytes(), "UNIMPLEMENTED", /Frobnicate/],
   ["an unknown service", "/other.Service/GetValue", bytes(), "UNIMPLEMENTED", /other\.Service/],
-  ["a call of etcd that is not served", "/etcdserverpb.Auth/UserList", bytes(), "UNIMPLEMENTED", /; there are no users/],
+  ["a call of etcd that is not served", "/etcdserverpb.Maintenance/Downgrade", bytes(), "UNIMPLEMENTED", /; Synod has no cluster version/],
   ["a path without a method", "/", bytes(), "UNIMPLEMENTED", /./],
   ["the other port's service", "/keyvaluestore.MultiPaxos/GetCoordinator", bytes(), "UNIMPLEMENTED", ELSEWHERE.servers],
   ["a server that joins here", "/keyvaluestore.MultiPaxos/Exchange", bytes(), "UNIMPLEMENTED", ELSEWHERE.servers],

@@ -2,11 +2,15 @@
  * The audit log: one line of JSON for each login, refusal and change of users or members. It must never make a call wait, and never hold
  * a value, a password or a token. Lines that cannot be written are counted, and the next line that can tells how many.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { utf8Decode } from "../../base/utf8.js";
 import type { Logger } from "../../server/logger.js";
+import type { Caller } from "../../grpc/caller.js";
 
 /** Lines wait for a slow disk up to this many characters. */
 export const WAITING_CHARACTERS_MAX = 8 * 1024 * 1024;
+/** A server that stops waits this long for the disk. */
+const FLUSH_MS_MAX = 2000;
 /** Callers choose names and keys, and must not fill the disk with a few calls. Longer ones are cut, and the line says so. */
 export const FIELD_LENGTH_MAX = 1024;
 /** JSON leaves these as they are, though they can steer a terminal, end a line, or reorder what a reader sees. */
@@ -14,20 +18,18 @@ const HIDDEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /** Fields that are undefined are left out. Keys are written as text; one that is no UTF-8 as base64, under the name `key_base64`. */
 export type AuditEntry = {
-  /** The caller, and how it proved that. */
-  readonly user?: string | undefined;
-  readonly proof?: string | undefined;
-  readonly address?: string | undefined;
-  /** Such as `etcdserverpb.KV/Put`. */
+  readonly who?: { readonly name: string; readonly proof?: string } | undefined;
+  readonly caller?: Pick<Caller, "address">;
+  /** Such as `/etcdserverpb.KV/Put`. */
   readonly call: string;
   /** The user or member that the call is about. */
   readonly target?: string | undefined;
   readonly role?: string | undefined;
   readonly permission?: string | undefined;
   readonly key?: Uint8Array | undefined;
-  readonly range_end?: Uint8Array | undefined;
+  readonly rangeEnd?: Uint8Array | undefined;
   readonly revision?: number | undefined;
-  readonly auth_revision?: number | undefined;
+  readonly slot?: number | undefined;
   /** `ok`, `applied` for a change that this server took from the log, or the text of the error. */
   readonly result: string;
 };
@@ -59,8 +61,8 @@ export class Audit {
     this.wantsWrites = this.isOn && options.wantsWrites;
   }
 
-  /** The bytes of `entry` are copied before this returns. */
-  record(entry: AuditEntry): void {
+  /** Keys are copied before this returns. */
+  record({ who, caller, call, rangeEnd, result, ...rest }: AuditEntry): void {
     if (!this.isOn) {
       return;
     }
@@ -68,14 +70,16 @@ export class Audit {
       this.lose(1, "its disk is too slow");
       return;
     }
-    this.waiting.text += this.lineOf(entry);
+    this.waiting.text += this.lineOf({ user: who?.name, proof: who?.proof, address: caller?.address, call, ...rest, range_end: rangeEnd, result });
     this.waiting.lines++;
     this.writing ??= this.write();
   }
 
-  /** Resolves when every line is written or lost. */
+  /** Resolves when every line is written or lost, or after FLUSH_MS_MAX. */
   async flushed(): Promise<void> {
-    await this.writing;
+    if (this.writing !== null) {
+      await Promise.race([this.writing, sleep(FLUSH_MS_MAX, undefined, { ref: false })]);
+    }
   }
 
   private async write(): Promise<void> {

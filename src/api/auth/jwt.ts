@@ -3,8 +3,8 @@ import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } fr
 import { errors, jwtVerify, SignJWT } from "jose";
 import { MILLIS_A_SECOND } from "../../base/time.js";
 
-/** `revision`: that of the users and roles, at the login. `endsAtMs`: since 1970. */
-export type Claims = { readonly name: string; readonly revision: number; readonly endsAtMs: number };
+/** `revision`: that of the users and roles, at the login. `endsAtMs`: since 1970. `issuer` is a claim of our own, which others omit. */
+export type Claims = { readonly name: string; readonly revision: number; readonly endsAtMs: number; readonly issuer?: unknown };
 
 /** The contents of the key files: PEM, or the secret itself for the HS methods. At least one is given. */
 export type JwtKeys = { readonly method: string; readonly privateKey: Buffer | null; readonly publicKey: Buffer | null };
@@ -40,16 +40,16 @@ export class Jwt {
   }
 
   /** Only if `canSign`. */
-  sign({ name, revision, endsAtMs }: Claims): Promise<string> {
-    const token = new SignJWT({ username: name, revision }).setProtectedHeader({ alg: this.method, typ: "JWT" });
+  sign({ name, revision, endsAtMs, issuer }: Claims): Promise<string> {
+    const token = new SignJWT({ username: name, revision, synod: issuer }).setProtectedHeader({ alg: this.method, typ: "JWT" });
     return this.inTurn(() => token.setExpirationTime(Math.ceil(endsAtMs / MILLIS_A_SECOND)).sign(this.signing ?? this.verifying));
   }
 
   /** Undefined if the token is forged, has expired, lacks a claim, or was signed by another method. */
   async verify(token: string): Promise<Claims | undefined> {
-    const { username: name, revision, exp }: Record<string, unknown> = await this.decode(token).catch(() => ({}));
+    const { username: name, revision, exp, synod: issuer }: Record<string, unknown> = await this.decode(token).catch(() => ({}));
     const isWhole = typeof name === "string" && typeof revision === "number" && typeof exp === "number";
-    return isWhole ? { name, revision, endsAtMs: exp * MILLIS_A_SECOND } : undefined;
+    return isWhole ? { name, revision, endsAtMs: exp * MILLIS_A_SECOND, issuer } : undefined;
   }
 
   private async decode(token: string): Promise<Record<string, unknown>> {

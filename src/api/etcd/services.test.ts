@@ -21,9 +21,9 @@ import { GRPC_STATUS } from "../../grpc/status.js";
 import { type Address, address } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../../server/config.js";
 import { randomOf } from "../../server/testing/random-of.js";
+import { usersOf } from "../auth/testing/users-of.js";
 import { BackupStreams } from "../backup/backup-streams.js";
 import { handlersOf } from "../rpc.js";
-import { authService } from "./auth-service.js";
 import { healthService } from "./health-service.js";
 import { maintenanceService } from "./maintenance/maintenance-service.js";
 import { snapshotService } from "./maintenance/snapshot-service.js";
@@ -49,7 +49,7 @@ async function alarmsOf(cluster: TestCluster, action = wire.AlarmRequest_AlarmAc
 
 test("a request above max_request_bytes is refused in etcd's words", async () => {
   const server = (await TestCluster.started(1)).server(0);
-  const rpcs = etcdServices({ server, backups: new BackupStreams(server), config: config as ServerConfig, random: randomOf(() => 1n) });
+  const rpcs = etcdServices({ server, users: usersOf(server), backups: new BackupStreams(server), config: config as ServerConfig, random: randomOf(() => 1n) });
   const put = handlersOf(rpcs).unary.get("/etcdserverpb.KV/Put");
   const ended = await callUnary(put, [wire.PutRequestSchema, wire.PutResponseSchema], { key: new Uint8Array(config.maxRequestBytes) });
   deepEqual("status" in ended && [ended.status, ended.text], [GRPC_STATUS.INVALID_ARGUMENT, "etcdserver: request is too large"]);
@@ -61,6 +61,7 @@ test("a call that wants a leader is refused once the server has known none for a
   const { unary } = handlersOf(
     etcdServices({
       server,
+      users: usersOf(server),
       backups: new BackupStreams(server),
       config: { ...config, grantMs: 600 } as ServerConfig,
       random: randomOf(() => 1n),
@@ -114,19 +115,6 @@ test("an alarm while the store is full; it ends by itself, and never by hand", a
   deepEqual((await statusOf(cluster, 0)).errors, [`memberID:${alarm?.memberID} alarm:NOSPACE `]);
   deepEqual(await alarmsOf(cluster, wire.AlarmRequest_AlarmAction.DEACTIVATE), []);
   equal(await alarmsOf(cluster, wire.AlarmRequest_AlarmAction.ACTIVATE), GRPC_STATUS.UNIMPLEMENTED);
-});
-
-test("a client with a password hears that there is no authentication, in the words at which it goes on without", async () => {
-  const { unary } = handlersOf(authService({ server: (await TestCluster.started(1)).server(0), config }));
-  const status = await callUnary(
-    unary.get("/etcdserverpb.Auth/AuthStatus"),
-    [wire.AuthStatusRequestSchema, wire.AuthStatusResponseSchema],
-    {},
-  );
-  deepEqual("response" in status && [status.response.enabled, status.response.authRevision], [false, 1n]);
-  const messages = [wire.AuthenticateRequestSchema, wire.AuthenticateResponseSchema] as const;
-  const ended = await callUnary(unary.get("/etcdserverpb.Auth/Authenticate"), messages, { name: "root", password: "pw" });
-  deepEqual(ended, { status: GRPC_STATUS.FAILED_PRECONDITION, text: "etcdserver: authentication is not enabled", trailers: [] });
 });
 
 /** Makes a streaming call over a socket: the messages of its answer as they come. */

@@ -5,7 +5,8 @@ import type { ServerConfig } from "../../server/config.js";
 import type { Server } from "../../server/server.js";
 import type { BackupStreams } from "../backup/backup-streams.js";
 import type { Rpc } from "../rpc.js";
-import { authService } from "./auth-service.js";
+import { authService } from "../auth/auth-service.js";
+import type { Users } from "../auth/users.js";
 import { fail } from "./calls.js";
 import { clusterService } from "./cluster/cluster-service.js";
 import { refusal } from "./errors.js";
@@ -27,6 +28,7 @@ export type EtcdOptions = {
   readonly config: ServerConfig;
   readonly random: Random;
   readonly backups: BackupStreams;
+  readonly users: Users;
 };
 
 /** One file of this folder declares the calls of one service; this puts them together. */

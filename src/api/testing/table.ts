@@ -2,13 +2,17 @@
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import type { ServerConfig } from "../../server/config.js";
 import { randomOf } from "../../server/testing/random-of.js";
+import { usersOf } from "../auth/testing/users-of.js";
 import type { Rpc } from "../rpc.js";
 import { clientRpcs, paxosRpcs, type ServicesOptions } from "../services.js";
 
 export async function declaredCalls(): Promise<{ readonly client: readonly Rpc[]; readonly paxos: readonly Rpc[] }> {
+  const server = (await TestCluster.started(1)).server(0);
+  const config = { paxosAddress: "127.0.0.1:9000", grantMs: 600 } as ServerConfig;
   const options: ServicesOptions = {
-    server: (await TestCluster.started(1)).server(0),
-    config: { paxosAddress: "127.0.0.1:9000", grantMs: 600 } as ServerConfig,
+    server,
+    config,
+    users: usersOf(server, config),
     random: randomOf(() => 1n),
     memoryBytes: () => 0,
     call: () => Promise.reject(new Error("no call is made")),

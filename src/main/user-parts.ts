@@ -3,17 +3,22 @@ import { readFileSync } from "node:fs";
 import { appendFile } from "node:fs/promises";
 import { Audit } from "../api/auth/audit.js";
 import type { Jwt } from "../api/auth/jwt.js";
-import { PASSWORD_BYTES_MAX } from "../api/auth/passwords.js";
+import { PASSWORD_BYTES_MAX, Passwords } from "../api/auth/passwords.js";
+import type { Users } from "../api/auth/users.js";
 import type { ServerConfig } from "../server/config.js";
 import type { Logger } from "../server/logger.js";
 import { SettingError } from "./config/raw-settings.js";
 import { readSecretText } from "./secret-file.js";
 
-export type UserFiles = { readonly rootPassword: string | null; readonly jwt: Jwt | null; readonly audit: Audit };
+/** `rootPasswordHash`: only for a server that may found a cluster. */
+export type UserParts = Pick<Users, "passwords" | "jwt" | "audit"> & { readonly rootPasswordHash: Uint8Array | undefined };
 
-/** Rejects with a `SettingError`, which never quotes what a file holds. */
-export async function openUserFiles(config: ServerConfig, log: Logger): Promise<UserFiles> {
-  return { rootPassword: await rootPasswordOf(config), jwt: await jwtOf(config), audit: await auditOf(config, log) };
+/** `isNew`: the data directory belongs to no cluster yet. Rejects with a `SettingError`, which never quotes what a file holds. */
+export async function openUserParts(config: ServerConfig, log: Logger, isNew: boolean): Promise<UserParts> {
+  const password = isNew ? await rootPasswordOf(config) : null;
+  const parts = { jwt: await jwtOf(config), audit: await auditOf(config, log), passwords: new Passwords(config.bcryptCost) };
+  const hash = password === null ? undefined : await parts.passwords.hash(password, { origin: "", isGone: () => false });
+  return { ...parts, rootPasswordHash: hash === undefined ? undefined : Buffer.from(hash) };
 }
 
 async function rootPasswordOf({ rootPassword, rootPasswordFile: path }: ServerConfig): Promise<string | null> {
