@@ -7,21 +7,22 @@ import { type Flags, textFlag } from "../../packages/client/src/ctl/frame/flags.
 import { DEFAULT_CLIENT_PORT, endpointsOfUp, findLocalServers } from "./local-cluster.js";
 
 /** `address` is the argument of `synod client`, and stands in for --endpoints. Throws a `CliError` with status 128. */
-export async function clientOptions(flags: Flags, address?: string): Promise<ConnectionOptions> {
+export async function clientOptions(flags: Flags, address?: string, isOperator = false): Promise<ConnectionOptions> {
   const ofUp = endpointsOfUp();
   const lookup = settingLookup({ ...flags, endpoints: address ?? flags["endpoints"] }, process.env, ofUp);
   const named = address === undefined ? lookup("endpoints") : { text: address, where: "the address" };
   const options = await connectionOptions((name) => (name === "endpoints" ? named : lookup(name)), DEFAULT_CLIENT_PORT);
   // If the servers of `synod up` demand TLS, its user's secret gets in without any certificate.
   const lacksCertificates = options.tls !== undefined && tlsOf(lookup) === undefined;
-  const usesSecret = textFlag(flags, "secretFile") !== undefined || (ofUp !== undefined && named === ofUp && lacksCertificates);
+  const usesSecret =
+    isOperator || textFlag(flags, "secretFile") !== undefined || (ofUp !== undefined && named === ofUp && lacksCertificates);
   const secured = { ...options, secret: usesSecret ? await readSecret(flags) : undefined };
   return named === undefined ? { ...secured, endpoints: await findLocalServers(DEFAULT_CLIENT_PORT, secured) } : secured;
 }
 
 /** As `clientOptions`, with the secret that operators' calls need. */
-export async function operatorOptions(flags: Flags): Promise<ConnectionOptions> {
-  return { ...(await clientOptions(flags)), secret: await readSecret(flags) };
+export function operatorOptions(flags: Flags): Promise<ConnectionOptions> {
+  return clientOptions(flags, undefined, true);
 }
 
 async function readSecret(flags: Flags): Promise<string | undefined> {

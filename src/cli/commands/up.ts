@@ -57,16 +57,16 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
       ended.abort();
     }
   });
-  const options = { endpoints: plan.servers.map((server) => server.clientAddress), secret: secret.plainText ? undefined : secret.text };
-  const trial = new Trial(cluster, options);
+  const options = { endpoints: plan.servers.map((server) => server.clientAddress), secret: secret.text };
+  const url = `${secret.plainText ? "http" : "https"}://${options.endpoints[0]}`;
+  const trial = new Trial(cluster, options, url);
   cluster.answer = trial.answer;
   let endedAlone = false;
   let exitCode: number = EXIT.ok;
   try {
     process.stdout.write(`${intro(plan, isResumed)}\n`);
     cluster.startAll(secret.plainText ? "" : "https://");
-    const web = (clusterId: string): string =>
-      webAddress(`${secret.plainText ? "http" : "https"}://${options.endpoints[0]}`, secret.text, clusterId);
+    const web = (clusterId: string): string => webAddress(url, secret.text, clusterId);
     await reportAgreement(cluster, { ...options, web }, AbortSignal.any([stops.asked.signal, ended.signal]));
     if (!stops.asked.signal.aborted && !ended.signal.aborted) {
       exitCode = await serve(cluster, options, { trial, stops, ended: ended.signal, reports });

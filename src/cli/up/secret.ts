@@ -1,6 +1,6 @@
 /**
- * The secret that `synod up` shares with its servers. The prompt connects with it if TLS is required, and the web page's token is made from
- * it.
+ * The secret that `synod up` shares with its servers. The prompt connects with it, so it works with TLS and users too. The web page's token
+ * is made from it.
  */
 import { randomBytes } from "node:crypto";
 import { resolveServerConfig } from "../../main/config/server-config.js";

@@ -59,7 +59,7 @@ export class Caller {
   constructor(endpoints: string | readonly string[], options: CallerOptions = {}) {
     this.settings = settingsOf(endpoints, options);
     this.servers = new Servers(this.settings);
-    this.sessions = new SessionWriter(this.servers);
+    this.sessions = new SessionWriter(this.servers, () => this.login?.token.value ?? EMPTY_METADATA);
     this.login = options.login === undefined ? undefined : new Login(this.servers, options.login);
     this.discoverAt = options.discover === true ? 0 : NEVER;
   }

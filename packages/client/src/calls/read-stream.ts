@@ -20,12 +20,12 @@ export async function* streamFromAny<I, O>(
   options: CallOptions & Limits,
 ): AsyncGenerator<O, void> {
   const bounds = caller.withDeadline(boundsOf(options));
-  const metadata = caller.login && (await keepAlive(caller.login.token.get(bounds)));
-  const begin = async (connection: Connection) => {
+  const begin = async (connection: Connection, metadata?: Metadata) => {
     const rest = readStream(connection, method, request, { ...options, metadata });
     return { first: await rest.next(), rest };
   };
-  const { first, rest } = await keepAlive(caller.servers.ask("read", begin, bounds));
+  const ask = (token?: Metadata) => caller.servers.ask("read", (connection) => begin(connection, token), bounds);
+  const { first, rest } = await keepAlive(caller.login?.run(ask, bounds) ?? ask());
   try {
     if (first.done !== true) {
       yield first.value;

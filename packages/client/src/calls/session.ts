@@ -2,7 +2,7 @@
  * The client's side of exactly-once writes (PROTOCOL §5.1). Each write gets a number in a session, and is repeated under that number until
  * it is answered. A write must never get a second number unless the first provably had no effect.
  */
-import type { Metadata } from "../../../../src/grpc/metadata.js";
+import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/metadata.js";
 import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
 import { type Bounds, backOff } from "../waiting.js";
@@ -63,11 +63,14 @@ class Session {
 /** Sends the writes of one client so that none is applied twice. */
 export class SessionWriter {
   private readonly servers: Servers;
+  private readonly token: () => Metadata;
   /** "none": the servers have no sessions. This is how the client tells etcd from Synod. */
   private readonly session = new Shared<Session | "none">("a session", (bounds) => this.register(bounds));
 
-  constructor(servers: Servers) {
+  /** `token`: that of the current login. A session belongs to the user who registered it. */
+  constructor(servers: Servers, token = (): Metadata => EMPTY_METADATA) {
     this.servers = servers;
+    this.token = token;
   }
 
   /** The first write registers the session. */
@@ -100,14 +103,18 @@ export class SessionWriter {
     if (session instanceof Session) {
       this.session.forget(session);
       const request = Sessions.close.encode({ session: Buffer.from(session.token, "base64") });
-      await this.servers.ask("read", (connection, share) => connection.unary(Sessions.close, request, share), bounds);
+      await this.servers.ask("read", (connection, share) => connection.unary(Sessions.close, request, share, this.token()), bounds);
     }
   }
 
   private async register(bounds: Bounds): Promise<Session | "none"> {
     const request = Sessions.register.encode({});
     try {
-      const answer = await this.servers.ask("read", (connection, share) => connection.unary(Sessions.register, request, share), bounds);
+      const answer = await this.servers.ask(
+        "read",
+        (connection, share) => connection.unary(Sessions.register, request, share, this.token()),
+        bounds,
+      );
       return new Session(answer.session, answer.outstandingMax);
     } catch (error) {
       if (hasCode(error, "unsupported")) {

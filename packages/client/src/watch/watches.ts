@@ -36,6 +36,8 @@ export class Watches {
   private stream: WatchStream | undefined;
   private isRunning = false;
   /** Streams in a row that failed before their first check. */
+  /** That of the newest stream. */
+  private token: Metadata = EMPTY_METADATA;
   private failures = 0;
 
   constructor(caller: Caller, closing: AbortSignal) {
@@ -131,7 +133,7 @@ export class Watches {
         for (const watcher of this.watchers) {
           watcher.isResumed = true;
           if (!isPassing(error) && !hasCode(error, "internal")) {
-            this.fail(watcher, error); // proxies reset streams, which reads as `internal`
+            this.onRefused(watcher, error); // proxies reset streams, which reads as `internal`
           }
         }
         await backOff(this.failures++, { endsAt: NEVER, signal: this.closing });
@@ -145,9 +147,10 @@ export class Watches {
     const { login, servers, settings } = this.caller;
     const bounds = { endsAt: performance.now() + Math.min(settings.timeoutMs, settings.silenceMs), signal: this.closing };
     const token = (await login?.token.get(bounds)) ?? EMPTY_METADATA;
+    this.token = token;
     const events = {
       onCreated: (watcher: Watcher) => this.onCreated(watcher),
-      onCanceled: (watcher: Watcher, error: StoreError) => this.onCanceled(watcher, error, token),
+      onCanceled: (watcher: Watcher, error: StoreError) => this.onRefused(watcher, error),
     };
     return await servers.ask("read", (connection, share) => new WatchStream(connection, events).open(token, share), bounds);
   }
@@ -185,8 +188,11 @@ export class Watches {
     const askedAt = performance.now();
     const options = { timeoutMs: this.caller.settings.silenceMs / 2, signal: stream.ended, isBackground: true };
     const before = Array.from(this.watchers, (watcher) => ({ watcher, heardOf: watcher.heardOf }));
+    const watched = before[0]?.watcher.request.key; // a key that this user may read
     try {
-      const { revision } = (await this.caller.at(stream.endpoint, KV.range, { key: FIRST_KEY, countOnly: true }, options)).header;
+      const { revision } = (
+        await this.caller.at(stream.endpoint, KV.range, { key: watched?.length ? watched : FIRST_KEY, countOnly: true }, options)
+      ).header;
       // The server would take these for watches of the future, and send them nothing.
       for (const { watcher, heardOf } of before.filter(({ heardOf }) => heardOf > revision)) {
         const message = `the store went back from revision ${heardOf} to ${revision}: it was wiped or restored from a backup`;
@@ -212,12 +218,12 @@ export class Watches {
     watcher.wasRefused = false;
   }
 
-  /** A stream keeps the token that it was opened with. If a new watcher is refused, one new stream with a new token is worth a try. */
-  private onCanceled(watcher: Watcher, error: StoreError, token: Metadata): void {
+  /** A stream keeps the token that it was opened with. If it or a watcher is refused, one new stream with a new token is worth a try. */
+  private onRefused(watcher: Watcher, error: unknown): void {
     const { login } = this.caller;
     if (login !== undefined && !watcher.wasRefused && hasCode(error, "unauthenticated", "permission-denied")) {
       watcher.wasRefused = true;
-      login.token.forget(token);
+      login.token.forget(this.token);
       this.stream?.end(new StoreError("the token of the stream has expired", { code: "unavailable" }, error));
     } else {
       this.fail(watcher, error);

@@ -41,7 +41,7 @@ const now = (): number => performance.timeOrigin + performance.now();
 
 export class Trial {
   private readonly cluster: Cluster;
-  private readonly options: AdminOptions;
+  private readonly url: string;
   private readonly client: AdminClient;
   private readonly lookout: Lookout;
   private readonly costs = new Costs();
@@ -53,9 +53,10 @@ export class Trial {
   private wantedUntil = 0;
   private isAtWork = false;
 
-  constructor(cluster: Cluster, options: AdminOptions) {
+  /** `url`: that of a server, for the commands that the page shows. */
+  constructor(cluster: Cluster, options: AdminOptions, url: string) {
     this.cluster = cluster;
-    this.options = options;
+    this.url = url;
     this.client = new AdminClient(options);
     this.lookout = new Lookout(cluster, this.client);
     this.writer = new Writer({
@@ -248,8 +249,7 @@ export class Trial {
 
   /** The call that does the same, for a shell. */
   private callOf(kind: string, servers: readonly number[]): string {
-    const scheme = this.options.secret === undefined ? "http" : "https";
     const body = JSON.stringify({ kind, servers });
-    return `curl -H "authorization: Bearer $TOKEN" -d '${body}' ${scheme}://${this.options.endpoints[0]}/synod/Trial/Fault`;
+    return `curl -H "authorization: Bearer $TOKEN" -d '${body}' ${this.url}/synod/Trial/Fault`;
   }
 }

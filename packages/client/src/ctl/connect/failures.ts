@@ -30,7 +30,10 @@ export const HINTS: Hints = {
     [/user name (not found|already exists)/, "synod user list"],
     [/role name (not found|already exists)/, "synod role list"],
     [/root user does not exist/, "synod user add root"],
-    [/etcdserverpb\.Auth/, "an etcd server; Synod does not have users and roles yet"],
+    [/etcdserverpb\.Auth/, "a newer server; this one has no users"],
+    [/synod upgrade finish/, undefined],
+    [/password length exceeds/, "a shorter password"],
+    [/invalid auth management/, "a range that is not empty; root can be removed only while authentication is off"],
   ],
   byCode: {
     connection: "the address of a running server: --endpoints HOST:PORT",

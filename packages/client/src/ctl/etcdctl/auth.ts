@@ -24,7 +24,7 @@ const ROOT = "root";
 /** Turns authentication on and off. */
 export const auth: Group = {
   name: "auth",
-  summary: "turn authentication on or off (etcd only)",
+  summary: "turn authentication on or off",
   commands: [
     storeCommand({
       name: "enable",
@@ -71,7 +71,7 @@ const DETAIL_FLAG = { "--detail": "show the permissions of each role" };
 /** The commands for users. */
 export const user: Group = {
   name: "user",
-  summary: "manage users (etcd only)",
+  summary: "manage users",
   commands: [
     command({ name: "add", summary: "create a user", args: { "<user>": "NAME or NAME:PASSWORD" }, flags: ADD_FLAGS }, addUser),
     command({ name: "delete", summary: "delete a user", args: USER }, async ({ args: [name], caller }) =>
@@ -101,7 +101,7 @@ const GRANT_ARGS = { ...ROLE, "<type>": "read, write or readwrite", ...SPAN.args
 /** The commands for roles. */
 export const role: Group = {
   name: "role",
-  summary: "manage roles and their permissions (etcd only)",
+  summary: "manage roles and their permissions",
   commands: [
     command({ name: "add", summary: "create a role", args: ROLE }, async ({ args: [name], caller }) =>
       resultOf(await caller.writeOnce(Roles.add, { name }), [`Role ${name} created`]),
