@@ -61,6 +61,11 @@ const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
   [`${TWO} --name b --initial-cluster-state existing`]: { paxosAddress: "b:1", join: ["a:1"] },
   [`${TWO},a=http://a:2 --initial-advertise-peer-urls http://a:2,http://a:1`]: { paxosAddress: "a:1", replicas: ["a:1", "b:1"] },
   "--enable-v2=0 --proxy off --wal-dir= --tls-min-version TLS1.2 --max-txn-ops 128": { warnings: [] },
+  "--auth-token simple --auth-token-ttl 60 --bcrypt-cost 12": { jwtMethod: "none", tokenTtlMs: 60_000, bcryptCost: 12, certUsers: "false" },
+  "--auth-token jwt,pub-key=a=b,priv-key=k,sign-method=ES256,ttl=1h30m --auth-token-ttl 60": {
+    ...{ jwtMethod: "ES256", jwtKey: "/w/k", jwtPublicKey: "/w/a=b", tokenTtlMs: 5_400_000 },
+  },
+  [`${HTTPS} --trusted-ca-file ca --client-cert-auth`]: { certUsers: "true" },
   "--max-txn-ops 1024": { maxTxnOps: 1024 },
 };
 for (const [line, expected] of Object.entries(TRANSLATED)) {
@@ -81,6 +86,12 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   "--client-crl-file crl": /no revocation lists/,
   "--tls-min-version TLS1.3": /always accepts TLS 1.2/,
   "--cipher-suites TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384": /suites are fixed/,
+  "--auth-token oidc": /expected simple, or jwt/,
+  "--auth-token jwt,priv-key=k": /expected simple, or jwt with a sign-method/,
+  "--auth-token jwt,sign-method=RS256": /jwt_key is not set/,
+  "--auth-token jwt,sign-method=HS256,pub-key=k": /jwt_key is not set/,
+  "--auth-token jwt,sign-method=RS1,pub-key=k": /^jwt_method \(--auth-token sign-method\) is 'RS1'/,
+  "--name a --audit-writes true": /audit_log is not set/,
   "--force-new-cluster": /synod recover/,
   "--listen-peer-urls unix://a:1": /not an http or https URL/,
   "--listen-peer-urls ,": /not an http or https URL/,
