@@ -203,6 +203,7 @@ function portsOf({ config, credentials, log, supervisor }: Parts, server: Server
     status: server.status(),
     counts: server.counts(),
     calls: forClients.counts,
+    auditLost: users.audit.lost,
     clients: client.traffic,
     peers: network.traffic,
   }));

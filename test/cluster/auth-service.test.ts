@@ -14,7 +14,7 @@ after(() => rmSync(folder, { recursive: true }));
 const QUICK = { inMemory: true, bcryptCost: 4 };
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 /** What etcd 3.5 has stored for the password `from-etcd`. */
-const ETCD_HASH = "@@HASH@@";
+const ETCD_HASH = "$2a$04$2hFVZ1ITwe4qjO1EcKbrae2hPPQM1okUu7NgddVHHdCvPRMdpCKbO";
 
 /** The answer without its header, or the code and text of the error. */
 function askerOf(endpoint: string) {

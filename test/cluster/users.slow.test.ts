@@ -97,7 +97,7 @@ test("a cluster with users", async (t) => {
 test("synod up takes the root password from etcd's variable, and its prompt works", async () => {
   const [client, paxos] = await freePorts(2);
   const env = { ETCD_ROOT_PASSWORD: FIRST };
-  const words = ["up", "1", "--client-port", `${client}`, "--paxos-port", `${paxos}`];
+  const words = ["up", "1", "--port", `${client}`, "--paxos-port", `${paxos}`];
   const { status, stdout, stderr } = await synod(words, { cwd: folder, env, input: "PUT city Paris\nGET city\nSTATUS\nEXIT\n" });
   deepEqual([status, stderr], [0, ""]);
   match(stdout, /Paris/);

@@ -13,6 +13,8 @@ export type Facts = {
   readonly status: ServerStatus;
   readonly counts: ServerCounts;
   readonly calls: CallCounts;
+  /** Lines that the audit log could not write. */
+  readonly auditLost: number;
   /** Bytes on my_addr. */
   readonly clients: { readonly sentBytes: number; readonly receivedBytes: number };
   /** By Paxos address. */

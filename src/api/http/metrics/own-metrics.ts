@@ -8,7 +8,7 @@ export function ownMetrics(facts: Facts): readonly Family[] {
   return [...requests(facts), ...agreement(facts), ...store(facts), ...peers(facts)];
 }
 
-function requests({ counts }: Facts): readonly Family[] {
+function requests({ counts, auditLost }: Facts): readonly Family[] {
   const { writes, reads, failedWrites, waiting, waitingMs, watches, leases } = counts;
   return [
     histogram("synod_write_duration_seconds", "Time of writes from their arrival at this server to the answer.", writes),
@@ -24,6 +24,7 @@ function requests({ counts }: Facts): readonly Family[] {
     gauge("synod_watchers_slow", "Watchers that lag, because their clients read slowly or began in the past.", watches.slow),
     counter("synod_watch_events_total", "Events that watchers were given.", watches.events),
     gauge("synod_leases", "Leases of the cluster.", leases),
+    counter("synod_audit_lost_total", "Lines that the audit log could not write: its disk is full or too slow.", auditLost),
   ];
 }
 
