@@ -88,7 +88,8 @@ export class Users {
     const { caller, passwordStamp } = signature;
     const user = this.all.find(({ id }) => id === caller);
     refuseIf(user !== undefined && user.passwordRevision !== passwordStamp, "invalid-auth-token");
-    const isForRoot = command.kind === "compact" || (command.kind === "auth" && !["login", "endTokens"].includes(command.change.kind));
+    const isForRoot =
+      command.kind === "compact" || (command.kind === "auth" && !["login", "endTokens", "renewTokens"].includes(command.change.kind));
     refuseIf(isForRoot && caller === STRANGER, "user-not-found");
     const mayEnd = (lease: LeaseId): boolean => keysOf(lease).every((key) => this.may(caller, "write", { key }));
     const isAllowed = isForRoot ? this.isRoot(caller) : this.allows(caller, command, mayEnd);
@@ -212,6 +213,10 @@ export class Users {
       this.tokens = [...this.tokens.filter((token) => token.digest !== digest), { digest, user }];
     } else if (change.kind === "endTokens") {
       this.tokens = this.tokens.filter(({ digest }) => !change.digests.includes(digest));
+    } else if (change.kind === "renewTokens") {
+      for (const renewed of change.digests) {
+        this.tokens.sort((a, b) => Number(a.digest === renewed) - Number(b.digest === renewed));
+      }
     }
     return isEnabled && !this.isEnabled;
   }

@@ -34,9 +34,7 @@ const RECORDING = "/synod.Recording";
 const ETCD = "/etcdserverpb.";
 
 /** Synod's alternatives to etcd calls that it does not serve. */
-const REMEDIES: ReadonlyMap<string, string> = new Map([
-  [`${ETCD}Maintenance/Downgrade`, "Synod has no cluster version to lower"],
-]);
+const REMEDIES: ReadonlyMap<string, string> = new Map([[`${ETCD}Maintenance/Downgrade`, "Synod has no cluster version to lower"]]);
 
 /** Requests up to this many bytes above `max_request_bytes` reach their handler, which refuses them in the words of its API. */
 const ENVELOPE_BYTES = 512 * 1024;

@@ -8,6 +8,7 @@ import { lookUp } from "../adapters/name-lookup.js";
 import { NodeClock } from "../adapters/node-clock.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import { PEER_MESSAGE_BYTES_MAX } from "../adapters/peer-link.js";
+import { startUsers, type Users } from "../api/auth/users.js";
 import { Gateway, type GatewayOptions } from "../api/http/gateway.js";
 import { metricsPage } from "../api/http/metrics/metrics-page.js";
 import { pagesOf } from "../api/http/pages.js";
@@ -20,8 +21,6 @@ import type { KvStore } from "../kv/kv-store.js";
 import { Store } from "../kv/store.js";
 import { address, NO_CLUSTER } from "../paxos/terms/ids.js";
 import { durableDecided } from "../paxos/terms/record.js";
-import { startUsers, type Users } from "../api/auth/users.js";
-import { openUserParts, type UserParts } from "./user-parts.js";
 import type { ServerConfig } from "../server/config.js";
 import { EXIT_STATUS } from "../server/lifecycle/exit-status.js";
 import { until } from "../server/lifecycle/waiting.js";
@@ -35,6 +34,7 @@ import { type Credentials, exposureOf, type Ports } from "./credentials.js";
 import { checkDirectory, type Disk } from "./disk.js";
 import { WEB_FOLDER } from "./package.js";
 import type { Supervisor } from "./supervisor.js";
+import { openUserParts, type UserParts } from "./user-parts.js";
 
 /** How long one server waits for another's answer to a unary call. */
 const PEER_CALL_MS = 5000;

@@ -19,13 +19,21 @@ const ETCD_HASH = "$2a$04$2hFVZ1ITwe4qjO1EcKbrae2hPPQM1okUu7NgddVHHdCvPRMdpCKbO"
 /** The answer without its header, or the code and text of the error. */
 function askerOf(endpoint: string) {
   return async (path: string, request: object = {}, authorization = "") => {
-    const response = await fetch(`http://${endpoint}/v3/auth/${path}`, { method: "POST", body: JSON.stringify(request), headers: { authorization } });
+    const response = await fetch(`http://${endpoint}/v3/auth/${path}`, {
+      method: "POST",
+      body: JSON.stringify(request),
+      headers: { authorization },
+    });
     const { header, code, message, ...rest } = JSON.parse(await response.text());
     return header === undefined ? `${code} ${message.replace("etcdserver: ", "")}` : rest;
   };
 }
 
-const linesOf = (path: string) => readFileSync(path, "utf8").trimEnd().split("\n").map((line) => JSON.parse(line));
+const linesOf = (path: string) =>
+  readFileSync(path, "utf8")
+    .trimEnd()
+    .split("\n")
+    .map((line) => JSON.parse(line));
 
 test("the Auth service", async (t) => {
   const auditLog = join(folder, "audit.log");
@@ -124,14 +132,23 @@ test("the Auth service", async (t) => {
       [
         { ...change, result: "applied" },
         { ...change, proof: "token", result: "ok" },
-        { server: "one", user: "eve", proof: "password", call: "/etcdserverpb.Auth/Authenticate", result: `etcdserver: ${FAILED.slice(2)}` },
+        {
+          server: "one",
+          user: "eve",
+          proof: "password",
+          call: "/etcdserverpb.Auth/Authenticate",
+          result: `etcdserver: ${FAILED.slice(2)}`,
+        },
       ],
     );
     equal(lines[0].slot, lines[1].slot);
     match(lines[1].address, /^127\.0\.0\.1:\d+$/);
     equal(statSync(auditLog).mode & 0o777, 0o600);
     const older = readFileSync(`${auditLog}.1`, "utf8");
-    deepEqual(["-pw", "$2", base64(ETCD_HASH), root, ada].filter((secret) => older.includes(secret)), []);
+    deepEqual(
+      ["-pw", "$2", base64(ETCD_HASH), root, ada].filter((secret) => older.includes(secret)),
+      [],
+    );
   });
 });
 

@@ -93,9 +93,7 @@ test("OpenStack's bare numbers, and what is refused, with etcd's texts", async (
     deepEqual(await refused("/v3/auth/authenticate", '{"name":"a","password":"b"}'), [412, 9, "etcdserver: authentication is not enabled"]);
     deepEqual(await refused("/v3/kv/put", "{}"), [400, 3, "etcdserver: key is not provided"]);
     deepEqual((await refused("/v3/kv/put", "{key")).slice(0, 2), [400, 3]);
-    const unserved = [
-      ["maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade", "Synod has no cluster version to lower"],
-    ];
+    const unserved = [["maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade", "Synod has no cluster version to lower"]];
     for (const [path = "", method = "", remedy = ""] of unserved) {
       deepEqual(await refused(`/v3/${path}`, "{}"), [501, 12, `no method /${method}; ${remedy}`]);
     }

@@ -14,7 +14,11 @@ const [FIRST, SECOND, ADAS] = ["first root:password", "second root password", "a
 const NO_SECRET = { SYNOD_SECRET: "", HOME: folder };
 
 async function post(endpoint: string | undefined, path: string, request: object, authorization = "") {
-  const response = await fetch(`http://${endpoint}/v3/${path}`, { method: "POST", body: JSON.stringify(request), headers: { authorization } });
+  const response = await fetch(`http://${endpoint}/v3/${path}`, {
+    method: "POST",
+    body: JSON.stringify(request),
+    headers: { authorization },
+  });
   return JSON.parse(await response.text());
 }
 
@@ -32,7 +36,8 @@ test("a cluster with users", async (t) => {
     }
     await cluster.awaitCoordinator();
   };
-  const run = (words: string, ...more: string[]) => synod([...words.split(" "), "--endpoints", endpoints.join(), ...more], { env: NO_SECRET, input: `${SECOND}\n` });
+  const run = (words: string, ...more: string[]) =>
+    synod([...words.split(" "), "--endpoints", endpoints.join(), ...more], { env: NO_SECRET, input: `${SECOND}\n` });
   const succeeds = async (words: string, ...more: string[]): Promise<string> => {
     const { status, stdout, stderr } = await run(words, ...more);
     equal(status, 0, `${words}: ${stderr}`);
@@ -81,7 +86,10 @@ test("a cluster with users", async (t) => {
     match((await run("user list", asRoot)).stderr, /authentication failed/);
     equal(await succeeds("user list", `--user=root:${SECOND}`), "ada\nroot\n");
     const reset = /"proof":"secret","call":"\/etcdserverpb.Auth\/UserChangePassword","target":"root".*"applied"/;
-    await until("the reset in each audit log", () => servers.every(({ index }) => reset.test(readFileSync(auditOf(index), "utf8"))) || null);
+    await until(
+      "the reset in each audit log",
+      () => servers.every(({ index }) => reset.test(readFileSync(auditOf(index), "utf8"))) || null,
+    );
     equal(readFileSync(auditOf(0), "utf8").match(/UserAdd","target":"ada".*"applied"/g)?.length, 1, "a restart repeats no line");
   });
 

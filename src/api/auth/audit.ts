@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { utf8Decode } from "../../base/utf8.js";
-import type { Logger } from "../../server/logger.js";
 import type { Caller } from "../../grpc/caller.js";
+import type { Logger } from "../../server/logger.js";
 
 /** Lines wait for a slow disk up to this many characters. */
 export const WAITING_CHARACTERS_MAX = 8 * 1024 * 1024;
@@ -70,7 +70,15 @@ export class Audit {
       this.lose(1, "its disk is too slow");
       return;
     }
-    this.waiting.text += this.lineOf({ user: who?.name, proof: who?.proof, address: caller?.address, call, ...rest, range_end: rangeEnd, result });
+    this.waiting.text += this.lineOf({
+      user: who?.name,
+      proof: who?.proof,
+      address: caller?.address,
+      call,
+      ...rest,
+      range_end: rangeEnd,
+      result,
+    });
     this.waiting.lines++;
     this.writing ??= this.write();
   }

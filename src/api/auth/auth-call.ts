@@ -1,12 +1,12 @@
 /** The steps that the calls of the Auth service are made of. Each rejects with a Refusal. */
+
+import { assert } from "../../base/assert.js";
 import { originOf } from "../../grpc/caller.js";
-import type { Metadata } from "../../grpc/metadata.js";
-import { type AuthChange, type Caller as UserId, NOBODY } from "../../kv/auth/model.js";
+import { type AuthChange, NOBODY, type Caller as UserId } from "../../kv/auth/model.js";
 import type { Reply } from "../../kv/operations/reply.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
-import { assert } from "../../base/assert.js";
 import { deadlines, REQUEST_MS_MAX } from "../calls.js";
 import { ofKvError, ofStoreError, Refusal } from "../etcd/errors.js";
 import type { Call } from "../rpc.js";

@@ -114,7 +114,11 @@ function changeCalls(options: AuthOptions): readonly Rpc[] {
     cold(method.userDelete, door("user/delete"), ({ name }, call) => change(call, { kind: "deleteUser", name })),
     cold(method.userChangePassword, door("user/changepw"), ({ name, password, hashedPassword }, call) =>
       // Without either, etcd leaves the user no password that works.
-      change(call, { kind: "changePassword", name, passwordHash }, { password: password || (hashedPassword ? "" : randomUUID()), hashedPassword }),
+      change(
+        call,
+        { kind: "changePassword", name, passwordHash },
+        { password: password || (hashedPassword ? "" : randomUUID()), hashedPassword },
+      ),
     ),
     cold(method.userGrantRole, door("user/grant"), ({ user, role }, call) => change(call, { kind: "grantRole", name: user, role })),
     cold(method.userRevokeRole, door("user/revoke"), ({ name, role }, call) => change(call, { kind: "revokeRole", name, role })),

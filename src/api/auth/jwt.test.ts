@@ -11,7 +11,14 @@ const pem = ({ privateKey, publicKey }: KeyPairKeyObjectResult) => ({
 const RSA = pem(generateKeyPairSync("rsa", { modulusLength: 2048 }));
 const curve = (namedCurve: string) => pem(generateKeyPairSync("ec", { namedCurve }));
 const SHARED = { privateKey: Buffer.from("a secret of thirty-two letters.."), publicKey: null };
-const KEYS = { RS256: RSA, PS512: RSA, ES256: curve("P-256"), ES512: curve("P-521"), HS384: SHARED, EdDSA: pem(generateKeyPairSync("ed25519")) };
+const KEYS = {
+  RS256: RSA,
+  PS512: RSA,
+  ES256: curve("P-256"),
+  ES512: curve("P-521"),
+  HS384: SHARED,
+  EdDSA: pem(generateKeyPairSync("ed25519")),
+};
 const CLAIMS = { name: "ada", revision: 7, endsAtMs: 4_000_000_000_000, issuer: "1.1" };
 
 for (const [method, keys] of Object.entries(KEYS)) {
@@ -37,7 +44,8 @@ test("keys that do not suit the method or each other are refused at once", async
 test("a token is refused if it has expired, lacks a claim, or has another method", async () => {
   const jwt = await Jwt.open({ method: "HS256", ...SHARED });
   const whole = { username: "ada", revision: 1, exp: 4_000_000_000 };
-  const signed = (claims: object, alg = "HS256") => new SignJWT({ ...whole, ...claims }).setProtectedHeader({ alg }).sign(SHARED.privateKey);
+  const signed = (claims: object, alg = "HS256") =>
+    new SignJWT({ ...whole, ...claims }).setProtectedHeader({ alg }).sign(SHARED.privateKey);
   equal((await jwt.verify(await signed({})))?.name, "ada");
   const flawed = [{ exp: 1 }, { exp: undefined }, { username: undefined }, { username: 1 }, { revision: undefined }, { revision: "1" }];
   for (const token of [...flawed.map((claims) => signed(claims)), signed({}, "HS512"), new UnsecuredJWT(whole).encode(), "", "a.b.c"]) {

@@ -137,7 +137,10 @@ test("a certificate names the user, but not for a page, behind a bad token, or w
 
 test("the secret is root while users are on, and nobody while they are off", async () => {
   const { leader, at, change } = await started();
-  const callers: readonly Caller[] = [{ ...PLAIN, proof: { kind: "secret", fingerprint: "f" } }, { ...PLAIN, token: "f" }];
+  const callers: readonly Caller[] = [
+    { ...PLAIN, proof: { kind: "secret", fingerprint: "f" } },
+    { ...PLAIN, token: "f" },
+  ];
   const ids = () => callers.map((caller) => (at(leader).identify([], caller) as Identity).id);
   deepEqual(ids(), [OPERATOR, OPERATOR]);
   await change({ kind: "disable" });
@@ -148,7 +151,8 @@ test("a JWT ends with its time, its user's password, its user, and its cluster",
   const jwt = await Jwt.open({ method: "HS256", privateKey: Buffer.from("secret"), publicKey: null });
   const { cluster, leader, at, change, who } = await started(jwt);
   const endsAtMs = Date.now() + 3_600_000;
-  const sign = (issuer = at(leader).issuer) => jwt.sign({ name: "ada", revision: cluster.server(leader).store.auth.revision, endsAtMs, issuer });
+  const sign = (issuer = at(leader).issuer) =>
+    jwt.sign({ name: "ada", revision: cluster.server(leader).store.auth.revision, endsAtMs, issuer });
   const first = await sign();
   await change(added("bob"));
   equal(await who(leader, first), "ada by jwt");

@@ -134,7 +134,12 @@ export class Logins {
       const lookUp = (): Known | Failure => this.lookUp(header, digestOf(random));
       const isBehind = Number(slot) > server.store.appliedSlot;
       const found = lookUp();
-      return isFailure(found) && isBehind ? this.share(header, this.catchUp().then((failure) => failure ?? lookUp())) : found;
+      return isFailure(found) && isBehind
+        ? this.share(
+            header,
+            this.catchUp().then((failure) => failure ?? lookUp()),
+          )
+        : found;
     }
     return jwt === null || token === "" ? INVALID : this.share(header, this.verify(header, jwt.verify(token)));
   }
@@ -177,7 +182,11 @@ export class Logins {
         resolve(undefined);
         return 0;
       };
-      server.read({ deadline: server.nowMicros() + config.requestTimeoutMs * MICROS_A_MILLI, answer, fail: (error) => resolve(ofStoreError(error)) });
+      server.read({
+        deadline: server.nowMicros() + config.requestTimeoutMs * MICROS_A_MILLI,
+        answer,
+        fail: (error) => resolve(ofStoreError(error)),
+      });
     });
   }
 }

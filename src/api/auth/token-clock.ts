@@ -3,10 +3,11 @@
  * slot. The coordinator remembers which slot it had applied a time to live ago, and ends the tokens with older stamps. A new coordinator
  * starts to count anew, so a token may live longer than its time, and an outage ends none.
  */
+
+import { MICROS_A_MILLI } from "../../base/time.js";
 import { SERVER } from "../../kv/auth/model.js";
 import type { Server } from "../../server/server.js";
 import { REQUEST_MS_MAX } from "../calls.js";
-import { MICROS_A_MILLI } from "../../base/time.js";
 
 const TICKS_A_TTL = 10;
 const TICK_MS_MIN = 250;

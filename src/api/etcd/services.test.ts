@@ -49,7 +49,13 @@ async function alarmsOf(cluster: TestCluster, action = wire.AlarmRequest_AlarmAc
 
 test("a request above max_request_bytes is refused in etcd's words", async () => {
   const server = (await TestCluster.started(1)).server(0);
-  const rpcs = etcdServices({ server, users: usersOf(server), backups: new BackupStreams(server), config: config as ServerConfig, random: randomOf(() => 1n) });
+  const rpcs = etcdServices({
+    server,
+    users: usersOf(server),
+    backups: new BackupStreams(server),
+    config: config as ServerConfig,
+    random: randomOf(() => 1n),
+  });
   const put = handlersOf(rpcs).unary.get("/etcdserverpb.KV/Put");
   const ended = await callUnary(put, [wire.PutRequestSchema, wire.PutResponseSchema], { key: new Uint8Array(config.maxRequestBytes) });
   deepEqual("status" in ended && [ended.status, ended.text], [GRPC_STATUS.INVALID_ARGUMENT, "etcdserver: request is too large"]);

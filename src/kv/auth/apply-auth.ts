@@ -53,6 +53,8 @@ function applyChange(auth: AuthTable, change: AuthChange, slot: number): Refused
       return revokePermission(auth, change);
     case "login":
       return login(auth, change, slot);
+    case "renewTokens":
+      return void change.digests.forEach((digest) => void auth.renewToken(digest, slot));
     case "endTokens":
       return void change.digests.forEach((digest) => void auth.endToken(digest));
     default:

@@ -123,6 +123,14 @@ export class AuthTable {
     this.addToken(token);
   }
 
+  renewToken(digest: string, slot: number): void {
+    const token = this.tokensByDigest.get(digest);
+    if (token !== undefined) {
+      this.endToken(digest);
+      this.addToken({ ...token, slot });
+    }
+  }
+
   endToken(digest: string): void {
     const token = this.tokensByDigest.get(digest);
     if (token === undefined) {

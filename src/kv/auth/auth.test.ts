@@ -98,6 +98,7 @@ test("a new password, deleting the user, disabling and a restore end tokens; oth
     [auth({ kind: "changePassword", name: "ann", passwordHash: bytes("new") }), ["b"]],
     [auth({ kind: "deleteUser", name: "bob" }), ["a"]],
     [auth({ kind: "endTokens", digests: ["a", "x"] }), ["b"]],
+    [auth({ kind: "renewTokens", digests: ["a", "x"] }), ["b", "a"]],
     [auth({ kind: "disable" }), []],
     [{ kind: "skipRevisions", by: 5 }, []],
     [auth({ kind: "deleteRole", role: "ann" }), ["a", "b"]],

@@ -18,6 +18,7 @@ const CHANGES: readonly AuthChange["kind"][] = [
   "revokePermission",
   "login",
   "endTokens",
+  "renewTokens",
 ];
 
 /** In the order of etcd's numbers. */
@@ -80,6 +81,7 @@ export function writeChange(writer: ByteWriter, change: AuthChange): unknown {
     case "login":
       return writer.u32(change.user).varint(change.passwordRevision).text(change.digest);
     case "endTokens":
+    case "renewTokens":
       return writeList(writer, change.digests, (digest) => writer.text(digest));
     default:
       return unreachable(change);
@@ -111,6 +113,7 @@ export function readChange(reader: ByteReader): AuthChange {
     case "login":
       return { kind, user: reader.u32() as Caller, passwordRevision: reader.varint(), digest: reader.text() };
     case "endTokens":
+    case "renewTokens":
       return { kind, digests: readList(reader, () => reader.text()) };
   }
 }

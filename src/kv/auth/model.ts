@@ -61,8 +61,9 @@ export type AuthChange =
   | { readonly kind: "revokePermission"; readonly role: string; readonly key: Uint8Array; readonly rangeEnd: Uint8Array }
   /** `passwordRevision` is that of the password which the server has checked. */
   | { readonly kind: "login"; readonly user: Caller; readonly passwordRevision: number; readonly digest: string }
-  /** Only servers ask for this. Unknown digests are ignored. */
-  | { readonly kind: "endTokens"; readonly digests: readonly string[] };
+  /** Only servers ask for these two. Unknown digests are ignored. A renewed token gets the slot of the command, as if it were new. */
+  | { readonly kind: "endTokens"; readonly digests: readonly string[] }
+  | { readonly kind: "renewTokens"; readonly digests: readonly string[] };
 
 /** A change that was applied without a refusal. `callerName` is the user's name just before it, and empty for other callers. */
 export type AppliedChange = { readonly change: AuthChange; readonly caller: Caller; readonly callerName: string; readonly slot: number };

@@ -121,6 +121,7 @@ test("the servers' own commands need no caller, and only servers end tokens", ()
   ];
   deepEqual(new Set(own.map((command) => outcomeOf(runAs(store, NOBODY, command)))), new Set([OK]));
   equal(manage(store, { kind: "endTokens", digests: [] }), DENIED);
+  equal(manage(store, { kind: "renewTokens", digests: [] }), DENIED);
 });
 
 test("a write is refused if the password was changed after its proof was checked", () => {

@@ -75,7 +75,7 @@ export function checkCommand(auth: Auth, caller: Caller, command: Command | Oper
     case "compact":
       return checkRoot(auth, caller);
     case "auth":
-      if (command.change.kind === "endTokens") {
+      if (command.change.kind === "endTokens" || command.change.kind === "renewTokens") {
         return caller === SERVER ? undefined : denial(caller);
       }
       return command.change.kind === "login" ? undefined : checkRoot(auth, caller);

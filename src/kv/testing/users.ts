@@ -91,6 +91,7 @@ export function randomChange(prng: Prng, users: readonly { readonly id: number; 
     { kind: "deleteRole", role },
     { kind: "revokePermission", role, ...range },
     { kind: "endTokens", digests: [digest, "unknown"] },
+    { kind: "renewTokens", digests: [digest, "unknown"] },
   ]);
   return nextChance(prng, 0.8) ? granting : taking;
 }

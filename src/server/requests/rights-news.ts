@@ -38,7 +38,7 @@ export class RightsNews {
         listener(one);
       }
     }
-    if (isReplaced || applied.some(({ change }) => change.kind !== "login")) {
+    if (isReplaced || applied.some(({ change }) => change.kind !== "login" && change.kind !== "renewTokens")) {
       this.tellOfRights();
     }
   }
