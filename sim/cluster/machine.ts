@@ -79,6 +79,8 @@ export class Machine {
   isFailing = false;
   /** The newest cluster level that its build knows. */
   levelMax: number = NEW_BUILD;
+  /** What its server is given from its next start on. */
+  rootPasswordHash: Uint8Array | undefined;
   /** Its disk does nothing any more. */
   isHung = false;
   /** Messages that carry values are lost on arrival, as on a path that passes only small packets. */
@@ -282,6 +284,7 @@ export class Machine {
       trace: {
         step: (event, effects) => monitor.stepped(index, event, effects),
       },
+      rootPasswordHash: this.rootPasswordHash,
       durable: storage.durable,
       store,
       restore: () => Store.restore(this.options.sessions),

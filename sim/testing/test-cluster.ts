@@ -13,6 +13,7 @@ import type { ServerConfig } from "../../src/server/config.js";
 import type { StoreError } from "../../src/server/requests/store-error.js";
 import type { Server } from "../../src/server/server.js";
 import { Cluster } from "../cluster/cluster.js";
+import type { Machine } from "../cluster/machine.js";
 import type { SimDisk } from "../disk/sim-disk.js";
 import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
 import { Tally } from "../engine/tally.js";
@@ -68,6 +69,10 @@ export class TestCluster {
     }
     await cluster.until(() => cluster.coordinator() !== undefined);
     return cluster;
+  }
+
+  machine(i: number): Machine {
+    return this.cluster.machine(i);
   }
 
   disk(i: number): SimDisk {

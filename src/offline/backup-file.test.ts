@@ -9,14 +9,18 @@ import { TestClock } from "../../sim/testing/test-clock.js";
 import { TestDisk } from "../../sim/testing/test-disk.js";
 import { chainHash, hashBytes, ZERO_HASH } from "../base/hash64.js";
 import { utf8Encode } from "../base/utf8.js";
+import { listUsers, onlyRoot } from "../kv/auth/listing.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { NO_SESSION } from "../kv/model.js";
 import { BatchBuilder } from "../kv/operations/batch.js";
 import { encodeCommand } from "../kv/operations/command.js";
 import { Store } from "../kv/store.js";
+import { DEAF } from "../kv/testing/kit.js";
+import { idOf, manage, permit, storeWith } from "../kv/testing/users.js";
 import { atLevel, levelOf } from "../paxos/terms/configuration.js";
 import { address, slot } from "../paxos/terms/ids.js";
 import { loadStore } from "../server/upkeep/load-store.js";
+import { takeOrigin } from "../server/upkeep/origin.js";
 import { applyEntries } from "../server/upkeep/replay.js";
 import { hashChunk } from "../storage/snapshots/snapshot-file.js";
 import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.js";
@@ -229,4 +233,25 @@ test("a power cut at any step leaves the whole backup under its name, or none", 
     }
   }
   assert.ok(ends.none > 0 && ends.whole > 0, JSON.stringify(ends));
+});
+
+test("a restore keeps users, hashes and the switch, and ends all tokens, also from a cluster that has applied nothing yet", async () => {
+  const founded = Store.empty();
+  const origin = utf8Encode("hash of root");
+  founded.loadUsers(onlyRoot(origin));
+  const used = storeWith({ ann: [permit("read", "a")] });
+  manage(used, { kind: "login", user: idOf(used, "root"), passwordRevision: 2, digest: "token" });
+  assert.equal(used.auth.tokens.size, 1);
+  for (const of of [founded, used]) {
+    const disk = newDisk();
+    await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(of, { ...atLevel(CONFIGURATION, 10), origin })));
+    await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
+    const { storage } = await openWorld(disk, 1, { directory: "/new" });
+    const { durable } = storage;
+    const state = durable.snapshot === null ? Store.empty() : await loadStore(storage.snapshots, durable.snapshot, Store.restore());
+    takeOrigin(state, durable);
+    state.applyBatch(of.appliedSlot + 1, durable.learned.get(slot(of.appliedSlot + 1))?.payload ?? new Uint8Array(0), DEAF, 10);
+    assert.deepEqual([listUsers(state.auth), state.auth.tokens.size], [listUsers(of.auth), 0]);
+    await storage.close();
+  }
 });

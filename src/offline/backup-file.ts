@@ -197,8 +197,10 @@ export async function restoreBackup(
   const skip = await revisionSkip(options.clock.wallMillis(), async () => content.stats.revision);
   const id = clusterId(draw64(random) | 1n);
   await createDirectory({ ...options, directory: to }, async (disk) => {
-    const configuration = atLevel(genesisConfiguration([{ address, diskId: disk.diskId }]), levelOf(meta.configuration));
-    const isEmpty = meta.index === SLOT_ZERO; // the backup of a store without writes needs no snapshot
+    const isEmpty = meta.index === SLOT_ZERO; // the backup of a store without writes needs no snapshot, only its origin
+    const origin = isEmpty ? meta.configuration.origin : undefined;
+    const first = atLevel(genesisConfiguration([{ address, diskId: disk.diskId }]), levelOf(meta.configuration));
+    const configuration = { ...first, ...(origin && { origin }) };
     return recordsOfNewLife({
       clusterId: id,
       lineage: { number: 1, random: draw64(random) },

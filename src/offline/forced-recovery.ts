@@ -14,6 +14,7 @@ import type { Clock } from "../ports/clock.js";
 import type { FileSystem } from "../ports/file.js";
 import type { Random } from "../ports/random.js";
 import type { SnapshotBase } from "../ports/snapshot-store.js";
+import { takeOrigin } from "../server/upkeep/origin.js";
 import { applyEntries, levelsOf } from "../server/upkeep/replay.js";
 import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.js";
 import { type ReadDirectory, readDirectory } from "../storage/directory/read-directory.js";
@@ -112,6 +113,7 @@ function withoutUnreadable(merged: Merged): { readonly merged: Merged; readonly 
 async function revisionOf({ base, baseConfiguration, entries }: Merged, source: ReadDirectory | undefined): Promise<number> {
   try {
     const store = base === null || source === undefined ? Store.empty() : await stateOf(source.chunks(base.snapshot));
+    takeOrigin(store, { trimmedConfiguration: baseConfiguration });
     applyEntries(store, entries, levelsOf(baseConfiguration, entries));
     return store.revision;
   } catch (error) {

@@ -78,7 +78,8 @@ export function randomConfiguration(prng: Prng): Configuration {
   const members = Array.from({ length: nextInt(prng, 1, 8) }, (_, i) => ({ address: address(`h${i}:9000`), diskId: randomDisk(prng) }));
   const first = genesisConfiguration(members);
   const prevEpoch = nextInt(prng, 0, 300);
-  return atLevel({ ...first, epoch: prevEpoch + 1, prevEpoch }, LEVEL_MAX - (prevEpoch % 2));
+  const origin = prevEpoch % 4 === 0 && { origin: Uint8Array.of(prevEpoch) };
+  return atLevel({ ...first, epoch: prevEpoch + 1, prevEpoch, ...origin }, LEVEL_MAX - (prevEpoch % 2));
 }
 
 function randomChange(prng: Prng): MembershipChange {
@@ -167,6 +168,7 @@ function randomLiveness(prng: Prng, kind: "hello" | "ping" | "pong"): Message {
         list: randomList(prng, 7, () => randomAddress(prng)),
         decided: randomSlot(prng),
         highestRound: randomNumber(prng),
+        ...(hears.length === 0 && { origin: Uint8Array.of(1, 2, 3) }),
       };
     case "ping":
       return {

@@ -131,6 +131,12 @@ class Runner {
           server.options = { ...server.options, build: { version: rulesOf(limits.levelMax).release, levelMax: limits.levelMax } };
         }
         return true;
+      case "origin":
+        for (const name of names) {
+          const server = this.cluster.server(name);
+          server.options = { ...server.options, origin: Uint8Array.of(1) };
+        }
+        return true;
       case "other-cluster":
         this.foundElsewhere(names);
         return true;

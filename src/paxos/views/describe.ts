@@ -303,7 +303,9 @@ export function describeConfiguration(configuration: Configuration, naming: Nami
     .filter(({ replica }) => !configuration.voters.includes(replica))
     .map(({ replica, diskId }) => naming.replica(replica) + (diskId === null ? "?" : ""));
   const beside = observers.length === 0 ? "" : ` and observers {${observers.join(" ")}}`;
-  return `configuration ${configuration.epoch} {${voters.join(" ")}}${beside}${configuration.level === undefined ? "" : ` at level ${configuration.level}`}`;
+  const level = configuration.level === undefined ? "" : ` at level ${configuration.level}`;
+  const origin = configuration.origin === undefined ? "" : " with an origin";
+  return `configuration ${configuration.epoch} {${voters.join(" ")}}${beside}${level}${origin}`;
 }
 
 /** `promote n4`. */
