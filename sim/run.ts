@@ -26,6 +26,7 @@ import { modeOf } from "./scenario/policies.js";
 import type { Scenario } from "./scenario/scenario.js";
 import { Clients } from "./workload/clients.js";
 import { Holders } from "./workload/holders.js";
+import { Tenants } from "./workload/tenants.js";
 import { WatchClients } from "./workload/watch-clients.js";
 
 /** The runtime's part in a run, and extra observers. */
@@ -58,7 +59,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const prng = seedPrng(scenario.seed ^ 0x5eed);
   const observers = options.observers ?? [];
   const trace = new TraceHash();
-  const witness = new WitnessChecker(scenario.settings.sessionsMax);
+  const witness = new WitnessChecker(scenario.settings.sessionsMax, (scenario.users?.withPassword.length ?? 0) > 0);
   const states = new StateChecker(witness.replay);
   const stateOf = (server: number): Readonly<ReplicaState> | undefined => cluster.server(server)?.replicaState;
   const kinship = new KinshipChecker((server) => stateOf(server)?.durable);
@@ -74,20 +75,26 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const watchClients = new WatchClients({ cluster, replay: witness.replay, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
   const { holders: count, loyalty } = scenario.workload;
   const holders = new Holders({ cluster, replay: witness.replay, count, loyalty }, seedPrng(scenario.seed ^ 0x1ea5e));
+  const tenants = scenario.users === undefined ? undefined : new Tenants(cluster, witness.replay, seedPrng(scenario.seed ^ 0x7e4a));
   const nemesis = new Nemesis(cluster, scenario);
   for (const slowness of scenario.slowness ?? []) {
     slowDown(cluster, slowness, seedPrng(scenario.seed ^ 0x510));
   }
   cluster.tally.add(`policy ${modeOf(scenario)}`);
+  for (const index of scenario.users?.withPassword ?? []) {
+    cluster.machine(index).rootPasswordHash = Uint8Array.of(index);
+  }
   cluster.startAll(splitPrng(prng), START_MS);
   upgrade?.start();
   clients.start();
   holders.start();
+  tenants?.start();
   watchClients.start();
   states.start(cluster);
   await cluster.run(scenario.durationMs * MICROS_A_MILLI);
   clients.stop();
   holders.stop();
+  tenants?.stop();
   if (monitor.failure === null) {
     const core = await heal({ cluster, nemesis, scenario, clients, upgrade }, splitPrng(prng));
     if (core.length > 0) {

@@ -151,6 +151,12 @@ const UPGRADES: readonly string[] = [
   ...["command above the level refused", "upgrade finished"],
 ];
 
+/** Users under changing rights. */
+const USERS: readonly string[] = [
+  ...["login", "write", "read allowed", "read refused", "watch ended", "disable", "changePassword"],
+  ...["permission-denied at the door", "permission-denied by the log"],
+].map((name) => `users: ${name}`);
+
 /** Outcomes of forced recoveries. */
 const RECOVERY: readonly string[] = [
   "recovery that loses nothing",
@@ -188,6 +194,7 @@ export const COVERAGE_GATES: readonly string[] = [
   ...MEMBERS,
   ...BAD_DAYS,
   ...UPGRADES,
+  ...USERS,
   ...RECOVERY,
   ...WATCHES,
   ...ANSWERS,

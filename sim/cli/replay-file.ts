@@ -37,6 +37,7 @@ const scenario = z.looseObject({
   core: z.array(server),
   left: z.array(server),
   upgrade: z.object({ builds: z.array(z.array(z.literal([OLD_BUILD, NEW_BUILD]))), finishesAt: z.array(number.min(0)) }).optional(),
+  users: z.object({ withPassword: z.array(server) }).optional(),
   isLeftDead: z.boolean().optional(),
   policies: z.array(z.array(z.enum(["majority", "shrinking"])).min(1)).optional(),
   slowness: z

@@ -112,6 +112,9 @@ function schedule(scenario: Scenario): readonly string[] {
     ...slowness.map((slow) => `  at ${describeTime(slow.at * 1000)} s for good: ${describeSlowness(slow)}`),
     ...(left.length === 0 ? [] : [`  in the healing ${nameServers(left)} stay away; ${nameServers(core)} must be healthy`]),
     ...describePolicies(scenario),
+    ...(scenario.users === undefined
+      ? []
+      : [`  users are on; given a root password: ${nameServers(scenario.users.withPassword) || "none"}`]),
     ...(scenario.upgrade?.builds ?? []).map((lives, i) => `  ${nameServer(i)} knows levels up to ${lives.join(", then ")}`),
   ];
 }

@@ -4,6 +4,7 @@
  */
 import { present } from "../../src/base/assert.js";
 import { nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
+import { type Caller, NOBODY, OPERATOR } from "../../src/kv/auth/model.js";
 import { SESSION_LIMITS } from "../../src/kv/sessions/session-table.js";
 import type { History } from "../../src/paxos/invariants/cluster.js";
 import { isActiveCoordinator } from "../../src/paxos/replica.js";
@@ -28,7 +29,7 @@ import { Monitor } from "./monitor.js";
 export const SEGMENTS_KEPT = 8;
 
 /** The part of a scenario that describes the machines. */
-export type Layout = Pick<Scenario, "servers" | "spares" | "settings" | "speeds" | "policies">;
+export type Layout = Pick<Scenario, "servers" | "spares" | "settings" | "speeds" | "policies" | "users">;
 
 /** The observers and the surroundings of a cluster. */
 export type ClusterOptions = {
@@ -56,12 +57,15 @@ export class Cluster {
   readonly census: Census;
   /** The number of machines that found the cluster; the rest are spares. */
   readonly founders: number;
+  /** Who the ordinary clients are. */
+  readonly caller: Caller;
 
   constructor(scenario: Layout, prng: Prng, { world, observers, history, isOutsider, config }: ClusterOptions) {
     this.engine = world.engine;
     this.tally = world.tally;
     this.addresses = serverAddresses(scenario.servers + scenario.spares);
     this.founders = scenario.servers;
+    this.caller = scenario.users === undefined ? NOBODY : OPERATOR;
     this.protocol = new ProtocolChecker(this.addresses, this.tally, history);
     const protocol = isOutsider === undefined ? this.protocol : new OfOneLineage(this.protocol, (server) => !isOutsider(server));
     this.monitor = new Monitor(this.engine, [protocol, ...observers]);

@@ -121,14 +121,19 @@ export class RollingUpgrade {
       }
     };
     via?.host?.enter(() => {
-      server?.submit(WIDE_TXN, {
-        deadline: server.nowMicros() + TIMEOUT_MS * MICROS_A_MILLI,
-        done: ({ kind }) => {
-          demandRaised("a command of the new level is in the log");
-          this.isWideTaken ||= kind === "txn";
+      server?.submit(
+        WIDE_TXN,
+        {
+          deadline: server.nowMicros() + TIMEOUT_MS * MICROS_A_MILLI,
+          done: ({ kind }) => {
+            demandRaised("a command of the new level is in the log");
+            this.isWideTaken ||= kind === "txn";
+          },
+          fail: ({ code }) => code === "old-level" && tally.add("command above the level refused"),
         },
-        fail: ({ code }) => code === "old-level" && tally.add("command above the level refused"),
-      });
+        undefined,
+        this.cluster().caller,
+      );
       server?.change({ kind: "raiseLevel", level: NEW_BUILD }, TIMEOUT_MS).then(({ ok }) => {
         tally.add(`raiseLevel ${ok ? "done" : "not done"}`);
         if (ok) {

@@ -117,6 +117,7 @@ export class RecoveredRun {
     return {
       engine: cluster.engine,
       machines: cluster.machines,
+      caller: cluster.caller,
       tally: cluster.tally,
       monitor: cluster.monitor,
       server: (index) => (outsiders.get(index) === "rival" ? null : cluster.server(index)),

@@ -37,6 +37,8 @@ const SCHEDULE_EVERY = 5;
 const BAD_DAY_EVERY = 10;
 /** One swarm or storm in this many is a rolling upgrade. */
 const UPGRADE_EVERY = 10;
+/** One seed in this many has users, and so has every fourth upgrade. */
+const USERS_EVERY = 10;
 /** The chance that a majority is lost for good at the end, so that nothing may be decided any more. */
 const BLOCKED_CHANCE = 0.05;
 /** The chance that exactly half of the servers remain, so that the tie-break decides. */
@@ -69,7 +71,17 @@ const AUTOPILOT_CHANCE = 0.8;
 /** The scenario of `seed`; the same for the same options. */
 export function drawScenario(seed: number, options: DrawOptions = {}): Scenario {
   const scenario = drawWithOneBuild(seed, options);
-  return seed % UPGRADE_EVERY === 6 && options.faults === undefined ? addUpgrade(seedPrng(seed ^ 0x1e7e1), scenario) : scenario;
+  if (seed % UPGRADE_EVERY === 6 && options.faults === undefined) {
+    const upgraded = addUpgrade(seedPrng(seed ^ 0x1e7e1), scenario);
+    return seed % (4 * UPGRADE_EVERY) === 36 ? { ...upgraded, users: { withPassword: [] } } : upgraded;
+  }
+  return seed % USERS_EVERY === 3 ? addUsers(seedPrng(seed ^ 0x05e5), scenario) : scenario;
+}
+
+/** In half of the runs, some of the founders are given a root password. */
+function addUsers(prng: Prng, scenario: Scenario): Scenario {
+  const founders = nextChance(prng, 0.5) ? range(scenario.servers) : [];
+  return { ...scenario, users: { withPassword: founders.filter(() => nextChance(prng, 0.5)) } };
 }
 
 function drawWithOneBuild(seed: number, options: DrawOptions): Scenario {

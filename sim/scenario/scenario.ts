@@ -125,4 +125,6 @@ export type Scenario = {
   readonly slowness?: readonly Slowness[];
   /** Default: every server runs this build. */
   readonly upgrade?: Upgrade;
+  /** Tenants work while their rights change; the other clients are operators. `withPassword`: the machines given a root password. */
+  readonly users?: { readonly withPassword: readonly number[] };
 };

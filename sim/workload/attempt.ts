@@ -2,6 +2,7 @@
  * One attempt of one request at one server, with the client's timeout. It reports its outcome exactly once, and must never call a write
  * failed unless the server has ruled it out.
  */
+import type { Caller } from "../../src/kv/auth/model.js";
 import type { KvErrorKind } from "../../src/kv/error.js";
 import type { KvStore } from "../../src/kv/kv-store.js";
 import { type Compare, newFound, type SessionId, type TxnRequest } from "../../src/kv/model.js";
@@ -23,6 +24,8 @@ export type Target = Pick<Server, "submit" | "read" | "nowMicros"> & {
 export interface Servers {
   readonly engine: Engine;
   readonly machines: readonly { readonly host: { enter(work: () => void): void } | null }[];
+  /** Who the clients are. Default: nobody. */
+  readonly caller?: Caller;
   /** Null while it is down or starting. */
   server(index: number): Target | null;
 }
@@ -69,6 +72,7 @@ const DEFINITE: readonly KvErrorKind[] = [
   "key-too-large",
   "value-too-large",
   "reply-too-large",
+  "user-empty",
 ];
 
 const found = newFound();
@@ -78,7 +82,7 @@ export type Ask = { readonly server: number; readonly timeouts: Timeouts; readon
 
 /** Asks `server` of `servers`; `settle` is called once, at an event of its own or within the server's turn. */
 export function attempt(servers: Servers, request: Request, ask: Ask, settle: (answer: Answer) => void): void {
-  enter(servers, ask, settle, (target, terms, end) => send(target, request, { ...terms, number: ask.number }, end));
+  enter(servers, ask, settle, (target, terms, end) => send(target, request, { ...terms, number: ask.number, caller: servers.caller }, end));
 }
 
 /** Registers a session. The result is null if no answer names one. */
@@ -92,6 +96,8 @@ export function register(servers: Servers, ask: Ask, settle: (session: SessionId
         done: (reply) => end(reply.kind === "registered" ? reply.session : { kind: "unknown" }),
         fail: () => end({ kind: "unknown" }),
       },
+      undefined,
+      servers.caller,
     ),
   );
 }
@@ -123,9 +129,9 @@ export function enter<T>(
 
 type Terms = { readonly deadline: number; readonly isGone: () => boolean };
 
-type Numbered = Terms & { readonly number: WriteNumber | null };
+type Numbered = Terms & { readonly number: WriteNumber | null; readonly caller: Caller | undefined };
 
-function send(target: Target, request: Request, { number: own, ...terms }: Numbered, end: (answer: Answer) => void): void {
+function send(target: Target, request: Request, { number: own, caller, ...terms }: Numbered, end: (answer: Answer) => void): void {
   const fail = (error: StoreError): void =>
     end(error.outcome === "not-applied" ? { kind: "refused", final: error.code === "too-large" } : { kind: "unknown" });
   if (request.input.op === "get") {
@@ -138,7 +144,7 @@ function send(target: Target, request: Request, { number: own, ...terms }: Numbe
   }
   const number = own ?? undefined;
   const done = (reply: Reply, isDoubtful = false): void => end(answerOf(reply, number !== undefined, isDoubtful));
-  target.submit(commandOf(request), { ...terms, done, fail }, number);
+  target.submit(commandOf(request), { ...terms, done, fail }, number, caller);
 }
 
 function commandOf({ key, value, input, expected }: Request): Command {

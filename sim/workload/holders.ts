@@ -15,7 +15,7 @@ import type { Cluster } from "../cluster/cluster.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
 import { pick } from "../scenario/random.js";
-import { type Answer, enter } from "./attempt.js";
+import { type Answer, enter, type Servers } from "./attempt.js";
 
 const MICROS_A_SECOND = 1_000_000;
 const MILLION = 1_000_000;
@@ -33,7 +33,7 @@ const GRANT_TRIES = 4;
 /** The time limit for all leases to end once the holders have stopped. */
 const ALL_ENDED_SECONDS = 20;
 
-type World = Pick<Cluster, "engine" | "machines" | "tally" | "monitor" | "server" | "run">;
+type World = Pick<Cluster, "engine" | "machines" | "tally" | "monitor" | "server" | "run"> & Pick<Servers, "caller">;
 /** The cluster, its log and the number of holders. */
 export type HoldersOptions = {
   readonly cluster: World;
@@ -191,8 +191,8 @@ class Holder {
         () => this.begin(),
         (server, deadline, end) => {
           const waiter = { deadline, done: end, fail: () => end(undefined) };
-          server.submit({ kind: "revokeLease", lease }, { deadline, done: () => {}, fail: () => {} });
-          server.submit({ kind: "grantLease", lease, ttlSeconds }, waiter);
+          server.submit({ kind: "revokeLease", lease }, { deadline, done: () => {}, fail: () => {} }, undefined, this.cluster.caller);
+          server.submit({ kind: "grantLease", lease, ttlSeconds }, waiter, undefined, this.cluster.caller);
         },
       );
     });
@@ -229,7 +229,7 @@ class Holder {
 
   private submit(command: Command, heldLease: Pick<HeldLease, "ttlMicros">, settle: (reply: Reply | undefined) => void): void {
     this.ask<Reply>(heldLease, settle, (server, deadline, end) =>
-      server.submit(command, { deadline, done: (reply) => end(reply), fail: () => end(undefined) }),
+      server.submit(command, { deadline, done: (reply) => end(reply), fail: () => end(undefined) }, undefined, this.cluster.caller),
     );
   }
 

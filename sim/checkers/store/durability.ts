@@ -44,7 +44,8 @@ export function checkEnd(replay: Replay, final: Final, storeOf: (server: number)
 /** Checks that a store at the model's slot has the model's totals and pairs. */
 export function compareState(model: Model, server: number, store: KvStore): void {
   const { pairs } = model;
-  const held = store.stats();
+  const { auth } = store;
+  const held = { ...store.stats(), usersOn: auth.isEnabled, authRevision: auth.revision, tokens: auth.tokens.size };
   const due = {
     revision: model.revision,
     compactedRevision: model.versions.compacted,
@@ -54,6 +55,9 @@ export function compareState(model: Model, server: number, store: KvStore): void
     isFull: model.isFull,
     quotaBytes: model.quotaBytes,
     sessions: model.sessions.size,
+    usersOn: model.users.isEnabled,
+    authRevision: model.users.revision,
+    tokens: model.users.tokens.length,
   };
   for (const [name, value] of Object.entries(due)) {
     const own = held[name as keyof typeof held];

@@ -1,14 +1,17 @@
 /** Replays the decided log in the reference model, and reports the results by the labels that clients use. It never looks at a server. */
 import { assert } from "../../../src/base/assert.js";
+import { NOBODY } from "../../../src/kv/auth/model.js";
 import { SESSIONS_MAX } from "../../../src/kv/limits.js";
 import { BatchCursor } from "../../../src/kv/operations/batch.js";
-import { type Command, decodeCommand } from "../../../src/kv/operations/command.js";
+import { type Command, decodeCommand, readSignature } from "../../../src/kv/operations/command.js";
 import type { Reply } from "../../../src/kv/operations/reply.js";
 import { Model, type Origin } from "../../model/model.js";
 import { labelOf } from "../../workload/texts.js";
 
 /** The prefix of keys that are locks. Their holders keep no history, so writes to them are not reported. */
 export const LOCK = "lock";
+/** The prefix of the keys that users write. Each such write begins with a put, and goes to `onTenantWrite`. */
+export const TENANT = "tenant";
 
 /** One event of the history; `value` is null for a delete. */
 export type Change = { readonly revision: number; readonly key: string; readonly value: string | null };
@@ -24,7 +27,7 @@ export type Execution = {
   readonly value: string | null;
   /** The value that a cas compares with; null for an absent key. */
   readonly expected: string | null;
-  /** done: it changed the state, or found nothing to change. not-swapped: the compare failed. refused: for want of space. */
+  /** done: it changed the state, or found nothing to change. not-swapped: the compare failed. refused: for want of space or of a right. */
   readonly result: "done" | "nothing" | "not-swapped" | "refused";
   /** The store's after it. */
   readonly revision: number;
@@ -44,6 +47,8 @@ export class Replay {
   onLeaseGranted: (id: bigint) => void = () => {};
   /** Called when a lease ends, with the time at which its slot was first applied. */
   onLeaseEnded: (id: bigint, at: number) => void = () => {};
+  onUsersChanged: (slot: number) => void = () => {};
+  onTenantWrite: (value: string, reply: Reply) => void = () => {};
   private readonly onExecution: (execution: Execution) => void;
 
   constructor(onExecution: (execution: Execution) => void, sessionsMax: number = SESSIONS_MAX) {
@@ -73,7 +78,9 @@ export class Replay {
     while (cursor.nextGroup()) {
       while (cursor.nextCommand()) {
         const { session, seq, firstUnacked } = cursor;
-        this.run({ slot, session, seq, firstUnacked }, decodeCommand(payload.subarray(cursor.commandFrom, cursor.commandEnd)), at);
+        const signature = { caller: NOBODY, passwordStamp: 0 };
+        const from = readSignature(payload, cursor.commandFrom, cursor.commandEnd, signature);
+        this.run({ slot, session, seq, firstUnacked, signature }, decodeCommand(payload.subarray(from, cursor.commandEnd)), at);
       }
     }
   }
@@ -89,7 +96,11 @@ export class Replay {
     for (const { revision, key } of model.versions.all.slice(changes.length)) {
       changes.push({ revision, key: write?.key ?? labelOf(key), value: write?.value ?? null });
     }
-    if (reply.kind === "leaseGranted") {
+    if (reply.kind === "auth") {
+      this.onUsersChanged(origin.slot);
+    } else if (write?.key.startsWith(TENANT) === true) {
+      this.onTenantWrite(write.value ?? "", reply);
+    } else if (reply.kind === "leaseGranted") {
       this.onLeaseGranted(reply.lease);
     } else if (reply.kind === "leaseEnded" && (command.kind === "endLease" || command.kind === "revokeLease")) {
       this.onLeaseEnded(command.lease, at);
@@ -113,6 +124,9 @@ function writeOf(command: Command): Write | null {
       const [put, ...others] = [...command.success, ...command.failure];
       if (put === undefined) {
         return null;
+      }
+      if (put.kind === "put" && labelOf(put.key).startsWith(TENANT)) {
+        return writeOf(put);
       }
       assert(compare !== undefined && put.kind === "put" && others.length === 0, "simulated transactions compare and swap");
       const expected = compare.target === "value" ? labelOf(compare.operand) : null;

@@ -19,6 +19,7 @@ type Deletion = { readonly execution: Execution; claimed: boolean };
 /** One per lineage; it owns the replay that the other store checks use. */
 export class WitnessChecker implements Observer {
   readonly replay: Replay;
+  private readonly beginsWithRoot: boolean;
   /** By the value written. */
   private readonly writes = new Map<string, Execution>();
   private readonly deletions = new Map<string, Deletion[]>();
@@ -29,14 +30,18 @@ export class WitnessChecker implements Observer {
   private readonly told: number[] = [];
   private readonly toldBy: Operation[] = [];
 
-  /** `sessionsMax` is the store's limit on sessions. */
-  constructor(sessionsMax: number = SESSIONS_MAX) {
+  /** `sessionsMax` is the store's limit on sessions. `beginsWithRoot`: the cluster is founded with a root password. */
+  constructor(sessionsMax: number = SESSIONS_MAX, beginsWithRoot = false) {
+    this.beginsWithRoot = beginsWithRoot;
     this.replay = new Replay((execution) => this.onExecution(execution), sessionsMax);
+    if (beginsWithRoot) {
+      this.replay.model.users.beginWithRoot();
+    }
   }
 
   /** The witness for the `log` that a forced recovery leaves. That log may hold earlier clients' writes, and revisions must not go back. */
   afterRecovery(log: readonly Batch[], sessionsMax: number, at: number): WitnessChecker {
-    const next = new WitnessChecker(sessionsMax);
+    const next = new WitnessChecker(sessionsMax, this.beginsWithRoot);
     for (const [value, askedAt] of this.asks) {
       next.asks.set(value, askedAt);
     }
