@@ -35,6 +35,7 @@ const LARGE_VALUE_BYTES = 4000;
 const PAGE_KEYS = 500;
 const WATCHERS = 1000;
 const TRICKLE_BYTES = 5 * MB;
+const STEP_PUTS = (100 * MB) / LARGE_VALUE_BYTES;
 
 /** A load lasts five seconds, and less in a trial run. */
 const loadMs = (size: number): number => Math.min(5000, 50_000 * size);
@@ -129,11 +130,10 @@ async function* written(store: Store, size: number): AsyncGenerator<Figure> {
     return { name, value, target: { timesEtcd: 1.5 } };
   };
   // Synod's figure would be too good if the writes ended just before a snapshot.
-  const snapshotSlot = async (): Promise<bigint> => (await store.servers.cluster.awaitStatus(0, "an answer", () => true)).snapshotSlot;
   const overwrite = async (): Promise<void> => {
-    const before = store.servers.kind === "Synod" ? await snapshotSlot() : null;
+    const before = store.servers.kind === "Synod" ? await store.snapshotSlot() : null;
     await keys.write(count);
-    while (before !== null && (await snapshotSlot()) === before) {
+    while (before !== null && (await store.snapshotSlot()) === before) {
       await keys.write(scaled(count, 0.05));
     }
   };
@@ -180,14 +180,29 @@ async function* watchers(store: Store, size: number, opened: "in turn" | "at onc
   yield { name: "until all have their event, s", value: (performance.now() - from) / 1000 };
 }
 
+async function restart({ servers }: Store, keys: Keys): Promise<void> {
+  await servers.kill(0);
+  servers.restart(0);
+  const read = (): Promise<bigint> => {
+    servers.cluster.assertNoCrash();
+    return keys.readLast();
+  };
+  await until("the first read", read, PATIENCE_MS);
+}
+
 async function* largest(store: Store, size: number): AsyncGenerator<Figure> {
   const count = scaled(2_000_000, size);
   const keys = new Keys(store.port, count, LARGE_VALUE_BYTES);
   yield { name: "filling, s", value: await secondsOf(() => keys.write(count)) };
   await store.rest();
   yield { name: "memory when full, MB", value: store.residentBytes / MB };
-  const { snapshotSlot, appliedSlot } = await store.servers.cluster.statusOf(0);
-  yield { name: "slots in its last snapshot, %", value: (100 * Number(snapshotSlot)) / Number(appliedSlot) };
+  yield { name: "restart with a long log, s", value: await secondsOf(() => restart(store, keys)) };
+  const before = await store.snapshotSlot();
+  let seconds = 0;
+  while ((await store.snapshotSlot()) === before) {
+    seconds = await secondsOf(() => keys.write(STEP_PUTS).then(() => store.rest()));
+  }
+  yield { name: "100 MB of puts and a snapshot, s", value: seconds };
   const { address } = store;
   const backup = { address, path: "/etcdserverpb.Maintenance/Snapshot", request: "", answerBytesMin: count * LARGE_VALUE_BYTES };
   const [noticed, read] = await politelyBeside(address, () => inProcess<Read>("readers.js", { ...backup, readers: 1, ms: 0 }));
@@ -195,13 +210,7 @@ async function* largest(store: Store, size: number): AsyncGenerator<Figure> {
   yield { name: "streaming a backup, s", value: read.seconds };
   yield { name: "polite client meanwhile: p99, ms", value: noticed.p99Ms };
   yield { name: "polite client: failures", value: noticed.failures, target: { atMost: 0 } };
-  await store.servers.kill(0);
-  store.servers.restart(0);
-  const firstRead = (): Promise<bigint> => {
-    store.servers.cluster.assertNoCrash();
-    return keys.readLast();
-  };
-  yield { name: "restart after kill -9, s", value: await secondsOf(() => until("the first read", firstRead, PATIENCE_MS)) };
+  yield { name: "restart from the snapshot, s", value: await secondsOf(() => restart(store, keys)) };
   yield { name: "peak memory, MB", value: store.takePeakBytes() / MB };
 }
 

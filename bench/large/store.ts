@@ -63,6 +63,11 @@ export class Store {
     return numberIn(this.pid, "io", "wchar");
   }
 
+  /** The slot of its newest whole snapshot. Only Synod tells it. */
+  async snapshotSlot(): Promise<bigint> {
+    return (await this.servers.cluster.awaitStatus(0, "an answer", () => true)).snapshotSlot;
+  }
+
   /** The most resident memory since the last call. */
   takePeakBytes(): number {
     const { peakBytes } = this;
