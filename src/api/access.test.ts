@@ -13,7 +13,7 @@ import { Recording } from "../gen/recording_pb.js";
 import { type Caller, callerOf } from "../grpc/caller.js";
 import { pathOf } from "../grpc/path.js";
 import { GRPC_STATUS } from "../grpc/status.js";
-import { type Admission, barAt } from "./access.js";
+import { type AdminFrom, type Admission, barAt } from "./access.js";
 import { declaredCalls } from "./testing/table.js";
 
 const nobody = callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 });
@@ -94,6 +94,17 @@ test("etcd's calls that change members, copy all data or move the coordinator an
   for (const call of ["Cluster/MemberList", "Maintenance/Status", "Maintenance/Alarm", "Maintenance/Defragment", "Maintenance/HashKV"]) {
     assert.equal(bar(`/etcdserverpb.${call}`, { ...nobody, isLoopback: false }), undefined);
   }
+});
+
+test("admin_from opens those calls to other hosts, never to pages without a token, and the refusal names it", () => {
+  const allowed = (adminFrom: AdminFrom): string => {
+    const refusals = CALLERS.map(([, caller]) =>
+      barAt("anybody", client, { adminFrom })("/etcdserverpb.Cluster/MemberAdd", { ...caller, isLoopback: false }),
+    );
+    assert.match(refusals[0]?.message ?? "admin_from", /admin_from/);
+    return CALLERS.flatMap(([letter], i) => (refusals[i] === undefined ? letter : [])).join("");
+  };
+  assert.deepEqual([allowed("loopback"), allowed("certificate"), allowed("anywhere")], ["", "c", "ncst"]);
 });
 
 test("a call without a rule is closed, also to the holder of the secret", () => {

@@ -1,7 +1,10 @@
 /** The access rules. Each call names one where it is declared (`rpc.ts`). The connection establishes what a caller has proved. */
+
 import type { Caller } from "../grpc/caller.js";
 import type { GrpcServices } from "../grpc/service.js";
-import { GRPC_STATUS } from "../grpc/status.js";
+import { GRPC_STATUS, type GrpcStatus } from "../grpc/status.js";
+import { checkRoot, checkUser } from "../kv/auth/rights.js";
+import type { ServerConfig } from "../server/config.js";
 
 /**
  * | rule        | while users are off                          | while they are on                   |
@@ -11,7 +14,7 @@ import { GRPC_STATUS } from "../grpc/status.js";
  * | `writer`    | a client: all but web pages without a token  | a user; the handler checks the keys |
  * | `inspector` | everybody                                    | root                                |
  * | `root`      | a client                                     | root                                |
- * | `admin`     | a client on loopback                         | root                                |
+ * | `admin`     | a client on loopback, or see `admin_from`    | root                                |
  * | `operator`  | knows the secret, or has the console's token | root                                |
  * | `owner`     | knows the secret, or has the console's token | the same                            |
  * | `server`    | knows the secret, or has a peer certificate  | the same                            |
@@ -24,12 +27,32 @@ export type Rule = "everybody" | "reader" | "writer" | "inspector" | "root" | "a
  */
 export type Admission = "anybody" | "encrypted" | "proved";
 
+export type AdminFrom = ServerConfig["adminFrom"];
+type Barred = { readonly status: GrpcStatus; readonly message: string };
+
+/** Whether the rule asks for a user while users are on. The others stay as they are. */
+export function needsUser(rule: Rule): boolean {
+  return rule !== "everybody" && rule !== "owner" && rule !== "server";
+}
+
+export function needsRoot(rule: Rule): boolean {
+  return needsUser(rule) && rule !== "reader" && rule !== "writer";
+}
+
+/** What the rule asks of a user. */
+export function rightOf(rule: Rule): typeof checkUser {
+  return needsRoot(rule) ? checkRoot : checkUser;
+}
+
 const NEEDS_SECRET =
   "This call needs the secret of the cluster: run it as the user of a server, or copy that user's secret file (`synod config show` names it) and give it with --secret-file. Nothing was changed.";
 
+const NEEDS_CERTIFICATE =
+  "From other hosts this call needs a verified client certificate, or the role root. Run it on the server's machine, with an endpoint at 127.0.0.1, or set admin_from (SYNOD_ADMIN_FROM) to anywhere. Nothing was changed.";
+
 const REASONS: Readonly<Partial<Record<Rule, string>>> = {
   admin:
-    "This call is answered on loopback only: run it on the server's machine, with an endpoint at 127.0.0.1. From elsewhere use `synod member`, `synod backup` or `synod handover` with the secret. Nothing was changed.",
+    "This call is answered on loopback only: run it on the server's machine, with an endpoint at 127.0.0.1. To allow it from other hosts, enable users and call as root, or set admin_from (SYNOD_ADMIN_FROM) to certificate or anywhere. With the secret, `synod member`, `synod backup` and `synod handover` work from any host. Nothing was changed.",
   operator: NEEDS_SECRET,
   owner: NEEDS_SECRET,
   server: "This call is for servers of the cluster, which prove that they belong to it. To change the coordinator, use `synod handover`.",
@@ -39,7 +62,7 @@ const REASONS: Readonly<Partial<Record<Rule, string>>> = {
 const PAGE_REASON =
   "This page may only read: it has no token, or its token has expired. Open the address that `synod console` prints. Nothing was changed.";
 
-function isAllowed(rule: Rule, { proof, token, isPage, isLoopback }: Caller): boolean {
+function isAllowed(rule: Rule, { proof, token, isPage, isLoopback }: Caller, adminFrom: AdminFrom): boolean {
   const isClient = isPage !== true || token !== undefined;
   switch (rule) {
     case "everybody":
@@ -50,7 +73,7 @@ function isAllowed(rule: Rule, { proof, token, isPage, isLoopback }: Caller): bo
     case "root":
       return isClient;
     case "admin":
-      return isClient && isLoopback;
+      return isClient && (isLoopback || adminFrom === "anywhere" || (adminFrom === "certificate" && proof?.kind === "certificate"));
     case "operator":
     case "owner":
       return proof?.kind === "secret" || token !== undefined;
@@ -59,13 +82,35 @@ function isAllowed(rule: Rule, { proof, token, isPage, isLoopback }: Caller): bo
   }
 }
 
-/** Bars callers of a port from calls that they may not make. */
+/** Why `rule` refuses `caller` while users are off, with the remedy. */
+export function refusalWithoutUsers(rule: Rule, caller: Caller, adminFrom: AdminFrom): Barred | undefined {
+  if (isAllowed(rule, caller, adminFrom) || caller.isSelf === true) {
+    return undefined;
+  }
+  const flaw = caller.flaw === undefined ? "" : `Your certificate ${caller.flaw}. `;
+  const reason = rule === "admin" && adminFrom === "certificate" ? NEEDS_CERTIFICATE : REASONS[rule];
+  const message = caller.isPage === true && caller.token === undefined ? PAGE_REASON : `${flaw}${reason}`;
+  const lacksProof = caller.proof === null && rule !== "admin";
+  return { status: lacksProof ? GRPC_STATUS.UNAUTHENTICATED : GRPC_STATUS.PERMISSION_DENIED, message };
+}
+
+export type BarOptions = {
+  readonly adminFrom?: AdminFrom;
+  readonly areUsersOn?: () => boolean;
+  readonly onRefusal?: (path: string, caller: Caller, message: string) => void;
+};
+
+/**
+ * Refuses what can be refused by the headers alone, before a request is read. A connection remembers that a call may pass, so the gate
+ * (`gate.ts`) has the last word.
+ */
 export function barAt(
   admission: Admission,
   rpcs: ReadonlyArray<{ readonly path: string; readonly access: Rule }>,
+  { adminFrom = "loopback", areUsersOn = () => false, onRefusal }: BarOptions = {},
 ): NonNullable<GrpcServices["bar"]> {
   const rules = new Map(rpcs.map(({ path, access }) => [path, access]));
-  return (path, caller) => {
+  const refusalOf = (path: string, caller: Caller): Barred | undefined => {
     const lack = lackOf(admission, caller);
     if (lack !== undefined) {
       return { status: GRPC_STATUS.UNAUTHENTICATED, message: `${lack} Nothing was changed.` };
@@ -74,18 +119,23 @@ export function barAt(
       return { status: GRPC_STATUS.UNAVAILABLE, message: NO_PLACE };
     }
     const rule = rules.get(path);
-    if (rule !== undefined && isAllowed(rule, caller)) {
-      return undefined;
+    if (rule === undefined) {
+      return { status: GRPC_STATUS.PERMISSION_DENIED, message: `No rule allows ${path}.` };
     }
-    const flaw = caller.flaw === undefined ? "" : `Your certificate ${caller.flaw}. `;
-    const message = rule === undefined ? `No rule allows ${path}.` : caller.isPage === true ? PAGE_REASON : `${flaw}${REASONS[rule]}`;
-    const lacksProof = caller.proof === null && rule !== "admin";
-    return { status: lacksProof ? GRPC_STATUS.UNAUTHENTICATED : GRPC_STATUS.PERMISSION_DENIED, message };
+    return areUsersOn() && needsUser(rule) ? undefined : refusalWithoutUsers(rule, caller, adminFrom);
+  };
+  return (path, caller) => {
+    const refusal = refusalOf(path, caller);
+    if (refusal !== undefined && refusal.status !== GRPC_STATUS.UNAVAILABLE) {
+      onRefusal?.(path, caller, refusal.message);
+    }
+    return refusal;
   };
 }
 
-/** The services of probes and operators. */
-const FOR_GUESTS = /^\/(synod\.Admin|etcdserverpb\.(Maintenance|Cluster)|grpc\.health\.v1\.Health)\//;
+/** The calls of probes and operators, who may have to log in. */
+const FOR_GUESTS =
+  /^\/(synod\.Admin|etcdserverpb\.(Maintenance|Cluster)|grpc\.health\.v1\.Health)\/|^\/etcdserverpb\.Auth\/Auth(enticate|Status)$/;
 const NO_PLACE = "This server has max_connections busy connections: use another server, or raise that limit. Nothing was changed.";
 
 /** The reason why `caller` may not make any call at all, with the remedy. */

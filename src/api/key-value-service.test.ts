@@ -6,7 +6,7 @@ import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/p
 import { EMPTY_BYTES } from "../base/bytes.js";
 import { CompareAndSetRequestSchema, CompareAndSetResponseSchema, PutRequestSchema } from "../gen/keyvaluestore_pb.js";
 import { callerOf } from "../grpc/caller.js";
-import type { Responder, UnaryHandler } from "../grpc/service.js";
+import type { Responder } from "../grpc/service.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 import { kvError } from "../kv/error.js";
 import { NO_LEASE, NO_SESSION, revision, sessionId } from "../kv/model.js";
@@ -20,7 +20,9 @@ import { StoreError } from "../server/requests/store-error.js";
 import type { WriteWaiter } from "../server/requests/write.js";
 import { REQUEST_MS_MAX } from "./calls.js";
 import { type KeyValueBackend, type KeyValueLimits, keyValueHandlers } from "./key-value-service.js";
+import type { RawHandler } from "./rpc.js";
 import { SessionTokens } from "./session-token.js";
+import { anybody } from "./testing/handlers.js";
 
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 const text = (value: Uint8Array): string => new TextDecoder().decode(value);
@@ -96,8 +98,8 @@ function call(kind: "get" | "put" | "del" | "compareAndSet", message: Uint8Array
     closed: false,
     caller: callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 }),
   };
-  const handlers: Record<string, UnaryHandler> = keyValueHandlers(backend, bounds);
-  handlers[kind]?.(message, responder, 3);
+  const handlers: Record<string, RawHandler> = keyValueHandlers(backend, bounds);
+  handlers[kind]?.(message, responder, 3, anybody(responder.caller));
   equal(answers.length, 1);
   return { answer: answers[0]?.slice(2) ?? "", seen, outcome: outcomes[0] ?? "", reply: replies[0] ?? new Uint8Array(0) };
 }

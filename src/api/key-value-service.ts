@@ -2,9 +2,10 @@
  * The requests of KeyValueStore that name a key: text in, text out, over the store of bytes. The hot path: few objects a call, key and
  * value copied once. It must answer every call exactly once, and never hold a view into a request after its handler returned.
  */
+
 import { isUtf8 } from "node:buffer";
 import { EMPTY_BYTES } from "../base/bytes.js";
-import type { Responder, UnaryHandler } from "../grpc/service.js";
+import type { Responder } from "../grpc/service.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 import { newFound } from "../kv/model.js";
 import type { Command } from "../kv/operations/command.js";
@@ -19,8 +20,10 @@ import { decodeKeyValue, encodeSlice, type KeyValue } from "./key-value-codec.js
 import { valuesIn } from "./long/forms.js";
 import { LongAnswer, SHORT_BYTES_MAX } from "./long/long-answer.js";
 import { items, message } from "./long/parts.js";
+import type { RawHandler } from "./rpc.js";
 import { readWriteNumber } from "./session-service.js";
 import { SessionTokens } from "./session-token.js";
+import type { Who } from "./who.js";
 
 export type KeyValueLimits = {
   readonly maxKeyBytes: number;
@@ -37,10 +40,10 @@ export const KEY_NOT_FOUND = "Key not found.";
 
 /** The handlers of the requests that name a key; the same for clients and for other servers. */
 export type KeyValueHandlers = {
-  readonly get: UnaryHandler;
-  readonly put: UnaryHandler;
-  readonly del: UnaryHandler;
-  readonly compareAndSet: UnaryHandler;
+  readonly get: RawHandler;
+  readonly put: RawHandler;
+  readonly del: RawHandler;
+  readonly compareAndSet: RawHandler;
 };
 
 export function keyValueHandlers(server: KeyValueBackend, limits: KeyValueLimits): KeyValueHandlers {
@@ -48,8 +51,8 @@ export function keyValueHandlers(server: KeyValueBackend, limits: KeyValueLimits
   const tokens = new SessionTokens(server);
   /** Submits the command of a valid write, and refuses any other. */
   const write =
-    (hasValue: boolean, commandOf: (request: KeyValue) => Command | ApiError, encode: (reply: Reply) => Uint8Array): UnaryHandler =>
-    (message, responder, stream) => {
+    (hasValue: boolean, commandOf: (request: KeyValue) => Command | ApiError, encode: (reply: Reply) => Uint8Array): RawHandler =>
+    (message, responder, stream, who) => {
       const request = parse(message, { limits, hasValue });
       if ("status" in request) {
         return refuseWrite(request, responder, stream);
@@ -62,16 +65,16 @@ export function keyValueHandlers(server: KeyValueBackend, limits: KeyValueLimits
       if ("status" in command) {
         return refuseWrite(command, responder, stream);
       }
-      server.submit(command, new WriteCall({ responder, stream, deadline: deadlineOf(responder, stream) }, encode), number);
+      who.submit(server, command, new WriteCall({ responder, stream, who, deadline: deadlineOf(responder, stream) }, encode), number);
     };
   return {
-    get: (message, responder, stream) => {
+    get: (message, responder, stream, who) => {
       const request = parse(message, { limits, hasValue: false });
       if ("status" in request) {
         responder.fail(stream, request.status, request.text);
         return;
       }
-      server.read(new GetCall(server, request.key.slice(), { responder, stream, deadline: deadlineOf(responder, stream) }));
+      server.read(new GetCall(server, request.key.slice(), { responder, stream, who, deadline: deadlineOf(responder, stream) }));
     },
     put: write(true, ({ key, value }) => ({ kind: "put", key, value }), encodeNothing),
     del: write(false, ({ key }) => ({ kind: "deleteRange", key }), encodeNothing),
@@ -100,16 +103,23 @@ class GetCall implements ReadWaiter {
   private readonly key: Uint8Array;
   private readonly responder: Responder;
   private readonly stream: number;
+  private readonly who: Who;
 
-  constructor(server: KeyValueBackend, key: Uint8Array, { responder, stream, deadline }: CallOf) {
+  constructor(server: KeyValueBackend, key: Uint8Array, { responder, stream, who, deadline }: CallOf) {
     this.deadline = deadline;
     this.server = server;
     this.key = key;
     this.responder = responder;
     this.stream = stream;
+    this.who = who;
   }
 
   answer(): number {
+    const refused = this.who.checkRead({ key: this.key });
+    if (refused !== undefined) {
+      this.responder.fail(this.stream, refused.status, refused.text);
+      return 0;
+    }
     if (!this.server.store.find(this.key, found)) {
       this.responder.fail(this.stream, GRPC_STATUS.NOT_FOUND, KEY_NOT_FOUND);
       return 0;

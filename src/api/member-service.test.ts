@@ -12,7 +12,7 @@ import type { MembershipChange } from "../paxos/terms/message.js";
 import type { Member } from "../paxos/views/status.js";
 import type { ChangeOutcome } from "../server/requests/changes.js";
 import { type MemberServiceOptions, memberService } from "./member-service.js";
-import { handlersOf } from "./rpc.js";
+import { handlersOf } from "./testing/handlers.js";
 
 const [A, B, C, D] = ["127.0.0.1:9000", "127.0.0.1:9001", "127.0.0.1:9002", "127.0.0.1:9003"].map(address) as [
   Address,

@@ -30,20 +30,24 @@ export type MemberServiceOptions = Omit<ElectOptions, "server"> & {
 export function memberService(options: MemberServiceOptions): readonly Rpc[] {
   const { server, waitMsMax } = options;
   return [
-    cold(Admin.method.changeMembers, { access: "operator" }, async (request, call) => {
-      const change = changeOf(request.change);
-      if (change === null) {
-        const text = `The request names no change: expected promote, remove or move_tie_break with a ReplicaId above 0, or raise_level up to ${LEVEL_MAX}.`;
-        throw refused({ status: GRPC_STATUS.INVALID_ARGUMENT, text });
-      }
-      check(targetProblem(server.replicaStatus(), request.target));
-      const outcome = await server.change(change, waitMs(call, waitMsMax));
-      if (!outcome.ok) {
-        throw refused({ status: outcome.isOpen ? GRPC_STATUS.UNAVAILABLE : GRPC_STATUS.FAILED_PRECONDITION, text: outcome.text });
-      }
-      return { slot: BigInt(outcome.slot) };
-    }),
-    cold(Admin.method.handover, { access: "operator" }, async (request, call) => {
+    cold(
+      Admin.method.changeMembers,
+      { access: "operator", audit: ({ change }) => `${change.case} ${change.value}` },
+      async (request, call) => {
+        const change = changeOf(request.change);
+        if (change === null) {
+          const text = `The request names no change: expected promote, remove or move_tie_break with a ReplicaId above 0, or raise_level up to ${LEVEL_MAX}.`;
+          throw refused({ status: GRPC_STATUS.INVALID_ARGUMENT, text });
+        }
+        check(targetProblem(server.replicaStatus(), request.target));
+        const outcome = await server.change(change, waitMs(call, waitMsMax));
+        if (!outcome.ok) {
+          throw refused({ status: outcome.isOpen ? GRPC_STATUS.UNAVAILABLE : GRPC_STATUS.FAILED_PRECONDITION, text: outcome.text });
+        }
+        return { slot: BigInt(outcome.slot) };
+      },
+    ),
+    cold(Admin.method.handover, { access: "operator", audit: ({ successor }) => successor }, async (request, call) => {
       const status = server.replicaStatus();
       check(targetProblem(status, request.target));
       const successor = successorOf(server, request.successor);

@@ -1,70 +1,101 @@
-/** Each call is declared once: its generated method, who may make it, its paths in the JSON gateway, and its handler. */
 import type { DescMessage, DescMethod, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { pathOf } from "../grpc/path.js";
-import type { Handlers, Responder, StreamHandler, UnaryHandler } from "../grpc/service.js";
+import type { Responder, ServerStream } from "../grpc/service.js";
+import type { GrpcStatus } from "../grpc/status.js";
 import type { Rule } from "./access.js";
 import { fail, failureOf } from "./etcd/calls.js";
 import { decode, encode } from "./messages.js";
+import type { Who } from "./who.js";
 
-/** How a call is reached. `http`: its paths in etcd's gateway. Synod's own services are all at `/synod/SERVICE/METHOD`. */
-export type Door = { readonly access: Rule; readonly http?: string | readonly string[] };
+/** How a call is reached. */
+export type Door = {
+  readonly access: Rule;
+  /** Its paths in etcd's gateway. Synod's own services are all at `/synod/SERVICE/METHOD`. */
+  readonly http?: string | readonly string[];
+  /** Replaces the status of refusals for lack of rights. */
+  readonly refusalStatus?: GrpcStatus;
+  /** While users are on, the stream opens for everybody, and its handler refuses single requests. */
+  readonly checksEachRequest?: true;
+};
 
-export type Rpc = {
+export type RawHandler = (message: Uint8Array, responder: Responder, stream: number, who: Who) => void;
+export type RawStreamHandler = (stream: ServerStream, who: Who) => void;
+
+export type Rpc = Omit<Door, "http"> & {
   readonly method: DescMethod;
   /** In gRPC. */
   readonly path: string;
-  readonly access: Rule;
   /** In the JSON gateway. */
   readonly routes: readonly string[];
-} & ({ readonly kind: "unary"; readonly handler: UnaryHandler } | { readonly kind: "streaming"; readonly handler: StreamHandler });
+} & ({ readonly kind: "unary"; readonly handler: RawHandler } | { readonly kind: "streaming"; readonly handler: RawStreamHandler });
 
 /** A unary call that has not ended yet. */
-export type Call = { readonly responder: Responder; readonly stream: number };
+export type Call = { readonly responder: Responder; readonly stream: number; readonly who: Who };
 
 /** A unary call whose handler reads and writes the bytes itself: for hot paths, and for answers in parts. */
-export function raw(method: DescMethod & { readonly methodKind: "unary" }, door: Door, handler: UnaryHandler): Rpc {
+export function raw(method: DescMethod & { readonly methodKind: "unary" }, door: Door, handler: RawHandler): Rpc {
   return { ...entryOf(method, door), kind: "unary", handler };
 }
 
-export function streaming(method: DescMethod, door: Door, handler: StreamHandler): Rpc {
+export function streaming(method: DescMethod, door: Door, handler: RawStreamHandler): Rpc {
   return { ...entryOf(method, door), kind: "streaming", handler };
 }
+
+/** `audit` names what a call is about, and so puts its outcome into the audit log. */
+export type ColdDoor<In extends DescMessage> = Door & { readonly audit?: (request: MessageShape<In>) => string };
 
 /** A unary call by the generated code. `serve` may keep the request. It returns the response, or throws a Refusal. */
 export function cold<In extends DescMessage, Out extends DescMessage>(
   method: DescMethodUnary<In, Out>,
-  door: Door,
+  { audit, ...door }: ColdDoor<NoInfer<In>>,
   serve: (request: MessageShape<In>, call: Call) => NoInfer<MessageInitShape<Out> | Promise<MessageInitShape<Out>>>,
 ): Rpc {
-  return raw(method, door, (message, responder, stream) => {
-    const { reply, refuse } = endsOf(method.output, { responder, stream });
+  return raw(method, door, (message, responder, stream, who) => {
+    const answer = new ColdAnswer(method.output, { responder, stream, who });
     try {
-      const response = serve(decode(method.input, new Uint8Array(message)), { responder, stream });
-      response instanceof Promise ? void response.then(reply, refuse) : reply(response);
+      const request = decode(method.input, new Uint8Array(message));
+      answer.target = audit?.(request);
+      const response = serve(request, answer.call);
+      response instanceof Promise ? void response.then(answer.reply, answer.refuse) : answer.reply(response);
     } catch (error) {
-      refuse(error);
+      answer.refuse(error);
     }
   });
 }
 
-/** Made apart from the handler, so that a call that waits does not keep its request. */
-function endsOf<Out extends DescMessage>(output: Out, call: Call) {
-  return {
-    reply: (response: MessageInitShape<Out>): void => call.responder.reply(call.stream, encode(output, response)),
-    refuse: (error: unknown): void => fail(call, failureOf(error)),
+/** Kept apart from the handler, so that a call that waits does not keep its request. */
+class ColdAnswer<Out extends DescMessage> {
+  readonly call: Call;
+  /** Set for the calls that are audited. */
+  target: string | undefined;
+  private readonly output: Out;
+
+  constructor(output: Out, call: Call) {
+    this.output = output;
+    this.call = call;
+  }
+
+  readonly reply = (response: MessageInitShape<Out>): void => {
+    this.record("ok");
+    this.call.responder.reply(this.call.stream, encode(this.output, response));
   };
+
+  readonly refuse = (error: unknown): void => {
+    const failure = failureOf(error);
+    this.record(failure.text);
+    fail(this.call, failure);
+  };
+
+  private record(result: string): void {
+    if (this.target !== undefined) {
+      this.call.who.record(result, { target: this.target });
+    }
+  }
 }
 
-function entryOf(method: DescMethod, { access, http = [] }: Door) {
+function entryOf(method: DescMethod, { http = [], ...door }: Door) {
   const path = pathOf(method);
-  return { method, path, access, routes: path.startsWith("/synod.") ? [path.replace(".", "/")] : [http].flat() };
-}
-
-export function handlersOf(rpcs: readonly Rpc[]): Handlers {
-  return {
-    unary: new Map(rpcs.flatMap((rpc) => (rpc.kind === "unary" ? [[rpc.path, rpc.handler]] : []))),
-    streaming: new Map(rpcs.flatMap((rpc) => (rpc.kind === "streaming" ? [[rpc.path, rpc.handler]] : []))),
-  };
+  return { ...door, method, path, routes: path.startsWith("/synod.") ? [path.replace(".", "/")] : [http].flat() };
 }
 
 /** The calls of the JSON gateway, by path. */

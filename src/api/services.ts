@@ -1,4 +1,5 @@
 /** The calls and limits of each of the two ports of a server. */
+
 import { KeyValueStore, MultiPaxos } from "../gen/keyvaluestore_pb.js";
 import { CallCounts } from "../grpc/call-counts.js";
 import type { GrpcServices, StreamHandler, Unhandled } from "../grpc/service.js";
@@ -7,8 +8,9 @@ import type { Random } from "../ports/random.js";
 import { REPLICAS_MAX, type ServerConfig } from "../server/config.js";
 import { bufferBytes } from "../server/memory.js";
 import type { Server } from "../server/server.js";
-import { type Admission, barAt } from "./access.js";
+import { type Admission, type BarOptions, barAt } from "./access.js";
 import { statusService } from "./admin-service.js";
+import { SECRET_HOLDER } from "./auth/identity.js";
 import type { Users } from "./auth/users.js";
 import { backupService } from "./backup/backup-service.js";
 import { BackupStreams } from "./backup/backup-streams.js";
@@ -16,13 +18,14 @@ import { clientsService } from "./clients/clients-service.js";
 import type { ElectOptions } from "./elect.js";
 import { OUTCOME_TRAILERS, tooLargeRequest } from "./errors.js";
 import { etcdServices } from "./etcd/services.js";
+import { Gate } from "./gate.js";
 import { keyValueHandlers } from "./key-value-service.js";
 import { keyspaceService } from "./keyspace/keyspace-service.js";
 import { noteTimes } from "./keyspace/revision-times.js";
 import { memberService } from "./member-service.js";
 import { multiPaxosHandlers } from "./multi-paxos-service.js";
 import { recordingService } from "./recording/recording-service.js";
-import { handlersOf, type Rpc, raw, streaming } from "./rpc.js";
+import { type Rpc, raw, streaming } from "./rpc.js";
 import { sessionService } from "./session-service.js";
 import { type TrialCall, trialService } from "./trial-service.js";
 
@@ -83,6 +86,14 @@ function admissionOf({ clientCertificate, plainText }: ServerConfig): Admission 
   return plainText ? "anybody" : "encrypted";
 }
 
+function barOptionsOf({ server, config, users }: ServicesOptions): BarOptions {
+  return {
+    adminFrom: config.adminFrom,
+    areUsersOn: () => server.store.auth.isEnabled,
+    onRefusal: (call, caller, result) => users.audit.record({ caller, call, result }),
+  };
+}
+
 /** Places for probes and operators beyond max_connections. They count towards the open files that a server keeps for itself. */
 const GUESTS_MAX = 8;
 /** What all client connections together may hold: bytes, and at least so many of the largest requests. */
@@ -119,12 +130,16 @@ export function clientRpcs({ server, config, random, users, memoryBytes, call, t
 
 /** The services on my_addr. */
 export function clientServices(options: ServicesOptions): ClientServices {
-  const { config } = options;
+  const {
+    server,
+    config,
+    users: { logins, audit },
+  } = options;
   const rpcs = clientRpcs(options);
   const heldBytesMax = Math.max(bufferBytes(config.maxMemoryBytes, 1 / 8, HELD_BYTES_MAX), REQUESTS_HELD_MIN * config.maxRequestBytes);
   const forServers = elsewhere([MULTI_PAXOS], `this port is for clients (my_addr); servers use ${config.paxosAddress} (my_paxos)`);
   return {
-    ...handlersOf(rpcs),
+    ...new Gate({ server, logins, audit }, config.adminFrom).handlersOf(rpcs),
     rpcs,
     counts: new CallCounts(),
     limits: {
@@ -138,7 +153,7 @@ export function clientServices(options: ServicesOptions): ClientServices {
       idleMsMax: config.idleTimeoutMs,
     },
     unhandled: unhandled(config),
-    bar: barAt(admissionOf(config), rpcs),
+    bar: barAt(admissionOf(config), rpcs, barOptionsOf(options)),
     noMethod: (path) => forServers(path) ?? remedyFor(path),
   };
 }
@@ -164,13 +179,19 @@ export function paxosServices(
   options: ServicesOptions,
   peers: { readonly exchange: StreamHandler; readonly messageBytesMax: number },
 ): GrpcServices {
-  const { config } = options;
+  const {
+    server,
+    config,
+    users: { audit },
+  } = options;
   const rpcs = paxosRpcs(options, peers.exchange);
+  // Only servers pass the rules of this port. They are root, whatever name their certificates have.
+  const logins = { identify: () => SECRET_HOLDER, lapseOf: () => undefined, hold: () => () => {} };
   return {
-    ...handlersOf(rpcs),
+    ...new Gate({ server, logins, audit }, "loopback").handlersOf(rpcs),
     limits: { messageBytesMax: peers.messageBytesMax, connectionsMax: REPLICAS_MAX, firstBytesMsMax: PEER_FIRST_BYTES_MS },
     unhandled: unhandled(config),
-    bar: barAt("anybody", rpcs),
+    bar: barAt("anybody", rpcs, barOptionsOf(options)),
     noMethod: elsewhere(
       [KEY_VALUE_STORE, ADMIN, RECORDING, ETCD],
       `this port is for servers (my_paxos); clients use ${config.clientAddress} (my_addr)`,

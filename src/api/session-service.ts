@@ -5,7 +5,6 @@
 
 import { EMPTY_BYTES } from "../base/bytes.js";
 import { CloseSessionRequestSchema, KeyValueStore, RegisterSessionResponseSchema } from "../gen/keyvaluestore_pb.js";
-import type { UnaryHandler } from "../grpc/service.js";
 import { GRPC_STATUS } from "../grpc/status.js";
 import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../kv/limits.js";
 import type { Reply } from "../kv/operations/reply.js";
@@ -15,7 +14,7 @@ import type { Server } from "../server/server.js";
 import { type CallOf, deadlines, refuseWrite, WriteCall } from "./calls.js";
 import { type ApiError, SESSION_EXPIRED } from "./errors.js";
 import { decodeOr, encode } from "./messages.js";
-import { type Rpc, raw } from "./rpc.js";
+import { type RawHandler, type Rpc, raw } from "./rpc.js";
 import { SESSION_TOKEN_BYTES, SessionTokens, type TokenProblem } from "./session-token.js";
 
 /** The part of a server that the handlers use. */
@@ -34,24 +33,24 @@ export type NumberFields = { readonly session: Uint8Array; readonly seq: number;
 export function sessionService(server: SessionBackend, { requestTimeoutMs, random }: SessionOptions): readonly Rpc[] {
   const deadlineOf = deadlines(server, requestTimeoutMs);
   const tokens = new SessionTokens(server);
-  const register: UnaryHandler = (_message, responder, stream) => {
+  const register: RawHandler = (_message, responder, stream, who) => {
     const secret = random.bytes(SESSION_SECRET_BYTES);
     const encodeReply = (reply: Reply): Uint8Array => {
       const session = reply.kind === "registered" ? tokens.encode(reply.session, secret) : EMPTY_BYTES;
       return encode(RegisterSessionResponseSchema, { session, outstandingMax: SESSION_OUTSTANDING_MAX });
     };
-    const call = new RegisterCall(server, { responder, stream, deadline: deadlineOf(responder, stream) }, encodeReply);
-    server.submit({ kind: "registerSession", nonce: 0n, secret }, call);
+    const call = new RegisterCall(server, { responder, stream, who, deadline: deadlineOf(responder, stream) }, encodeReply);
+    who.submit(server, { kind: "registerSession", nonce: 0n, secret }, call);
   };
-  const close: UnaryHandler = (message, responder, stream) => {
+  const close: RawHandler = (message, responder, stream, who) => {
     const session = tokens.decode(decodeOr(CloseSessionRequestSchema, message, null)?.session ?? EMPTY_BYTES);
     if (session === "foreign") {
       responder.reply(stream, EMPTY_BYTES); // the session is already gone
     } else if (typeof session === "string") {
       refuseWrite(problemOf(session), responder, stream);
     } else {
-      const call = new WriteCall({ responder, stream, deadline: deadlineOf(responder, stream) }, () => EMPTY_BYTES);
-      server.submit({ kind: "closeSession", session }, call);
+      const call = new WriteCall({ responder, stream, who, deadline: deadlineOf(responder, stream) }, () => EMPTY_BYTES);
+      who.submit(server, { kind: "closeSession", session }, call);
     }
   };
   const { registerSession, closeSession } = KeyValueStore.method;

@@ -7,7 +7,7 @@ import { GRPC_STATUS } from "../grpc/status.js";
 import { barAt } from "./access.js";
 import type { ApiError } from "./errors.js";
 import { type Outcome, UnaryCall } from "./http/unary-call.js";
-import { handlersOf } from "./rpc.js";
+import { handlersOf } from "./testing/handlers.js";
 import { trialService } from "./trial-service.js";
 
 const FAULT = "/synod.Trial/Fault";

@@ -49,6 +49,7 @@ export type ClusterOptions = {
   readonly jwtKey?: string;
   readonly jwtPublicKey?: string;
   readonly certUsers?: boolean;
+  readonly adminFrom?: "loopback" | "certificate" | "anywhere";
   readonly auditLog?: string;
   readonly auditWrites?: boolean;
   readonly failRate?: number;

@@ -34,6 +34,8 @@ export type Caller = {
   readonly token?: string;
   /** Whether the request comes from a web page, which can send it without its user's knowledge. */
   readonly isPage?: boolean;
+  /** Whether the server makes the call itself, to answer a probe. No connection has this. */
+  readonly isSelf?: boolean;
 };
 
 /** The caller at the other end of `socket`, before it proved anything. An IPv4 address is written as such on a socket of both families, too. */

@@ -1,6 +1,7 @@
 /**
  * Remembers the last few header blocks of a connection and what they meant: a client sends the same few bytes call after call. Valid only
- * while the decoder's dynamic table stands still, and only for blocks whose decoding left it so.
+ * while the decoder's dynamic table stands still, and only for blocks whose decoding left it so. A refusal is not kept: its
+ * reason may pass.
  */
 import type { HpackDecoder } from "../http2/hpack-decoder.js";
 import type { RequestHead } from "./request.js";
@@ -43,7 +44,7 @@ export class RequestCache {
   /** Keeps a block just decoded; `versionBefore` is the table's version before that. */
   remember(block: Uint8Array, head: RequestHead, versionBefore: number): void {
     const version = this.decoder.table.version;
-    if (version !== versionBefore || block.length > BLOCK_BYTES_MAX) {
+    if (version !== versionBefore || block.length > BLOCK_BYTES_MAX || head.refusal !== undefined) {
       return;
     }
     if (this.version !== version) {

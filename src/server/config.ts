@@ -116,6 +116,11 @@ export const SETTING_TABLE = {
   jwtKey: text("path", "/etc/synod/jwt-key.pem", "private key that signs JWTs, PEM; for the HS methods, the shared secret"),
   jwtPublicKey: text("path", "/etc/synod/jwt.pem", "public key that verifies JWTs, PEM; default: derived from jwt_key"),
   certUsers: choice(["true", "false"], "true", "whether a client without a token is the user that its certificate names"),
+  adminFrom: choice(
+    ["loopback", "certificate", "anywhere"],
+    "loopback",
+    "while users are off: who may change members, move the leader and save snapshots by etcd's API; certificate: also verified clients",
+  ),
   auditLog: text("path", "/var/log/synod/audit.log", "file for the audit log: logins, refusals, changes of users and members"),
   auditWrites: choice(["true", "false"], "false", "whether audit_log also gets a line for each write of keys"),
   logLevel: { ...choice(["fatal", "error", "warn", "info", "debug", "trace"], "info", "log level"), example: "'info'" },

@@ -1,5 +1,5 @@
 /** Who makes a call. */
-import { NOBODY, OPERATOR, type Caller as UserId } from "../../kv/auth/model.js";
+import { NOBODY, OPERATOR, SERVER, type Caller as UserId } from "../../kv/auth/model.js";
 
 export type Identity = {
   /** For the checks of `kv/auth/rights.ts`, and for `Server.submit`. */
@@ -17,3 +17,5 @@ export type Identity = {
 export const ANONYMOUS: Identity = { id: NOBODY, name: "", proof: "none" };
 /** A caller with the cluster's secret, or with a token of `synod console`. */
 export const SECRET_HOLDER: Identity = { id: OPERATOR, name: "", proof: "secret" };
+/** The server, when it answers a probe. */
+export const SELF: Identity = { id: SERVER, name: "", proof: "secret" };

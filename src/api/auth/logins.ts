@@ -2,6 +2,7 @@
  * Turns what a request shows into its caller: a token, else the secret, else a certificate. A bad token never falls back to the others.
  * A token that this server has seen before costs three lookups, and no promise.
  */
+
 import { createHash, randomBytes } from "node:crypto";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Caller } from "../../grpc/caller.js";
@@ -11,7 +12,7 @@ import type { ServerConfig } from "../../server/config.js";
 import type { Server } from "../../server/server.js";
 import type { Failure } from "../calls.js";
 import { ofStoreError, refusal } from "../etcd/errors.js";
-import { ANONYMOUS, type Identity, SECRET_HOLDER } from "./identity.js";
+import { ANONYMOUS, type Identity, SECRET_HOLDER, SELF } from "./identity.js";
 import type { Jwt } from "./jwt.js";
 import { remember } from "./remember.js";
 import { TokenClock } from "./token-clock.js";
@@ -97,7 +98,10 @@ export class Logins {
   }
 
   /** While users are off, every caller has the id NOBODY; its name and proof are only for the audit log. */
-  private withoutToken({ proof, token, isPage }: Caller): Identity {
+  private withoutToken({ proof, token, isPage, isSelf }: Caller): Identity {
+    if (isSelf === true) {
+      return SELF;
+    }
     const { auth } = this.options.server.store;
     if (proof?.kind === "secret" || token !== undefined) {
       return auth.isEnabled ? SECRET_HOLDER : { ...SECRET_HOLDER, id: NOBODY };

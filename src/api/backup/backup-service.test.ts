@@ -16,7 +16,7 @@ import { genesisConfiguration } from "../../paxos/terms/configuration.js";
 import { address, clusterId, diskId, formatClusterId, slot } from "../../paxos/terms/ids.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
 import { StoreError } from "../../server/requests/store-error.js";
-import { handlersOf } from "../rpc.js";
+import { handlersOf } from "../testing/handlers.js";
 import { backupService } from "./backup-service.js";
 import { type BackupServer, BackupStreams } from "./backup-streams.js";
 

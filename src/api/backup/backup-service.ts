@@ -2,7 +2,6 @@
 
 import { MICROS_A_MILLI } from "../../base/time.js";
 import { Admin, BackupPartSchema, BackupRequestSchema } from "../../gen/admin_pb.js";
-import type { StreamHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import { encodeConfiguration } from "../../paxos/terms/configuration.js";
 import { formatClusterId } from "../../paxos/terms/ids.js";
@@ -10,7 +9,7 @@ import type { Server } from "../../server/server.js";
 import { REQUEST_MS_MAX } from "../calls.js";
 import { ofStoreError } from "../errors.js";
 import { decodeOr, encode } from "../messages.js";
-import { type Rpc, streaming } from "../rpc.js";
+import { type RawStreamHandler, type Rpc, streaming } from "../rpc.js";
 import { type Here, targetProblem } from "../target.js";
 import { type BackupSource, type BackupStreams, chunksOf, type Messages } from "./backup-streams.js";
 
@@ -20,7 +19,7 @@ export function backupService(
   backups: BackupStreams,
   waitMs: number,
 ): readonly Rpc[] {
-  const backup: StreamHandler = (stream) => {
+  const backup: RawStreamHandler = (stream, who) => {
     stream.onMessage((message) => {
       const request = decodeOr(BackupRequestSchema, message, null);
       if (request === null) {
@@ -33,7 +32,7 @@ export function backupService(
         return;
       }
       const deadline = server.nowMicros() + Math.min(Number(request.waitMs) || waitMs, REQUEST_MS_MAX) * MICROS_A_MILLI;
-      backups.begin(stream, { deadline, mayBeStale: false, messagesOf: partsOf, ofFailure: ofStoreError });
+      backups.begin(stream, { who, deadline, mayBeStale: false, messagesOf: partsOf, ofFailure: ofStoreError });
     });
   };
   return [streaming(Admin.method.backup, { access: "operator" }, backup)];

@@ -2,6 +2,7 @@
  * Streams the whole state, in slices between the requests, as fast as its client takes it. Each API gives it the form of its messages.
  * A server runs one backup at a time, since each delays the reclaiming of memory. A backup whose client stops reading is ended.
  */
+
 import type { Metadata } from "../../grpc/metadata.js";
 import type { ServerStream } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
@@ -12,6 +13,7 @@ import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
 import type { Backup } from "../../server/upkeep/backup.js";
 import type { ApiError } from "../errors.js";
+import type { Who } from "../who.js";
 
 /** Work on one backup in one turn, in the state machine's units of about a microsecond, and the pause after it, ms. */
 const SLICE_UNITS = 1500;
@@ -28,6 +30,7 @@ export type Messages = Generator<Uint8Array | undefined, void>;
 
 /** One client's request, and how its API answers. */
 export type BackupOrder = {
+  readonly who: Pick<Who, "check" | "record">;
   /** For the read that precedes the backup. */
   readonly deadline: Micros;
   /** Whether the backup may lack acknowledged writes. It then needs no quorum. */
@@ -111,10 +114,15 @@ class BackupCall implements ReadWaiter {
     if (this.ended) {
       return 0;
     }
-    if (server.store.busy) {
+    const refused = this.order.who.check();
+    if (refused !== undefined) {
+      this.stream.end(refused.status, refused.text, refused.trailers);
+      this.finish();
+    } else if (server.store.busy) {
       this.read(); // in the middle of a large batch there is no state to copy
     } else {
       const backup = server.openBackup();
+      this.order.who.record("ok", { revision: backup.revision });
       this.open = { backup, messages: this.order.messagesOf(backup) };
       this.step();
     }

@@ -7,7 +7,7 @@ import { Clients } from "../../gen/clients_pb.js";
 import { leaseId, revision } from "../../kv/model.js";
 import { Watcher } from "../../server/watch/watcher.js";
 import { callUnary, StoreBackend } from "../etcd/testing/store-backend.js";
-import { handlersOf } from "../rpc.js";
+import { handlersOf } from "../testing/handlers.js";
 import { clientsService } from "./clients-service.js";
 import { noteLeaseUser } from "./lease-users.js";
 

@@ -1,12 +1,15 @@
 /** How calls of etcd's services begin and end, whatever they ask for. */
+
 import { MalformedBytes } from "../../base/bytes.js";
-import type { ServerStream, StreamHandler, UnaryHandler } from "../../grpc/service.js";
+import type { ServerStream } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
 import { type CallOf, deadlines, type Failure, REQUEST_MS_MAX } from "../calls.js";
+import type { RawHandler, RawStreamHandler } from "../rpc.js";
+import type { Who } from "../who.js";
 import { ofStoreError, Refusal } from "./errors.js";
 
 export type CallOptions = {
@@ -21,10 +24,10 @@ export type Serve = (message: Uint8Array, call: CallOf) => void;
  * Makes handlers of unary calls. A call waits for a coordinator only as long as requestTimeoutMs, since clients then try another server.
  * Under a coordinator it waits as long as its client does: slow disks are no reason to give up.
  */
-export function unaryHandlers({ server }: CallOptions): (serve: Serve) => UnaryHandler {
+export function unaryHandlers({ server }: CallOptions): (serve: Serve) => RawHandler {
   const deadlineOf = deadlines(server, REQUEST_MS_MAX);
-  return (serve) => (message, responder, stream) => {
-    const call = { responder, stream, deadline: deadlineOf(responder, stream), needsCoordinator: true };
+  return (serve) => (message, responder, stream, who) => {
+    const call = { responder, stream, who, deadline: deadlineOf(responder, stream), needsCoordinator: true };
     try {
       serve(message, call);
     } catch (error) {
@@ -37,13 +40,13 @@ export function unaryHandlers({ server }: CallOptions): (serve: Serve) => UnaryH
  * Makes a handler of calls with one request and many answers. Further requests are dropped: if the stream were ended here, `serve` would
  * never hear of it, and would keep what it holds.
  */
-export function serverStream(serve: (message: Uint8Array, stream: ServerStream) => void): StreamHandler {
-  return (stream) => {
+export function serverStream(serve: (message: Uint8Array, stream: ServerStream, who: Who) => void): RawStreamHandler {
+  return (stream, who) => {
     let isServed = false;
     stream.onMessage((message) => {
       if (!isServed) {
         isServed = true;
-        answering(stream, () => serve(message, stream));
+        answering(stream, () => serve(message, stream, who));
       }
     });
   };

@@ -68,6 +68,12 @@ export function stopped(reason: string): Failure {
   return { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: server stopped", trailers: detail(reason) };
 }
 
+/** An error as Go prints it, which is how etcd tells a watcher why it is refused. Go's client compares the whole text. */
+export function goErrorText({ status, text }: Failure): string {
+  const [name = ""] = Object.entries(GRPC_STATUS).find(([, number]) => number === status) ?? [];
+  return `rpc error: code = ${name.toLowerCase().replace(/(?:^|_)(.)/g, (_, first: string) => first.toUpperCase())} desc = ${text}`;
+}
+
 /** The trailer `synod-detail`. A trailer is printable ASCII; texts may name paths. */
 export function detail(text: string): Metadata {
   return [["synod-detail", text.replace(/[^\x20-\x7e]/g, "?")]];

@@ -2,18 +2,18 @@
  * The standard gRPC health check. Without a service name it reports whether the process works, for probes that restart it.
  * With one it reports whether requests can be answered now, for load balancers. A missing quorum must never cause a restart.
  */
+
 import {
   Health,
   HealthCheckRequestSchema,
   HealthCheckResponseSchema,
   HealthCheckResponse_ServingStatus as Status,
 } from "../../gen/etcd/health_pb.js";
-import type { StreamHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import type { Server } from "../../server/server.js";
 import { SERVICE_NAMES } from "../catalog.js";
 import { decode, encode } from "../messages.js";
-import { cold, type Rpc, streaming } from "../rpc.js";
+import { cold, type RawStreamHandler, type Rpc, streaming } from "../rpc.js";
 import { type CallOptions, serverStream } from "./calls.js";
 import { Refusal } from "./errors.js";
 
@@ -41,7 +41,7 @@ export function healthService(options: CallOptions & { readonly server: HealthBa
 }
 
 /** Tells the status at once, and each change; ends with the server. */
-function watchHandler(server: HealthBackend, statusOf: (service: string) => Status): StreamHandler {
+function watchHandler(server: HealthBackend, statusOf: (service: string) => Status): RawStreamHandler {
   return serverStream((message, stream) => {
     const { service } = decode(HealthCheckRequestSchema, message);
     let told: Status | null = null;

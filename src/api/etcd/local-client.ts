@@ -11,12 +11,14 @@ import type { Found, HistoryEvent, RangeRequest, RangeResult } from "../../kv/mo
 import type { Command } from "../../kv/operations/command.js";
 import type { Reply } from "../../kv/operations/reply.js";
 import { StoreError } from "../../server/requests/store-error.js";
+import type { WriteWaiter } from "../../server/requests/write.js";
 import type { Server } from "../../server/server.js";
 import type { Interest } from "../../server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../server/watch/watcher.js";
 import { REQUEST_MS_MAX } from "../calls.js";
-import { type Call, cold, type Door, type Rpc } from "../rpc.js";
+import { type Call, type ColdDoor, cold, type Rpc } from "../rpc.js";
 import { SLICE_UNITS, turns } from "../turns.js";
+import type { Keys, Right, Who } from "../who.js";
 import type { CallOptions } from "./calls.js";
 import { ofKvError, ofStoreError, Refusal, stopped } from "./errors.js";
 
@@ -30,28 +32,34 @@ export type LocalOptions = CallOptions & {
 export function inSteps(options: LocalOptions) {
   return <In extends DescMessage, Out extends DescMessage>(
     method: DescMethodUnary<In, Out>,
-    door: Door,
+    door: ColdDoor<NoInfer<In>>,
     serve: (request: MessageShape<In>, client: LocalClient) => NoInfer<Promise<MessageInitShape<Out>>>,
   ): Rpc => cold(method, door, (request, call) => serve(request, clientOf(options, call)));
 }
 
-function clientOf(options: LocalOptions, { responder, stream }: Call): LocalClient {
-  const client = new LocalClient(options, responder.caller);
+function clientOf(options: LocalOptions, { responder, stream, who }: Call): LocalClient {
+  const client = new LocalClient(options, who);
   responder.onCancel(stream, () => client.cancel());
   return client;
 }
 
-/** Serves one call, one step at a time. */
+type Begin<T> = (resolve: (value: T) => void, reject: (refusal: Refusal) => void) => void;
+
+/** Serves one call, one step at a time. Each step checks the caller's rights again, and a lost right ends a wait at once. */
 export class LocalClient {
   private readonly options: LocalOptions;
   /** The connection of the call. Watchers count for it. */
   readonly caller: Caller;
+  private readonly who: Who;
+  /** What the call needs, if that is more than its rule says. */
+  private need: { readonly right: Right; readonly keys: Keys } | undefined;
   private isCancelled = false;
   private interrupt: (refusal: Refusal) => void = () => {};
 
-  constructor(options: LocalOptions, caller: Caller) {
+  constructor(options: LocalOptions, who: Who) {
     this.options = options;
-    this.caller = caller;
+    this.who = who;
+    this.caller = who.caller;
   }
 
   /** The call has ended. Reads and waits fail from now on; writes go on, so that the call can clean up. */
@@ -60,18 +68,35 @@ export class LocalClient {
     this.interrupt(new Refusal(CANCELLED));
   }
 
+  /** Rejects unless the caller has `right` to `keys`, as do all later steps. */
+  async require(right: Right, keys: Keys): Promise<void> {
+    this.need = { right, keys };
+    if (this.who.lack(right) !== undefined) {
+      await this.catchUp();
+    }
+  }
+
   /** A refusal by the state machine is a reply like any other. The command's bytes are copied before this returns. */
   write(command: Command): Promise<Reply> {
     return new Promise((done, reject) => {
-      this.options.server.submit(command, { ...this.patience(), done, fail: (error) => reject(new Refusal(ofStoreError(error))) });
+      if (this.mayGoOn(reject)) {
+        this.who.submit(this.options.server, command, this.waiterOf(done, reject));
+      }
     });
+  }
+
+  /** The same for a write that undoes one of this call. It needs no right. */
+  cleanUp(command: Command): Promise<Reply> {
+    return new Promise((done, reject) => this.who.cleanUp(this.options.server, command, this.waiterOf(done, reject)));
   }
 
   /** Waits until this server has applied everything that was decided before. */
   catchUp(): Promise<void> {
     return this.wait((resolve, reject) => {
       const answer = (): number => {
-        resolve();
+        if (this.mayGoOn(reject)) {
+          resolve();
+        }
         return 0;
       };
       this.options.server.read({ ...this.patience(), answer, fail: (error) => reject(new Refusal(ofStoreError(error))) });
@@ -83,6 +108,9 @@ export class LocalClient {
     const { server } = this.options;
     return this.wait((resolve, reject) => {
       const answer = (): number => {
+        if (!this.mayGoOn(reject)) {
+          return 0;
+        }
         const scan = server.store.openRange(request, onPair);
         turns.start(() => {
           if (this.isCancelled) {
@@ -111,7 +139,7 @@ export class LocalClient {
     const { watches } = this.options.server;
     const watchers: Watcher[] = [];
     try {
-      return await this.wait((resolve, reject) => {
+      return await this.waitLong((resolve, reject) => {
         const client: WatchClient = {
           onEvents: ([first]) => {
             resolve(first);
@@ -133,11 +161,33 @@ export class LocalClient {
   }
 
   /** A promise that also rejects when the call ends. */
-  wait<T>(begin: (resolve: (value: T) => void, reject: (refusal: Refusal) => void) => void): Promise<T> {
+  private wait<T>(begin: Begin<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.interrupt = reject;
       this.isCancelled ? this.cancel() : begin(resolve, reject);
     });
+  }
+
+  /** The same for a wait without a timeout, which also rejects when the caller loses its right. */
+  async waitLong<T>(begin: Begin<T>): Promise<T> {
+    const unfollow = this.who.follow(() => void this.mayGoOn(this.interrupt));
+    try {
+      return await this.wait<T>((resolve, reject) => this.mayGoOn(reject) && begin(resolve, reject));
+    } finally {
+      unfollow();
+    }
+  }
+
+  private mayGoOn(reject: (refusal: Refusal) => void): boolean {
+    const refused = this.who.check(this.need?.right, this.need?.keys);
+    if (refused !== undefined) {
+      reject(new Refusal(refused));
+    }
+    return refused === undefined;
+  }
+
+  private waiterOf(done: (reply: Reply) => void, reject: (refusal: Refusal) => void): WriteWaiter {
+    return { ...this.patience(), done, fail: (error) => reject(new Refusal(ofStoreError(error))) };
   }
 
   /** As for unary calls without a deadline. */

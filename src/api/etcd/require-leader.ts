@@ -1,7 +1,8 @@
 /** Calls that want to be served only by a server that follows a coordinator: Go's `clientv3.WithRequireLeader` marks them. */
+
 import { type Metadata, metadataGet } from "../../grpc/metadata.js";
-import type { UnaryHandler } from "../../grpc/service.js";
 import type { Server } from "../../server/server.js";
+import type { RawHandler } from "../rpc.js";
 import { fail } from "./calls.js";
 import { NO_LEADER } from "./errors.js";
 
@@ -22,12 +23,12 @@ export function lacksLeader(server: Pick<Server, "withoutCoordinatorMs">, metada
 }
 
 /** The same handler, which refuses a call that lacks its leader: the client goes on elsewhere. */
-export function requiringLeader(server: Pick<Server, "withoutCoordinatorMs">, handler: UnaryHandler): UnaryHandler {
-  return (message, responder, stream) => {
+export function requiringLeader(server: Pick<Server, "withoutCoordinatorMs">, handler: RawHandler): RawHandler {
+  return (message, responder, stream, who) => {
     if (lacksLeader(server, responder.metadata(stream))) {
       fail({ responder, stream }, NO_LEADER);
     } else {
-      handler(message, responder, stream);
+      handler(message, responder, stream, who);
     }
   };
 }

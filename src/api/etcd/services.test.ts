@@ -23,7 +23,7 @@ import type { ServerConfig } from "../../server/config.js";
 import { randomOf } from "../../server/testing/random-of.js";
 import { usersOf } from "../auth/testing/users-of.js";
 import { BackupStreams } from "../backup/backup-streams.js";
-import { handlersOf } from "../rpc.js";
+import { handlersOf } from "../testing/handlers.js";
 import { healthService } from "./health-service.js";
 import { maintenanceService } from "./maintenance/maintenance-service.js";
 import { snapshotService } from "./maintenance/snapshot-service.js";

@@ -1,12 +1,12 @@
 /** etcd's API and its neighbours, health checks and reflection, on my_addr. */
-import type { UnaryHandler } from "../../grpc/service.js";
+
 import type { Random } from "../../ports/random.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { Server } from "../../server/server.js";
 import { authService } from "../auth/auth-service.js";
 import type { Users } from "../auth/users.js";
 import type { BackupStreams } from "../backup/backup-streams.js";
-import type { Rpc } from "../rpc.js";
+import type { RawHandler, Rpc } from "../rpc.js";
 import { fail } from "./calls.js";
 import { clusterService } from "./cluster/cluster-service.js";
 import { refusal } from "./errors.js";
@@ -55,9 +55,9 @@ export function etcdServices(options: EtcdOptions): readonly Rpc[] {
   );
 }
 
-function bounded(bytesMax: number, handler: UnaryHandler): UnaryHandler {
-  return (message, responder, stream) =>
+function bounded(bytesMax: number, handler: RawHandler): RawHandler {
+  return (message, responder, stream, who) =>
     message.length > bytesMax
       ? fail({ responder, stream }, refusal("value-too-large", bytesMax, message.length).failure)
-      : handler(message, responder, stream);
+      : handler(message, responder, stream, who);
 }

@@ -4,7 +4,8 @@ import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { Lease } from "../../gen/etcd/rpc_pb.js";
 import type { ServerStream } from "../../grpc/service.js";
-import { handlersOf, streaming } from "../rpc.js";
+import { streaming } from "../rpc.js";
+import { handlersOf } from "../testing/handlers.js";
 import { StreamGuard } from "./stream-guard.js";
 
 /** Opens a stream at `server`; `ended` is what the client is told, `isTaken` whether the service ever saw the stream. */

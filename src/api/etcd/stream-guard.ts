@@ -3,10 +3,10 @@
  * Clients then move to another server; otherwise they would wait here for ever.
  */
 
-import type { ServerStream, StreamHandler } from "../../grpc/service.js";
+import type { ServerStream } from "../../grpc/service.js";
 import type { Server } from "../../server/server.js";
 import type { Failure } from "../calls.js";
-import type { Rpc } from "../rpc.js";
+import type { RawStreamHandler, Rpc } from "../rpc.js";
 import { CUT_OFF, NO_LEADER, stopped } from "./errors.js";
 import { lacksLeader, needsLeader } from "./require-leader.js";
 
@@ -44,9 +44,9 @@ export class StreamGuard {
     if (rpc.kind === "unary") {
       return rpc;
     }
-    const handler: StreamHandler = (stream) => {
+    const handler: RawStreamHandler = (stream, who) => {
       if (this.admit(stream, ({ status, text, trailers }) => stream.end(status, text, trailers))) {
-        rpc.handler(stream);
+        rpc.handler(stream, who);
       }
     };
     return { ...rpc, handler };

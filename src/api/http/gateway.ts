@@ -179,7 +179,8 @@ export class Gateway {
     } else {
       const method = this.routes.get(url.replace(/\?.*/, ""));
       const handler = method && this.services.streaming.get(pathOf(method));
-      const caller = this.callerOf(connection, { ...headers, authorization: authorizationOf(headers) });
+      const withToken = { ...headers, authorization: authorizationOf(headers) };
+      const caller = this.callerOf(connection, withToken);
       const refused = this.site.refusalOf(headers, caller);
       const barred = method && this.services.bar?.(pathOf(method), caller);
       if (refused !== undefined) {
@@ -192,7 +193,7 @@ export class Gateway {
           failure(GRPC_STATUS.NOT_FOUND, "Only watches and keep-alives take a WebSocket. Send other requests by POST."),
         );
       } else {
-        const options = { caller, metadata: metadataOf(headers), queueBytesMax: this.limits.streamQueueBytesMax };
+        const options = { caller, metadata: metadataOf(withToken), queueBytesMax: this.limits.streamQueueBytesMax };
         const isWaiting = (): boolean => method !== Watch.method.watch || this.server.watches.has(caller);
         this.webSockets.begin(incoming, head, { method, handler, connection, isWaiting, options });
       }

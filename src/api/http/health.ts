@@ -51,7 +51,7 @@ export function ask<In extends DescMessage, Out extends DescMessage>(
   return new Promise((resolve, reject) => {
     const refuse = (failure: Failure): void => reject(new Refusal(failure));
     const done = (outcome: Outcome): void => (outcome instanceof Uint8Array ? resolve(decode(method.output, outcome)) : refuse(outcome));
-    const call = new UnaryCall(caller, [], done, PROBE_MS);
+    const call = new UnaryCall({ ...caller, isSelf: true }, [], done, PROBE_MS);
     unary.get(pathOf(method))?.(encode(method.input, init), call, 1);
   });
 }

@@ -55,10 +55,10 @@ export function readBody(
   );
 }
 
+/** `authorization` needs no prefix. With it, it comes first and wins. */
 export function metadataOf(headers: IncomingHttpHeaders): Metadata {
-  return metadataFromFields(
-    Object.entries(headers).flatMap(([name, value]) =>
-      name.startsWith(METADATA_PREFIX) && typeof value === "string" ? [name.slice(METADATA_PREFIX.length), value] : [],
-    ),
+  const fields = Object.entries(headers).flatMap(([name, value]) =>
+    name.startsWith(METADATA_PREFIX) && typeof value === "string" ? [name.slice(METADATA_PREFIX.length), value] : [],
   );
+  return metadataFromFields(headers.authorization === undefined ? fields : [...fields, "authorization", headers.authorization]);
 }

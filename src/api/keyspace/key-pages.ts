@@ -2,9 +2,12 @@
  * One page of a long walk over the keys, made in slices. The keys looked at are bounded as well as the entries found, so each page says
  * where the next one begins. The subclass defines the entries.
  */
+
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import type { KeyEntry } from "../../gen/keyspace_pb.js";
+import type { Ranges } from "../../kv/auth/ranges.js";
 import type { KeyWalk, KvStore } from "../../kv/kv-store.js";
+import { walkWithin } from "./walk-within.js";
 
 /** An entry of an answer. */
 export type Entry = Omit<KeyEntry, "$typeName" | "$unknown">;
@@ -22,6 +25,8 @@ const NAME_BYTES_MAX = 256 * 1024;
 
 export type PageOptions = {
   readonly store: KvStore;
+  /** No other key is looked at: counts and `next` would reveal it. */
+  readonly readable: Ranges;
   readonly from: Uint8Array;
   readonly rangeEnd: Uint8Array;
   /** 0: ENTRIES_MAX. */
@@ -41,10 +46,10 @@ export abstract class KeyPage {
   private nameBytes = 0;
 
   constructor(options: PageOptions) {
-    const { store, from, rangeEnd, limit } = options;
+    const { store, readable, from, rangeEnd, limit } = options;
     this.options = options;
     this.limit = limit === 0 ? ENTRIES_MAX : Math.min(limit, ENTRIES_MAX);
-    this.walk = store.walkKeys(from, rangeEnd);
+    this.walk = walkWithin(store, readable, { key: from, rangeEnd });
   }
 
   /** One slice; true when the page is complete. */
@@ -85,8 +90,8 @@ export abstract class KeyPage {
 
   /** Goes on at `key`, and leaves out what is before it. */
   protected skipTo(key: Uint8Array): void {
-    const { store, rangeEnd } = this.options;
-    this.walk = store.walkKeys(key, rangeEnd);
+    const { store, readable, rangeEnd } = this.options;
+    this.walk = walkWithin(store, readable, { key, rangeEnd });
   }
 }
 

@@ -8,10 +8,11 @@ import { test } from "node:test";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { type KeyEntry, Keyspace } from "../../gen/keyspace_pb.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
+import { ALL_KEYS } from "../../kv/auth/ranges.js";
 import { leaseId } from "../../kv/model.js";
 import { StoreError } from "../../server/requests/store-error.js";
 import { callBytes, callUnary, StoreBackend } from "../etcd/testing/store-backend.js";
-import { handlersOf } from "../rpc.js";
+import { handlersOf } from "../testing/handlers.js";
 import { keyspaceService } from "./keyspace-service.js";
 import { FOLDER_KEYS_MAX } from "./prefix-page.js";
 import { SearchPage } from "./search-page.js";
@@ -155,7 +156,7 @@ test("long keys that nearly match take no longer than others, and come in slices
   }
   const { entries } = await kit.ask(findKeys, { text: bytes(`${"A".repeat(30_000)}99`) });
   deepEqual(entries.length, 1);
-  const page = new SearchPage(bytes("b"), { store: kit.store, from: bytes(""), limit: 0, withDeleted: false });
+  const page = new SearchPage(bytes("b"), { store: kit.store, readable: ALL_KEYS, from: bytes(""), limit: 0, withDeleted: false });
   equal(page.step(), false);
   equal(page.searched, 1);
 });

@@ -5,6 +5,7 @@
 
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { Keyspace } from "../../gen/keyspace_pb.js";
+import { ALL_KEYS, type Ranges } from "../../kv/auth/ranges.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
@@ -13,6 +14,7 @@ import { Refusal } from "../etcd/errors.js";
 import { numberOf } from "../messages.js";
 import { cold, type Rpc } from "../rpc.js";
 import { turns } from "../turns.js";
+import type { Keys } from "../who.js";
 import type { KeyPage } from "./key-pages.js";
 import { PrefixPage } from "./prefix-page.js";
 import type { RevisionTimes } from "./revision-times.js";
@@ -31,9 +33,10 @@ export type KeyspaceOptions = {
 type Reader<Response> = {
   /** No quorum has confirmed that the state is the newest. */
   readonly mayBeOld: boolean;
+  readonly readable: Ranges;
   isOpen(): boolean;
-  /** Call it once. */
-  reply(response: Response): void;
+  /** Call it once. The call is refused instead, unless its caller may still read all of `shown`: by default `readable`. */
+  reply(response: Response, shown?: readonly Keys[]): void;
 };
 
 export function keyspaceService({ server, times }: KeyspaceOptions): readonly Rpc[] {
@@ -53,20 +56,21 @@ export function keyspaceService({ server, times }: KeyspaceOptions): readonly Rp
   return [
     make(Keyspace.method.listPrefix, ({ prefix, from, limit, deleted, knownRevision }, reader) => {
       const { store } = server;
-      const { mayBeOld } = reader;
+      const { mayBeOld, readable } = reader;
       const revision = BigInt(store.revision);
-      if (knownRevision === revision) {
+      // A change of rights changes the listing, but not the revision.
+      if (knownRevision === revision && readable === ALL_KEYS) {
         reader.reply({ revision, unchanged: true, mayBeOld });
         return;
       }
-      const page = new PrefixPage(prefix, { store, from, limit, withDeleted: deleted });
+      const page = new PrefixPage(prefix, { store, readable, from, limit, withDeleted: deleted });
       gather(page, reader, ({ entries, next }) => reader.reply({ revision, entries, next, mayBeOld }));
     }),
     make(Keyspace.method.findKeys, ({ text, from, limit, deleted }, reader) => {
       const { store } = server;
-      const { mayBeOld } = reader;
+      const { mayBeOld, readable } = reader;
       const revision = BigInt(store.revision);
-      const page = new SearchPage(text, { store, from, limit, withDeleted: deleted });
+      const page = new SearchPage(text, { store, readable, from, limit, withDeleted: deleted });
       gather(page, reader, ({ entries, next, searched }) =>
         reader.reply({ revision, entries, next, searched: BigInt(searched), mayBeOld }),
       );
@@ -76,7 +80,7 @@ export function keyspaceService({ server, times }: KeyspaceOptions): readonly Rp
       const versions = readVersions(store, times, { key, before: numberOf(before), limit });
       const { revision, compactedRevision } = store;
       const { mayBeOld } = reader;
-      reader.reply({ ...versions, revision: BigInt(revision), compactedRevision: BigInt(compactedRevision), mayBeOld });
+      reader.reply({ ...versions, revision: BigInt(revision), compactedRevision: BigInt(compactedRevision), mayBeOld }, [{ key }]);
     }),
   ];
 }
@@ -90,11 +94,16 @@ function reading(server: KeyspaceOptions["server"]) {
     cold(
       method,
       { access: "reader" },
-      (request, { responder, stream }) =>
-        new Promise<MessageInitShape<Out>>((reply, reject) => {
+      (request, { responder, stream, who }) =>
+        new Promise<MessageInitShape<Out>>((resolve, reject) => {
           const isOpen = (): boolean => responder.isOpen(stream);
           const answer = (mayBeOld: boolean) => (): number => {
-            serve(request, { mayBeOld, isOpen, reply });
+            const { readable } = who;
+            const reply = (response: MessageInitShape<Out>, shown: readonly Keys[] = readable): void => {
+              const refused = shown.reduce((first, keys) => first ?? who.checkRead(keys), who.check());
+              refused === undefined ? resolve(response) : reject(new Refusal(refused));
+            };
+            serve(request, { mayBeOld, readable, isOpen, reply });
             return 0; // answers are bounded, and sent later
           };
           const fail = (error: StoreError): void => reject(new Refusal({ ...ofStoreError(error), trailers: [] }));

@@ -2,6 +2,7 @@
  * Long answers of every kind over real sockets, against the short encoding of the same pairs: many readers at once, writes beside them,
  * compaction under them, and readers that stop.
  */
+
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
@@ -18,7 +19,7 @@ import { FIRST_KEY, leaseId, NO_LEASE, OPEN_END, type Pair } from "../../kv/mode
 import { kvService } from "../etcd/kv/kv-service.js";
 import { StoreBackend } from "../etcd/testing/store-backend.js";
 import { encode } from "../messages.js";
-import { handlersOf } from "../rpc.js";
+import { handlersOf } from "../testing/handlers.js";
 import { STALL_SECONDS_MAX } from "./long-answer.js";
 
 const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };

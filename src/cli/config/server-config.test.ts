@@ -55,6 +55,7 @@ test("defaults", () => {
     jwtKey: null,
     jwtPublicKey: null,
     certUsers: "true",
+    adminFrom: "loopback",
     auditLog: null,
     auditWrites: "false",
     plainText: true,

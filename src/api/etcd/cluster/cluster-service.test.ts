@@ -8,7 +8,7 @@ import { present } from "../../../base/assert.js";
 import { Cluster, Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import { pathOf } from "../../../grpc/path.js";
 import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
-import { handlersOf } from "../../rpc.js";
+import { handlersOf } from "../../testing/handlers.js";
 import { memberIdOf } from "../header.js";
 import { callUnary } from "../testing/store-backend.js";
 import { clusterService } from "./cluster-service.js";

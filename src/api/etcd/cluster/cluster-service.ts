@@ -25,14 +25,29 @@ export function clusterService(options: ClusterOptions): readonly Rpc[] {
     declare(memberList, { access: "reader", http: "/v3/cluster/member/list" }, ({ linearizable }, client) =>
       list({ ...options, client }, linearizable),
     ),
-    declare(memberAdd, admin("cluster/member/add"), (request, client) => add({ ...options, client }, request)),
-    declare(memberRemove, admin("cluster/member/remove"), ({ ID }, client) => remove({ ...options, client }, ID)),
-    declare(memberUpdate, admin("cluster/member/update"), (request, client) => update({ ...options, client }, request)),
-    declare(memberPromote, admin("cluster/member/promote"), ({ ID }, client) => promote({ ...options, client }, ID)),
-    declare(Maintenance.method.moveLeader, admin("maintenance/transfer-leadership"), ({ targetID }, client) =>
-      moveLeader({ ...options, client }, targetID),
+    declare(memberAdd, { ...admin("cluster/member/add"), audit: ({ peerURLs }) => peerURLs.join(",") }, (request, client) =>
+      add({ ...options, client }, request),
+    ),
+    declare(memberRemove, { ...admin("cluster/member/remove"), audit: ({ ID }) => idText(ID) }, ({ ID }, client) =>
+      remove({ ...options, client }, ID),
+    ),
+    declare(memberUpdate, { ...admin("cluster/member/update"), audit: ({ ID }) => idText(ID) }, (request, client) =>
+      update({ ...options, client }, request),
+    ),
+    declare(memberPromote, { ...admin("cluster/member/promote"), audit: ({ ID }) => idText(ID) }, ({ ID }, client) =>
+      promote({ ...options, client }, ID),
+    ),
+    declare(
+      Maintenance.method.moveLeader,
+      { ...admin("maintenance/transfer-leadership"), audit: ({ targetID }) => idText(targetID) },
+      ({ targetID }, client) => moveLeader({ ...options, client }, targetID),
     ),
   ];
+}
+
+/** As etcdctl shows it. */
+function idText(id: bigint): string {
+  return id.toString(16);
 }
 
 async function list(call: Call, isLinearizable: boolean) {

@@ -11,8 +11,8 @@ import type { Metadata } from "../../../grpc/metadata.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
 import { sessionId } from "../../../kv/model.js";
-import { handlersOf } from "../../rpc.js";
 import { SessionTokens } from "../../session-token.js";
+import { handlersOf } from "../../testing/handlers.js";
 import { callBytes, callUnary, type Ended, StoreBackend } from "../testing/store-backend.js";
 import { kvService } from "./kv-service.js";
 

@@ -6,6 +6,7 @@
 import { CompactionRequestSchema, CompactionResponseSchema, KV } from "../../../gen/etcd/rpc_pb.js";
 import type { ServerStream } from "../../../grpc/service.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
+import { checkCommand } from "../../../kv/auth/rights.js";
 import { type KvError, kvError } from "../../../kv/error.js";
 import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
 import type { OperationResult, RangeRequest, TxnRequest } from "../../../kv/model.js";
@@ -22,6 +23,7 @@ import { type LongAnswer, SHORT_BYTES_MAX } from "../../long/long-answer.js";
 import { decode, encode } from "../../messages.js";
 import { type Rpc, raw, streaming } from "../../rpc.js";
 import { SessionTokens } from "../../session-token.js";
+import type { Who } from "../../who.js";
 import { type CallOptions, fail, ReadCall, serverStream, unaryHandlers } from "../calls.js";
 import { ETCD_WORDING, ofKvError, ofStoreError, Refusal, refusal } from "../errors.js";
 import { headerOf } from "../header.js";
@@ -49,7 +51,7 @@ export function kvService(options: KvOptions): readonly Rpc[] {
     streaming(
       rangeStream,
       { access: "reader" },
-      serverStream((message, stream) => service.rangeStream(message, stream, deadlineOf(stream, 0))),
+      serverStream((message, stream, who) => service.rangeStream(message, stream, who, deadlineOf(stream, 0))),
     ),
   ];
 }
@@ -84,6 +86,11 @@ class KvService {
     const range = checkRange(readRange(fields.begin(new Uint8Array(message))));
     const answer = (): number => {
       const { store } = this.server;
+      const refused = call.who.checkRead(range);
+      if (refused !== undefined) {
+        fail(call, refused);
+        return 0;
+      }
       if (range.rangeEnd === undefined && wantsNewest(range)) {
         const pair = store.peek(range.key);
         if ((pair?.value.length ?? 0) <= SHORT_BYTES_MAX) {
@@ -98,7 +105,7 @@ class KvService {
     this.read(new ReadCall(call, answer), range.isStale);
   }
 
-  rangeStream(message: Uint8Array, stream: ServerStream, deadline: number): void {
+  rangeStream(message: Uint8Array, stream: ServerStream, who: Who, deadline: number): void {
     const range = checkRange(readRange(fields.begin(new Uint8Array(message))));
     if (!isInKeyOrder(range)) {
       throw new Refusal(NOT_STREAMED);
@@ -107,6 +114,11 @@ class KvService {
       deadline,
       needsCoordinator: true,
       answer: () => {
+        const refused = who.checkRead(range);
+        if (refused !== undefined) {
+          stream.end(refused.status, refused.text, refused.trailers);
+          return 0;
+        }
         const pinned = this.server.store.pinRange(range);
         if ("kind" in pinned) {
           const { status, text, trailers } = ofKvError(pinned);
@@ -148,6 +160,11 @@ class KvService {
     }
     const { txn: kept } = readTxnRequest(fields.begin(new Uint8Array(message)), this.txnOperationsMax);
     const answer = (): number => {
+      const refused = call.who.check((auth, id) => checkCommand(auth, id, { kind: "txn", ...kept }));
+      if (refused !== undefined) {
+        fail(call, refused);
+        return 0;
+      }
       const result = this.server.store.readTxn(kept);
       return this.answer(call, "kind" in result ? result : { kind: "txn", ...result });
     };
@@ -162,8 +179,9 @@ class KvService {
     }
     const number = this.numberOf(call);
     const answer = (): number => {
-      if (revision > this.server.store.revision) {
-        fail(call, ofKvError(kvError("future-revision")));
+      const refused = call.who.check() ?? (revision > this.server.store.revision ? ofKvError(kvError("future-revision")) : undefined);
+      if (refused !== undefined) {
+        fail(call, refused);
       } else {
         this.submit({ kind: "compact", revision: Math.max(0, revision - 1) }, call, number);
       }
@@ -195,7 +213,7 @@ class KvService {
   }
 
   private submit(command: Command, call: CallOf, number = this.numberOf(call)): void {
-    this.server.submit(command, new WriteCall(call, this.encodeReply, ETCD_WORDING), number);
+    call.who.submit(this.server, command, new WriteCall(call, this.encodeReply, ETCD_WORDING), number);
   }
 
   private numberOf({ responder, stream }: CallOf): WriteNumber | undefined {

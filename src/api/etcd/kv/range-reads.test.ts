@@ -10,7 +10,7 @@ import { connect } from "../../../grpc/client.js";
 import { GrpcServer } from "../../../grpc/server.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { FIRST_KEY, leaseId, NO_LEASE, OPEN_END } from "../../../kv/model.js";
-import { handlersOf } from "../../rpc.js";
+import { handlersOf } from "../../testing/handlers.js";
 import { StoreBackend } from "../testing/store-backend.js";
 import { kvService } from "./kv-service.js";
 

@@ -3,7 +3,8 @@
  * never answer with a revision newer than the renewal: a client that finds its lease gone watches from there. And it must never give a client
  * more time than its lease has: clients of etcd count from the answer, however long that took (PROTOCOL §5.3, rule L5).
  */
-import type { ServerStream, StreamHandler } from "../../../grpc/service.js";
+
+import type { ServerStream } from "../../../grpc/service.js";
 import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
 import type { LeaseWaiter } from "../../../server/lease/lease-calls.js";
@@ -13,9 +14,12 @@ import { deadlines, type Failure } from "../../calls.js";
 import { noteLeaseUser } from "../../clients/lease-users.js";
 import { FieldReader, numberTag } from "../../field-reader.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
+import type { RawStreamHandler } from "../../rpc.js";
+import type { Who } from "../../who.js";
 import { answering, type CallOptions } from "../calls.js";
 import { ofStoreError } from "../errors.js";
 import { writeHeader } from "../header.js";
+import { checkLeaseKeys } from "./lease-rights.js";
 import { secondsToName } from "./time-left.js";
 
 /** Renewals of one stream under way: above it the client has to wait. */
@@ -29,10 +33,10 @@ export type KeepAliveOptions = CallOptions & {
   readonly server: Pick<Server, "store" | "nowMicros" | "identity"> & { readonly leases: Pick<Server["leases"], "renew"> };
 };
 
-export function keepAliveHandler(options: KeepAliveOptions): StreamHandler {
+export function keepAliveHandler(options: KeepAliveOptions): RawStreamHandler {
   const deadlineOf = deadlines(options.server, options.config.requestTimeoutMs);
-  return (stream) => {
-    const renewals = new Renewals(options.server, stream, () => deadlineOf(stream, 0));
+  return (stream, who) => {
+    const renewals = new Renewals(options.server, stream, who, () => deadlineOf(stream, 0));
     stream.onMessage((message) => answering(stream, () => renewals.take(message)));
     stream.onHalfClose(() => renewals.close());
     stream.onDrain(() => renewals.send());
@@ -78,7 +82,11 @@ class Renewal implements LeaseWaiter {
   }
 
   fail(error: StoreError): void {
-    this.outcome = ofStoreError(error);
+    this.refuse(ofStoreError(error));
+  }
+
+  refuse(failure: Failure): void {
+    this.outcome = failure;
     this.onSettled();
   }
 }
@@ -86,15 +94,17 @@ class Renewal implements LeaseWaiter {
 class Renewals {
   private readonly server: KeepAliveOptions["server"];
   private readonly stream: ServerStream;
+  private readonly who: Who;
   private readonly deadline: () => number;
   /** In the order of the requests. */
   private readonly queue: Renewal[] = [];
   private isClosing = false;
   private isPaused = false;
 
-  constructor(server: KeepAliveOptions["server"], stream: ServerStream, deadline: () => number) {
+  constructor(server: KeepAliveOptions["server"], stream: ServerStream, who: Who, deadline: () => number) {
     this.server = server;
     this.stream = stream;
+    this.who = who;
     this.deadline = deadline;
   }
 
@@ -108,7 +118,9 @@ class Renewals {
       this.isPaused = true;
       this.stream.pause();
     }
-    server.leases.renew(id, renewal);
+    checkLeaseKeys({ store: server.store, who: this.who, access: "write", isGone: () => this.stream.closed }, id, (refusal) =>
+      refusal === undefined ? server.leases.renew(id, renewal) : renewal.refuse(refusal),
+    );
   }
 
   /** The client sends nothing more. */

@@ -14,8 +14,8 @@ import { SESSION_SECRET_BYTES } from "../../../kv/limits.js";
 import { type LeaseId, sessionId } from "../../../kv/model.js";
 import type { LeaseWaiter } from "../../../server/lease/lease-calls.js";
 import { StoreError } from "../../../server/requests/store-error.js";
-import { handlersOf } from "../../rpc.js";
 import { SessionTokens } from "../../session-token.js";
+import { handlersOf } from "../../testing/handlers.js";
 import { callUnary, StoreBackend } from "../testing/store-backend.js";
 import { leaseService } from "./lease-service.js";
 

@@ -13,7 +13,7 @@ import type { ServerConfig } from "../../../server/config.js";
 import { drawNonce } from "../../../server/draws.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
-import { type CallOf, WriteCall } from "../../calls.js";
+import { type CallOf, type Failure, WriteCall } from "../../calls.js";
 import { noteLeaseUser } from "../../clients/lease-users.js";
 import { decode, encode } from "../../messages.js";
 import { type Rpc, raw, streaming } from "../../rpc.js";
@@ -25,6 +25,7 @@ import { writeNumberOf } from "../kv/write-number.js";
 import { GrantCall } from "./grant-call.js";
 import { keepAliveHandler } from "./keep-alive.js";
 import { withKeys, withLeases } from "./lease-list.js";
+import { checkLeaseKeys } from "./lease-rights.js";
 
 /** The shortest lease, whatever the settings. It is etcd's minimum with etcd's defaults. */
 const TTL_SECONDS_MIN = 2;
@@ -90,14 +91,14 @@ class LeaseService {
     };
     const number = this.numberOf(call);
     const waiter = new GrantCall(this.server, call, encodeReply, { mayRepeat: number !== undefined, askBy: () => this.askBy(call) });
-    this.server.submit({ kind: "grantLease", lease, ttlSeconds: Math.max(Number(TTL), this.ttlSecondsMin) }, waiter, number);
+    call.who.submit(this.server, { kind: "grantLease", lease, ttlSeconds: Math.max(Number(TTL), this.ttlSecondsMin) }, waiter, number);
   }
 
   revoke(message: Uint8Array, call: CallOf): void {
     const lease = leaseId(decode(wire.LeaseRevokeRequestSchema, message).ID);
     const encodeReply = ({ revision }: Reply): Uint8Array =>
       encode(wire.LeaseRevokeResponseSchema, { header: headerOf(this.server, revision) });
-    this.server.submit({ kind: "revokeLease", lease }, new WriteCall(call, encodeReply, ETCD_WORDING), this.numberOf(call));
+    call.who.submit(this.server, { kind: "revokeLease", lease }, new WriteCall(call, encodeReply, ETCD_WORDING), this.numberOf(call));
   }
 
   timeToLive(message: Uint8Array, call: CallOf): void {
@@ -121,7 +122,9 @@ class LeaseService {
       new ReadCall(call, () => {
         const { store } = this.server;
         const head = encode(wire.LeaseLeasesResponseSchema, { header: headerOf(this.server, store.revision) });
-        withLeases(head, store.leases).reply(call.responder, call.stream);
+        this.checkKeys(call, "all", (refused) =>
+          refused === undefined ? withLeases(head, store.leases).reply(call.responder, call.stream) : fail(call, refused),
+        );
         return 0; // a long answer is sent later, in slices
       }),
     );
@@ -137,11 +140,28 @@ class LeaseService {
     const left = lease === undefined ? { TTL: GONE } : { TTL: BigInt(seconds ?? 0), grantedTTL: BigInt(lease.ttlSeconds) };
     const response = encode(wire.LeaseTimeToLiveResponseSchema, { header, ID: id, ...left });
     if (keys && lease !== undefined) {
-      withKeys(response, store.openLeaseKeys(lease)).reply(call.responder, call.stream);
+      const attached = store.openLeaseKeys(lease);
+      this.checkKeys(call, id, (refused) => {
+        if (refused === undefined) {
+          withKeys(response, attached).reply(call.responder, call.stream);
+        } else {
+          attached.close();
+          fail(call, refused);
+        }
+      });
       return 0; // a long answer is sent later, in slices
+    }
+    const refused = call.who.check();
+    if (refused !== undefined) {
+      fail(call, refused);
+      return 0;
     }
     call.responder.reply(call.stream, response);
     return response.length;
+  }
+
+  private checkKeys({ responder, stream, who }: CallOf, lease: LeaseId | "all", done: (refusal: Failure | undefined) => void): void {
+    checkLeaseKeys({ store: this.server.store, who, access: "read", isGone: () => !responder.isOpen(stream) }, lease, done);
   }
 
   private numberOf({ responder, stream }: CallOf): WriteNumber | undefined {

@@ -10,11 +10,12 @@ import type { Reply } from "../../../kv/operations/reply.js";
 import type { Failure } from "../../calls.js";
 import { decode, encode } from "../../messages.js";
 import { type Rpc, streaming } from "../../rpc.js";
+import type { Who } from "../../who.js";
 import { failureOf, serverStream } from "../calls.js";
 import { headerOf } from "../header.js";
 import { inSteps, LocalClient } from "../local-client.js";
 import type { StreamGuard } from "../stream-guard.js";
-import { applied, type Holder, LockQueue, lockRefusal, type Place, type Seen } from "./lock-queue.js";
+import { applied, type Holder, LockQueue, lockDoor, lockRefusal, type Place, type Seen } from "./lock-queue.js";
 import { type LockOptions, leaseOrNew } from "./lock-service.js";
 
 type ElectionOptions = LockOptions & { readonly guard: StreamGuard };
@@ -29,50 +30,45 @@ export function electionService(options: ElectionOptions): readonly Rpc[] {
     const { key, lease, createRevision, modRevision } = place;
     return { header: headerOf(server, modRevision), leader: { name: queue.name, key, rev: BigInt(createRevision), lease } };
   };
-  const campaign = declare(Election.method.campaign, { access: "writer", http: "/v3/election/campaign" }, (request, client) => {
+  const campaign = declare(Election.method.campaign, lockDoor("election/campaign"), (request, client) => {
     const queue = new LockQueue(client, request.name);
-    const { value } = request;
+    const { value, lease: named } = request;
     return lead(
       queue,
-      leaseOrNew(client, request.lease, random).then((lease) => queue.enter(lease, value)),
+      queue
+        .admit("contender")
+        .then(() => leaseOrNew(client, named, random))
+        .then((lease) => queue.enter(lease, value)),
     );
   });
-  const proclaim = declare(
-    Election.method.proclaim,
-    { access: "writer", http: "/v3/election/proclaim" },
-    async ({ leader, value }, client) => {
-      const reply = await asLeader(client, leader, ({ key, lease }) => ({
-        kind: "put",
-        key,
-        value,
-        lease: leaseId(lease),
-        ignoreLease: lease === NO_LEASE,
-      }));
-      if (reply.kind !== "txn" || !reply.succeeded) {
-        throw lockRefusal("election: not leader");
-      }
-      return { header: headerOf(server, reply.revision) };
-    },
-  );
-  const resign = declare(Election.method.resign, { access: "writer", http: "/v3/election/resign" }, async ({ leader }, client) => {
+  const proclaim = declare(Election.method.proclaim, lockDoor("election/proclaim"), async ({ leader, value }, client) => {
+    const reply = await asLeader(client, leader, ({ key, lease }) => ({
+      kind: "put",
+      key,
+      value,
+      lease: leaseId(lease),
+      ignoreLease: lease === NO_LEASE,
+    }));
+    if (reply.kind !== "txn" || !reply.succeeded) {
+      throw lockRefusal("election: not leader");
+    }
+    return { header: headerOf(server, reply.revision) };
+  });
+  const resign = declare(Election.method.resign, lockDoor("election/resign"), async ({ leader }, client) => {
     const { revision } = await asLeader(client, leader, ({ key }) => ({ kind: "deleteRange", key }));
     return { header: headerOf(server, revision) };
   });
-  const leader = declare(Election.method.leader, { access: "writer", http: "/v3/election/leader" }, async ({ name }, client) => {
-    const { pair, revision } = await new LockQueue(client, name).holder();
+  const leader = declare(Election.method.leader, lockDoor("election/leader"), async ({ name }, client) => {
+    const queue = new LockQueue(client, name);
+    await queue.admit("observer");
+    const { pair, revision } = await queue.holder();
     if (pair === undefined) {
       throw lockRefusal("election: no leader");
     }
     return { header: headerOf(server, revision), kv: keyValueOf(pair) };
   });
-  const observing = serverStream((message, stream) => observe(options, message, stream));
-  return [
-    campaign,
-    proclaim,
-    resign,
-    leader,
-    streaming(Election.method.observe, { access: "writer", http: "/v3/election/observe" }, observing),
-  ];
+  const observing = serverStream((message, stream, who) => observe(options, message, stream, who));
+  return [campaign, proclaim, resign, leader, streaming(Election.method.observe, lockDoor("election/observe"), observing)];
 }
 
 /** Runs an operation unless the leader's key was deleted since its campaign. */
@@ -84,8 +80,8 @@ function asLeader(client: LocalClient, leader: LeaderKey | undefined, operation:
   return applied(client, { kind: "txn", compares, success: [operation(leader)], failure: [] });
 }
 
-function observe(options: ElectionOptions, message: Uint8Array, stream: ServerStream): void {
-  const client = new LocalClient(options, stream.caller);
+function observe(options: ElectionOptions, message: Uint8Array, stream: ServerStream, who: Who): void {
+  const client = new LocalClient(options, who);
   const queue = new LockQueue(client, decode(LeaderRequestSchema, message).name);
   const end = ({ status, text, trailers }: Failure): void => {
     stream.end(status, text, trailers);
@@ -95,7 +91,7 @@ function observe(options: ElectionOptions, message: Uint8Array, stream: ServerSt
     if (pair !== undefined) {
       const response = encode(LeaderResponseSchema, { header: headerOf(options.server, revision), kv: keyValueOf(pair) });
       while (!stream.send(response)) {
-        await client.wait<void>((resolve) => stream.onDrain(resolve));
+        await client.waitLong<void>((resolve) => stream.onDrain(resolve));
       }
     }
     return { key: pair?.key, revision };
@@ -103,6 +99,7 @@ function observe(options: ElectionOptions, message: Uint8Array, stream: ServerSt
   // Each holder passes through a function of its own: a suspended function keeps its temporary values too.
   const next = (seen?: Seen): Promise<Seen> => (seen === undefined ? queue.holder() : queue.holderAfter(seen)).then(report);
   const follow = async (): Promise<never> => {
+    await queue.admit("observer");
     let seen: Seen | undefined;
     for (;;) {
       seen = await next(seen);

@@ -2,15 +2,18 @@
  * The queue behind a lock or an election: a key `name/LEASE` for each contender, and the oldest key holds the lock. etcd's clients keep the
  * same keys when they lock by themselves, so both kinds exclude each other. It must never delete a key that another call was told it holds.
  */
+
 import { assert } from "../../../base/assert.js";
 import { concatBytes } from "../../../base/bytes.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
+import { checkRange } from "../../../kv/auth/rights.js";
 import { errorText } from "../../../kv/error.js";
 import { KEY_BYTES_MAX } from "../../../kv/limits.js";
 import { type LeaseId, type Operation, type Pair, prefixEnd, type Revision } from "../../../kv/model.js";
 import type { Command } from "../../../kv/operations/command.js";
 import type { Reply } from "../../../kv/operations/reply.js";
 import { StoreError } from "../../../server/requests/store-error.js";
+import type { Door } from "../../rpc.js";
 import { ofKvError, ofStoreError, Refusal } from "../errors.js";
 import type { LocalClient } from "../local-client.js";
 
@@ -28,6 +31,11 @@ const DELETES = { ...CHANGES, puts: false };
 /** etcd gives every refusal of Lock and Election the status UNKNOWN. */
 export function lockRefusal(text: string): Refusal {
   return new Refusal({ status: GRPC_STATUS.UNKNOWN, text, trailers: [] });
+}
+
+/** The door of a call of Lock or Election, at `/v3/PATH` in the gateway. */
+export function lockDoor(path: string): Door {
+  return { access: "writer", http: `/v3/${path}`, refusalStatus: GRPC_STATUS.UNKNOWN };
 }
 
 /** Writes, and rejects if the state machine refuses. */
@@ -54,6 +62,15 @@ export class LockQueue {
     this.name = prefix.subarray(0, -1);
     this.client = client;
     this.keys = { key: prefix, rangeEnd: prefixEnd(prefix) };
+  }
+
+  /** The first step of each call. An observer must be able to read the whole queue, and a contender also to write it. */
+  admit(role: "observer" | "contender"): Promise<void> {
+    const { client, keys } = this;
+    return client.require(
+      (auth, id) => checkRange(auth, id, "read", keys) ?? (role === "contender" ? checkRange(auth, id, "write", keys) : undefined),
+      keys,
+    );
   }
 
   /** A lease that is in the queue already keeps its place. Its key is written all the same, so that `leave` can tell. */
@@ -97,7 +114,7 @@ export class LockQueue {
   private async leave({ key, createRevision, modRevision }: Place): Promise<void> {
     const remove: Operation = { kind: "deleteRange", key };
     const isOldest = { ...this.keys, target: "create", result: "greater", operand: BigInt(createRevision - 1) } as const;
-    await this.client.write({
+    await this.client.cleanUp({
       kind: "txn",
       compares: [{ key, target: "mod", result: "equal", operand: BigInt(modRevision) }],
       success: [createRevision === modRevision ? remove : { kind: "txn", compares: [isOldest], success: [], failure: [remove] }],

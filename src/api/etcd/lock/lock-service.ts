@@ -8,7 +8,7 @@ import type { Rpc } from "../../rpc.js";
 import { headerOf } from "../header.js";
 import { drawLeaseId } from "../lease/lease-service.js";
 import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
-import { applied, LockQueue } from "./lock-queue.js";
+import { applied, LockQueue, lockDoor } from "./lock-queue.js";
 
 /** The lease of a call that names none, as in etcd. */
 const TTL_SECONDS = 60;
@@ -20,13 +20,15 @@ export type LockOptions = LocalOptions & { readonly random: Random };
 export function lockService(options: LockOptions): readonly Rpc[] {
   const { server, random } = options;
   const declare = inSteps(options);
-  const lock = declare(Lock.method.lock, { access: "writer", http: "/v3/lock/lock" }, ({ name, lease }, client) => {
+  const lock = declare(Lock.method.lock, lockDoor("lock/lock"), ({ name, lease }, client) => {
     const queue = new LockQueue(client, name);
-    return leaseOrNew(client, lease, random)
+    return queue
+      .admit("contender")
+      .then(() => leaseOrNew(client, lease, random))
       .then((id) => queue.enter(id, EMPTY_BYTES))
       .then(async (place) => ({ header: headerOf(server, await queue.awaitTurn(place)), key: place.key }));
   });
-  const unlock = declare(Lock.method.unlock, { access: "writer", http: "/v3/lock/unlock" }, async ({ key }, client) => {
+  const unlock = declare(Lock.method.unlock, lockDoor("lock/unlock"), async ({ key }, client) => {
     const { revision } = await applied(client, { kind: "deleteRange", key });
     return { header: headerOf(server, revision) };
   });

@@ -2,6 +2,7 @@
 
 import { AlarmRequest_AlarmAction as Action, AlarmType, Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
+import { checkRoot } from "../../../kv/auth/rights.js";
 import type { Server } from "../../../server/server.js";
 import type { ServerStatus } from "../../../server/status.js";
 import { cold, type Rpc } from "../../rpc.js";
@@ -22,7 +23,11 @@ export function maintenanceService(options: CallOptions & { readonly server: Mai
     const now = server.status();
     return { header: headerOf(server, now.store.revision), ...statusFields(now) };
   });
-  const alarm = cold(method.alarm, { access: "writer", http: "/v3/maintenance/alarm" }, ({ action }) => {
+  const alarm = cold(method.alarm, { access: "writer", http: "/v3/maintenance/alarm" }, ({ action }, { who }) => {
+    const refused = action === Action.GET ? undefined : who.check(checkRoot);
+    if (refused !== undefined) {
+      throw new Refusal(refused);
+    }
     if (action === Action.ACTIVATE) {
       const text = "Alarms follow the state of the store and the disks: none can be raised by hand.";
       throw new Refusal({ status: GRPC_STATUS.UNIMPLEMENTED, text, trailers: [] });

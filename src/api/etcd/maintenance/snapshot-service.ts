@@ -26,11 +26,12 @@ export function snapshotService(
 ): readonly Rpc[] {
   const { server, config, backups } = options;
   const deadlineOf = deadlines(server, config.requestTimeoutMs);
-  const snapshot = serverStream((_message, stream) => {
+  const snapshot = serverStream((_message, stream, who) => {
     const { coordinator, decided } = server.replicaStatus();
     // A server that has just joined, or still replays its log, would send a valid file that lacks the data.
     const hasState = decided > 0 && server.store.appliedSlot >= decided;
     backups.begin(stream, {
+      who,
       deadline: deadlineOf(stream, 0),
       mayBeStale: coordinator === null && hasState,
       messagesOf: (backup) => responsesOf(backup, server),

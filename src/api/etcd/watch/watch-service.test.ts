@@ -9,13 +9,14 @@ import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/p
 import { Client, type ClientDuplexStream, credentials, Metadata, type StatusObject } from "@grpc/grpc-js";
 import { type Event, Event_EventType } from "../../../gen/etcd/data_pb.js";
 import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../../gen/etcd/rpc_pb.js";
+import { callerOf } from "../../../grpc/caller.js";
 import { GrpcServer } from "../../../grpc/server.js";
 import type { ServerStream } from "../../../grpc/service.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import { WatchHub } from "../../../server/watch/watch-hub.js";
 import type { WatchClient } from "../../../server/watch/watcher.js";
-import { handlersOf } from "../../rpc.js";
+import { anybody, handlersOf } from "../../testing/handlers.js";
 import { headerOf } from "../header.js";
 import { StreamGuard } from "../stream-guard.js";
 import { StoreBackend } from "../testing/store-backend.js";
@@ -302,7 +303,13 @@ test("nothing is encoded for a client that takes nothing", () => {
     onCancel: () => {},
     send: () => takes,
   };
-  new WatchStream(stream as unknown as ServerStream, { server: world, responses, fragmentBytesMax: FRAGMENT_BYTES, progressMs: 1 });
+  new WatchStream(stream as unknown as ServerStream, {
+    server: world,
+    who: anybody(callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 })),
+    responses,
+    fragmentBytesMax: FRAGMENT_BYTES,
+    progressMs: 1,
+  });
   for (const key of ["a", "b", "c"]) {
     const value = { key: bytes(key), rangeEnd: bytes("z") };
     hear(toBinary(WatchRequestSchema, create(WatchRequestSchema, { requestUnion: { case: "createRequest", value } })));

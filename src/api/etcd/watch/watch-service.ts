@@ -21,10 +21,11 @@ export type WatchOptions = {
 export function watchService({ server, config, guard }: WatchOptions): readonly Rpc[] {
   const responses = new WatchResponses((revision) => headerOf(server, revision));
   return [
-    streaming(Watch.method.watch, { access: "reader", http: "/v3/watch" }, (stream) => {
+    streaming(Watch.method.watch, { access: "reader", http: "/v3/watch", checksEachRequest: true }, (stream, who) => {
       const call = new WatchStream(stream, {
         server,
         responses,
+        who,
         fragmentBytesMax: config.maxRequestBytes + OVERHEAD_BYTES,
         progressMs: config.watchProgressMs * (1 + JITTER * Math.random()),
       });

@@ -2,6 +2,7 @@
  * One call of Watch: any number of watchers under ids of their own. Events wait in the history, not here, while the client reads slowly; other
  * answers are kept, and no further request is taken until they have left. A watcher's `created` leaves before anything else of it.
  */
+
 import { compareBytes } from "../../../base/bytes.js";
 import { WatchCreateRequest_FilterType as Filter, type WatchCreateRequest, WatchRequestSchema } from "../../../gen/etcd/rpc_pb.js";
 import type { Outflow, ServerStream } from "../../../grpc/service.js";
@@ -14,8 +15,9 @@ import type { WatchClient, Watcher } from "../../../server/watch/watcher.js";
 import type { Failure } from "../../calls.js";
 import { outflowOf } from "../../long/outflows.js";
 import { decode, numberOf } from "../../messages.js";
+import { toRead, type Who } from "../../who.js";
 import { failureOf } from "../calls.js";
-import { ofStoreError, stopped } from "../errors.js";
+import { goErrorText, ofStoreError, stopped } from "../errors.js";
 import { type Answer, idBytes, type WatchResponses } from "./watch-responses.js";
 
 /** The watch id of responses that belong to no watcher: a refusal, or the progress of all. */
@@ -32,6 +34,7 @@ export type WatchBackend = Pick<Server, "watches" | "identity"> & { readonly sto
 export type WatchStreamOptions = {
   readonly server: WatchBackend;
   readonly responses: WatchResponses;
+  readonly who: Who;
   /** Larger responses are split for watchers that ask for it. */
   readonly fragmentBytesMax: number;
   readonly progressMs: number;
@@ -41,6 +44,7 @@ export type WatchStreamOptions = {
 type Entry = {
   readonly id: bigint;
   readonly idBytes: Uint8Array;
+  readonly interest: Interest;
   readonly fragment: boolean;
   readonly progressNotify: boolean;
   /** It was sent no event since the last progress check. */
@@ -59,11 +63,15 @@ export class WatchStream {
   /** Answers that wait for that. */
   private held: (Uint8Array | Outflow)[] = [];
   private asksProgress = false;
+  /** A request waits for today's rights, and those behind it for their turn. */
+  private awaitsRights = false;
+  private readonly unfollow: () => void;
   private timer: NodeJS.Timeout | undefined;
 
   constructor(stream: ServerStream, options: WatchStreamOptions) {
     this.stream = stream;
     this.options = options;
+    this.unfollow = options.who.follow(() => this.cancelForbidden());
     stream.onMessage((message) => this.onRequest(message));
     stream.onDrain(() => this.goOn());
     stream.onCancel(() => this.close());
@@ -77,6 +85,7 @@ export class WatchStream {
 
   private close(): void {
     clearInterval(this.timer);
+    this.unfollow();
     for (const watcher of this.watchers) {
       this.options.server.watches.end(watcher);
     }
@@ -102,9 +111,28 @@ export class WatchStream {
 
   // --- watchers -----------------------------------------------------------------------------------------------------
 
+  /** A server that is behind catches up before it refuses: the right may just have been granted. */
   private create(request: WatchCreateRequest): void {
-    const { server } = this.options;
+    const { who } = this.options;
     const interest = interestOf(request);
+    if (who.lack(toRead(interest)) === undefined) {
+      this.begin(request, interest);
+      return;
+    }
+    this.awaitsRights = true;
+    this.stream.pause();
+    who.confirmRights(() => {
+      this.awaitsRights = false;
+      if (!this.stream.closed) {
+        const refused = who.checkRead(interest);
+        refused === undefined ? this.begin(request, interest) : this.refuse(goErrorText(refused));
+        this.takeRequests();
+      }
+    });
+  }
+
+  private begin(request: WatchCreateRequest, interest: Interest): void {
+    const { server } = this.options;
     const refusal = this.refusalOf(request, interest);
     if (refusal !== null) {
       this.refuse(refusal);
@@ -112,7 +140,7 @@ export class WatchStream {
     }
     const id = request.watchId === 0n ? this.freeId() : request.watchId;
     const { fragment, progressNotify } = request;
-    const entry: Entry = { id, idBytes: idBytes(id), fragment, progressNotify, isQuiet: true, watcher: null };
+    const entry: Entry = { id, idBytes: idBytes(id), interest, fragment, progressNotify, isQuiet: true, watcher: null };
     const watcher = server.watches.watch(interest, numberOf(request.startRevision), this.clientOf(entry), this.stream.caller);
     if (watcher instanceof StoreError) {
       this.refuseFor(watcher);
@@ -157,13 +185,22 @@ export class WatchStream {
     return this.nextId++;
   }
 
-  private cancel(watchId: bigint): void {
+  private cancelForbidden(): void {
+    for (const { id, interest } of this.entries.values()) {
+      const refused = this.options.who.checkRead(interest);
+      if (refused !== undefined) {
+        this.cancel(id, goErrorText(refused));
+      }
+    }
+  }
+
+  private cancel(watchId: bigint, cancelReason = ""): void {
     const watcher = this.entries.get(watchId)?.watcher;
     if (watcher != null) {
       this.options.server.watches.end(watcher);
       this.watchers.delete(watcher);
       this.entries.delete(watchId);
-      this.say(this.options.server.store.revision, { watchId, canceled: true });
+      this.say(this.options.server.store.revision, { watchId, canceled: true, cancelReason });
     }
   }
 
@@ -258,6 +295,12 @@ export class WatchStream {
     return isTaken;
   }
 
+  private takeRequests(): void {
+    if (this.held.length === 0 && !this.awaitsRights) {
+      this.stream.resume();
+    }
+  }
+
   /** The client reads again. */
   private goOn(): void {
     const held = this.held;
@@ -267,7 +310,7 @@ export class WatchStream {
       this.push(message);
     }
     if (!this.isFull) {
-      this.stream.resume();
+      this.takeRequests();
       for (const watcher of this.watchers) {
         this.options.server.watches.resume(watcher);
       }

@@ -120,6 +120,11 @@ test("a flag beats a variable, which beats a file; each value names its origin",
   assert.match(sourcesOf(file, etcd).notes.join(), /beat the file, unlike in etcd: .*heartbeat-interval\.$/);
 });
 
+test("with etcd's flags a client certificate opens the calls of operators, unless admin_from is set", () => {
+  assertGives("--name a", { admin_from: "certificate" });
+  assertGives("--name a", { admin_from: "anywhere" }, { SYNOD_ADMIN_FROM: "anywhere" });
+});
+
 test("etcd's flags and variables mean quorum majority, unless shrinking is chosen or tuned", () => {
   assertGives("--name a", { quorum: "majority" });
   assertGives("", { quorum: "majority" }, { ETCD_NAME: "a" });

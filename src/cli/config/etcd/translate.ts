@@ -83,6 +83,7 @@ function applyRules(to: Translation): void {
 function applyDefaults(to: Translation): void {
   to.set("name", { text: "default", origin: ETCD_DEFAULT });
   to.set("data_dir", { text: `${to.settings.get("name")?.[0]?.value}.etcd`, origin: ETCD_DEFAULT });
+  to.set("admin_from", { text: "certificate", origin: ETCD_DEFAULT });
   // An operator who has tuned the shrinking of the quorum relies on it.
   if (!to.settings.has("min_voters") && !to.settings.has("remove_after_ms")) {
     to.set("quorum", { text: "majority", origin: ETCD_DEFAULT });

@@ -1,0 +1,72 @@
+/** Whoever keeps a lease alive, or lists it, needs a right to each of its keys. There may be a million, so they are walked in turns. */
+import { GRPC_STATUS } from "../../../grpc/status.js";
+import type { Access } from "../../../kv/auth/model.js";
+import { checkRange, hasAllKeys } from "../../../kv/auth/rights.js";
+import type { KvStore, LeaseKeys } from "../../../kv/kv-store.js";
+import type { LeaseId } from "../../../kv/model.js";
+import type { Failure } from "../../calls.js";
+import { SLICE_UNITS, turns } from "../../turns.js";
+import type { Who } from "../../who.js";
+
+const GONE: Failure = { status: GRPC_STATUS.CANCELLED, text: "etcdserver: request canceled", trailers: [] };
+
+export type LeaseCheck = {
+  readonly store: KvStore;
+  readonly who: Who;
+  readonly access: Access;
+  /** A check that nobody waits for is given up, and counts as refused. */
+  readonly isGone: () => boolean;
+};
+
+/** Calls `done` once, with the refusal if there is one: at once for a caller who has `access` to all keys. */
+export function checkLeaseKeys(check: LeaseCheck, lease: LeaseId | "all", done: (refusal: Failure | undefined) => void): void {
+  const { store, who, access, isGone } = check;
+  const lapse = who.check();
+  if (lapse !== undefined || hasAllKeys(store.auth, who.id, access)) {
+    done(lapse);
+    return;
+  }
+  const keys = lease === "all" ? allKeys(store) : keysOf(store, lease);
+  let next = keys.next(); // opens the scan on the state of this moment
+  turns.start(() => {
+    let refusal: Failure | undefined;
+    for (let left = SLICE_UNITS; left > 0 && next.done !== true && refusal === undefined; left--, next = keys.next()) {
+      const key = next.value;
+      refusal = key && who.check((auth, id) => checkRange(auth, id, access, { key }), { key });
+    }
+    if (next.done !== true && refusal === undefined && !isGone()) {
+      return false;
+    }
+    keys.return();
+    done(refusal ?? (isGone() ? GONE : undefined));
+    return true;
+  });
+}
+
+/** Undefined stands for a step that found no key. */
+type Keys = Generator<Uint8Array | undefined, void, undefined>;
+
+function* keysOf(store: KvStore, id: LeaseId): Keys {
+  const lease = store.leases.get(id);
+  const keys: LeaseKeys | undefined = lease && store.openLeaseKeys(lease);
+  try {
+    for (let key = keys?.next(); key !== undefined; key = keys?.next()) {
+      yield key;
+    }
+  } finally {
+    keys?.close();
+  }
+}
+
+function* allKeys(store: KvStore): Keys {
+  const image = store.leases.openImage();
+  try {
+    while (!image.done) {
+      const lease = image.next();
+      yield* lease === undefined ? [] : keysOf(store, lease.id);
+      yield undefined;
+    }
+  } finally {
+    image.close();
+  }
+}

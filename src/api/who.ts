@@ -1,0 +1,171 @@
+/**
+ * The caller of one call, as its handler sees it. Every check is made on the state of that moment, so a read checks when it is answered.
+ * A refusal comes back in etcd's words, and is in the audit log by then.
+ */
+import { MICROS_A_MILLI } from "../base/time.js";
+import type { Caller } from "../grpc/caller.js";
+import type { Metadata } from "../grpc/metadata.js";
+import type { GrpcStatus } from "../grpc/status.js";
+import type { Auth } from "../kv/auth/auth-table.js";
+import { NOBODY, SERVER, type Caller as UserId } from "../kv/auth/model.js";
+import { ALL_KEYS, type Ranges } from "../kv/auth/ranges.js";
+import { checkRange } from "../kv/auth/rights.js";
+import type { KvError } from "../kv/error.js";
+import type { RangeEnd } from "../kv/model.js";
+import type { Command } from "../kv/operations/command.js";
+import type { WriteNumber, WriteWaiter } from "../server/requests/write.js";
+import type { Server } from "../server/server.js";
+import { type Rule, rightOf } from "./access.js";
+import { audited } from "./audit-writes.js";
+import type { Audit, AuditEntry } from "./auth/audit.js";
+import { ANONYMOUS, type Identity } from "./auth/identity.js";
+import type { Logins } from "./auth/logins.js";
+import type { Failure } from "./calls.js";
+import { ofKvError } from "./etcd/errors.js";
+
+/** How long a quorum may take to confirm that this server knows today's rights. After that the rights known here count. */
+const CONFIRM_MS_MAX = 1000;
+
+/** What all calls of a port share. */
+export type Guard = {
+  readonly server: Pick<Server, "read" | "nowMicros" | "coordinator"> & {
+    readonly store: Pick<Server["store"], "auth">;
+    readonly rights: Pick<Server["rights"], "onRightsChanged">;
+  };
+  readonly logins: Pick<Logins, "identify" | "lapseOf" | "hold">;
+  readonly audit: Pick<Audit, "isOn" | "wantsWrites" | "record">;
+};
+
+/** What all calls of a method share. `refusalStatus` replaces the status of every refusal. */
+export type Entrance = { readonly guard: Guard; readonly path: string; readonly access: Rule; readonly refusalStatus?: GrpcStatus };
+
+/** One of the checks of `kv/auth/rights.ts`. */
+export type Right = (auth: Auth, id: UserId) => KvError | undefined;
+export type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
+/** The fields of a line of the audit log that differ within a call. */
+export type About = Omit<AuditEntry, "who" | "caller" | "call" | "result">;
+
+export class Who {
+  readonly caller: Caller;
+  private readonly entrance: Entrance;
+  private readonly metadata: Metadata;
+  private verdict: Identity | Failure;
+  /** The auth revision at which `verdict` was found; 0 while users are off. */
+  private foundAt: number;
+
+  constructor(entrance: Entrance, caller: Caller, metadata: Metadata, verdict: Identity | Failure) {
+    const { auth } = entrance.guard.server.store;
+    this.entrance = entrance;
+    this.caller = caller;
+    this.metadata = metadata;
+    this.verdict = verdict;
+    this.foundAt = auth.isEnabled ? auth.revision : 0;
+  }
+
+  /** Anonymous if the proof was refused. */
+  get identity(): Identity {
+    const verdict = this.current();
+    return "status" in verdict ? ANONYMOUS : verdict;
+  }
+
+  /** Nobody while users are off: commands then name no caller. */
+  get id(): UserId {
+    return this.auth.isEnabled ? this.identity.id : NOBODY;
+  }
+
+  /** The keys that the caller may read now. */
+  get readable(): Ranges {
+    return this.auth.isEnabled ? (this.auth.rightsOf(this.id)?.read ?? []) : ALL_KEYS;
+  }
+
+  /** Why the caller lacks `right`, or its proof holds no more. Unlike `check`, it records nothing. */
+  lack(right: Right = rightOf(this.entrance.access)): Failure | undefined {
+    const { auth } = this;
+    if (!auth.isEnabled) {
+      return undefined;
+    }
+    const verdict = this.current();
+    if ("status" in verdict) {
+      return verdict;
+    }
+    const error = right(auth, verdict.id);
+    return this.entrance.guard.logins.lapseOf(verdict) ?? (error && ofKvError(error));
+  }
+
+  /** The refusal of a caller who lacks `right`: by default, that of the call's rule. */
+  check(right?: Right, keys?: Keys): Failure | undefined {
+    const failure = this.lack(right);
+    if (failure === undefined) {
+      return undefined;
+    }
+    this.record(failure.text, { key: keys?.key, rangeEnd: keys?.rangeEnd });
+    return { ...failure, status: this.entrance.refusalStatus ?? failure.status };
+  }
+
+  checkRead(keys: Keys): Failure | undefined {
+    return this.auth.isEnabled ? this.check(toRead(keys), keys) : undefined;
+  }
+
+  /** Calls `then` once this server knows all changes of rights that were acknowledged before, or has failed to learn them. */
+  confirmRights(then: () => void): void {
+    const { server } = this.entrance.guard;
+    const answer = (): number => {
+      then();
+      return 0;
+    };
+    if (server.coordinator === null) {
+      then();
+    } else {
+      server.read({ deadline: server.nowMicros() + CONFIRM_MS_MAX * MICROS_A_MILLI, answer, fail: then });
+    }
+  }
+
+  /** For a call that waits. Keeps its token alive, and calls `listener` before any event that follows a change of rights. Returns the end. */
+  follow(listener: () => void): () => void {
+    const { server, logins } = this.entrance.guard;
+    const release = logins.hold(this.identity);
+    const unsubscribe = server.rights.onRightsChanged(listener);
+    return () => {
+      release();
+      unsubscribe();
+    };
+  }
+
+  /** Writes as the caller. The server checks the rights to keys, at its door and when it applies the command. */
+  submit(server: Pick<Server, "submit">, command: Command, waiter: WriteWaiter, number?: WriteNumber): void {
+    const { audit } = this.entrance.guard;
+    server.submit(command, audit.isOn ? audited(this, command, waiter, audit.wantsWrites) : waiter, number, this.id);
+  }
+
+  /** Undoes a write of this call, even if its caller has lost the right to. */
+  cleanUp(server: Pick<Server, "submit">, command: Command, waiter: WriteWaiter): void {
+    server.submit(command, waiter, undefined, this.auth.isEnabled ? SERVER : NOBODY);
+  }
+
+  /** Writes a line of the audit log. */
+  record(result: string, about: About = {}): void {
+    const { guard, path } = this.entrance;
+    if (guard.audit.isOn) {
+      guard.audit.record({ who: this.identity, caller: this.caller, call: path, ...about, result });
+    }
+  }
+
+  private get auth(): Auth {
+    return this.entrance.guard.server.store.auth;
+  }
+
+  /** A token names its user for good. Other callers are looked up again after a change: users may be on now, or a name may be a user. */
+  private current(): Identity | Failure {
+    const { auth, verdict } = this;
+    if (auth.isEnabled && auth.revision !== this.foundAt && "proof" in verdict && verdict.proof !== "token" && verdict.proof !== "jwt") {
+      const found = this.entrance.guard.logins.identify(this.metadata, this.caller);
+      this.verdict = found instanceof Promise ? verdict : found;
+      this.foundAt = auth.revision;
+    }
+    return this.verdict;
+  }
+}
+
+export function toRead(keys: Keys): Right {
+  return (auth, id) => checkRange(auth, id, "read", keys);
+}
