@@ -45,6 +45,16 @@ test("a wrong guess holds up the next of its address, even if its sender has lef
   deepEqual(order, ["d true", "d true", "guesser left", "guesser true"]);
 });
 
+test("clients with an old password do not hold up one at their address that has the new one", async () => {
+  const hash = await passwords.hash("new", from("proxy"));
+  const login = (password: string) => passwords.check({ name: "n", password, hash }, from("proxy"));
+  await login("new");
+  await login("old");
+  const stale = Array.from({ length: 3 }, () => login("old"));
+  equal(await Promise.race([...stale, login("new")]), true);
+  deepEqual(await Promise.all(stale), [false, false, false]);
+});
+
 test("a flood is refused at its bound, and another address still gets in", async () => {
   let isGone = false;
   const flooder = from("flood", () => isGone);

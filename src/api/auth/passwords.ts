@@ -1,5 +1,5 @@
 /**
- * Hashes and checks passwords. A good password is remembered by a keyed hash, so that a storm of logins costs one bcrypt. Failures slow
+ * Hashes and checks passwords. Verdicts are remembered by a keyed hash, so that a storm of logins costs one bcrypt. Failures slow
  * their address down, and never lock an account. No password may be kept after its call.
  */
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
@@ -31,6 +31,9 @@ export type Sender = { readonly origin: string; readonly isGone: () => boolean }
 /** `hash`: undefined if there is no such user. */
 export type Attempt = { readonly name: string; readonly password: string; readonly hash: string | undefined };
 
+/** `wrong-again` is no guess, but a client with an old password. It must not hold up those at its address that have the new one. */
+type Verdict = "right" | "wrong" | "wrong-again";
+
 export function isBcryptHash(text: string): boolean {
   return BCRYPT_HASH.test(text);
 }
@@ -39,8 +42,9 @@ export class Passwords {
   private readonly cost: number;
   private readonly thread = new BcryptThread();
   private readonly key = randomBytes(32);
-  /** The keyed hash of the password that matched, by its bcrypt hash. */
-  private readonly good = new Map<string, Buffer>();
+  /** Keyed hashes of the attempts that bcrypt has judged. They are kept apart, so that a guesser cannot push out the right ones. */
+  private readonly right = new Map<string, true>();
+  private readonly wrong = new Map<string, true>();
   /** The last attempt of each address for each name. */
   private readonly lanes = new Map<string, Promise<unknown>>();
   private readonly failures = new Map<string, { readonly count: number; readonly atMs: number }>();
@@ -63,12 +67,16 @@ export class Passwords {
    */
   check({ name, password, hash }: Attempt, sender: Sender): Promise<boolean> {
     const counting = Buffer.from(password.slice(0, PASSWORD_BYTES_MAX + 1)).toString(); // a copy: a slice would hold all of a long one
-    const lane = this.macOf(`${sender.origin} ${name}`).toString("latin1");
-    return this.counted(sender, () => {
-      const judge = (): Promise<boolean> => this.judge(counting, hash, sender);
-      const verdict = this.lanes.get(lane)?.then(judge, judge) ?? judge();
-      this.lanes.set(lane, verdict);
-      return verdict.finally(() => this.lanes.get(lane) === verdict && this.lanes.delete(lane));
+    const lane = this.macOf(sender.origin, name);
+    return this.counted(sender, async () => {
+      const judge = (): Promise<Verdict> => this.judge({ name, password: counting, hash }, sender);
+      const judging = this.lanes.get(lane)?.then(judge, judge) ?? judge();
+      this.lanes.set(lane, judging);
+      const verdict = await judging.finally(() => this.lanes.get(lane) === judging && this.lanes.delete(lane));
+      if (verdict === "wrong-again") {
+        await this.pause(sender.origin);
+      }
+      return verdict === "right";
     });
   }
 
@@ -77,26 +85,26 @@ export class Passwords {
     this.thread.stop();
   }
 
-  private async judge(password: string, hash: string | undefined, sender: Sender): Promise<boolean> {
+  private async judge({ name, password, hash }: Attempt, sender: Sender): Promise<Verdict> {
     this.requireWanted(sender);
-    const mac = this.macOf(`${hash} ${password}`);
     // An unknown name takes as long as a wrong password.
     const wanted = hash ?? `$2b$${String(this.cost).padStart(2, "0")}$${".".repeat(53)}`;
-    const isRemembered = (): boolean => this.good.get(wanted)?.equals(mac) === true;
+    const mac = this.macOf(wanted, name, password);
+    if (this.wrong.has(mac)) {
+      return "wrong-again";
+    }
     const verify = async (bcrypt: Bcrypt): Promise<boolean> => {
-      const isGood = isRemembered() || isSameDigest(await bcrypt({ password, salt: wanted }), wanted);
-      if (isGood) {
-        remember(this.good, wanted, mac);
-      }
-      return isGood;
+      const isRight = this.right.has(mac) || isSameDigest(await bcrypt({ password, salt: wanted }), wanted);
+      remember(isRight ? this.right : this.wrong, mac, true);
+      return isRight;
     };
-    let isGood = isRemembered();
+    let isRight = this.right.has(mac);
     try {
-      isGood ||= await this.inTurn(sender, verify);
-      return isGood;
+      isRight ||= await this.inTurn(sender, verify);
+      return isRight ? "right" : "wrong";
     } finally {
-      if (!isGood) {
-        await this.pause(sender.origin); // also if the sender left early: it knows that the password is not the remembered one
+      if (!isRight) {
+        await this.pause(sender.origin); // also if the sender left early: it knows that the password is not a remembered one
       }
     }
   }
@@ -143,8 +151,8 @@ export class Passwords {
     this.waitingTotal += change;
   }
 
-  private macOf(text: string): Buffer {
-    return createHmac("sha256", this.key).update(text).digest();
+  private macOf(...texts: readonly string[]): string {
+    return createHmac("sha256", this.key).update(JSON.stringify(texts)).digest("base64");
   }
 }
 
