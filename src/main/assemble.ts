@@ -14,6 +14,7 @@ import { metricsPage } from "../api/http/metrics/metrics-page.js";
 import { pagesOf } from "../api/http/pages.js";
 import { clientServices, paxosServices, type ServicesOptions } from "../api/services.js";
 import { splitAddress } from "../base/address.js";
+import { MICROS_A_MILLI } from "../base/time.js";
 import { connect } from "../grpc/client.js";
 import type { Pressure } from "../grpc/connections.js";
 import { GrpcServer } from "../grpc/server.js";
@@ -133,6 +134,7 @@ export async function assemble(parts: Parts): Promise<RunningServer> {
   credentials.watch(ports, network);
   disk.onFailure((failure) => server.fatal(failure));
   await server.start();
+  warnIfOpen(parts, server);
   return {
     stop: () => void stop(parts, { server, ports, shut }),
     fail: (error) => server.fatal(error),
@@ -157,6 +159,25 @@ async function listen({ config, log, beforeListen }: Parts, ports: AllPorts): Pr
   }
   const where = { client: clientAddress, paxos: paxosAddress, connectionsMax: config.maxConnections };
   log.log("info", "listening", `Clients connect to ${clientAddress}, servers to ${paxosAddress}.`, where);
+}
+
+/** Warns of a server that anybody may use. Whether users are on is known after a read, unless that fails. */
+function warnIfOpen({ config, log }: Parts, server: Server): void {
+  const exposure = exposureOf(config);
+  const hasPassword = (config.rootPassword ?? config.rootPasswordFile) !== null;
+  const warn = (): number => {
+    const { auth } = server.store;
+    if (exposure !== null && !auth.isEnabled) {
+      log.log("warn", "open-to-all", exposure);
+    }
+    if (hasPassword && !auth.isEnabled && server.store.appliedSlot > 0) {
+      log.log("warn", "users-off", "Users are off: a root password counts only for a new cluster. `synod auth enable` turns them on.");
+    }
+    return 0;
+  };
+  if (exposure !== null || hasPassword) {
+    server.read({ deadline: server.nowMicros() + config.requestTimeoutMs * MICROS_A_MILLI, answer: warn, fail: warn });
+  }
 }
 
 async function awaitCoordinator(server: Server, clock: NodeClock, { requestTimeoutMs }: ServerConfig): Promise<boolean> {
@@ -277,10 +298,6 @@ function logStart(config: ServerConfig, storage: Storage, log: Logger): void {
   }
   for (const text of storage.warnings) {
     log.log("warn", "recovery", text);
-  }
-  const exposure = exposureOf(config);
-  if (exposure !== null) {
-    log.log("warn", "open-to-all", exposure);
   }
   const snapshot = durable.snapshot?.index ?? 0;
   log.log("info", "starting", `Synod ${config.version} starts on ${config.dataDir}.`, {

@@ -211,7 +211,7 @@ export function exposureOf(config: Pick<ServerConfig, "clientListen" | "clientCe
   const where = open.map(({ host, port }) =>
     isWildcard(host) ? `port ${port} on any interface of this machine` : joinAddress(host, port),
   );
-  return `Everybody who reaches ${where.join(" or ")} can read and change all data${how}. To ask for certificates, set cert, key and client_ca.`;
+  return `Everybody who reaches ${where.join(" or ")} can read and change all data${how}. To ask for certificates, set cert, key and client_ca. To ask for passwords, run \`synod auth enable\`.`;
 }
 
 function firstSecrets({ config, random, log }: CredentialsOptions): readonly Secret[] {

@@ -146,13 +146,13 @@ test("the Auth service", async (t) => {
     equal(statSync(auditLog).mode & 0o777, 0o600);
     const older = readFileSync(`${auditLog}.1`, "utf8");
     deepEqual(
-      ["-pw", "$2", base64(ETCD_HASH), root, ada].filter((secret) => older.includes(secret)),
+      ["-pw", "$04$", base64(ETCD_HASH), root, ada].filter((secret) => older.includes(secret)),
       [],
     );
   });
 });
 
-test("with JWTs a login writes nothing, and the npm client logs in again when its token is refused", async (t) => {
+test("with JWTs, the npm client logs in again when its token is refused", async (t) => {
   const jwtKey = join(folder, "jwt.pem");
   writeFileSync(jwtKey, generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "sec1", format: "pem" }));
   const server = await startServer({ ...QUICK, rootPassword: "first", jwtMethod: "ES256", jwtKey });
@@ -188,4 +188,17 @@ test("a file that cannot be used stops the start, and the error does not quote i
   for (const [options, text] of refusals) {
     await rejects(startServer({ ...QUICK, ...options }), ({ message }: Error) => text.test(message) && !message.includes("secret"));
   }
+});
+
+test("a root password does not turn users on in a cluster that exists, and the log says so", async (t) => {
+  const dataDir = join(folder, "existing");
+  await startServer({ dataDir }).then(async (first) => {
+    await askerOf(first.endpoint)("role/add", { name: "app" });
+    await first.stop();
+  });
+  const codes: string[] = [];
+  const server = await startServer({ dataDir, rootPassword: "late", onLog: ({ code }) => codes.push(code) });
+  t.after(() => server.stop());
+  deepEqual(await askerOf(server.endpoint)("status"), { authRevision: "2" });
+  ok(codes.includes("users-off"));
 });

@@ -11,14 +11,12 @@ import { type Permission, ROOT, type User } from "../../kv/auth/model.js";
 import { checkRoot } from "../../kv/auth/rights.js";
 import type { KvErrorKind } from "../../kv/error.js";
 import { OUTCOME_TRAILERS } from "../errors.js";
-import { ofKvError, Refusal, refusal } from "../etcd/errors.js";
+import { Refusal, refusal } from "../etcd/errors.js";
 import { headerOf } from "../etcd/header.js";
 import { type Call, cold, type Door, type Rpc } from "../rpc.js";
 import { entryOf, type Management } from "./audit-changes.js";
 import { AuthCall, type AuthOptions } from "./auth-call.js";
 import { authenticate } from "./authenticate.js";
-import type { Identity } from "./identity.js";
-import { isFailure } from "./logins.js";
 import { isBcryptHash, PASSWORD_BYTES_MAX } from "./passwords.js";
 
 const { method } = Auth;
@@ -68,14 +66,14 @@ function readCalls(options: AuthOptions): readonly Rpc[] {
   const { server } = options;
   /** The users as of now, for root and for a user for whom `isOwn` holds. */
   const read = async (call: Call, isOwn: (user: User) => boolean = () => false) => {
-    const who = await identify(options, call);
     await new AuthCall(options, call).catchUp();
     const { auth, revision } = server.store;
-    const user = auth.userOf(who.id);
-    const denial = user !== undefined && isOwn(user) ? undefined : checkRoot(auth, who.id);
-    requireProof(options, who);
+    const denial = call.who.check((_, id) => {
+      const user = auth.userOf(id);
+      return user !== undefined && isOwn(user) ? undefined : checkRoot(auth, id);
+    });
     if (denial !== undefined) {
-      throw new Refusal(ofKvError(denial));
+      throw new Refusal(denial);
     }
     return { auth, header: headerOf(server, revision) };
   };
@@ -141,14 +139,17 @@ type NewPassword = { readonly password: string; readonly hashedPassword: string 
 async function manage(options: AuthOptions, call: Call, wanted: Management, password?: NewPassword) {
   const { server, users } = options;
   const steps = new AuthCall(options, call);
-  const who = await identify(options, call);
-  const entry = { who, caller: call.responder.caller, ...entryOf(wanted) };
+  const { who } = call;
+  const entry = { who: who.identity, caller: call.responder.caller, ...entryOf(wanted) };
   try {
     const change = password === undefined ? wanted : { ...wanted, passwordHash: utf8Encode(await hashOf(steps, password)) };
     if (change.kind === "disable") {
       await steps.catchUp();
     }
-    requireProof(options, who);
+    const lack = who.lack(); // the caller's token may have ended while the call waited
+    if (lack !== undefined) {
+      throw new Refusal(lack);
+    }
     // Scripts disable what may be off already, and that needs no level that has users.
     const isNeedless = change.kind === "disable" && !server.store.auth.isEnabled;
     const reply = isNeedless ? undefined : await steps.submit(change, who.id);
@@ -177,22 +178,6 @@ async function hashOf({ options, sender }: AuthCall, { password, hashedPassword 
 /** etcd has no code for these. */
 function badPassword(text: string): Refusal {
   return new Refusal({ status: GRPC_STATUS.UNKNOWN, text, trailers: OUTCOME_TRAILERS["not-applied"] });
-}
-
-async function identify({ users }: AuthOptions, { responder, stream }: Call): Promise<Identity> {
-  const who = await users.logins.identify(responder.metadata(stream), responder.caller);
-  if (isFailure(who)) {
-    throw new Refusal(who);
-  }
-  return who;
-}
-
-/** The caller's token may have ended while the call waited. */
-function requireProof({ users }: AuthOptions, who: Identity): void {
-  const lapse = users.logins.lapseOf(who);
-  if (lapse !== undefined) {
-    throw new Refusal(lapse);
-  }
 }
 
 function found<T>(value: T | undefined, otherwise: KvErrorKind): T {
