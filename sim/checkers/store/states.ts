@@ -47,11 +47,11 @@ export class StateChecker implements Observer {
     });
   }
 
-  /** Compares all servers that are between two batches. */
+  /** Compares all servers that are between two batches. Before slot 1, one may not have learned the origin yet. */
   check({ engine, machines }: Observed): void {
     for (const [index, { server }] of machines.entries()) {
       const store = server?.store;
-      if (store !== undefined && !store.busy) {
+      if (store !== undefined && !store.busy && store.appliedSlot > 0) {
         this.see(engine.now, index, store.appliedSlot, store.stateHash());
         if (store.appliedSlot === this.replay.slot) {
           compareState(this.replay.model, index, store);
