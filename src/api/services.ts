@@ -22,6 +22,7 @@ import { Gate } from "./gate.js";
 import { keyValueHandlers } from "./key-value-service.js";
 import { keyspaceService } from "./keyspace/keyspace-service.js";
 import { noteTimes } from "./keyspace/revision-times.js";
+import { fitLongAnswers } from "./long/long-answer.js";
 import { memberService } from "./member-service.js";
 import { multiPaxosHandlers } from "./multi-paxos-service.js";
 import { recordingService } from "./recording/recording-service.js";
@@ -137,6 +138,7 @@ export function clientServices(options: ServicesOptions): ClientServices {
   } = options;
   const rpcs = clientRpcs(options);
   const heldBytesMax = Math.max(bufferBytes(config.maxMemoryBytes, 1 / 8, HELD_BYTES_MAX), REQUESTS_HELD_MIN * config.maxRequestBytes);
+  fitLongAnswers(config.maxMemoryBytes);
   const forServers = elsewhere([MULTI_PAXOS], `this port is for clients (my_addr); servers use ${config.paxosAddress} (my_paxos)`);
   return {
     ...new Gate({ server, logins, audit }, config.adminFrom).handlersOf(rpcs),

@@ -32,7 +32,7 @@ export interface GrpcLimits extends HandshakeLimits {
 }
 
 /** The memory of this machine, or of the container where that has less. */
-export function memoryBytes(): number {
+function memoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 }
 

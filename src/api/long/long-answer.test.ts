@@ -3,7 +3,7 @@
  * compaction under them, and readers that stop.
  */
 
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
 import { type TestContext, test } from "node:test";
@@ -20,7 +20,7 @@ import { kvService } from "../etcd/kv/kv-service.js";
 import { StoreBackend } from "../etcd/testing/store-backend.js";
 import { encode } from "../messages.js";
 import { handlersOf } from "../testing/handlers.js";
-import { STALL_SECONDS_MAX } from "./long-answer.js";
+import { fitLongAnswers, STALL_SECONDS_MAX } from "./long-answer.js";
 
 const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };
 const LEASES = [NO_LEASE, leaseId(5n), leaseId(-5n), leaseId(2n ** 56n - 1n), leaseId(2n ** 56n)];
@@ -148,7 +148,8 @@ test("a transaction's long ranges see its writes so far, at every depth", async 
   samePairs([previous.value.prevKv, ...after.value.kvs.slice(1)], pairs);
 });
 
-test("a reader that stops is cut off with an unknown outcome, and history is freed", async (t) => {
+/** A client that deletes all and does not read the pairs. `seconds` then pass at a time, until its pin is released. */
+async function cutOff(t: TestContext, seconds: number, meanwhile: (backend: StoreBackend) => void): Promise<string> {
   const { backend, port } = await start(t, many(10, MIB));
   // The answers' timer ends once it finds none open.
   await new Promise((resolve) => setTimeout(resolve, 1100));
@@ -160,13 +161,30 @@ test("a reader that stops is cut off with an unknown outcome, and history is fre
   call.end(Buffer.concat([messagePrefix(request.length), request]));
   const trailers = once(call, "trailers");
   await once(call, "readable");
+  meanwhile(backend);
   backend.apply({ kind: "compact", revision: backend.store.revision });
   equal(backend.store.isReclaiming, false);
   while (!backend.store.isReclaiming) {
-    t.mock.timers.tick(STALL_SECONDS_MAX * 1000);
+    t.mock.timers.tick(seconds * 1000);
     await new Promise(setImmediate);
   }
   call.resume();
-  const [{ "grpc-status": status, "synod-outcome": outcome }] = await trailers;
+  const [{ "grpc-status": status, "grpc-message": text, "synod-outcome": outcome }] = await trailers;
   deepEqual([status, outcome], [String(GRPC_STATUS.UNAVAILABLE), "unknown"]);
+  t.mock.timers.tick(1000); // ends the timer
+  return decodeURIComponent(text);
+}
+
+test("a reader that stops is cut off with an unknown outcome, and history is freed", async (t) => {
+  match(await cutOff(t, STALL_SECONDS_MAX, () => {}), /stopped reading/);
+});
+
+test("so is one whose answer keeps too much history", async (t) => {
+  fitLongAnswers(8 * MIB);
+  const overwrite = (backend: StoreBackend) => {
+    for (const size of many(3, MIB)) {
+      backend.apply({ kind: "put", key: key(0), value: new Uint8Array(size) });
+    }
+  };
+  match(await cutOff(t, 1, overwrite), /cannot keep its revision/);
 });

@@ -5,7 +5,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { uncleared } from "../../base/native.js";
-import { DEFAULT_LIMITS, memoryBytes } from "../../grpc/limits.js";
+import { DEFAULT_LIMITS } from "../../grpc/limits.js";
 import type { Outflow, OutflowSink, Responder } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import { MESSAGE_PREFIX_BYTES } from "../../http2/sender.js";
@@ -23,15 +23,23 @@ const PIECE_BYTES_MIN = 16 * 1024;
 const ANSWER_BYTES = 2048;
 const SLICE_MS = 0.5;
 
-/** An answer ends once its client has not taken a piece for this long, or its pin costs this much. */
+/** An answer ends once its client has not taken a piece for this long, or it has waited that long behind others of its stream. */
 export const STALL_SECONDS_MAX = 60;
-export const PIN_BYTES_MAX = memoryBytes() / 4;
+const BEHIND_SECONDS_MAX = 600;
+/** It also ends once its pin costs this much. */
+let pinBytesMax = DEFAULT_LIMITS.heldBytesMax;
+const PIN_SHARE = 1 / 8;
 const CHECK_MS = 1000;
-const STALLED = `The client has read nothing of this answer for ${STALL_SECONDS_MAX} s.`;
+const STALLED = "The client has stopped reading this answer.";
 const OVERTAKEN = "The client reads this answer so slowly that the server cannot keep its revision any longer.";
 
 /** What an answer is made from. */
 export type Pinned = { readonly pin: Pin; readonly memoryBytes: number };
+
+/** Fits the answers of this process to the memory that it may use. */
+export function fitLongAnswers(memoryBytes: number): void {
+  pinBytesMax = memoryBytes * PIN_SHARE;
+}
 
 const open = new Set<LongAnswer>();
 let timer: NodeJS.Timeout | undefined;
@@ -53,7 +61,9 @@ export class LongAnswer implements Outflow {
   /** What was written before the first pull. */
   private first: Uint8Array | undefined;
   /** Since the client took a piece; undefined while it waits for us. */
-  private idleSeconds: number | undefined;
+  private idleSeconds: number | undefined = 0;
+  /** Why it was cut off before it had a sink. */
+  private lateFailure: string | undefined;
   private isOver = false;
 
   /** `writing` makes whole messages. The pin is released when the answer ends, in whichever way. */
@@ -93,29 +103,33 @@ export class LongAnswer implements Outflow {
 
   close(): void {
     this.isOver = true;
+    this.lateFailure = undefined;
     open.delete(this);
     this.pinned.pin.release();
   }
 
   /** Once a second. */
   check(): void {
-    const { sink } = this;
-    if (sink === undefined) {
-      return; // it waits behind another answer, which is checked
-    }
     if (this.idleSeconds !== undefined) {
       this.idleSeconds++;
     }
-    const isStalled = (this.idleSeconds ?? 0) > STALL_SECONDS_MAX;
-    if (isStalled || this.pinned.pin.costBytes() > PIN_BYTES_MAX) {
-      this.close();
-      // It may be the answer of a write, so the status must not be one that stands for a refusal.
-      sink.fail(GRPC_STATUS.UNAVAILABLE, isStalled ? STALLED : OVERTAKEN, OUTCOME_TRAILERS.unknown);
+    const isStalled = (this.idleSeconds ?? 0) > (this.sink === undefined ? BEHIND_SECONDS_MAX : STALL_SECONDS_MAX);
+    if (isStalled || this.pinned.pin.costBytes() > pinBytesMax) {
+      this.cutOff(isStalled ? STALLED : OVERTAKEN);
     }
   }
 
+  /** It may be the answer of a write, so the status is not one that stands for a refusal. */
+  private cutOff(why: string): void {
+    this.close();
+    this.lateFailure = this.sink === undefined ? why : undefined;
+    this.sink?.fail(GRPC_STATUS.UNAVAILABLE, why, OUTCOME_TRAILERS.unknown);
+  }
+
   private readonly slice = (): true => {
-    if (!this.isOver) {
+    if (this.lateFailure !== undefined) {
+      this.cutOff(this.lateFailure);
+    } else if (!this.isOver) {
       assert(this.sink !== undefined, "an outflow begins before it is pulled");
       const { writer } = piece;
       piece.begin(Math.max(PIECE_BYTES_MIN, Math.min(PIECE_BYTES_MAX, Math.floor(PIECES_BYTES / open.size))));

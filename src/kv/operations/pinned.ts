@@ -36,7 +36,8 @@ export class PinnedRangeRead implements PinnedRange {
   }
 
   get memoryBytes(): number {
-    return this.rows.memoryBytes + (sorts(this.request) && !this.isRemembered ? 4 * (this.work?.matched ?? 0) : 0);
+    const sorted = sorts(this.request) && !this.isRemembered ? (this.work?.matched ?? 0) : 0;
+    return this.request.key.buffer.byteLength + this.rows.memoryBytes + sorted * Uint32Array.BYTES_PER_ELEMENT;
   }
 
   *slices(): Generator<PairList, undefined> {

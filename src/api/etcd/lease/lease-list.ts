@@ -5,47 +5,56 @@ import { keysIn } from "../../long/forms.js";
 import { LongAnswer } from "../../long/long-answer.js";
 import { fixed, items, message, type Part } from "../../long/parts.js";
 import { piece } from "../../long/piece.js";
+import { turns } from "../../turns.js";
 
 /** Leases between two yields. */
-const STEP_LEASES = 256;
+const STEP_LEASES = 1000;
 
 /** The fields `leases` of a LeaseLeasesResponse, `ID` of a LeaseStatus, and `keys` of a LeaseTimeToLiveResponse. */
 const LEASES = 2;
 const ID = 1;
 const KEYS = keysIn(5);
 
-/** `head`, and the leases as they are now. */
+/** `head`, and the leases as they are now. Their ids are copied whether or not the client reads: an open image keeps ended leases. */
 export function withLeases(head: Uint8Array, leases: KvStore["leases"]): LongAnswer {
-  const [measured, written] = [leases.openImage(), leases.openImage()];
+  const image = leases.openImage();
+  const ids = new BigInt64Array(image.size);
+  let [count, bytes, isWanted] = [0, 0, true];
+  const copy = (): boolean => {
+    for (let left = STEP_LEASES; left > 0 && isWanted && !image.done; left--) {
+      const lease = image.next();
+      if (lease !== undefined) {
+        ids[count++] = lease.id;
+        bytes += fieldBytes(int64Bytes(lease.id));
+      }
+    }
+    const isDone = image.done || !isWanted;
+    if (isDone) {
+      image.close();
+    }
+    return isDone;
+  };
   const all: Part = {
     *measure() {
-      let bytes = 0;
-      for (let count = 1; !measured.done; count++) {
-        const lease = measured.next();
-        bytes += lease === undefined ? 0 : fieldBytes(int64Bytes(lease.id));
-        if (count % STEP_LEASES === 0) {
-          yield;
-        }
+      while (!copy()) {
+        yield;
       }
       return bytes;
     },
     *write() {
-      for (let count = 1; !written.done; count++) {
-        const lease = written.next();
-        if (lease !== undefined) {
-          piece.writer.head(LEASES, int64Bytes(lease.id)).int64(ID, lease.id);
-        }
-        if (count % STEP_LEASES === 0 || piece.room === 0) {
+      for (const [index, id] of ids.subarray(0, count).entries()) {
+        piece.writer.head(LEASES, int64Bytes(id)).int64(ID, id);
+        if (index % STEP_LEASES === 0 || piece.room === 0) {
           yield;
         }
       }
     },
   };
+  turns.start(copy);
   const release = (): void => {
-    measured.close();
-    written.close();
+    isWanted = false;
   };
-  return new LongAnswer({ pin: { costBytes: () => 0, release }, memoryBytes: 0 }, message([fixed(head), all]));
+  return new LongAnswer({ pin: { costBytes: () => 0, release }, memoryBytes: ids.byteLength }, message([fixed(head), all]));
 }
 
 /** `head`, and `keys`. */
