@@ -239,6 +239,8 @@ export interface KvStore {
 
   /** The lowest revision to compact to so that at most `historyBytes` remain. */
   revisionLeaving(historyBytes: number): number;
+  /** Whether compacted history still takes memory. */
+  readonly hasCompacted: boolean;
   /** Whether compacted history is being freed. A read view would halt that. */
   readonly isReclaiming: boolean;
   /** Reclaims history that was compacted and memory that lies idle, for about `units` microseconds; true when nothing is left to do. */

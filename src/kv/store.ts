@@ -292,6 +292,10 @@ export class Store implements KvStore {
     return this.mvcc.revisionLeaving(historyBytes);
   }
 
+  get hasCompacted(): boolean {
+    return this.mvcc.hasCompactedEvents;
+  }
+
   get isReclaiming(): boolean {
     return this.mvcc.holds === 0 && this.mvcc.hasCompactedEvents;
   }

@@ -7,9 +7,11 @@ import { LIMITS } from "./config.js";
 const MIB = 1024 * 1024;
 
 /** Node, the program, and arrays that wait for the garbage collector. */
-const PROCESS_BYTES = 128 * MIB;
+const PROCESS_BYTES = 168 * MIB;
 /** The share of its pages that the store is sure to fill. The rest are gaps between values, which it closes in the background. */
 const PAGE_SHARE_USED = 3 / 4;
+/** Gaps that are not worth closing, and spare pages. */
+const PAGE_SLACK_BYTES = 12 * MIB;
 /** The share of the store's room that is left to history however much data there is, so that watchers can resume. */
 const HISTORY_SHARE_MIN = 1 / 8;
 /** Leases live on the JavaScript heap, which V8 limits to half of the memory. This many bytes for each keep them well below that. */
@@ -24,6 +26,11 @@ export function bufferBytes(memoryBytes: number, share: number, usual: number): 
 export function storeBytesWithin(memoryBytes: number): number {
   const left = memoryBytes - PROCESS_BYTES - bufferBytes(memoryBytes, 1 / 8, 512 * MIB);
   return Math.floor(Math.max(left * PAGE_SHARE_USED, memoryBytes / 16));
+}
+
+/** The most memory that the pages of a store with `bytes` of data and history need. */
+export function pageBytesFor(bytes: number): number {
+  return bytes / PAGE_SHARE_USED + PAGE_SLACK_BYTES;
 }
 
 /** The most bytes of current keys, values and leases. */

@@ -176,9 +176,9 @@ export class Server {
     this.leases = new Leases({ ...parts, pingMs: config.pingMs, notices: this.notices });
     const failRate = new FailRate(config.failRate, seedPrng(drawSeed(random)));
     this.intake = new Intake({ ...parts, leases: this.leases, notices: this.notices, failRate });
-    this.snapshots = new Snapshots(parts);
-    this.logSender = new LogSender(parts);
     this.memory = new MemoryWatch(parts);
+    this.snapshots = new Snapshots({ ...parts, memory: this.memory, failAll: (why) => this.failAll(why) });
+    this.logSender = new LogSender(parts);
     this.retention = new Retention({ ...parts, memory: this.memory });
     const isNew = given.durable.clusterId === NO_CLUSTER;
     this.housekeeping = new Housekeeping({ ...parts, memory: this.memory, retention: this.retention, isNew });
@@ -210,9 +210,11 @@ export class Server {
       waiter.fail(this.life.absence());
       return;
     }
-    const refusal = this.disk.refusal ?? this.memory.refusalOf(command);
-    if (refusal !== null) {
-      waiter.fail(new StoreError("no-space", "not-applied", `${refusal} Nothing was written.`));
+    const { refusal } = this.disk;
+    const shortage =
+      refusal === null ? this.memory.refusalOf(command) : new StoreError("no-space", "not-applied", `${refusal} Nothing was written.`);
+    if (shortage !== null) {
+      waiter.fail(shortage);
       return;
     }
     const { store } = this;
@@ -244,7 +246,7 @@ export class Server {
   /** The event loop's turn ends: its writes become one batch, or go to the coordinator; its reads share one round. */
   private onTurnEnd(mayCut: boolean): boolean {
     this.applier.endTurn();
-    this.proposals.cut(mayCut);
+    this.proposals.cut(mayCut && !this.memory.holdsWrites);
     this.leases.flush();
     const hasAnswered = this.reads.flush();
     this.meter.mark(this.writes.waiting);
@@ -444,7 +446,7 @@ export class Server {
       replica,
       applied: this.applier.applied,
       store: this.store.stats(),
-      stateHash: this.store.busy ? null : this.store.stateHash(),
+      stateHash: this.store.busy || this.applier.isDropped ? null : this.store.stateHash(),
       diskBytes: storage.diskBytes(),
       uptimeMs: Math.floor((this.nowMicros() - this.startedAt) / MICROS_A_MILLI),
       blocked: this.unreadable ?? (replica.blocked === null ? null : (refusals[0] ?? replica.blocked)),

@@ -13,7 +13,7 @@ import { quoteText } from "../config/text-format.js";
 /** A server needs one of these settings. */
 const MEMBER_LISTS = ["replica", "join"];
 /** Unless they are set, these follow the machine or the cluster. A saved text must not fix their defaults. */
-const ADAPTING = ["max_memory_bytes", "quota_bytes", "history_max_age_ms", "history_max_bytes"];
+const ADAPTING = ["max_memory_bytes", "quota_bytes", "history_max_age_ms", "history_max_bytes", "snapshot_every_bytes"];
 
 /** Prints the settings. If a server could not start with them, it says why and the status is 128. */
 export async function runConfigShow(text: string | undefined, flags: Flags): Promise<number> {

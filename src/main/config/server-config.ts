@@ -6,6 +6,7 @@ import { resolve } from "node:path";
 import { parseAddress } from "../../base/address.js";
 import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.js";
 import { type CertificateFiles, LIMITS, NAME_BYTES_MAX, type ScalarSettings, type ServerConfig } from "../../server/config.js";
+import { bufferBytes } from "../../server/memory.js";
 import { usualSecretFile } from "../secret-file.js";
 import { machineMemoryBytes } from "./machine-memory.js";
 import { connectionsWithin } from "./open-files.js";
@@ -128,11 +129,14 @@ function checkScalars(merged: RawSettings, openFiles = Number.POSITIVE_INFINITY)
     return [setting.key, raw === undefined ? setting.default : checked(setting, raw)];
   });
   const scalars = Object.fromEntries(entries) as ScalarSettings;
-  const { maxKeyBytes, maxRequestBytes, windowBytes, segmentBytes } = scalars;
+  const { maxKeyBytes, maxRequestBytes, windowBytes, segmentBytes, snapshotEveryBytes } = scalars;
+  const maxMemoryBytes = scalars.maxMemoryBytes || machineMemoryBytes();
   return {
     ...scalars,
     maxConnections: Math.min(scalars.maxConnections, connectionsWithin(openFiles)),
-    maxMemoryBytes: scalars.maxMemoryBytes || machineMemoryBytes(),
+    maxMemoryBytes,
+    // A start replays this much, and leaves it behind as garbage.
+    snapshotEveryBytes: merged.has("snapshot_every_bytes") ? snapshotEveryBytes : bufferBytes(maxMemoryBytes, 1 / 8, snapshotEveryBytes),
     // Unless they are set, these follow the largest request.
     maxKeyBytes: merged.has("max_key_bytes") ? maxKeyBytes : Math.min(maxKeyBytes, maxRequestBytes),
     windowBytes: merged.has("window_bytes") ? windowBytes : Math.max(windowBytes, maxRequestBytes),

@@ -59,6 +59,11 @@ export class Lifecycle {
     this.refusal = why;
   }
 
+  /** Ends the refusal for this reason, unless another one has replaced it. */
+  takeRequests(why: string): void {
+    this.refusal = this.refusal === why ? null : this.refusal;
+  }
+
   /** From starting to running, from running to stopping; false where the server is not in the phase before. */
   advance(to: "running" | "stopping"): boolean {
     const due = this.current === (to === "running" ? "starting" : "running");

@@ -5,9 +5,11 @@
 import { assert } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
+import { promptCollection } from "../../base/native.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { SLICE_UNITS } from "../../kv/limits.js";
 import type { ReplySink } from "../../kv/operations/reply.js";
+import { Store } from "../../kv/store.js";
 import type { Batch } from "../../paxos/terms/batch.js";
 import { type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
@@ -42,6 +44,8 @@ export class Applier {
   private running = false;
   private resumeScheduled = false;
   private stopped = false;
+  /** Whether `store` is only a placeholder, until `replaceStore`. */
+  isDropped = false;
   /** Units that are left in this turn. */
   private units = TURN_UNITS;
   private appliedSlot: Slot;
@@ -83,9 +87,17 @@ export class Applier {
     this.run();
   }
 
+  /** Lets go of the state, to make room for the one that will replace it. Nothing is applied until then. */
+  dropStore(): void {
+    this.kv = Store.empty();
+    this.isDropped = true;
+    promptCollection();
+  }
+
   /** Another state takes over, at a later slot; batches that it covers are not applied again. */
   replaceStore(store: KvStore): void {
     assert(store.appliedSlot >= this.appliedSlot, "a snapshot never takes the state back");
+    this.isDropped = false;
     this.kv = store;
     this.appliedSlot = slotOf(store.appliedSlot);
     this.queue = this.queue.slice(this.from).filter(({ slot }) => slot > store.appliedSlot);
@@ -96,7 +108,7 @@ export class Applier {
   }
 
   private run(): void {
-    if (this.running || this.resumeScheduled || this.stopped) {
+    if (this.running || this.resumeScheduled || this.stopped || this.isDropped) {
       return;
     }
     this.running = true;

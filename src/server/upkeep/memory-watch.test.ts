@@ -41,7 +41,7 @@ const warningsOf = (cluster: TestCluster, i = 0): string => cluster.server(i).st
 test("the quota of a new cluster fits its memory, and is 2 GiB from 4 GiB of memory on", () => {
   deepEqual(
     [256, 512, 1024, 2048, 4096, 65_536].map((mib) => quotaWithin(mib * MIB) / MIB),
-    [54, 180, 432, 992, 2048, 2048],
+    [31, 157, 409, 962, 2048, 2048],
   );
   for (let memory = 32 * MIB; memory < 64 * GIB; memory += Math.ceil(memory / 7)) {
     ok(quotaWithin(memory) <= dataBytesWithin(memory), `no warning in ${memory} bytes`);
@@ -53,7 +53,7 @@ test("a cluster keeps its first quota when its memory changes, warns if it canno
   const config = { isSet: UNSET, maxMemoryBytes: GIB };
   const cluster = await TestCluster.started(1, config);
   await cluster.run(1500);
-  deepEqual([statsOf(cluster).quotaBytes, warningsOf(cluster)], [432 * MIB, ""]);
+  deepEqual([statsOf(cluster).quotaBytes, warningsOf(cluster)], [409 * MIB, ""]);
   const restart = async (changes: Partial<ServerConfig>): Promise<void> => {
     cluster.kill(0);
     cluster.reconfigure(0, changes);
@@ -61,12 +61,12 @@ test("a cluster keeps its first quota when its memory changes, warns if it canno
     await cluster.run(7000);
   };
   await restart({ maxMemoryBytes: 64 * GIB });
-  deepEqual([statsOf(cluster).quotaBytes, warningsOf(cluster)], [432 * MIB, ""]);
+  deepEqual([statsOf(cluster).quotaBytes, warningsOf(cluster)], [409 * MIB, ""]);
   await restart({ maxMemoryBytes: 256 * MIB });
-  equal(statsOf(cluster).quotaBytes, 432 * MIB);
-  match(warningsOf(cluster), /^The quota of 432 MiB does not fit. The 256 MiB of memory of this server hold at most 63 MiB of data/);
-  await restart({ isSet: { ...UNSET, quotaBytes: true }, quotaBytes: 50 * MIB });
-  deepEqual([statsOf(cluster).quotaBytes, warningsOf(cluster)], [50 * MIB, ""]);
+  equal(statsOf(cluster).quotaBytes, 409 * MIB);
+  match(warningsOf(cluster), /^The quota of 409 MiB does not fit. The 256 MiB of memory of this server hold at most 36.8 MiB of data/);
+  await restart({ isSet: { ...UNSET, quotaBytes: true }, quotaBytes: 30 * MIB });
+  deepEqual([statsOf(cluster).quotaBytes, warningsOf(cluster)], [30 * MIB, ""]);
 });
 
 test("every server refuses what a small follower cannot hold; reads, deletes and writes that add nothing go on", async () => {
@@ -150,4 +150,47 @@ test("history is cut to history_max_revisions every five minutes, as etcd does",
   await cluster.run(REVISIONS_INTERVAL_MS);
   const { revision, compactedRevision } = statsOf(cluster);
   deepEqual([revision, compactedRevision + 1, warningsOf(cluster)], [21, 16, ""], "revision 16 can still be read");
+});
+
+test("while a backup keeps compacted history in memory, writes wait, then puts are refused, and deletes go on", async () => {
+  const cluster = await TestCluster.started(1, { maxMemoryBytes: 16 * MIB });
+  const value = "v".repeat(500_000);
+  await cluster.outcomeOf(cluster.put(0, "other", "1"));
+  const backup = cluster.server(0).openBackup();
+  let box = cluster.put(0, "k", value);
+  for (let i = 0; i < 40; i++) {
+    await cluster.run(100);
+    box = box.outcome === null ? box : cluster.put(0, "k", value);
+  }
+  equal(box.outcome, null, "a write waits");
+  ok(statsOf(cluster).memoryBytes < 16 * MIB);
+  equal(await cluster.outcomeOf(box), "ok");
+  match(await cluster.outcomeOf(cluster.put(0, "k", value)), /full until a snapshot, backup or long read ends/);
+  equal(await submit(cluster, 0, { kind: "deleteRange", key: utf8Encode("other") }), "deleteRange");
+  backup.close();
+  await cluster.run(500);
+  equal(await cluster.outcomeOf(cluster.put(0, "k", value)), "ok");
+});
+
+test("a server without room for two states drops its own to load a snapshot, and serves nobody meanwhile", async () => {
+  const cluster = await TestCluster.started(3, { maxMemoryBytes: TINY, snapshotEverySlots: 5, snapshotEveryBytes: 65_536, keepSlots: 0 });
+  const first = present(cluster.coordinator(), "there is a coordinator");
+  const behind = (first + 1) % 3;
+  for (const key of "abcd") {
+    await cluster.outcomeOf(cluster.put(first, key, VALUE));
+  }
+  await cluster.run(500);
+  cluster.lose = (_, to) => to === cluster.addresses[behind];
+  for (let i = 0; i < 60; i++) {
+    equal(await cluster.outcomeOf(cluster.put(first, "a", `${VALUE.slice(2)}${i}`)), "ok");
+    await cluster.run(50);
+  }
+  const server = cluster.server(behind);
+  const seen = new Set<string>();
+  const look = (): boolean => seen.add(`${server.store.stats().keys} keys, ${server.serves ? "serves" : "refuses"}`).size > 0;
+  cluster.lose = () => false;
+  await cluster.until(() => look() && server.store.revision === cluster.server(first).store.revision, 10_000);
+  deepEqual([...seen], ["4 keys, serves", "0 keys, refuses"]);
+  equal(await cluster.outcomeOf(cluster.put(behind, "b", "new")), "ok");
+  equal(await cluster.outcomeOf(cluster.get(behind, "a")), `${VALUE.slice(2)}59`);
 });

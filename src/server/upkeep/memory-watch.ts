@@ -2,6 +2,7 @@
  * Keeps the store within the memory of the smallest server that may vote: it refuses growth where a write arrives, and warns before that.
  * It counts bytes as the quota does, so a delete makes room at once. It must never refuse a write that adds nothing.
  */
+import { promptCollection } from "../../base/native.js";
 import { formatBytes } from "../../base/quantities.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { KvStore } from "../../kv/kv-store.js";
@@ -14,9 +15,15 @@ import type { ServerConfig } from "../config.js";
 import type { Logger } from "../logger.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
-import { dataBytesWithin, leasesWithin, storeBytesWithin } from "../memory.js";
+import { dataBytesWithin, leasesWithin, pageBytesFor, storeBytesWithin } from "../memory.js";
+import { StoreError } from "../requests/store-error.js";
 
 const CHECK_INTERVAL_MS = 1000;
+/** How long writes wait for memory to be freed. After that puts are refused, so that all else goes on. */
+export const WAIT_MS_MAX = 3000;
+/** Each write leaves several copies of itself as garbage, and V8 lets 100 MiB of that gather. A small server collects it more often. */
+const SMALL_BYTES = 512 * 1024 * 1024;
+const COLLECTION_BYTES = 4 * 1024 * 1024;
 const REMEDY = "give it more memory (max_memory_bytes)";
 
 export type MemoryWatchOptions = {
@@ -32,6 +39,12 @@ export class MemoryWatch {
   private readonly options: MemoryWatchOptions;
   private notices: readonly Notice[] = [];
   private nextCheck: Micros = 0;
+  /** Since when compacted history fills this server's memory. It cannot be freed while a snapshot, a backup or a long read uses it. */
+  private cloggedSince: Micros | null = null;
+  /** Whether no batch may be proposed now. */
+  holdsWrites = false;
+  /** The bytes that were decided at the last collection of garbage. */
+  private collectedAt = 0;
   /** The server that has only `bytes`. */
   private who = "this server";
   /** The memory that the store must fit into. */
@@ -50,7 +63,30 @@ export class MemoryWatch {
   }
 
   /** Why there is no memory for `command`; null if there is. This is the hot path. */
-  refusalOf(command: Command): string | null {
+  refusalOf(command: Command): StoreError | null {
+    const lack = this.lackOfRoom(command);
+    if (lack !== null) {
+      return new StoreError("no-space", "not-applied", `${lack} Nothing was written.`);
+    }
+    if (
+      this.cloggedSince !== null &&
+      !this.holdsWrites &&
+      (command.kind === "put" || command.kind === "txn") &&
+      growthOf(command, null) > 0
+    ) {
+      const text = `The memory of this server is full until a snapshot, backup or long read ends. Try again, or ${REMEDY}.`;
+      return new StoreError("overloaded", "not-applied", `${text} Nothing was written.`);
+    }
+    return null;
+  }
+
+  /** Whether a snapshot of `bytes` can be loaded beside the state that it replaces. */
+  hasRoomBeside(bytes: number): boolean {
+    const { dataBytes } = this.options.applier.store.stats();
+    return dataBytes + Math.max(bytes, dataBytes) <= storeBytesWithin(this.options.config.maxMemoryBytes);
+  }
+
+  private lackOfRoom(command: Command): string | null {
     const { store } = this.options.applier;
     const isLease = command.kind === "grantLease";
     if (isLease && store.leases.size >= leasesWithin(this.bytes)) {
@@ -63,12 +99,21 @@ export class MemoryWatch {
   }
 
   tick(now: Micros): void {
-    const { config, driver, log } = this.options;
+    const { config, driver, log, applier } = this.options;
+    const { memoryBytes, dataBytes } = applier.store.stats();
+    const isClogged =
+      applier.store.hasCompacted && memoryBytes > pageBytesFor(Math.max(dataBytes, storeBytesWithin(config.maxMemoryBytes)));
+    this.cloggedSince = isClogged ? (this.cloggedSince ?? now) : null;
+    this.holdsWrites = this.cloggedSince !== null && now - this.cloggedSince < WAIT_MS_MAX * MICROS_A_MILLI;
     const smallest = smallestMemory(driver.replica);
     const isOther = smallest !== null && smallest.bytes < config.maxMemoryBytes;
     this.who = isOther ? smallest.address : "this server";
     this.bytes = isOther ? smallest.bytes : config.maxMemoryBytes;
     this.dataBytesMax = dataBytesWithin(this.bytes);
+    if (config.maxMemoryBytes <= SMALL_BYTES && driver.replica.decidedBytes - this.collectedAt >= COLLECTION_BYTES) {
+      this.collectedAt = driver.replica.decidedBytes;
+      promptCollection();
+    }
     if (now >= this.nextCheck) {
       this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
       const before = this.notices;

@@ -23,16 +23,18 @@ import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.js";
 import { sizeText, timeText } from "../recording/quantities.js";
 import type { WriteQueue } from "../requests/write-queue.js";
 import type { ServerStorage } from "../storage-port.js";
+import type { MemoryWatch } from "./memory-watch.js";
 import { type ScheduleConfig, SnapshotSchedule } from "./snapshot-schedule.js";
 
 /** Work on a snapshot in one turn, in the state machine's units of about a microsecond, and the pause after it. */
 const SLICE_UNITS = 1500;
 const PAUSE_MS = 1;
+const DROPPED = "This server loads the state of another one, and has no memory to keep its own meanwhile.";
 
 export type SnapshotsOptions = {
   readonly config: ScheduleConfig;
   readonly clock: Clock;
-  readonly life: Pick<Lifecycle, "guard" | "fatal">;
+  readonly life: Pick<Lifecycle, "guard" | "fatal" | "refuseRequests" | "takeRequests">;
   readonly log: Logger;
   readonly network: Pick<PeerNetwork, "send">;
   readonly storage: Pick<ServerStorage, "snapshots" | "logDamage" | "freeBytes">;
@@ -42,6 +44,9 @@ export type SnapshotsOptions = {
   readonly restore: () => Restore;
   readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
   readonly applier: Applier;
+  readonly memory: Pick<MemoryWatch, "hasRoomBeside">;
+  /** Fails all requests and ends all watches. */
+  readonly failAll: (why: string) => void;
   /** Must be told when the state is replaced, because it misses the replies of the skipped slots. */
   readonly writes: Pick<WriteQueue, "onGap">;
 };
@@ -284,9 +289,21 @@ export class Snapshots {
     this.loading = true;
     this.giveUp();
     const complete = receiver !== null && receiver.meta.index === meta.index && (await this.place(receiver));
+    if (complete && !this.options.memory.hasRoomBeside(meta.bytes)) {
+      this.options.life.guard(() => this.dropState());
+    }
     const store = complete ? await this.restore(meta) : null;
     this.loading = false;
     this.options.life.guard(() => this.takeOver(meta, store));
+  }
+
+  /** Otherwise the kernel would kill this server while it loads, and again after each start. */
+  private dropState(): void {
+    const { life, log, failAll, applier } = this.options;
+    log.log("warn", "state-dropped", DROPPED);
+    life.refuseRequests(DROPPED);
+    failAll(DROPPED);
+    applier.dropStore();
   }
 
   /** Whether what was received verifies, and is in place. */
@@ -334,8 +351,9 @@ export class Snapshots {
   }
 
   private takeOver(meta: SnapshotMeta, store: KvStore | null): void {
-    const { log, driver, applier, writes } = this.options;
+    const { life, log, driver, applier, writes } = this.options;
     if (store === null) {
+      assert(!applier.isDropped, "a snapshot with intact bytes loads; a restart brings back the state that made room for it");
       driver.deliver({ kind: "snapshotLoaded", meta, ok: false });
       return;
     }
@@ -343,6 +361,7 @@ export class Snapshots {
     // This must come first: slots after the snapshot are applied at once, and their replies depend on knowing about the gap.
     writes.onGap();
     applier.replaceStore(store);
+    life.takeRequests(DROPPED);
     const text = `This server was too far behind, and took the state of slot ${meta.index} from another one.`;
     log.log("info", "snapshot-loaded", text, { slot: meta.index });
     driver.deliver({ kind: "snapshotLoaded", meta, ok: true });

@@ -1,0 +1,48 @@
+/** A real server that is told of 256 MiB stays within them, whatever is written. Linux reports the most that it has had. */
+import assert from "node:assert/strict";
+import { existsSync, readFileSync } from "node:fs";
+import { test } from "node:test";
+import { connect } from "../../packages/client/src/index.js";
+import { withCluster } from "../support/cluster.js";
+import { synod } from "../support/processes.js";
+
+const MEMORY_BYTES = 256 * 1024 * 1024;
+const VALUE = "v".repeat(100_000);
+const skip = !existsSync("/proc/self/status") && "needs /proc";
+
+test("history and data stay within the memory, also under a quota that does not fit", { skip }, async (t) => {
+  const settings = { max_memory_bytes: MEMORY_BYTES, quota_bytes: 2 * 1024 ** 3 };
+  const commandOf = ([, ...command]: readonly string[]) => ["env", `SYNOD_MAX_MEMORY_BYTES=${MEMORY_BYTES}`, "sh", ...command];
+  await withCluster({ size: 1, settings, commandOf }, async (cluster) => {
+    const server = cluster.server(0);
+    const assertFits = (when: string): void => {
+      const peak = 1024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${server.pid}/status`, "utf8"))?.[1]);
+      t.diagnostic(`${when}: at most ${Math.round(peak / 2 ** 20)} MiB`);
+      assert.ok(peak < MEMORY_BYTES, `${when}: ${peak} bytes`);
+    };
+    await using db = connect(server.clientAddress);
+    const write = async (count: number, keyOf: (i: number) => string): Promise<void> => {
+      for (let i = 0; i < count; i += 10) {
+        await Promise.all(Array.from({ length: 10 }, (_, k) => db.put(keyOf(i + k), VALUE)));
+      }
+    };
+    await write(3000, () => "one");
+    assertFits("one key");
+    await assert.rejects(
+      write(3000, (i) => `key/${i}`),
+      { code: "no-space", message: /256 MiB of memory of this server hold at most/ },
+    );
+    await write(3000, (i) => `key/${i % 350}`);
+    assertFits("full");
+    assert.match(server.log, /The quota of 2 GiB does not fit/);
+    assert.match((await synod(["status", "--endpoints", server.clientAddress])).stdout, /The quota of 2 GiB does not fit/);
+
+    await server.kill();
+    cluster.start();
+    await cluster.awaitCoordinator();
+    assert.equal(await db.get("one"), VALUE);
+    assertFits("restart");
+    await db.deleteRange({ prefix: "key/" });
+    await db.put("new", VALUE);
+  });
+});
