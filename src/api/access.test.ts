@@ -75,7 +75,7 @@ test("of etcd's calls a web page without a token may make those that change noth
   const page = { ...nobody, isPage: true };
   assert.deepEqual(
     etcd.filter((method) => bar(pathOf(method), page) === undefined).map(({ name }) => name),
-    ["Range", "RangeStream", "Watch", "LeaseTimeToLive", "LeaseLeases", "MemberList", "Status"],
+    ["Range", "RangeStream", "Watch", "LeaseTimeToLive", "LeaseLeases", "MemberList", "Status", "AuthStatus", "Authenticate"],
   );
   assert.deepEqual(
     etcd.filter((method) => bar(pathOf(method), nobody) !== undefined),

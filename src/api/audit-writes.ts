@@ -1,10 +1,15 @@
 /** The lines of the audit log for a write: one if it is refused for lack of rights and, on request, one for each range that it wrote. */
+
 import { errorText, type KvErrorKind } from "../kv/error.js";
 import type { Operation, OperationResult } from "../kv/model.js";
 import type { Command } from "../kv/operations/command.js";
 import type { Reply } from "../kv/operations/reply.js";
 import type { WriteWaiter } from "../server/requests/write.js";
-import type { About, Who } from "./who.js";
+import type { AuditEntry } from "./auth/audit.js";
+
+/** The fields of a line that differ within a call. */
+export type About = Omit<AuditEntry, "who" | "caller" | "call" | "result">;
+type Recorder = { record(result: string, about?: About): void };
 
 const OF_RIGHTS: ReadonlySet<KvErrorKind> = new Set(["permission-denied", "user-empty", "user-not-found", "invalid-auth-token"]);
 
@@ -12,7 +17,7 @@ const OF_RIGHTS: ReadonlySet<KvErrorKind> = new Set(["permission-denied", "user-
 type Outline = About | { readonly success: readonly Outline[]; readonly failure: readonly Outline[] } | null;
 
 /** The same waiter, which also records the outcome. The Auth service records its own commands. */
-export function audited(who: Pick<Who, "record">, command: Command, waiter: WriteWaiter, wantsWrites: boolean): WriteWaiter {
+export function audited(who: Recorder, command: Command, waiter: WriteWaiter, wantsWrites: boolean): WriteWaiter {
   if (command.kind === "auth") {
     return waiter;
   }

@@ -11,7 +11,6 @@ import type { WriteWaiter } from "../server/requests/write.js";
 import type { Server } from "../server/server.js";
 import { type ApiError, OUTCOME_TRAILERS, ofKvError, ofStoreError } from "./errors.js";
 import type { LongAnswer } from "./long/long-answer.js";
-import type { Who } from "./who.js";
 
 /** We time out this share ahead of the client's deadline, up to the maximum below, so that the client still hears the reason. */
 const ANSWER_AHEAD_SHARE = 0.1;
@@ -40,7 +39,6 @@ export function refuseWrite({ status, text }: ApiError, responder: Responder, st
 export type CallOf = {
   readonly responder: Responder;
   readonly stream: number;
-  readonly who: Who;
   readonly deadline: number;
   readonly needsCoordinator?: boolean;
 };

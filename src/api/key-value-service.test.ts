@@ -20,9 +20,9 @@ import { StoreError } from "../server/requests/store-error.js";
 import type { WriteWaiter } from "../server/requests/write.js";
 import { REQUEST_MS_MAX } from "./calls.js";
 import { type KeyValueBackend, type KeyValueLimits, keyValueHandlers } from "./key-value-service.js";
-import type { RawHandler } from "./rpc.js";
 import { SessionTokens } from "./session-token.js";
 import { anybody } from "./testing/handlers.js";
+import type { RawHandler } from "./who.js";
 
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 const text = (value: Uint8Array): string => new TextDecoder().decode(value);

@@ -13,17 +13,16 @@ import type { Reply } from "../kv/operations/reply.js";
 import type { ReadWaiter } from "../server/requests/reads.js";
 import type { StoreError } from "../server/requests/store-error.js";
 import type { Server } from "../server/server.js";
-import { type CallOf, deadlines, refuseWrite, WriteCall } from "./calls.js";
+import { deadlines, refuseWrite, WriteCall } from "./calls.js";
 import { compareAndSetTxn, encodeCompareAndSet } from "./compare-and-set.js";
 import { type ApiError, ofStoreError, tooLargeRequest } from "./errors.js";
 import { decodeKeyValue, encodeSlice, type KeyValue } from "./key-value-codec.js";
 import { valuesIn } from "./long/forms.js";
 import { LongAnswer, SHORT_BYTES_MAX } from "./long/long-answer.js";
 import { items, message } from "./long/parts.js";
-import type { RawHandler } from "./rpc.js";
 import { readWriteNumber } from "./session-service.js";
 import { SessionTokens } from "./session-token.js";
-import type { Who } from "./who.js";
+import type { CallBy, RawHandler, Who } from "./who.js";
 
 export type KeyValueLimits = {
   readonly maxKeyBytes: number;
@@ -65,7 +64,7 @@ export function keyValueHandlers(server: KeyValueBackend, limits: KeyValueLimits
       if ("status" in command) {
         return refuseWrite(command, responder, stream);
       }
-      who.submit(server, command, new WriteCall({ responder, stream, who, deadline: deadlineOf(responder, stream) }, encode), number);
+      who.submit(server, command, new WriteCall({ responder, stream, deadline: deadlineOf(responder, stream) }, encode), number);
     };
   return {
     get: (message, responder, stream, who) => {
@@ -105,7 +104,7 @@ class GetCall implements ReadWaiter {
   private readonly stream: number;
   private readonly who: Who;
 
-  constructor(server: KeyValueBackend, key: Uint8Array, { responder, stream, who, deadline }: CallOf) {
+  constructor(server: KeyValueBackend, key: Uint8Array, { responder, stream, who, deadline }: CallBy) {
     this.deadline = deadline;
     this.server = server;
     this.key = key;

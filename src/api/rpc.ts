@@ -1,11 +1,11 @@
 import type { DescMessage, DescMethod, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { pathOf } from "../grpc/path.js";
-import type { Responder, ServerStream } from "../grpc/service.js";
+import type { Responder } from "../grpc/service.js";
 import type { GrpcStatus } from "../grpc/status.js";
 import type { Rule } from "./access.js";
 import { fail, failureOf } from "./etcd/calls.js";
 import { decode, encode } from "./messages.js";
-import type { Who } from "./who.js";
+import type { RawHandler, RawStreamHandler, Who } from "./who.js";
 
 /** How a call is reached. */
 export type Door = {
@@ -17,9 +17,6 @@ export type Door = {
   /** While users are on, the stream opens for everybody, and its handler refuses single requests. */
   readonly checksEachRequest?: true;
 };
-
-export type RawHandler = (message: Uint8Array, responder: Responder, stream: number, who: Who) => void;
-export type RawStreamHandler = (stream: ServerStream, who: Who) => void;
 
 export type Rpc = Omit<Door, "http"> & {
   readonly method: DescMethod;

@@ -14,8 +14,9 @@ import type { Server } from "../server/server.js";
 import { type CallOf, deadlines, refuseWrite, WriteCall } from "./calls.js";
 import { type ApiError, SESSION_EXPIRED } from "./errors.js";
 import { decodeOr, encode } from "./messages.js";
-import { type RawHandler, type Rpc, raw } from "./rpc.js";
+import { type Rpc, raw } from "./rpc.js";
 import { SESSION_TOKEN_BYTES, SessionTokens, type TokenProblem } from "./session-token.js";
+import type { RawHandler } from "./who.js";
 
 /** The part of a server that the handlers use. */
 export type SessionBackend = Pick<Server, "submit" | "read" | "store" | "nowMicros" | "identity">;
@@ -39,7 +40,7 @@ export function sessionService(server: SessionBackend, { requestTimeoutMs, rando
       const session = reply.kind === "registered" ? tokens.encode(reply.session, secret) : EMPTY_BYTES;
       return encode(RegisterSessionResponseSchema, { session, outstandingMax: SESSION_OUTSTANDING_MAX });
     };
-    const call = new RegisterCall(server, { responder, stream, who, deadline: deadlineOf(responder, stream) }, encodeReply);
+    const call = new RegisterCall(server, { responder, stream, deadline: deadlineOf(responder, stream) }, encodeReply);
     who.submit(server, { kind: "registerSession", nonce: 0n, secret }, call);
   };
   const close: RawHandler = (message, responder, stream, who) => {
@@ -49,7 +50,7 @@ export function sessionService(server: SessionBackend, { requestTimeoutMs, rando
     } else if (typeof session === "string") {
       refuseWrite(problemOf(session), responder, stream);
     } else {
-      const call = new WriteCall({ responder, stream, who, deadline: deadlineOf(responder, stream) }, () => EMPTY_BYTES);
+      const call = new WriteCall({ responder, stream, deadline: deadlineOf(responder, stream) }, () => EMPTY_BYTES);
       who.submit(server, { kind: "closeSession", session }, call);
     }
   };

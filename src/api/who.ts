@@ -2,9 +2,11 @@
  * The caller of one call, as its handler sees it. Every check is made on the state of that moment, so a read checks when it is answered.
  * A refusal comes back in etcd's words, and is in the audit log by then.
  */
+
 import { MICROS_A_MILLI } from "../base/time.js";
 import type { Caller } from "../grpc/caller.js";
 import type { Metadata } from "../grpc/metadata.js";
+import type { Responder, ServerStream } from "../grpc/service.js";
 import type { GrpcStatus } from "../grpc/status.js";
 import type { Auth } from "../kv/auth/auth-table.js";
 import { NOBODY, SERVER, type Caller as UserId } from "../kv/auth/model.js";
@@ -16,11 +18,11 @@ import type { Command } from "../kv/operations/command.js";
 import type { WriteNumber, WriteWaiter } from "../server/requests/write.js";
 import type { Server } from "../server/server.js";
 import { type Rule, rightOf } from "./access.js";
-import { audited } from "./audit-writes.js";
-import type { Audit, AuditEntry } from "./auth/audit.js";
+import { type About, audited } from "./audit-writes.js";
+import type { Audit } from "./auth/audit.js";
 import { ANONYMOUS, type Identity } from "./auth/identity.js";
 import type { Logins } from "./auth/logins.js";
-import type { Failure } from "./calls.js";
+import type { CallOf, Failure } from "./calls.js";
 import { ofKvError } from "./etcd/errors.js";
 
 /** How long a quorum may take to confirm that this server knows today's rights. After that the rights known here count. */
@@ -42,8 +44,11 @@ export type Entrance = { readonly guard: Guard; readonly path: string; readonly 
 /** One of the checks of `kv/auth/rights.ts`. */
 export type Right = (auth: Auth, id: UserId) => KvError | undefined;
 export type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
-/** The fields of a line of the audit log that differ within a call. */
-export type About = Omit<AuditEntry, "who" | "caller" | "call" | "result">;
+
+/** The handlers behind the gate. */
+export type RawHandler = (message: Uint8Array, responder: Responder, stream: number, who: Who) => void;
+export type RawStreamHandler = (stream: ServerStream, who: Who) => void;
+export type CallBy = CallOf & { readonly who: Who };
 
 export class Who {
   readonly caller: Caller;

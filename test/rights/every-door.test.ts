@@ -17,7 +17,7 @@ import { secretOf } from "../../src/grpc/secret.js";
 import { askHttp } from "../support/http-ask.js";
 import { freePorts, ROOT, SECRET } from "../support/processes.js";
 import { addUser, bytes, tokenOf, under } from "./people.js";
-import { type First, Visitor } from "./visitor.js";
+import { type Fields, type First, Visitor } from "./visitor.js";
 
 /** Each includes those before it. */
 const RANKS = ["nobody", "user", "read", "write", "root", "secret"] as const;
@@ -107,7 +107,7 @@ const lease = await newLease();
 const leader = { key: bytes("k/election/1"), rev: 1n };
 await operator.call(KV.method.put, leader);
 
-type Row = readonly [needs: Rank, request?: object | (() => object | Promise<object>)];
+type Row = readonly [needs: Rank, request?: Fields | (() => Fields | Promise<Fields>)];
 const rows = (service: string, methods: Readonly<Record<string, Row>>) =>
   Object.entries(methods).map(([name, row]) => [`/${service}/${name}`, row] as const);
 const all = (needs: Rank, names: string): Record<string, Row> => Object.fromEntries(names.split(" ").map((name) => [name, [needs]]));
@@ -173,14 +173,14 @@ const NEEDS: ReadonlyMap<string, Row> = new Map([
 ]);
 
 /** The ways in which `visitor` can make the call. Only gRPC has the secret, and only HTTP has pages. */
-function waysOf({ method, path, routes, kind }: Rpc, visitor: Visitor): (readonly [string, (request: object) => Promise<First>])[] {
+function waysOf({ method, path, routes, kind }: Rpc, visitor: Visitor): (readonly [string, (request: Fields) => Promise<First>])[] {
   const { security, origin } = visitor.credentials;
   const byHttp = security?.kind === "secret" ? [] : routes;
   return [
-    ...(origin === undefined ? [["gRPC", (request: object) => visitor.grpc(method, request, path)] as const] : []),
-    ...byHttp.map((route) => [route, (request: object) => visitor.json(method, request, route)] as const),
+    ...(origin === undefined ? [["gRPC", (request: Fields) => visitor.grpc(method, request, path)] as const] : []),
+    ...byHttp.map((route) => [route, (request: Fields) => visitor.json(method, request, route)] as const),
     ...(kind === "streaming" ? byHttp : []).map(
-      (route) => [`WebSocket ${route}`, (request: object) => visitor.webSocket(method, request, route)] as const,
+      (route) => [`WebSocket ${route}`, (request: Fields) => visitor.webSocket(method, request, route)] as const,
     ),
   ];
 }

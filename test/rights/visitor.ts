@@ -21,6 +21,7 @@ import { connect } from "../../src/grpc/client.js";
 import { pathOf } from "../../src/grpc/path.js";
 import type { Security } from "../../src/grpc/tls-client.js";
 
+export type Fields = Record<string, unknown>;
 export type Credentials = { readonly token?: string; readonly security?: Security; readonly origin?: string };
 /** The first answer of a call, or its error. */
 export type First<Out extends DescMessage = DescMessage> = {
@@ -88,7 +89,7 @@ export class Visitor {
     });
   }
 
-  async json(method: DescMethod, request: object, route: string): Promise<First> {
+  async json(method: DescMethod, request: Fields, route: string): Promise<First> {
     const { token } = this.credentials;
     const { tls, headers } = this.options();
     const options = { method: "POST", agent: false, ...tls, headers: { ...headers, ...(token && { authorization: `Bearer ${token}` }) } };
@@ -107,7 +108,7 @@ export class Visitor {
     return firstOf(method, line);
   }
 
-  webSocket(method: DescMethod, request: object, route: string): Promise<First> {
+  webSocket(method: DescMethod, request: Fields, route: string): Promise<First> {
     const { token } = this.credentials;
     const { tls, headers } = this.options();
     const url = `${tls === undefined ? "ws" : "wss"}://${this.address}${route}`;
@@ -134,7 +135,7 @@ export class Visitor {
   }
 }
 
-function textOf({ input }: DescMethod, request: object): string {
+function textOf({ input }: DescMethod, request: Fields): string {
   return toJsonString(input, create(input, request), { useProtoFieldName: true });
 }
 

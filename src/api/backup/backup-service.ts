@@ -9,8 +9,9 @@ import type { Server } from "../../server/server.js";
 import { REQUEST_MS_MAX } from "../calls.js";
 import { ofStoreError } from "../errors.js";
 import { decodeOr, encode } from "../messages.js";
-import { type RawStreamHandler, type Rpc, streaming } from "../rpc.js";
+import { type Rpc, streaming } from "../rpc.js";
 import { type Here, targetProblem } from "../target.js";
+import type { RawStreamHandler } from "../who.js";
 import { type BackupSource, type BackupStreams, chunksOf, type Messages } from "./backup-streams.js";
 
 /** `waitMs`: the default timeout of the read that precedes the backup. */

@@ -8,8 +8,7 @@ import type { ReadWaiter } from "../../server/requests/reads.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
 import { type CallOf, deadlines, type Failure, REQUEST_MS_MAX } from "../calls.js";
-import type { RawHandler, RawStreamHandler } from "../rpc.js";
-import type { Who } from "../who.js";
+import type { CallBy, RawHandler, RawStreamHandler, Who } from "../who.js";
 import { ofStoreError, Refusal } from "./errors.js";
 
 export type CallOptions = {
@@ -18,7 +17,7 @@ export type CallOptions = {
 };
 
 /** Serves one request, or throws a Refusal, which becomes the answer. */
-export type Serve = (message: Uint8Array, call: CallOf) => void;
+export type Serve = (message: Uint8Array, call: CallBy) => void;
 
 /**
  * Makes handlers of unary calls. A call waits for a coordinator only as long as requestTimeoutMs, since clients then try another server.

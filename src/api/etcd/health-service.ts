@@ -13,7 +13,8 @@ import { GRPC_STATUS } from "../../grpc/status.js";
 import type { Server } from "../../server/server.js";
 import { SERVICE_NAMES } from "../catalog.js";
 import { decode, encode } from "../messages.js";
-import { cold, type RawStreamHandler, type Rpc, streaming } from "../rpc.js";
+import { cold, type Rpc, streaming } from "../rpc.js";
+import type { RawStreamHandler } from "../who.js";
 import { type CallOptions, serverStream } from "./calls.js";
 import { Refusal } from "./errors.js";
 

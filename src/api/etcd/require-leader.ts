@@ -2,7 +2,7 @@
 
 import { type Metadata, metadataGet } from "../../grpc/metadata.js";
 import type { Server } from "../../server/server.js";
-import type { RawHandler } from "../rpc.js";
+import type { RawHandler } from "../who.js";
 import { fail } from "./calls.js";
 import { NO_LEADER } from "./errors.js";
 

@@ -6,7 +6,8 @@
 import type { ServerStream } from "../../grpc/service.js";
 import type { Server } from "../../server/server.js";
 import type { Failure } from "../calls.js";
-import type { RawStreamHandler, Rpc } from "../rpc.js";
+import type { Rpc } from "../rpc.js";
+import type { RawStreamHandler } from "../who.js";
 import { CUT_OFF, NO_LEADER, stopped } from "./errors.js";
 import { lacksLeader, needsLeader } from "./require-leader.js";
 

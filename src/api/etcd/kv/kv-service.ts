@@ -17,13 +17,13 @@ import type { ServerConfig } from "../../../server/config.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
-import { type CallOf, deadlines, type Failure, REQUEST_MS_MAX, WriteCall } from "../../calls.js";
+import { deadlines, type Failure, REQUEST_MS_MAX, WriteCall } from "../../calls.js";
 import { FieldReader } from "../../field-reader.js";
 import { type LongAnswer, SHORT_BYTES_MAX } from "../../long/long-answer.js";
 import { decode, encode } from "../../messages.js";
 import { type Rpc, raw, streaming } from "../../rpc.js";
 import { SessionTokens } from "../../session-token.js";
-import type { Who } from "../../who.js";
+import type { CallBy, Who } from "../../who.js";
 import { type CallOptions, fail, ReadCall, serverStream, unaryHandlers } from "../calls.js";
 import { ETCD_WORDING, ofKvError, ofStoreError, Refusal, refusal } from "../errors.js";
 import { headerOf } from "../header.js";
@@ -82,7 +82,7 @@ class KvService {
     this.tokens = new SessionTokens(server);
   }
 
-  range(message: Uint8Array, call: CallOf): void {
+  range(message: Uint8Array, call: CallBy): void {
     const range = checkRange(readRange(fields.begin(new Uint8Array(message))));
     const answer = (): number => {
       const { store } = this.server;
@@ -138,20 +138,20 @@ class KvService {
     this.read(waiter, range.isStale);
   }
 
-  put(message: Uint8Array, call: CallOf): void {
+  put(message: Uint8Array, call: CallBy): void {
     const put = readPut(fields.begin(message));
     check(checkPut(put));
     this.submit(put, call);
   }
 
-  deleteRange(message: Uint8Array, call: CallOf): void {
+  deleteRange(message: Uint8Array, call: CallBy): void {
     const request = readDeleteRange(fields.begin(message));
     check(checkDeleteRange(request));
     this.submit({ kind: "deleteRange", ...request }, call);
   }
 
   /** A transaction that only reads single keys runs as a read. One with ranges goes through the log, where long work runs in slices. */
-  txn(message: Uint8Array, call: CallOf): void {
+  txn(message: Uint8Array, call: CallBy): void {
     const { txn, flaws } = readTxnRequest(fields.begin(message), this.txnOperationsMax);
     check(checkTxn(txn, flaws, this.txnOperationsMax));
     if (!readsKeys(txn)) {
@@ -172,7 +172,7 @@ class KvService {
   }
 
   /** etcd keeps the events at `revision`, while our command drops them, so the command gets the previous revision. */
-  compact(message: Uint8Array, call: CallOf): void {
+  compact(message: Uint8Array, call: CallBy): void {
     const revision = Number(decode(CompactionRequestSchema, message).revision);
     if (revision < 0) {
       throw refusal("compacted");
@@ -190,7 +190,7 @@ class KvService {
     this.server.read(new ReadCall(call, answer));
   }
 
-  private answer({ responder, stream }: CallOf, result: OperationResult | KvError): number {
+  private answer({ responder, stream }: CallBy, result: OperationResult | KvError): number {
     if ("limit" in result) {
       fail({ responder, stream }, ofKvError(result));
       return 0;
@@ -212,11 +212,11 @@ class KvService {
     }
   }
 
-  private submit(command: Command, call: CallOf, number = this.numberOf(call)): void {
+  private submit(command: Command, call: CallBy, number = this.numberOf(call)): void {
     call.who.submit(this.server, command, new WriteCall(call, this.encodeReply, ETCD_WORDING), number);
   }
 
-  private numberOf({ responder, stream }: CallOf): WriteNumber | undefined {
+  private numberOf({ responder, stream }: CallBy): WriteNumber | undefined {
     return writeNumberOf(responder.metadata(stream), this.tokens);
   }
 

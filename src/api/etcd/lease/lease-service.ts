@@ -13,11 +13,12 @@ import type { ServerConfig } from "../../../server/config.js";
 import { drawNonce } from "../../../server/draws.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
-import { type CallOf, type Failure, WriteCall } from "../../calls.js";
+import { type Failure, WriteCall } from "../../calls.js";
 import { noteLeaseUser } from "../../clients/lease-users.js";
 import { decode, encode } from "../../messages.js";
 import { type Rpc, raw, streaming } from "../../rpc.js";
 import { SessionTokens } from "../../session-token.js";
+import type { CallBy } from "../../who.js";
 import { type CallOptions, fail, ReadCall, unaryHandlers } from "../calls.js";
 import { ETCD_WORDING, ofStoreError, refusal } from "../errors.js";
 import { headerOf } from "../header.js";
@@ -78,7 +79,7 @@ class LeaseService {
     this.tokens = new SessionTokens(server);
   }
 
-  grant(message: Uint8Array, call: CallOf): void {
+  grant(message: Uint8Array, call: CallBy): void {
     const { ID, TTL } = decode(wire.LeaseGrantRequestSchema, message);
     if (TTL > LEASE_TTL_SECONDS_MAX) {
       throw refusal("lease-ttl-too-large", LEASE_TTL_SECONDS_MAX);
@@ -94,14 +95,14 @@ class LeaseService {
     call.who.submit(this.server, { kind: "grantLease", lease, ttlSeconds: Math.max(Number(TTL), this.ttlSecondsMin) }, waiter, number);
   }
 
-  revoke(message: Uint8Array, call: CallOf): void {
+  revoke(message: Uint8Array, call: CallBy): void {
     const lease = leaseId(decode(wire.LeaseRevokeRequestSchema, message).ID);
     const encodeReply = ({ revision }: Reply): Uint8Array =>
       encode(wire.LeaseRevokeResponseSchema, { header: headerOf(this.server, revision) });
     call.who.submit(this.server, { kind: "revokeLease", lease }, new WriteCall(call, encodeReply, ETCD_WORDING), this.numberOf(call));
   }
 
-  timeToLive(message: Uint8Array, call: CallOf): void {
+  timeToLive(message: Uint8Array, call: CallBy): void {
     const { ID, keys } = decode(wire.LeaseTimeToLiveRequestSchema, message);
     const lease = leaseId(ID);
     this.server.leases.secondsLeft(lease, {
@@ -113,11 +114,11 @@ class LeaseService {
   }
 
   /** The deadline of a question to the coordinator, which answers from memory. */
-  private askBy({ deadline }: CallOf): number {
+  private askBy({ deadline }: CallBy): number {
     return Math.min(deadline, this.server.nowMicros() + this.requestTimeoutMs * MICROS_A_MILLI);
   }
 
-  list(call: CallOf): void {
+  list(call: CallBy): void {
     this.server.read(
       new ReadCall(call, () => {
         const { store } = this.server;
@@ -131,7 +132,7 @@ class LeaseService {
   }
 
   private answerTimeToLive(
-    call: CallOf,
+    call: CallBy,
     { lease: id, keys, seconds }: { readonly lease: LeaseId; readonly keys: boolean; readonly seconds: number | null },
   ): number {
     const { store } = this.server;
@@ -160,11 +161,11 @@ class LeaseService {
     return response.length;
   }
 
-  private checkKeys({ responder, stream, who }: CallOf, lease: LeaseId | "all", done: (refusal: Failure | undefined) => void): void {
+  private checkKeys({ responder, stream, who }: CallBy, lease: LeaseId | "all", done: (refusal: Failure | undefined) => void): void {
     checkLeaseKeys({ store: this.server.store, who, access: "read", isGone: () => !responder.isOpen(stream) }, lease, done);
   }
 
-  private numberOf({ responder, stream }: CallOf): WriteNumber | undefined {
+  private numberOf({ responder, stream }: CallBy): WriteNumber | undefined {
     return writeNumberOf(responder.metadata(stream), this.tokens);
   }
 }

@@ -121,8 +121,8 @@ test("a flag beats a variable, which beats a file; each value names its origin",
 });
 
 test("with etcd's flags a client certificate opens the calls of operators, unless admin_from is set", () => {
-  assertGives("--name a", { admin_from: "certificate" });
-  assertGives("--name a", { admin_from: "anywhere" }, { SYNOD_ADMIN_FROM: "anywhere" });
+  assertGives("--name a", { adminFrom: "certificate" });
+  assertGives("--name a", { adminFrom: "anywhere" }, { SYNOD_ADMIN_FROM: "anywhere" });
 });
 
 test("etcd's flags and variables mean quorum majority, unless shrinking is chosen or tuned", () => {
