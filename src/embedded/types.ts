@@ -38,6 +38,8 @@ export type ClusterOptions = {
   readonly peerCert?: string;
   readonly peerKey?: string;
   readonly peerCa?: string;
+  /** The common names that the certificates of other servers may have, separated by commas. */
+  readonly peerNames?: string;
   readonly plainText?: boolean | "auto";
   /** The password of user root: a new cluster then starts with users on. */
   readonly rootPassword?: string;

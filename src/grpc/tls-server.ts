@@ -22,6 +22,8 @@ export type TlsServerOptions = {
    * that they can be told what they lack.
    */
   readonly callerCa?: string | undefined;
+  /** The common names that those certificates may have. Default: any. */
+  readonly callerNames?: readonly string[] | undefined;
   readonly handshakeMsMax: number;
   /** A handshake failed, or a caller without a secret showed no good certificate; `reason` is for people. */
   readonly onRefused?: ((caller: string, reason: string) => void) | undefined;
@@ -111,10 +113,13 @@ export class TlsServer {
     const certificate = socket.getPeerCertificate(true);
     // Without a certificate there is no subject, and `authorized` alone says nothing: Node sets it for every TLS 1.3 session that is resumed.
     const { subject } = certificate;
-    if (socket.authorized && subject !== undefined) {
-      return { proof: { kind: "certificate", commonName: subject.CN ?? "", authority: authorityOf(certificate) } };
+    const commonName = subject?.CN ?? "";
+    const { callerNames = [commonName] } = this.options;
+    if (socket.authorized && subject !== undefined && callerNames.includes(commonName)) {
+      return { proof: { kind: "certificate", commonName, authority: authorityOf(certificate) } };
     }
-    const flaw = subject === undefined ? undefined : certificateFlaw(String(socket.authorizationError));
+    const misnamed = `has the name ${JSON.stringify(commonName)}, which is not among those allowed (peer_names)`;
+    const flaw = subject === undefined ? undefined : socket.authorized ? misnamed : certificateFlaw(String(socket.authorizationError));
     this.options.onRefused?.(address, flaw === undefined ? "it showed no certificate" : `its certificate ${flaw}`);
     return flaw === undefined ? { proof: null } : { proof: null, flaw };
   }

@@ -176,6 +176,18 @@ async function watchDoor(context: TestContext, options: Partial<TlsServerOptions
   return { port: (listener.address() as AddressInfo).port, admitted };
 }
 
+test("a good certificate proves nothing unless it has one of the allowed names", async (context) => {
+  const running = await serve(context, { certificate: pairOf("server"), callerCa: pem("ca"), callerNames: ["another", "server"] });
+  for (const name of ["server", "client"]) {
+    await answers(running.port, { kind: "certificate", ca: pem("ca"), own: pairOf(name) });
+  }
+  assert.deepEqual(
+    running.callers.map(({ proof }) => proof?.kind),
+    ["certificate", undefined],
+  );
+  assert.match(running.refused.join(), /^its certificate has the name "client", which is not/);
+});
+
 test("the name of the secret, which is public, proves nothing where TLS 1.3 goes on by certificate", async (context) => {
   const { port, admitted } = await watchDoor(context, { secrets: [OURS] });
   const pskCallback = () => ({ identity: OURS.fingerprint, psk: THEIRS.key });

@@ -90,6 +90,7 @@ export class Credentials {
       ...this.followCertificate("client", clientCertificate, ports),
       ...this.followCertificate("paxos", peerCertificate, ports),
     ];
+    this.warnOfSharedCa();
     this.warnOfExpiry();
     this.expiry = setInterval(() => {
       this.reload(); // logs an error if a certificate has expired
@@ -108,6 +109,15 @@ export class Credentials {
     clearInterval(this.expiry);
     for (const { stop } of this.following) {
       stop();
+    }
+  }
+
+  private warnOfSharedCa(): void {
+    const { client, paxos } = this.certificates;
+    if (this.options.config.peerNames === null && paxos?.authorities.some((one) => client?.authorities.includes(one)) === true) {
+      const text =
+        "client_ca and peer_ca share a CA, so every client with a certificate can act as a server, whatever its rights. Set peer_names (--peer-cert-allowed-cn), or use two CAs.";
+      this.options.log.log("warn", "shared-ca", text);
     }
   }
 
@@ -194,6 +204,7 @@ export class Credentials {
         secrets: paxos === null ? this.known : [],
         certificate: paxos?.own,
         callerCa: paxos?.ca,
+        callerNames: this.options.config.peerNames ?? undefined,
         onRefused: (caller, reason) => this.peers.turnedAway(caller, reason),
       }),
     };

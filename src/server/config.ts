@@ -109,6 +109,7 @@ export const SETTING_TABLE = {
     "/etc/synod/peer-ca.pem",
     "CA certificates that verify peer_cert, PEM; use these CAs for this cluster's servers only",
   ),
+  peerNames: text("name", "node1,node2,node3", "common names that the certificates of other servers may have, with commas; default: any"),
   rootPasswordFile: text("path", "/etc/synod/root-password", "file with the password of user root: a new cluster starts with users on"),
   bcryptCost: number("count", [4, 10, 31], "cost of new password hashes; each step doubles the time of a login"),
   tokenTtlMs: number("duration", [1000, 5 * MINUTE, 36_500 * DAY], "a token ends after this time without use; a JWT, after its login"),
@@ -247,6 +248,8 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly clientCertificate: CertificateFiles | null;
   /** peer_cert, peer_key and peer_ca: they replace the secret between servers; null without them. */
   readonly peerCertificate: CertificateFiles | null;
+  /** The common names that peer_ca may vouch for; null: any. */
+  readonly peerNames: readonly string[] | null;
   /** The files of the settings with these names; absolute. Null if not given. */
   readonly rootPasswordFile: string | null;
   readonly jwtKey: string | null;

@@ -47,6 +47,7 @@ test("defaults", () => {
     secret: null,
     clientCertificate: null,
     peerCertificate: null,
+    peerNames: null,
     rootPassword: null,
     rootPasswordFile: null,
     bcryptCost: 10,

@@ -77,6 +77,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     secret: overridesEnvironment(merged, "secret_file") ? null : (options.secret ?? null),
     clientCertificate,
     peerCertificate: certificateFiles(path, ["peer_cert", "peer_key", "peer_ca"], "peer_ca"),
+    peerNames: peerNamesOf(merged),
     plainText: allowsPlainText(scalars, clientCertificate),
     rootPasswordFile: path("root_password_file") ?? null,
     rootPassword: overridesEnvironment(merged, "root_password_file") ? null : (options.rootPassword ?? null),
@@ -92,6 +93,19 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     ],
   };
   return { config, shown: showSettings(options) };
+}
+
+function peerNamesOf(merged: RawSettings): readonly string[] | null {
+  const given = merged.get("peer_names")?.[0];
+  const names =
+    given &&
+    String(given.value)
+      .split(",")
+      .map((name) => name.trim());
+  if (names?.includes("") === true) {
+    throw new SettingError(`peer_names '${given?.value}' (${given?.origin.where}) has an empty name`, "node1,node2,node3");
+  }
+  return names ?? null;
 }
 
 /** Every setting with the value and origin that win, whether or not a server could start with them. */

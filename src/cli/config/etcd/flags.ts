@@ -51,6 +51,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["peer-cert-file", mapped("peer_cert")],
   ["peer-key-file", mapped("peer_key")],
   ["peer-trusted-ca-file", mapped("peer_ca")],
+  ["peer-cert-allowed-cn", mapped("peer_names")],
   [
     `config-file listen-client-urls listen-client-http-urls advertise-client-urls listen-metrics-urls listen-peer-urls
     initial-advertise-peer-urls initial-cluster initial-cluster-state cert-file key-file trusted-ca-file client-cert-auth?
@@ -92,7 +93,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["ca-file peer-ca-file", refused("etcd 3.4 removed this flag", "--trusted-ca-file or --peer-trusted-ca-file")],
   ["client-crl-file peer-crl-file", refused("Synod reads no revocation lists", "a new CA that has signed no revoked certificate")],
   [
-    "client-cert-allowed-hostname peer-cert-allowed-cn peer-cert-allowed-hostname",
+    "client-cert-allowed-hostname peer-cert-allowed-hostname",
     refused("Synod accepts every certificate that the trusted CA signed", "a CA that signs only the allowed certificates"),
   ],
   [

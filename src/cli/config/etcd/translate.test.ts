@@ -82,7 +82,7 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   [`${HTTPS} --client-cert-auth`]: /^--client-cert-auth needs the CA .* \| --trusted-ca-file/,
   [`${HTTPS} --listen-metrics-urls https://a:1`]: /has no TLS/,
   "--peer-cert-file c --peer-key-file k": /peer_ca is not/,
-  "--peer-cert-allowed-cn etcd": /^--peer-cert-allowed-cn is 'etcd', but .* \| a CA that signs only/,
+  "--peer-cert-allowed-hostname etcd": /^--peer-cert-allowed-hostname is 'etcd', but .* \| a CA that signs only/,
   "--client-crl-file crl": /no revocation lists/,
   "--tls-min-version TLS1.3": /always accepts TLS 1.2/,
   "--cipher-suites TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384": /suites are fixed/,
@@ -206,5 +206,6 @@ test("no line of a configuration file is skipped", () => {
     assert.match(refusalOf(yaml), /etcd.yml 2: /);
   }
   assert.match(refusalOf("client-transport-security:\n  trusted-ca-fil: ca"), /3: .* is not a setting of etcd \| trusted-ca-file$/);
-  assert.match(refusalOf("peer-transport-security:\n  allowed-cn:\n  - a"), /accepts every certificate/);
+  assert.match(refusalOf("peer-transport-security:\n  allowed-hostname:\n  - a"), /accepts every certificate/);
+  assertGives(fileFlag("peer-transport-security:\n  allowed-cn:\n  - a\n  - b c"), { peerNames: ["a", "b c"] });
 });
