@@ -104,6 +104,14 @@ test("the Auth service", async (t) => {
     ]),
   );
 
+  await t.test("the npm client needs no rights but those to its own keys", async () => {
+    await ask("role/grant", { name: "app", perm: { permType: "READWRITE", ...range } }, root);
+    await using store = connect(server.endpoint, { login: { user: "ada", password: "ada-pw" } });
+    await (await store.lock("a-lock")).release();
+    await store.put("apple", "red");
+    equal(await store.revision(), 4);
+  });
+
   await t.test("a hash of etcd becomes a password, and ends the tokens of the old one", async () => {
     match(await ask("user/changepw", { name: "ada", hashedPassword: ETCD_HASH }, root), /^2 hashedPassword must be the base64/);
     await expect(root, [

@@ -31,8 +31,8 @@ import { startServer } from "synod";
 import { connect } from "synod/client";
 
 async function main(): Promise<void> {
-  await using server = await startServer({ inMemory: true });
-  await using store = connect(server.endpoint);
+  await using server = await startServer({ inMemory: true, rootPassword: "secret" }); // needs the thread's own file
+  await using store = connect(server.endpoint, { login: { user: "root", password: "secret" } });
   await store.put("apple", "red");
   console.log(await store.get("apple"));
   // @ts-expect-error The types know the allowed values.

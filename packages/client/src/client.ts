@@ -1,6 +1,7 @@
 /** The whole store as text, with the methods that concern the client itself. */
 import type { Client, RequestOptions, Revision, ServerStatus } from "./api.js";
 import { boundsOf, type Caller } from "./calls/caller.js";
+import { hasCode } from "./checks.js";
 import { text } from "./codecs.js";
 import { Core } from "./core.js";
 import { StoreError } from "./error.js";
@@ -32,7 +33,13 @@ export class StoreClient extends View<string> implements Client {
   }
 
   async revision(options: RequestOptions = {}): Promise<Revision> {
-    return (await this.#core.caller.read(KV.range, { key: FIRST_KEY, countOnly: true }, checked(REQUEST, options))).header.revision;
+    const { caller } = this.#core;
+    const bounds = boundsOf(checked(REQUEST, options));
+    // An empty transaction needs no right. etcd answers it without a quorum, but has just asked one before it refused.
+    const { header } = await caller
+      .read(KV.range, { key: FIRST_KEY, countOnly: true }, bounds)
+      .catch((error: unknown) => (hasCode(error, "permission-denied") ? caller.read(KV.txn, {}, bounds) : Promise.reject(error)));
+    return header.revision;
   }
 
   close(): Promise<void> {
