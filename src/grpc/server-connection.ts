@@ -110,6 +110,11 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     );
   }
 
+  get isBehind(): boolean {
+    const { queued } = this.session.sender;
+    return queued > 0 && queued > this.queueBytesMax();
+  }
+
   get lastCall(): number {
     return this.session.lastProcessed;
   }

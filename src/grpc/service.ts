@@ -45,6 +45,8 @@ export interface Responder {
   onCancel(stream: number, callback: (reason: CancelReason) => void): void;
   /** Whether the call waits for its answer: not answered, not cancelled, not past its deadline, and its connection there. */
   isOpen(stream: number): boolean;
+  /** Whether so much waits for the client that an answer should rather be long than copied. */
+  readonly isBehind?: boolean;
   /** Whether the connection is gone: no answer can reach the client. */
   readonly closed: boolean;
   readonly caller: Caller;

@@ -19,7 +19,7 @@ import { type Output, type OutputOwner, REFERENCE_BYTES_MIN } from "./output.js"
 /** With this much waiting to be written, DATA stays in its stream's queue: otherwise a slow socket's output would keep growing. */
 export const OUTPUT_BYTES_HIGH = 1024 * 1024;
 /** Once sources have made this much, they rest until the next write is done: short messages then find little ahead of them. */
-const SUPPLIED_BYTES_MAX = 64 * 1024;
+const SUPPLIED_BYTES_MAX = 192 * 1024;
 /** The length prefix of a gRPC message: a flag and four bytes of length. */
 export const MESSAGE_PREFIX_BYTES = 5;
 /** Consumed parts are removed from a queue in groups. */

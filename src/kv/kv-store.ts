@@ -49,7 +49,9 @@ export type EventsWanted = {
 };
 
 export interface PinnedRange extends PinnedPairs {
-  /** All but the pairs, once `slices` has come to its end. */
+  /** All pairs, if there are so few that it takes no time to find them. */
+  few(): PairList | undefined;
+  /** All but the pairs, once `few` or `slices` has given them all. */
   result(): RangeResult;
 }
 

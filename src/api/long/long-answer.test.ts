@@ -94,6 +94,13 @@ test("forty readers get a page each, though one page is more than all connection
   samePairs(pages[39]?.kvs ?? [], pairs.slice(0, 900));
 });
 
+test("gets in flight whose values are more than all connections may hold", async (t) => {
+  const { client } = await start(t, [30_000], { heldBytesMax: 16 * MIB });
+  const call = client();
+  const gets = await Promise.all(many(2000, 0).map(() => call(KV.method.range, { key: key(0) })));
+  ok(gets.every(({ kvs }) => kvs[0]?.value.length === 30_000));
+});
+
 test("puts pass a long range on their connection, and each is answered", async (t) => {
   const { client } = await start(t, many(75, MIB));
   const call = client();

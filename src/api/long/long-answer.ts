@@ -80,7 +80,7 @@ export class LongAnswer implements Outflow {
 
   /** Answers a unary call: like any other, if the message turns out to be short and this turn has time for it. */
   reply(responder: Responder, stream: number): void {
-    if (turns.hasTime()) {
+    if (responder.isBehind !== true && turns.hasTime()) {
       piece.begin(2 * SHORT_BYTES_MAX);
       if (this.write(SHORT_BYTES_MAX)) {
         responder.reply(stream, piece.writer.bytes.subarray(MESSAGE_PREFIX_BYTES, piece.writer.at));

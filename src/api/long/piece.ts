@@ -4,7 +4,8 @@ import { MESSAGE_PREFIX_BYTES } from "../../http2/sender.js";
 import { KEY_BYTES_MAX } from "../../kv/limits.js";
 import { FieldWriter } from "../field-writer.js";
 
-export const PIECE_BYTES_MAX = 256 * 1024;
+/** Below the size from which the allocator asks the system for fresh pages each time. */
+export const PIECE_BYTES_MAX = 120 * 1024;
 /** Longer bytes are spread over several pieces. */
 export const WHOLE_BYTES_MAX = 16 * 1024;
 /** A piece that is not full has room for one more item: at most an event, with two keys and two values. */

@@ -14,6 +14,7 @@ import { RangeWork, sorts } from "./range.js";
 /** The work of one slice, in units of about a microsecond, and the events that take as long. */
 const SLICE_UNITS = 400;
 const SLICE_EVENTS = 1000;
+const FEW_UNITS = 25;
 /** A range of at most this many pairs is remembered, so that it is read only once. */
 const REMEMBERED_MAX = 16_384;
 
@@ -40,16 +41,18 @@ export class PinnedRangeRead implements PinnedRange {
     return this.request.key.buffer.byteLength + this.rows.memoryBytes + sorted * Uint32Array.BYTES_PER_ELEMENT;
   }
 
+  few(): PairList | undefined {
+    this.isRemembered = this.begin().step(FEW_UNITS);
+    return this.isRemembered ? this.rows : undefined;
+  }
+
   *slices(): Generator<PairList, undefined> {
     const { rows } = this;
     if (this.isRemembered) {
       yield rows;
       return;
     }
-    const work = new RangeWork(this.mvcc, this.request, this.now, { left: 0 });
-    this.work = work;
-    work.rows = rows;
-    rows.clear();
+    const work = this.begin();
     let isAll = true;
     while (!work.step(SLICE_UNITS)) {
       isAll &&= rows.length <= REMEMBERED_MAX;
@@ -66,6 +69,13 @@ export class PinnedRangeRead implements PinnedRange {
     const result: RangeResult | KvError | undefined = this.work?.result();
     assert(result !== undefined && !("kind" in result), "a pinned range was read, and cannot fail");
     return result;
+  }
+
+  private begin(): RangeWork {
+    this.work = new RangeWork(this.mvcc, this.request, this.now, { left: 0 });
+    this.work.rows = this.rows;
+    this.rows.clear();
+    return this.work;
   }
 }
 

@@ -42,7 +42,7 @@ export class Pins {
       this.counts.set(revision, left);
     } else {
       this.counts.delete(revision);
-      this.lowest = Math.min(...this.counts.keys());
+      this.lowest = this.counts.size === 0 ? Number.POSITIVE_INFINITY : Math.min(...this.counts.keys());
     }
   }
 }

@@ -1,13 +1,13 @@
 /** Replies of the state machine as messages of etcd's KV service, written by hand: they are the hot path. */
 import { uncleared } from "../../../base/native.js";
-import type { OperationResult, PairList } from "../../../kv/model.js";
+import { newFound, type OperationResult, type PairList, type RangeResult } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
 import { pairsIn } from "../../long/forms.js";
-import { LongAnswer } from "../../long/long-answer.js";
+import { LongAnswer, SHORT_BYTES_MAX } from "../../long/long-answer.js";
 import { fixed, items, message, nested, type Part } from "../../long/parts.js";
 import { writeHeader } from "../header.js";
-import { pairsBytesMax, writePairs } from "./pair-codec.js";
+import { pairsBytesMax, writeFound, writePairs } from "./pair-codec.js";
 
 /** The fields of the responses; names and numbers are those of proto/etcd/rpc.proto. */
 const HEADER = 1;
@@ -33,6 +33,7 @@ const PARTS_BYTES = 2048;
 /** Its content is copied before the next response. */
 const scratch = new Uint8Array(64 * 1024);
 const writer = new FieldWriter();
+const found = newFound();
 
 function bytesMaxOf(result: OperationResult): number {
   switch (result.kind) {
@@ -119,6 +120,24 @@ export function encodeResult(result: OperationResult, server: Pick<Server, "iden
   writer.close(mark);
   writeBody(result);
   return writer.written();
+}
+
+/** The same for a range whose pairs are in `list`; undefined unless it is short. */
+export function encodeShortRange(range: RangeResult, list: PairList, server: Pick<Server, "identity">): Uint8Array | undefined {
+  const mark = writer.begin(scratch).open(HEADER, RESPONSE_BYTES);
+  writeHeader(writer, server, range.revision);
+  writer.close(mark);
+  for (let index = 0; index < list.length; index++) {
+    list.find(index, found);
+    if (writer.at + found.valueEnd - found.keyFrom > SHORT_BYTES_MAX) {
+      return undefined;
+    }
+    writeFound(writer, PAIRS, found);
+  }
+  return writer
+    .number(MORE, range.more ? 1 : 0)
+    .number(COUNT, range.count)
+    .written();
 }
 
 /** Everything but the header. */

@@ -29,7 +29,7 @@ import { ETCD_WORDING, ofKvError, ofStoreError, Refusal, refusal } from "../erro
 import { headerOf } from "../header.js";
 import { type RangeRead, readDeleteRange, readPut, readRange, readTxnRequest } from "./kv-requests.js";
 import { answerOf } from "./kv-responses.js";
-import { streamedRange, wholeRange } from "./range-reads.js";
+import { answerRange, streamedRange } from "./range-reads.js";
 import { writeNumberOf } from "./write-number.js";
 
 /** The part of a server that the handlers use. */
@@ -55,6 +55,9 @@ export function kvService(options: KvOptions): readonly Rpc[] {
     ),
   ];
 }
+
+/** A value up to this size takes less memory than a long answer does. */
+const TINY_BYTES_MAX = 2048;
 
 /** One for all requests: each is read to its end before the next. */
 const fields = new FieldReader();
@@ -93,14 +96,13 @@ class KvService {
       }
       if (range.rangeEnd === undefined && wantsNewest(range)) {
         const pair = store.peek(range.key);
-        if ((pair?.value.length ?? 0) <= SHORT_BYTES_MAX) {
+        if ((pair?.value.length ?? 0) <= (call.responder.isBehind === true ? TINY_BYTES_MAX : SHORT_BYTES_MAX)) {
           const pairs = pair === undefined ? [] : [pair];
           return this.answer(call, { kind: "range", revision: store.revision, pairs, more: false, count: pairs.length });
         }
       }
       const pinned = store.pinRange(range);
-      "kind" in pinned ? fail(call, ofKvError(pinned)) : wholeRange(pinned, this.server).reply(call.responder, call.stream);
-      return 0; // its work takes turns
+      return "kind" in pinned ? this.answer(call, pinned) : answerRange(pinned, this.server, call);
     };
     this.read(new ReadCall(call, answer), range.isStale);
   }

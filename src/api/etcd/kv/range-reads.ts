@@ -1,11 +1,12 @@
 /** Ranges as long answers: whole, or as a stream of parts. */
 import type { PinnedRange } from "../../../kv/kv-store.js";
 import type { Server } from "../../../server/server.js";
+import type { CallOf } from "../../calls.js";
 import { pairsIn } from "../../long/forms.js";
 import { LongAnswer } from "../../long/long-answer.js";
 import { fixed, inRuns, items, message, nested } from "../../long/parts.js";
 import type { Writing } from "../../long/piece.js";
-import { encodeResult } from "./kv-responses.js";
+import { encodeResult, encodeShortRange } from "./kv-responses.js";
 
 /** The fields `kvs` of a RangeResponse, and `range_response` of a RangeStreamResponse. */
 const PAIRS = pairsIn(2);
@@ -13,9 +14,17 @@ const RESPONSE = 1;
 /** The pairs of one part of a stream, unless a single one has more. */
 const PART_BYTES_MAX = 128 * 1024;
 
-/** A RangeResponse. */
-export function wholeRange(range: PinnedRange, server: Pick<Server, "identity">): LongAnswer {
-  return new LongAnswer(range, message([items(() => range.slices(), PAIRS), fixed(() => restOf(range, server))]));
+/** Answers with a RangeResponse: at once if the range is short, as most are. Returns the bytes that were queued. */
+export function answerRange(range: PinnedRange, server: Pick<Server, "identity">, { responder, stream }: CallOf): number {
+  const few = responder.isBehind === true ? undefined : range.few();
+  const short = few === undefined ? undefined : encodeShortRange(range.result(), few, server);
+  if (short === undefined) {
+    new LongAnswer(range, message([items(() => range.slices(), PAIRS), fixed(() => restOf(range, server))])).reply(responder, stream);
+  } else {
+    range.pin.release();
+    responder.reply(stream, short);
+  }
+  return short?.length ?? 0;
 }
 
 /** RangeStreamResponses, of which the last has all but the pairs. */
