@@ -59,7 +59,8 @@ test("requests follow max_request_bytes and max_txn_ops", async (t) => {
     await cluster.step(t, "a transaction of 20,000 operations, and a key of a megabyte", async () => {
       const keys = Array.from({ length: 20_000 }, (_, i) => `many/${i}`);
       await db.txn((step) => ({ if: [], do: keys.map((key, i) => (i % 2 === 0 ? step.put(key, "") : step.delete(key))) }));
-      assert.equal(await db.count({ prefix: "many/" }), 10_000);
+      await post(clientAddress, "txn", { success: keys.slice(0, 5000).map((key) => ({ request_delete_range: { key: base64(key) } })) });
+      assert.equal(await db.count({ prefix: "many/" }), 7500);
       await db.put("k".repeat(1_100_000), VALUE.slice(0, 10));
     });
 

@@ -26,6 +26,7 @@ test("history and data stay within the memory, also under a quota that does not 
         await Promise.all(Array.from({ length: 10 }, (_, k) => db.put(keyOf(i + k), VALUE)));
       }
     };
+    assert.match(readFileSync(`/proc/${server.pid}/cmdline`, "utf8"), /--initial-old-space-size=17\0/);
     await write(3000, () => "one");
     assertFits("one key");
     await assert.rejects(

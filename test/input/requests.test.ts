@@ -353,11 +353,11 @@ test("after all of it the same servers serve, and nothing was logged as a failur
     assert.doesNotMatch(cluster.server(index).log, /assertion-failed|unexpected-error|"level":60/);
   }
   await cluster.awaitEqual();
-  for (const [key, message] of [
-    ["", /key is not provided/],
-    ["k".repeat(64 * KIB + 1), /65537 bytes are too many, at most 65536/],
+  for (const [key, input, message] of [
+    ["", "value", /key is not provided/],
+    ["k", "v".repeat(1536 * KIB), /bytes are too many, at most 1572864/],
   ] as const) {
-    const result = await synod(["put", "--endpoints", cluster.endpoints.join(","), "--", key, "value"]);
+    const result = await synod(["put", "--endpoints", cluster.endpoints.join(","), "--", key], { input });
     assert.equal(result.status, 1, result.stderr);
     assert.match(result.stderr, message);
   }

@@ -54,6 +54,7 @@ const METHOD_NOT_ALLOWED = 405;
 const BEARER = /^Bearer (\S+)$/i;
 
 export type GatewayOptions = SiteOptions & {
+  readonly config: { readonly maxTxnOps?: number };
   readonly server: Pick<Server, "identity" | "watches">;
   readonly services: GrpcServices & { readonly rpcs: readonly Rpc[] };
   /** The secrets that are currently valid. */
@@ -70,6 +71,7 @@ export class Gateway {
   private readonly routes: ReadonlyMap<string, DescMethod>;
   private readonly secrets: GatewayOptions["secrets"];
   private readonly limits: GrpcLimits;
+  private readonly maxTxnOps: number | undefined;
   private readonly http: HttpServer;
   private readonly connections = new WeakMap<Socket, HttpConnection>();
   private readonly site: Site;
@@ -82,6 +84,7 @@ export class Gateway {
     this.services = services;
     this.routes = routesOf(services.rpcs);
     this.secrets = secrets;
+    this.maxTxnOps = site.config.maxTxnOps;
     this.limits = { ...DEFAULT_LIMITS, ...services.limits };
     const limits = {
       maxHeaderSize: this.limits.headerListBytesMax,
@@ -153,7 +156,7 @@ export class Gateway {
         } else if (page !== undefined) {
           page.show(request);
         } else {
-          callByJson(method, body, request, { services: this.services, bodyBytesMax, queueBytesMax });
+          callByJson(method, body, request, { services: this.services, bodyBytesMax, queueBytesMax, maxTxnOps: this.maxTxnOps });
         }
       });
     }

@@ -22,6 +22,7 @@ export type JsonCallOptions = {
   readonly services: GrpcServices;
   /** The most bytes that a body may have, also once it is unpacked. */
   readonly bodyBytesMax: number;
+  readonly maxTxnOps?: number | undefined;
   /** A stream accepts no further answer while the client has more than this many bytes unread. */
   readonly queueBytesMax: number;
 };
@@ -30,7 +31,12 @@ export type JsonCallOptions = {
 export function callByJson(method: DescMethod, body: Buffer | null, request: HttpRequest, options: JsonCallOptions): void {
   const { unary, streaming } = options.services;
   const path = pathOf(method);
-  const messages = messagesOf(method, body, { encoding: request.headers["content-encoding"], bytesMax: options.bodyBytesMax });
+  const messages = messagesOf(
+    method,
+    body,
+    { encoding: request.headers["content-encoding"], bytesMax: options.bodyBytesMax },
+    options.maxTxnOps,
+  );
   const onUnary = unary.get(path);
   const onStream = streaming.get(path);
   const { response } = request;
@@ -115,7 +121,12 @@ function streamCall({ output }: DescMethod, { connection, caller, metadata, resp
 }
 
 /** Only a call that streams its requests may have several. */
-function messagesOf({ input, methodKind }: DescMethod, body: Buffer | null, packing: Packing): readonly Uint8Array[] | Failure {
+function messagesOf(
+  { input, methodKind }: DescMethod,
+  body: Buffer | null,
+  packing: Packing,
+  maxTxnOps = 0,
+): readonly Uint8Array[] | Failure {
   const bytes = body === null ? null : unpacked(body, packing);
   if (!(bytes instanceof Uint8Array)) {
     return bytes ?? refusal("value-too-large").failure;
@@ -123,7 +134,7 @@ function messagesOf({ input, methodKind }: DescMethod, body: Buffer | null, pack
   return orFailure(() => {
     const utf8 = asUtf8(bytes);
     const text = Buffer.from(utf8.buffer, utf8.byteOffset, utf8.length).toString();
-    return methodKind === "bidi_streaming" ? bytesOfEachJson(input, text) : [bytesOfJson(input, text)];
+    return methodKind === "bidi_streaming" ? bytesOfEachJson(input, text) : [bytesOfJson(input, text, maxTxnOps)];
   });
 }
 

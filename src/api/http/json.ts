@@ -20,21 +20,23 @@ import {
  * An unterminated string extends to the end of the text.
  */
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*|[[\]{},]/gs;
-/** Twice what the largest transaction needs. A message of two bytes takes 20 µs to read, and a server does nothing else in that time. */
+/** Twice what the largest transaction needs by default. A message of two bytes takes 20 µs to read, and a server does nothing else in that time. */
 const TOKENS_MAX = 20_000;
+/** For each operation that `max_txn_ops` allows: a compare, and an operation in either branch. */
+const TOKENS_AN_OPERATION = 40;
 /** Far more than the deepest transaction that a server takes, and far less than its stack. */
 const DEPTH_MAX = 500;
 /** A whole number that a double may not hold. As a string it is read exactly. */
 const LONG_NUMBER = /^-?[1-9]\d{15,}$/;
 
 /** The bytes of the message that `text` describes. Throws an Error that says what is wrong; fields that we do not know are ignored. */
-export function bytesOfJson(schema: DescMessage, text: string): Uint8Array {
-  return messageOf(schema, valuesIn(text).join(" "));
+export function bytesOfJson(schema: DescMessage, text: string, maxTxnOps = 0): Uint8Array {
+  return messageOf(schema, valuesIn(text, Math.max(TOKENS_MAX, TOKENS_AN_OPERATION * maxTxnOps)).join(" "));
 }
 
 /** As `bytesOfJson`, for the requests of a stream, which follow each other in one body. There is at least one. */
 export function bytesOfEachJson(schema: DescMessage, text: string): readonly Uint8Array[] {
-  return valuesIn(text).map((value) => messageOf(schema, value));
+  return valuesIn(text, TOKENS_MAX).map((value) => messageOf(schema, value));
 }
 
 function messageOf(schema: DescMessage, text: string): Uint8Array {
@@ -43,13 +45,13 @@ function messageOf(schema: DescMessage, text: string): Uint8Array {
 }
 
 /** Cuts `text` after each outermost bracket, and quotes its long numbers. Throws as soon as it has seen too many tokens or levels. */
-function valuesIn(text: string): readonly string[] {
+function valuesIn(text: string, tokensMax: number): readonly string[] {
   const values: string[] = [];
   let [count, depth, read, readEnd] = [0, 0, "", 0];
   for (const { 0: token, index } of text.matchAll(TOKENS)) {
     const isClosing = depth > 0 && (token === "}" || token === "]");
     depth += isClosing ? -1 : Number(token === "{" || token === "[");
-    if (!isClosing && ++count > TOKENS_MAX) {
+    if (!isClosing && ++count > tokensMax) {
       throw new Error("The request has too many names and values for JSON. Send it in parts, or use gRPC.");
     }
     if (depth > DEPTH_MAX) {
