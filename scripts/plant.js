@@ -181,6 +181,12 @@ export function typeErrors(bugs) {
   });
 }
 
+/** A bundled module must find its data files and its workers from its usual path. */
+function loaded(path, text) {
+  const url = pathToFileURL(join(root, "dist", relative(root, path).replace(/ts$/, "js"))).href;
+  return { contents: text.replaceAll("import.meta.url", () => JSON.stringify(url)), loader: "ts" };
+}
+
 /** Loads the sources with the bug, and for the checks those without it. */
 function planting(texts) {
   return {
@@ -191,8 +197,8 @@ function planting(texts) {
         const isUnharmed = namespace === "unharmed" || (isWithin(CHECKS, importer) && isWithin(CHECKED, path) && !isWithin(SHARED, path));
         return isUnharmed ? { path, namespace: "unharmed" } : { path };
       });
-      onLoad({ filter: /\.ts$/, namespace: "unharmed" }, ({ path }) => ({ contents: readFileSync(path, "utf8"), loader: "ts" }));
-      onLoad({ filter: /\.ts$/ }, ({ path }) => (texts.has(path) ? { contents: texts.get(path), loader: "ts" } : undefined));
+      onLoad({ filter: /\.ts$/, namespace: "unharmed" }, ({ path }) => loaded(path, readFileSync(path, "utf8")));
+      onLoad({ filter: /\.ts$/ }, ({ path }) => loaded(path, texts.get(path) ?? readFileSync(path, "utf8")));
     },
   };
 }
@@ -208,8 +214,6 @@ export async function bundle(bug, entry = "sim/simulator.ts") {
     outfile: temporary,
     bundle: true,
     packages: "external",
-    // A bundled test must find its data files from its usual path.
-    define: { "import.meta.url": JSON.stringify(pathToFileURL(join(root, "dist", entry.replace(/ts$/, "js"))).href) },
     plugins: [planting(bug === null ? new Map() : plant(bug))],
   });
   renameSync(temporary, outfile);

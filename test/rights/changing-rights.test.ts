@@ -144,6 +144,9 @@ test("a lease is kept alive and listed only with rights to all its keys", async 
   await rejects(dora.call(Lease.method.leaseKeepAlive, { ID }), DENIED);
   await rejects(dora.call(Lease.method.leaseLeases, {}), DENIED);
   ok((await dora.call(Lease.method.leaseTimeToLive, { ID })).TTL > 0n);
+  await grant(root, "dora", { foreign: "READ" });
+  equal((await dora.call(Lease.method.leaseTimeToLive, { ID, keys: true })).keys.length, 601);
+  await rejects(dora.call(Lease.method.leaseKeepAlive, { ID }), DENIED);
 });
 
 test("the tree and the search show nothing of other keys: no name, no count, no cursor", async () => {
