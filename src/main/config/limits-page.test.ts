@@ -38,6 +38,7 @@ test("sizes, their settings and their errors", () => {
     "writes that wait at one server": ["", count(WRITES_WAITING_MAX)],
     sessions: ["", count(SESSIONS_MAX)],
     "client connections": range(LIMITS.maxConnections, count),
+    "open calls of a connection": range(LIMITS.maxConcurrentStreams, count),
     members: ["", count(REPLICAS_MAX)],
   };
   for (const [item, cells] of Object.entries(expected)) {
