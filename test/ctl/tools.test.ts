@@ -175,5 +175,8 @@ test("an error reaches a slow reader to its end", async () => {
 
 test("commands that are not there yet say so", async () => {
   await refused("snapshot restore file --data-dir d", 4, /^Error: etcdctl's command 'restore' is not supported\ntry: /);
+});
+
+test("a user that does not exist has a remedy", async () => {
   await refused("user get nobody", 1, /try: synodctl user list/);
 });

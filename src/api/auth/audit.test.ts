@@ -47,7 +47,7 @@ test("lines that the disk refuses are counted, logged once, and told by the next
   deepEqual([audit.lost, disk.logged], [3, ["audit-lost"]]);
 });
 
-test("a disk that hangs costs lines, not memory", async () => {
+test("a disk that hangs costs lines, not memory, and first those of refusals", async () => {
   let resume = (): void => {};
   const hanging = new Promise<void>((resolve) => {
     resume = resolve;
@@ -55,11 +55,13 @@ test("a disk that hangs costs lines, not memory", async () => {
   const { audit, entries } = open(() => hanging);
   const count = WAITING_CHARACTERS_MAX / FIELD_LENGTH_MAX;
   for (let i = 0; i < count; i++) {
-    audit.record({ call: "c".repeat(FIELD_LENGTH_MAX), result: "ok" });
+    audit.record({ call: "c".repeat(FIELD_LENGTH_MAX), result: "denied" });
   }
+  audit.record({ call: "change", result: "ok" });
   resume();
   const written = await entries();
   ok(audit.lost > 0);
   deepEqual(written[1], { lost: audit.lost });
-  equal(written.length - 1 + audit.lost, count);
+  equal(written.length - 1 + audit.lost, count + 1);
+  deepEqual(written.at(-1), { call: "change", result: "ok" });
 });

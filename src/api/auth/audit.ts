@@ -7,7 +7,7 @@ import { utf8Decode } from "../../base/utf8.js";
 import type { Caller } from "../../grpc/caller.js";
 import type { Logger } from "../../server/logger.js";
 
-/** Lines wait for a slow disk up to this many characters. */
+/** Lines wait for a slow disk up to this many characters. Refusals, which anybody can cause, get only half of that. */
 export const WAITING_CHARACTERS_MAX = 8 * 1024 * 1024;
 /** A server that stops waits this long for the disk. */
 const FLUSH_MS_MAX = 2000;
@@ -66,7 +66,8 @@ export class Audit {
     if (!this.isOn) {
       return;
     }
-    if (this.waiting.text.length >= WAITING_CHARACTERS_MAX) {
+    const isDone = result === "ok" || result === "applied";
+    if (this.waiting.text.length >= (isDone ? WAITING_CHARACTERS_MAX : WAITING_CHARACTERS_MAX / 2)) {
       this.lose(1, "its disk is too slow");
       return;
     }

@@ -14,6 +14,7 @@ import { OUTCOME_TRAILERS } from "../errors.js";
 import { Refusal, refusal } from "../etcd/errors.js";
 import { headerOf } from "../etcd/header.js";
 import { type Call, cold, type Door, type Rpc } from "../rpc.js";
+import { FIELD_LENGTH_MAX } from "./audit.js";
 import { entryOf, type Management } from "./audit-changes.js";
 import { AuthCall, type AuthOptions } from "./auth-call.js";
 import { authenticate } from "./authenticate.js";
@@ -34,32 +35,42 @@ function loginCalls(options: AuthOptions): readonly Rpc[] {
   const header = () => headerOf(server, server.store.revision);
   /** Clients ask these calls first, and must get on to those that a server answers without a quorum. */
   const isCutOff = (): boolean => server.withoutCoordinatorMs > 0 && server.store.appliedSlot > 0;
+  const status = async (call: Call) => {
+    if (!isCutOff()) {
+      await new AuthCall(options, call).catchUp();
+    }
+    return { header: header(), enabled: server.store.auth.isEnabled, authRevision: BigInt(server.store.auth.revision) };
+  };
+  const login = async (call: Call, name: string, password: string) => {
+    const steps = new AuthCall(options, call);
+    if (!(isCutOff() && server.store.auth.isUnused)) {
+      await steps.catchUp();
+    }
+    if (!server.store.auth.isEnabled) {
+      throw refusal("auth-not-enabled");
+    }
+    const entry = { who: { name, proof: "password" }, caller: call.responder.caller, call: pathOf(method.authenticate) };
+    try {
+      const token = await authenticate(steps, name, password);
+      users.audit.record({ ...entry, result: "ok" });
+      return { header: header(), token };
+    } catch (error) {
+      users.audit.record({ ...entry, result: textOf(error) });
+      throw error;
+    }
+  };
+  // Anybody can make these calls wait, so they keep only as much of their requests as can matter.
   return [
-    cold(method.authStatus, door("status", "everybody"), async (_, call) => {
-      if (!isCutOff()) {
-        await new AuthCall(options, call).catchUp();
-      }
-      return { header: header(), enabled: server.store.auth.isEnabled, authRevision: BigInt(server.store.auth.revision) };
-    }),
-    cold(method.authenticate, door("authenticate", "everybody"), async ({ name, password }, call) => {
-      const steps = new AuthCall(options, call);
-      if (!(isCutOff() && server.store.auth.isUnused)) {
-        await steps.catchUp();
-      }
-      if (!server.store.auth.isEnabled) {
-        throw refusal("auth-not-enabled");
-      }
-      const entry = { who: { name, proof: "password" }, caller: call.responder.caller, call: pathOf(method.authenticate) };
-      try {
-        const token = await authenticate(steps, name, password);
-        users.audit.record({ ...entry, result: "ok" });
-        return { header: header(), token };
-      } catch (error) {
-        users.audit.record({ ...entry, result: textOf(error) });
-        throw error;
-      }
-    }),
+    cold(method.authStatus, door("status", "everybody"), (_, call) => status(call)),
+    cold(method.authenticate, door("authenticate", "everybody"), ({ name, password }, call) =>
+      login(call, server.store.auth.users.get(name)?.name ?? cut(name, FIELD_LENGTH_MAX), cut(password, PASSWORD_BYTES_MAX)),
+    ),
   ];
+}
+
+/** Keeps one character more than `length`. It is a copy, because a slice would hold all of `text`. */
+function cut(text: string, length: number): string {
+  return Buffer.from(text.slice(0, length + 1)).toString();
 }
 
 function readCalls(options: AuthOptions): readonly Rpc[] {
@@ -105,9 +116,9 @@ function changeCalls(options: AuthOptions): readonly Rpc[] {
   return [
     cold(method.authEnable, door("enable"), (_, call) => change(call, { kind: "enable" })),
     cold(method.authDisable, door("disable"), (_, call) => change(call, { kind: "disable" })),
-    cold(method.userAdd, door("user/add"), (request, call) => {
-      const noPassword = request.options?.noPassword === true;
-      return change(call, { kind: "addUser", name: request.name, passwordHash, noPassword }, noPassword ? undefined : request);
+    cold(method.userAdd, door("user/add"), ({ name, password, hashedPassword, options: given }, call) => {
+      const noPassword = given?.noPassword === true;
+      return change(call, { kind: "addUser", name, passwordHash, noPassword }, noPassword ? undefined : { password, hashedPassword });
     }),
     cold(method.userDelete, door("user/delete"), ({ name }, call) => change(call, { kind: "deleteUser", name })),
     cold(method.userChangePassword, door("user/changepw"), ({ name, password, hashedPassword }, call) =>
@@ -142,7 +153,7 @@ async function manage(options: AuthOptions, call: Call, wanted: Management, pass
   const { who } = call;
   const entry = { who: who.identity, caller: call.responder.caller, ...entryOf(wanted) };
   try {
-    const change = password === undefined ? wanted : { ...wanted, passwordHash: utf8Encode(await hashOf(steps, password)) };
+    const change = password === undefined ? wanted : { ...wanted, passwordHash: utf8Encode(await hashOf(steps, password, entry.target)) };
     if (change.kind === "disable") {
       await steps.catchUp();
     }
@@ -161,12 +172,12 @@ async function manage(options: AuthOptions, call: Call, wanted: Management, pass
   }
 }
 
-async function hashOf({ options, sender }: AuthCall, { password, hashedPassword }: NewPassword): Promise<string> {
+async function hashOf({ options, sender }: AuthCall, { password, hashedPassword }: NewPassword, name = ""): Promise<string> {
   if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX) {
     throw badPassword(`bcrypt: password length exceeds ${PASSWORD_BYTES_MAX} bytes`);
   }
   if (password !== "" || hashedPassword === "") {
-    return await options.users.passwords.hash(password, sender);
+    return await options.users.passwords.hash(password, sender, name.length + hashedPassword.length);
   }
   const hash = Buffer.from(hashedPassword, "base64").toString("latin1");
   if (!isBcryptHash(hash)) {

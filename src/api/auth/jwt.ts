@@ -13,8 +13,8 @@ export class Jwt {
   private readonly method: string;
   private readonly signing: KeyObject | null;
   private readonly verifying: KeyObject;
-  /** Signatures are made and checked in the thread pool that the log needs for its files, so only one is at a time. */
-  private last: Promise<unknown> = Promise.resolve();
+  /** The log needs the same thread pool, so one token is signed and one verified at a time. Forged tokens delay no login. */
+  private readonly last: Record<"sign" | "verify", Promise<unknown>> = { sign: Promise.resolve(), verify: Promise.resolve() };
 
   /** Rejects if the keys do not suit the method, or each other. */
   static async open(keys: JwtKeys): Promise<Jwt> {
@@ -42,7 +42,7 @@ export class Jwt {
   /** Only if `canSign`. */
   sign({ name, revision, endsAtMs, issuer }: Claims): Promise<string> {
     const token = new SignJWT({ username: name, revision, synod: issuer }).setProtectedHeader({ alg: this.method, typ: "JWT" });
-    return this.inTurn(() => token.setExpirationTime(Math.ceil(endsAtMs / MILLIS_A_SECOND)).sign(this.signing ?? this.verifying));
+    return this.inTurn("sign", () => token.setExpirationTime(Math.ceil(endsAtMs / MILLIS_A_SECOND)).sign(this.signing ?? this.verifying));
   }
 
   /** Undefined if the token is forged, has expired, lacks a claim, or was signed by another method. */
@@ -53,12 +53,12 @@ export class Jwt {
   }
 
   private async decode(token: string): Promise<Record<string, unknown>> {
-    return (await this.inTurn(() => jwtVerify(token, this.verifying, { algorithms: [this.method] }))).payload;
+    return (await this.inTurn("verify", () => jwtVerify(token, this.verifying, { algorithms: [this.method] }))).payload;
   }
 
-  private inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.last.then(work, work);
-    this.last = result;
+  private inTurn<T>(lane: keyof Jwt["last"], work: () => Promise<T>): Promise<T> {
+    const result = this.last[lane].then(work, work);
+    this.last[lane] = result;
     return result;
   }
 }

@@ -10,7 +10,7 @@ import type { Reply } from "../../kv/operations/reply.js";
 import type { Failure } from "../calls.js";
 import type { Identity } from "./identity.js";
 import { Jwt } from "./jwt.js";
-import { drawToken, isFailure, Logins } from "./logins.js";
+import { drawToken, isFailure, Logins, PENDING_MAX } from "./logins.js";
 
 const PLAIN: Caller = { address: "10.0.0.1:1", isLoopback: false, isEncrypted: false, proof: null };
 const certified = (commonName: string): Caller => ({ ...PLAIN, proof: { kind: "certificate", commonName, authority: "" } });
@@ -87,6 +87,15 @@ test("a server that is behind waits for a token's slot, even if users are off in
   equal(cluster.server(one).store.auth.isEnabled, false);
   equal(await who(one, token), "ada by token");
   equal(await who(one, `${"x".repeat(32)}.99999999`), INVALID);
+});
+
+test("tokens that wait for their check are bounded, and known ones pass them", async () => {
+  const { leader, at, login } = await started();
+  const token = await login("ada");
+  const show = (text: string) => at(leader).identify([["token", text]], PLAIN);
+  const early = Array.from({ length: PENDING_MAX + 1 }, (_, i) => show(`${"x".repeat(32)}.${1e9 + i}`));
+  equal(shown(early.at(-1) as Failure), "etcdserver: too many requests");
+  equal(shown(show(token) as Identity), "ada by token");
 });
 
 test("a new password ends a token that a server has seen; other changes do not", async () => {

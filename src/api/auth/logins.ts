@@ -9,6 +9,7 @@ import type { Caller } from "../../grpc/caller.js";
 import { type Metadata, metadataGet } from "../../grpc/metadata.js";
 import { NOBODY, STRANGER } from "../../kv/auth/model.js";
 import type { ServerConfig } from "../../server/config.js";
+import { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
 import type { Failure } from "../calls.js";
 import { ofStoreError, refusal } from "../etcd/errors.js";
@@ -19,7 +20,10 @@ import { TokenClock } from "./token-clock.js";
 
 const INVALID = refusal("invalid-auth-token").failure;
 const OLD = refusal("auth-revision-old").failure;
+const TOO_MANY = ofStoreError(new StoreError("overloaded", "not-applied", "Too many new tokens wait for their check. Try again."));
 
+/** New tokens that may wait for their check. Anybody can send them. */
+export const PENDING_MAX = 4096;
 const RANDOM_BYTES = 24;
 /** The random part, and the slot of the login. */
 const SIMPLE_TOKEN = /^([\w-]{32})\.([1-9]\d{0,14})$/;
@@ -136,16 +140,11 @@ export class Logins {
     const [, random, slot] = SIMPLE_TOKEN.exec(token) ?? [];
     if (random !== undefined) {
       const lookUp = (): Known | Failure => this.lookUp(header, digestOf(random));
-      const isBehind = Number(slot) > server.store.appliedSlot;
       const found = lookUp();
-      return isFailure(found) && isBehind
-        ? this.share(
-            header,
-            this.catchUp().then((failure) => failure ?? lookUp()),
-          )
-        : found;
+      const isBehind = isFailure(found) && Number(slot) > server.store.appliedSlot;
+      return isBehind ? this.share(header, async () => (await this.catchUp()) ?? lookUp()) : found;
     }
-    return jwt === null || token === "" ? INVALID : this.share(header, this.verify(header, jwt.verify(token)));
+    return jwt === null || token === "" ? INVALID : this.share(header, () => this.verify(header, jwt.verify(token)));
   }
 
   private lookUp(header: string, digest: string): Known | Failure {
@@ -173,8 +172,11 @@ export class Logins {
     return known;
   }
 
-  private share(header: string, finding: Promise<Known | Failure>): Promise<Known | Failure> {
-    const shared = finding.finally(() => this.pending.delete(header));
+  private share(header: string, find: () => Promise<Known | Failure>): Promise<Known | Failure> | Failure {
+    if (this.pending.size >= PENDING_MAX) {
+      return TOO_MANY;
+    }
+    const shared = find().finally(() => this.pending.delete(header));
     this.pending.set(header, shared);
     return shared;
   }

@@ -19,7 +19,7 @@ test("only the password of a hash matches it, also once it is remembered", async
 
 test("as in etcd, the bytes after the 72nd do not count", async () => {
   const hash = await passwords.hash("é".repeat(36), from("b"));
-  equal(await passwords.check({ name: "n", password: "é".repeat(500_000), hash }, from("b")), true);
+  equal(await passwords.check({ name: "n", password: "é".repeat(50), hash }, from("b")), true);
 });
 
 test("a remembered password is answered while the thread works for others", async () => {
@@ -64,6 +64,12 @@ test("a flood is refused at its bound, and another address still gets in", async
   isGone = true;
   const made = (await flood).filter(({ status }) => status === "fulfilled").length;
   ok(made < 4, `${made} hashes were made for the flood`);
+});
+
+test("large calls reach the bound sooner", async () => {
+  const large = passwords.hash("x", from("e"), WAITING_MAX * 4096);
+  await rejects(passwords.hash("x", from("e")), /too many requests/);
+  await large;
 });
 
 test("a thread that ends fails its hash, and the next one starts another", async () => {

@@ -19,6 +19,8 @@ const DIGEST_CHARACTERS = 31;
 /** Passwords that may wait. Beyond this an address may still have a few, so that a flood shuts nobody else out. */
 export const WAITING_MAX = 4096;
 const WAITING_OF_ANY_ORIGIN = 4;
+/** A large call counts as one more password for each this many bytes. */
+const PLACE_BYTES = 4096;
 /** The pause after a failure doubles from the first to the second. That is below the 2 s in which etcdctl wants its answer. */
 const PAUSE_MS_MIN = 16;
 const PAUSE_MS_MAX = 1000;
@@ -56,9 +58,11 @@ export class Passwords {
     this.cost = cost;
   }
 
-  /** Rejects with a Refusal. */
-  hash(password: string, sender: Sender): Promise<string> {
-    return this.counted(sender, () => this.inTurn(sender, (bcrypt) => bcrypt({ password, salt: this.cost })));
+  /** Rejects with a Refusal. `heldBytes`: what else the call keeps while it waits. */
+  hash(password: string, sender: Sender, heldBytes = 0): Promise<string> {
+    return this.counted(sender, 1 + Math.floor(heldBytes / PLACE_BYTES), () =>
+      this.inTurn(sender, (bcrypt) => bcrypt({ password, salt: this.cost })),
+    );
   }
 
   /**
@@ -66,10 +70,9 @@ export class Passwords {
    * guesser would send many at once, and look only for the quick answer that a remembered password gets.
    */
   check({ name, password, hash }: Attempt, sender: Sender): Promise<boolean> {
-    const counting = Buffer.from(password.slice(0, PASSWORD_BYTES_MAX + 1)).toString(); // a copy: a slice would hold all of a long one
     const lane = this.macOf(sender.origin, name);
-    return this.counted(sender, async () => {
-      const judge = (): Promise<Verdict> => this.judge({ name, password: counting, hash }, sender);
+    return this.counted(sender, 1, async () => {
+      const judge = (): Promise<Verdict> => this.judge({ name, password, hash }, sender);
       const judging = this.lanes.get(lane)?.then(judge, judge) ?? judge();
       this.lanes.set(lane, judging);
       const verdict = await judging.finally(() => this.lanes.get(lane) === judging && this.lanes.delete(lane));
@@ -133,15 +136,15 @@ export class Passwords {
     }
   }
 
-  private async counted<T>({ origin }: Sender, work: () => Promise<T>): Promise<T> {
+  private async counted<T>({ origin }: Sender, places: number, work: () => Promise<T>): Promise<T> {
     if (this.waitingTotal >= WAITING_MAX && (this.waiting.get(origin) ?? 0) >= WAITING_OF_ANY_ORIGIN) {
       throw new Refusal(ofStoreError(new StoreError("overloaded", "not-applied", "Too many passwords wait to be checked. Try again.")));
     }
-    this.count(origin, 1);
+    this.count(origin, places);
     try {
       return await work();
     } finally {
-      this.count(origin, -1);
+      this.count(origin, -places);
     }
   }
 

@@ -36,9 +36,9 @@ export class Watches {
   private stream: WatchStream | undefined;
   private isRunning = false;
   /** Streams in a row that failed before their first check. */
+  private failures = 0;
   /** That of the newest stream. */
   private token: Metadata = EMPTY_METADATA;
-  private failures = 0;
 
   constructor(caller: Caller, closing: AbortSignal) {
     this.caller = caller;
