@@ -51,6 +51,7 @@ export type ClusterOptions = {
   readonly jwtKey?: string;
   readonly jwtPublicKey?: string;
   readonly certUsers?: boolean;
+  readonly openMemberList?: boolean;
   readonly adminFrom?: "loopback" | "certificate" | "anywhere";
   readonly auditLog?: string;
   readonly auditWrites?: boolean;

@@ -117,6 +117,7 @@ export const SETTING_TABLE = {
   jwtKey: text("path", "/etc/synod/jwt-key.pem", "private key that signs JWTs, PEM; for the HS methods, the shared secret"),
   jwtPublicKey: text("path", "/etc/synod/jwt.pem", "public key that verifies JWTs, PEM; default: derived from jwt_key"),
   certUsers: choice(["true", "false"], "true", "whether a client without a token is the user that its certificate names"),
+  openMemberList: choice(["true", "false"], "false", "whether etcd's MemberList needs no login while users are on, for older Patroni"),
   adminFrom: choice(
     ["loopback", "certificate", "anywhere"],
     "loopback",

@@ -56,6 +56,7 @@ test("defaults", () => {
     jwtKey: null,
     jwtPublicKey: null,
     certUsers: "true",
+    openMemberList: "false",
     adminFrom: "loopback",
     auditLog: null,
     auditWrites: "false",

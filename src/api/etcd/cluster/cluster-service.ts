@@ -1,6 +1,7 @@
 import { Cluster, Maintenance, type MemberAddRequest, type MemberUpdateRequest } from "../../../gen/etcd/rpc_pb.js";
 import type { Address } from "../../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../../paxos/terms/message.js";
+import type { ServerConfig } from "../../../server/config.js";
 import type { Server } from "../../../server/server.js";
 import type { Door, Rpc } from "../../rpc.js";
 import { headerOf } from "../header.js";
@@ -11,7 +12,7 @@ import { type RefusalKind, refused, timedOut } from "./refusals.js";
 /** The parts of a server that these calls use. */
 export type ClusterOptions = LocalOptions & {
   readonly server: Pick<Server, "replicaStatus" | "change" | "elect" | "waitForCoordinator">;
-  readonly config: MemberConfig;
+  readonly config: MemberConfig & Partial<Pick<ServerConfig, "openMemberList">>;
 };
 
 type Call = ClusterOptions & { readonly client: LocalClient };
@@ -21,8 +22,9 @@ export function clusterService(options: ClusterOptions): readonly Rpc[] {
   const { memberList, memberAdd, memberRemove, memberUpdate, memberPromote } = Cluster.method;
   const declare = inSteps(options);
   const admin = (name: string): Door => ({ access: "admin", http: `/v3/${name}` });
+  const access = options.config.openMemberList === "true" ? "everybody" : "reader";
   return [
-    declare(memberList, { access: "reader", http: "/v3/cluster/member/list" }, ({ linearizable }, client) =>
+    declare(memberList, { access, http: "/v3/cluster/member/list" }, ({ linearizable }, client) =>
       list({ ...options, client }, linearizable),
     ),
     declare(memberAdd, { ...admin("cluster/member/add"), audit: ({ peerURLs }) => peerURLs.join(",") }, (request, client) =>
@@ -51,6 +53,9 @@ function idText(id: bigint): string {
 }
 
 async function list(call: Call, isLinearizable: boolean) {
+  if (call.config.openMemberList === "true") {
+    await call.client.require(() => undefined, { key: new Uint8Array() }); // otherwise the read round asks for a user
+  }
   if (isLinearizable) {
     await call.client.catchUp();
   }

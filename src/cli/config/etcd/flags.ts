@@ -89,7 +89,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["discovery discovery-srv discovery-token discovery-endpoints", refused("Synod has no discovery", "--initial-cluster")],
   ["enable-v2? enable-v2v3", refused("Synod serves only the v3 API", "moving the clients to v3")],
   ["proxy", refused("Synod is not a proxy", "giving clients the addresses of the servers", is("off"))],
-  ["auto-tls?", refused("Synod makes no certificates", "--cert-file and --key-file; docs/SECURITY.md shows how to make them")],
+  ["auto-tls?", refused("a server makes no certificates", "--cert-file and --key-file; `synod certs` makes them")],
   ["ca-file peer-ca-file", refused("etcd 3.4 removed this flag", "--trusted-ca-file or --peer-trusted-ca-file")],
   ["client-crl-file peer-crl-file", refused("Synod reads no revocation lists", "a new CA that has signed no revoked certificate")],
   [
