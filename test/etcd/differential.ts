@@ -146,7 +146,8 @@ class Contest {
   }
 }
 
-function compare(name: string, request: unknown, answers: readonly unknown[]): void {
+/** Throws unless both answers are equal. */
+export function compare(name: string, request: unknown, answers: readonly unknown[]): void {
   const [ours, theirs] = answers;
   if (!isDeepStrictEqual(ours, theirs)) {
     assert.fail(`${name} ${show(request)}\n  Synod: ${show(ours)}\n  etcd:  ${show(theirs)}`);
@@ -163,7 +164,7 @@ function show(value: unknown): string {
 }
 
 /** An answer without what must differ: ids, the term, time, and the order of a lease's keys and of leases. */
-function comparable(answer: JsonValue): JsonValue {
+export function comparable(answer: JsonValue): JsonValue {
   const { header, TTL, grantedTTL, leases, keys, ...rest } = answer as JsonObject;
   const revision = (header as JsonObject | undefined)?.["revision"];
   return {

@@ -20,6 +20,7 @@ test("etcdctl prints what it prints against etcd", { skip: SKIP }, async () => {
       ...(await contend(etcdctl, "lock hall --ttl 2", "SIGKILL")),
       ...(await contend(etcdctl, "elect mayor ann", "SIGINT")),
     ]);
+    await compare(endpoints, (etcdctl) => runAll(etcdctl, AUTH_LINES));
   });
 });
 
@@ -64,7 +65,9 @@ test("synodctl beside etcdctl: the same output and exit status", { skip: SKIP },
     });
     await t.test("users and roles on etcd", async () => {
       const theirs = await runAll(new Etcdctl(etcd), AUTH_LINES);
-      assertSame((await runAll(new Synodctl(etcd), AUTH_LINES)).map(withoutErrorText), theirs.map(withoutErrorText));
+      // Both write to the same store, one after the other.
+      const masked = (shown: string): string => withoutErrorText(shown).replace(/(?<="revision" ?: ?)\d+/gi, "N");
+      assertSame((await runAll(new Synodctl(etcd), AUTH_LINES)).map(masked), theirs.map(masked));
     });
   });
 });

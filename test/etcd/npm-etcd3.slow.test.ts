@@ -8,6 +8,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { type Cluster, withCluster } from "../support/cluster.js";
+import { CHEAP_LOGINS, KINDS, lacks, withServers } from "../support/stores.js";
 import { until, within } from "../support/wait.js";
 
 const FOLDER = process.env["SYNOD_NPM_ETCD3"];
@@ -45,12 +46,16 @@ type Etcd3 = {
 /** A client that a failed test leaves open would try for ever to reach its servers. */
 after(() => void setTimeout(() => process.exit(), LINGER_MS).unref());
 
+type Options = { hosts: readonly string[]; auth?: { username: string; password: string } };
+
+function connect(options: Options): Etcd3 {
+  const { Etcd3 } = createRequire(join(FOLDER ?? "", "program.js"))("etcd3") as { Etcd3: new (options: Options) => Etcd3 };
+  return new Etcd3(options);
+}
+
 test("Node programs on etcd3", { skip: SKIP }, async (t) => {
-  const { Etcd3 } = createRequire(join(FOLDER ?? "", "program.js"))("etcd3") as {
-    Etcd3: new (options: { hosts: readonly string[] }) => Etcd3;
-  };
   await withCluster({ size: 3 }, async (cluster) => {
-    const client = new Etcd3({ hosts: KNOWN.map((index) => `http://${cluster.server(index).clientAddress}`) });
+    const client = connect({ hosts: KNOWN.map((index) => `http://${cluster.server(index).clientAddress}`) });
     try {
       await cluster.step(t, "keys and transactions", () => keys(client));
       await cluster.step(t, "locks", () => locks(client));
@@ -61,6 +66,27 @@ test("Node programs on etcd3", { skip: SKIP }, async (t) => {
     }
   });
 });
+
+for (const kind of KINDS) {
+  test(`Node programs on etcd3 log in to ${kind}`, { skip: SKIP || lacks(kind) }, () =>
+    withServers(kind, CHEAP_LOGINS, async (servers) => {
+      await servers.enableUsers();
+      await servers.addUser("app", "secret", "");
+      const client = connect({ hosts: [`http://${servers.endpoint(0)}`], auth: { username: "app", password: "secret" } });
+      try {
+        for (const part of [keys, locks, elections]) {
+          await part(client);
+        }
+        await servers.ask(0, "auth/user/changepw", { name: "app", password: "secret" });
+        await keys(client); // its token has ended, so it logs in again
+        await servers.ask(0, "auth/user/revoke", { name: "app", role: "app" });
+        await assert.rejects(client.get("a/1").string(), /permission denied/);
+      } finally {
+        client.close();
+      }
+    }),
+  );
+}
 
 async function keys(client: Etcd3): Promise<void> {
   await client.put("a/1").value("one");

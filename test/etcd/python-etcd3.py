@@ -5,10 +5,11 @@ import threading
 import etcd3
 
 PORT = int(sys.argv[1])
+LOGIN = dict(zip(["user", "password", "ca_cert"], sys.argv[2:]))
 
 
 def connect():
-    return etcd3.client(host="127.0.0.1", port=PORT, timeout=20)
+    return etcd3.client(host="127.0.0.1", port=PORT, timeout=20, **LOGIN)
 
 
 def keys_and_prefixes(client):
@@ -86,7 +87,7 @@ def locks(client):
 
 def members(client):
     assert client.status().version and client.status().leader is not None
-    assert [list(member.client_urls) for member in client.members] == [["http://127.0.0.1:%d" % PORT]]
+    assert [list(member.client_urls) for member in client.members] == [["%s://127.0.0.1:%d" % ("https" if LOGIN else "http", PORT)]]
     assert list(client.list_alarms()) == []
 
 

@@ -6,11 +6,14 @@ import sys
 from patroni.dcs import get_dcs
 
 TTL = 5
+LOGIN = dict(zip(["username", "password"], sys.argv[2:]))
+if "use_proxies" in sys.argv[4:]:
+    LOGIN["use_proxies"] = True  # otherwise it asks for the members before it logs in
 
 
 def start(name):
     return get_dcs({
-        "etcd3": {"hosts": ["127.0.0.1:" + sys.argv[1]]},
+        "etcd3": {"hosts": ["127.0.0.1:" + sys.argv[1]], **LOGIN},
         "scope": "demo", "name": name, "ttl": TTL, "loop_wait": 1, "retry_timeout": 10,
     })
 

@@ -3,10 +3,11 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
-import { withCluster } from "../support/cluster.js";
+import { type TestContext, test } from "node:test";
 import { ROOT, runProgram } from "../support/processes.js";
+import { CHEAP_LOGINS, ROOT_PASSWORD, type Servers, testOnBoth, withServers } from "../support/stores.js";
 
 /** Debian's own: another one first in the PATH would not have its packages. */
 const PYTHON = "/usr/bin/python3";
@@ -16,14 +17,48 @@ function lacks(module: string): string | false {
   return spawnSync(PYTHON, ["-c", HAS_MODULE, module]).status === 0 ? false : `the module ${module} is not installed: see .ci/run`;
 }
 
-test("Python", async (t) => {
-  await withCluster({ size: 1 }, async (cluster) => {
-    const [, port = ""] = cluster.server(0).clientAddress.split(":");
-    const run = (program: string, module = program) =>
-      t.test(program, { skip: lacks(module) }, async () => {
-        const { status, stdout, stderr } = await runProgram(PYTHON, ["-B", join(ROOT, "test", "etcd", `python-${program}.py`), port]);
-        assert.equal(status, 0, stdout + stderr);
-      });
-    await Promise.all([run("etcd3"), run("tooz"), run("etcd3gw", "tooz"), run("patroni")]);
+/** `login` is a user, a password, and what else the script takes. */
+function run(t: TestContext, servers: Servers, [program = "", module = program]: readonly string[], ...login: string[]): Promise<void> {
+  const [, port = ""] = servers.endpoint(0).split(":");
+  return t.test(program, { skip: lacks(module) }, async () => {
+    const { status, stdout, stderr } = await runProgram(PYTHON, ["-B", join(ROOT, "test", "etcd", `python-${program}.py`), port, ...login]);
+    assert.equal(status, 0, stdout + stderr);
   });
+}
+
+test("Python", (t) =>
+  withServers("Synod", {}, async (servers) => {
+    await Promise.all([["etcd3"], ["tooz"], ["etcd3gw", "tooz"], ["patroni"]].map((program) => run(t, servers, program)));
+  }));
+
+const pem = (name: string): string => join(ROOT, "src", "grpc", "testdata", `${name}.pem`);
+/** Python's gRPC sends a token only by TLS. */
+const WITH_TLS = {
+  ca: readFileSync(pem("ca"), "utf8"),
+  byEtcdFlags: true,
+  etcdFlags: [...CHEAP_LOGINS.etcdFlags, "--cert-file", pem("server"), "--key-file", pem("server-key")],
+};
+
+testOnBoth("python-etcd3 with a password", WITH_TLS, async (servers, t) => {
+  await servers.enableUsers();
+  await run(t, servers, ["etcd3"], "root", ROOT_PASSWORD, pem("ca")); // it compacts, which needs root
 });
+
+/** Patroni has the right to its own keys only. */
+async function runPatroni(t: TestContext, servers: Servers, ...options: string[]): Promise<void> {
+  await servers.enableUsers();
+  await servers.addUser("patroni", "pass:word", "/service/demo/");
+  await run(t, servers, ["patroni"], "patroni", "pass:word", ...options);
+}
+
+testOnBoth("Patroni with a password and use_proxies", CHEAP_LOGINS, (servers, t) => runPatroni(t, servers, "use_proxies"));
+
+test("Patroni with a password alone, under open_member_list, which opens nothing else", (t) =>
+  withServers("Synod", { settings: { ...CHEAP_LOGINS.settings, open_member_list: "true" } }, async (servers) => {
+    await runPatroni(t, servers);
+    servers.token = "";
+    await servers.ask(0, "cluster/member/list", { linearizable: true });
+    for (const path of ["maintenance/status", "cluster/member/remove"]) {
+      await assert.rejects(servers.ask(0, path), /user name is empty/);
+    }
+  }));

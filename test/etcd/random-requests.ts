@@ -80,11 +80,11 @@ export class RandomRequests {
     return nextChance(this.prng, probability);
   }
 
-  private key(): Uint8Array {
+  key(): Uint8Array {
     return this.chance(0.01) ? text("") : pick(this.prng, KEYS);
   }
 
-  private end(): Uint8Array {
+  end(): Uint8Array {
     const dice = nextInt(this.prng, 0, 10);
     if (dice < 5) {
       return text("");
@@ -214,6 +214,6 @@ export class RandomRequests {
   }
 }
 
-function call<I extends DescMessage>(method: DescMethodUnary<I>, request: MessageInitShape<I>): Request {
+export function call<I extends DescMessage>(method: DescMethodUnary<I>, request: MessageInitShape<I>): Request {
   return { method: method as unknown as DescMethodUnary, request: request as Record<string, unknown> };
 }

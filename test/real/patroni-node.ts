@@ -10,6 +10,8 @@ import { PASSWORD, POSTGRES_BIN } from "./postgres.js";
 const SCOPE = "demo";
 /** The key that names the primary. */
 export const LEADER_KEY = `/service/${SCOPE}/leader`;
+/** With --users, Patroni logs in as this user, who may use only the keys of its scope. */
+export const STORE_USER = { username: "patroni", password: "a secret", prefix: `/service/${SCOPE}/` };
 /** The lease of the leader key: the shortest that Patroni supports. */
 export const TTL_SECONDS = 20;
 
@@ -28,6 +30,7 @@ type NodeOptions = {
   readonly ports: readonly number[];
   /** The client addresses of the store. */
   readonly endpoints: readonly string[];
+  readonly logsIn: boolean;
 };
 
 /** PostgreSQL refuses to run as root, so root runs it as the user postgres. */
@@ -47,7 +50,7 @@ export class PatroniNode {
   private readonly owner = owner();
   private child: ChildProcess | undefined;
 
-  constructor({ name, folder, ports, endpoints }: NodeOptions) {
+  constructor({ name, folder, ports, endpoints, logsIn }: NodeOptions) {
     this.name = name;
     this.address = `127.0.0.1:${ports[0]}`;
     this.apiAddress = `127.0.0.1:${ports[1]}`;
@@ -55,7 +58,7 @@ export class PatroniNode {
     chmodSync(folder, 0o711);
     mkdirSync(this.home, { mode: 0o700 });
     chownSync(this.home, this.owner.uid, this.owner.gid);
-    writeFileSync(join(this.home, "patroni.yml"), JSON.stringify(this.settings(endpoints)));
+    writeFileSync(join(this.home, "patroni.yml"), JSON.stringify(this.settings(endpoints, logsIn)));
     process.prependListener("exit", () => {
       this.killPatroni();
       spawnSync(join(POSTGRES_BIN, "pg_ctl"), ["stop", "--mode=immediate", "--pgdata=data"], { cwd: this.home, ...this.owner });
@@ -95,12 +98,12 @@ export class PatroniNode {
     }
   }
 
-  private settings(hosts: readonly string[]): object {
+  private settings(hosts: readonly string[], logsIn: boolean): object {
     const login = (username: string) => ({ username, password: PASSWORD });
     return {
       scope: SCOPE,
       name: this.name,
-      etcd3: { hosts },
+      etcd3: { hosts, ...(logsIn && { username: STORE_USER.username, password: STORE_USER.password, use_proxies: true }) },
       restapi: { listen: this.apiAddress, connect_address: this.apiAddress, authentication: login("admin") },
       watchdog: { mode: "off" },
       bootstrap: {

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { freePorts } from "../support/processes.js";
 import { pause, until } from "../support/wait.js";
-import { LEADER_KEY, PatroniNode, TTL_SECONDS } from "./patroni-node.js";
+import { LEADER_KEY, PatroniNode, STORE_USER, TTL_SECONDS } from "./patroni-node.js";
 import { POSTGRES_BIN, sql, Writer } from "./postgres.js";
 import { runScenario, type Stage, versionOf } from "./scenario.js";
 import { eventually, SERVERS, type Store } from "./store.js";
@@ -100,10 +100,20 @@ async function regainQuorum({ store, nodes, writer }: Site): Promise<string> {
   return `${(await awaitRoles(nodes)).primary.name} is the primary; no writes for ${gap}`;
 }
 
-async function play({ store, folder, step }: Stage): Promise<void> {
+async function enableUsers({ servers }: Store): Promise<string> {
+  const { username, password, prefix } = STORE_USER;
+  await servers.addUser(username, password, prefix);
+  await servers.enableUsers();
+  return `the user ${username} may use the keys under ${prefix}`;
+}
+
+async function play({ store, folder, step, withUsers }: Stage): Promise<void> {
+  if (withUsers) {
+    await step("turn users on", () => enableUsers(store));
+  }
   const { endpoints } = store.servers;
   const nodes = await Promise.all(
-    ["pg1", "pg2", "pg3"].map(async (name) => new PatroniNode({ name, folder, endpoints, ports: await freePorts(2) })),
+    ["pg1", "pg2", "pg3"].map(async (name) => new PatroniNode({ name, folder, endpoints, logsIn: withUsers, ports: await freePorts(2) })),
   );
   const writer = new Writer(nodes.map((node) => node.address));
   const site = { store, nodes, writer };
@@ -122,4 +132,4 @@ async function play({ store, folder, step }: Stage): Promise<void> {
 
 const remedy = "apt install patroni python3-etcd postgresql";
 const versions = `Patroni ${versionOf("patroni", remedy)} and PostgreSQL ${versionOf(join(POSTGRES_BIN, "postgres"), remedy)}`;
-await runScenario({ name: "patroni", versions, play });
+await runScenario({ name: "patroni", versions, play, takesUsers: true });

@@ -32,6 +32,8 @@ export type Stage = {
   readonly store: Store;
   /** Is removed at the end. The last lines of its `*.log` files are shown after a failure. */
   readonly folder: string;
+  /** Whether --users was given. */
+  readonly withUsers: boolean;
   /** Runs `body`, then prints its time, the title, and the finding that it returned. */
   readonly step: (title: string, body: () => Promise<string>) => Promise<void>;
 };
@@ -42,6 +44,8 @@ export type Scenario = {
   readonly name: string;
   /** The names and versions of its programs. */
   readonly versions: string;
+  /** Whether it has the flag --users. */
+  readonly takesUsers?: boolean;
   readonly play: (stage: Stage) => Promise<void>;
 };
 
@@ -52,8 +56,8 @@ export function versionOf(program: string, remedy: string): string {
 }
 
 /** Plays the scenario as the command line asks. Exits with status 0 only if every check held. */
-export async function runScenario({ name, versions, play }: Scenario): Promise<never> {
-  const flags = readFlags(name);
+export async function runScenario({ name, versions, play, takesUsers = false }: Scenario): Promise<never> {
+  const flags = readFlags(name, takesUsers);
   const { kind, system, program } = flags.store === "etcd" ? etcd() : SYNOD_BY_MAJORITY;
   const servers = await Servers.create(kind, { size: SERVERS.length, program, byEtcdFlags: true, etcdFlags: ["--peer-auto-tls"] });
   const { cluster } = servers;
@@ -74,7 +78,7 @@ export async function runScenario({ name, versions, play }: Scenario): Promise<n
   try {
     print(`${versions} on ${system}; ${availableParallelism()} cores, load ${loadavg()[0]?.toFixed(1)} before the run`, "");
     await step("start the store", () => store.start().then(() => "three servers answer"));
-    await play({ store, folder, step });
+    await play({ store, folder, step, withUsers: flags.users === true });
     print("", ...store.usage(), "", "All checks passed.");
   } catch (error) {
     showLogs(folder);
@@ -82,14 +86,21 @@ export async function runScenario({ name, versions, play }: Scenario): Promise<n
     process.exit(1);
   }
   if (flags.write) {
-    writeFileSync(join(ROOT, "bench", "results", `${name}-${flags.store}.txt`), `${output.join("\n")}\n`);
+    writeFileSync(join(ROOT, "bench", "results", `${name}-${flags.store}${flags.users ? "-users" : ""}.txt`), `${output.join("\n")}\n`);
   }
   process.exit(0);
 }
 
-function readFlags(name: string): { readonly store: "synod" | "etcd"; readonly write?: boolean; readonly keep?: boolean } {
-  const options = { store: { type: "string", default: "synod" }, write: { type: "boolean" }, keep: { type: "boolean" } } as const;
-  const { store, ...rest } = flagsOf(() => parseArgs({ options }).values, `npm run ${name} -- [--store etcd] [--write] [--keep]`);
+type Flags = { readonly store: "synod" | "etcd"; readonly write?: boolean; readonly keep?: boolean; readonly users?: boolean };
+
+function readFlags(name: string, takesUsers: boolean): Flags {
+  const flag = { type: "boolean" } as const;
+  const options = { store: { type: "string", default: "synod" }, write: flag, keep: flag, users: flag } as const;
+  const usage = `npm run ${name} -- [--store etcd] ${takesUsers ? "[--users] " : ""}[--write] [--keep]`;
+  const { store, ...rest } = flagsOf(() => parseArgs({ options }).values, usage);
+  if (rest.users && !takesUsers) {
+    fail(`this scenario has no --users\ntry: ${usage}`);
+  }
   if (process.platform !== "linux") {
     fail("this script needs Linux: it reads the servers' CPU time and memory from /proc");
   }

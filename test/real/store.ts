@@ -1,6 +1,6 @@
 /** The three servers under a scenario, and the resources that they use. A scenario must never get a store that is tuned for it. */
 import { execFileSync } from "node:child_process";
-import type { Servers } from "../support/stores.js";
+import { ROOT_PASSWORD, type Servers } from "../support/stores.js";
 import { cpuMicros, residentBytes } from "../support/usage.js";
 import { pause, until } from "../support/wait.js";
 
@@ -47,7 +47,14 @@ export class Store {
 
   /** A linearizable read of one key at server `index`. */
   async pair(key: string, index = 0): Promise<Pair | undefined> {
-    return (await this.servers.ask<{ kvs?: Pair[] }>(index, "kv/range", { key: btoa(key) })).kvs?.[0];
+    try {
+      return (await this.servers.ask<{ kvs?: Pair[] }>(index, "kv/range", { key: btoa(key) })).kvs?.[0];
+    } catch (error) {
+      if (`${error}`.includes("invalid auth token")) {
+        await this.servers.logIn("root", ROOT_PASSWORD); // for the next attempt: a restarted etcd has forgotten its tokens
+      }
+      throw error;
+    }
   }
 
   /** Lines about the CPU time, memory and disk that the servers have used. */

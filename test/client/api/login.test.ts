@@ -1,12 +1,11 @@
-/** Logging in and TLS, on a real etcd with users. Synod has no users yet, and must let a client with a login in. */
+/** Logging in and TLS, on Synod and on a real etcd. */
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
 import { connect } from "../../../packages/client/src/index.js";
 import { root } from "../../house/texts.js";
-import { lacks, type Servers, testOnBoth, withServers } from "../../support/stores.js";
-import { PATIENCE_MS, pause } from "../../support/wait.js";
+import { type Servers, testOnBoth } from "../../support/stores.js";
+import { pause } from "../../support/wait.js";
 import { atOnce, take } from "./cases.js";
 
 const pemPath = (name: string): string => join(root, "src/grpc/testdata", `${name}.pem`);
@@ -33,46 +32,44 @@ testOnBoth("TLS, and a login that the store does not need", WITH_TLS, async (ser
   await rejects(connect(`https://${servers.endpoint(0)}`).get("k"), { code: "connection", message: /not trusted/ });
 });
 
-test("users on etcd", { skip: lacks("etcd"), timeout: 2 * PATIENCE_MS }, (t) =>
-  withServers("etcd", WITH_TLS, async (servers) => {
-    let logins = 0;
-    const password = async (): Promise<string> => {
-      logins++;
-      return "pass:word";
-    };
-    await using client = connect(servers.endpoints, { tls: { ca }, login: { user: "app", password }, silenceMs: 600_000 });
-    const db = client.namespace("app/");
-    await using live = await db.live();
-    await db.put("k", "1");
-    await live.catchUp();
-    await addUsers(servers);
+testOnBoth("users", { ...WITH_TLS, byEtcdFlags: true }, async (servers, t) => {
+  let logins = 0;
+  const password = async (): Promise<string> => {
+    logins++;
+    return "pass:word";
+  };
+  await using client = connect(servers.endpoints, { tls: { ca }, login: { user: "app", password }, silenceMs: 600_000 });
+  const db = client.namespace("app/");
+  await using live = await db.live();
+  await db.put("k", "1");
+  await live.catchUp();
+  await addUsers(servers);
 
-    await t.test("all requests that are refused share one new login", async () => {
-      await atOnce(20, () => db.put("k", "2"));
-      equal(logins, 2);
-    });
+  await t.test("all requests that are refused share one new login", async () => {
+    await atOnce(20, () => db.put("k", "2"));
+    equal(logins, 2);
+  });
 
-    await t.test("a new watch works after the token of its stream has expired, and the old one goes on", async () => {
-      for (const waitMs of [0, 4000]) {
-        await pause(waitMs);
-        const [[change]] = await Promise.all([take(db.watch("k"), 1), db.lock("l", () => db.put("k", `${waitMs}`))]);
-        await live.catchUp();
-        deepEqual([change?.value, live.get("k")], [`${waitMs}`, `${waitMs}`]);
-      }
-    });
+  await t.test("a new watch works after the token of its stream has expired, and the old one goes on", async () => {
+    for (const waitMs of [0, 4000]) {
+      await pause(waitMs);
+      const [[change]] = await Promise.all([take(db.watch("k"), 1), db.lock("l", () => db.put("k", `${waitMs}`))]);
+      await live.catchUp();
+      deepEqual([change?.value, live.get("k")], [`${waitMs}`, `${waitMs}`]);
+    }
+  });
 
-    await t.test("refusals have their codes", async () => {
-      await rejects(client.put("other", ""), { code: "permission-denied", outcome: "not-applied" });
-      await rejects(take(client.watch({ from: "app/", to: "b" }), 1), { code: "permission-denied" });
-      for (const login of [undefined, { user: "app", password: "wrong" }]) {
-        await rejects(connect(servers.endpoints, { tls: { ca }, login }).get("app/k"), { code: "unauthenticated" });
-      }
-    });
+  await t.test("refusals have their codes", async () => {
+    await rejects(client.put("other", ""), { code: "permission-denied", outcome: "not-applied" });
+    await rejects(take(client.watch({ from: "app/", to: "b" }), 1), { code: "permission-denied" });
+    for (const login of [undefined, { user: "app", password: "wrong" }]) {
+      await rejects(connect(servers.endpoints, { tls: { ca }, login }).get("app/k"), { code: "unauthenticated" });
+    }
+  });
 
-    await t.test("etcdctl's variables count only without endpoints", async () => {
-      Object.assign(process.env, { ETCDCTL_ENDPOINTS: servers.endpoint(0), ETCDCTL_CACERT: pemPath("ca"), ETCDCTL_USER: "app:pass:word" });
-      equal(await connect().count({ prefix: "app/k" }), 1);
-      await rejects(connect(servers.endpoints, { tls: { ca } }).get("app/k"), { code: "unauthenticated" });
-    });
-  }),
-);
+  await t.test("etcdctl's variables count only without endpoints", async () => {
+    Object.assign(process.env, { ETCDCTL_ENDPOINTS: servers.endpoint(0), ETCDCTL_CACERT: pemPath("ca"), ETCDCTL_USER: "app:pass:word" });
+    equal(await connect().count({ prefix: "app/k" }), 1);
+    await rejects(connect(servers.endpoints, { tls: { ca } }).get("app/k"), { code: "unauthenticated" });
+  });
+});
