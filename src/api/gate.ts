@@ -2,9 +2,13 @@
  * Stands before every handler: finds out who calls, and checks the call's rule. It does so for each call, because a connection outlives
  * tokens and rights. A server that is behind must not refuse what was just granted, nor let a former root act: both wait for a read round.
  */
+
 import type { Caller } from "../grpc/caller.js";
 import type { Metadata } from "../grpc/metadata.js";
 import type { Handlers, ServerStream, StreamHandler, UnaryHandler } from "../grpc/service.js";
+import { GRPC_STATUS } from "../grpc/status.js";
+import type { Auth } from "../kv/auth/auth-table.js";
+import { NOBODY } from "../kv/auth/model.js";
 import { StoreError } from "../server/requests/store-error.js";
 import { type AdminFrom, needsRoot, needsUser, refusalWithoutUsers } from "./access.js";
 import { ANONYMOUS, type Identity } from "./auth/identity.js";
@@ -17,6 +21,8 @@ import { type Entrance, type Guard, Who } from "./who.js";
 
 /** Requests that wait for their verdict are copies, and anybody can send them. One more may always wait, whatever its size. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024;
+/** Callers without any proof may use only this much of it, so that they cannot crowd out users. */
+const STRANGERS_BYTES_MAX = WAITING_BYTES_MAX / 16;
 /** The memory of a waiting call besides its request. */
 const CALL_BYTES = 1024;
 const TOO_MANY = ofStoreError(new StoreError("overloaded", "not-applied", "Too many calls wait for the check of their rights."));
@@ -24,12 +30,14 @@ const TOO_MANY = ofStoreError(new StoreError("overloaded", "not-applied", "Too m
 const SWEEP_MS = 1000;
 
 type Verdict = Identity | Failure;
-type Door = Entrance & Pick<Rpc, "checksEachRequest">;
+type Door = Entrance & Pick<Rpc, "checksEachRequest" | "kind">;
 
 export class Gate {
   private readonly guard: Guard;
   private readonly adminFrom: AdminFrom;
   private waitingBytes = 0;
+  /** The users of this store, once a read round has shown that it is the cluster's. A new or restarted server may lack the switch. */
+  private confirmed: Auth | undefined;
   /** Open streams, each with what releases its token. */
   private readonly holders = new Map<ServerStream, () => void>();
   private timer: NodeJS.Timeout | undefined;
@@ -54,6 +62,9 @@ export class Gate {
       const found = this.identify(door, responder.caller, responder.metadata(stream));
       if (found instanceof Who && this.isClear(door, found)) {
         handler(message, responder, stream, found);
+      } else if (found instanceof Who && this.waitingBytes + message.length > STRANGERS_BYTES_MAX && found.id === NOBODY) {
+        const refusal = this.refusalOf(door, found);
+        refusal === undefined ? handler(message, responder, stream, found) : fail({ responder, stream }, refusal);
       } else if (this.waitingBytes > WAITING_BYTES_MAX) {
         fail({ responder, stream }, TOO_MANY);
       } else {
@@ -105,16 +116,36 @@ export class Gate {
   private isClear(door: Door, who: Who): boolean {
     const { access } = door;
     if (!this.guard.server.store.auth.isEnabled || !needsUser(access)) {
-      return refusalWithoutUsers(access, who.caller, this.adminFrom) === undefined;
+      return refusalWithoutUsers(access, who.caller, this.adminFrom) === undefined && !this.doubtsSwitch(door, who);
     }
-    return door.checksEachRequest === true || (who.lack() === undefined && (!needsRoot(access) || who.identity.proof === "secret"));
+    const lack = who.lack();
+    if (lack === undefined) {
+      return !needsRoot(access) || who.identity.proof === "secret";
+    }
+    // A token that could not be checked must end the stream: its client would take the refusal of a request as final.
+    return door.checksEachRequest === true && lack.status !== GRPC_STATUS.UNAVAILABLE && lack.status !== GRPC_STATUS.RESOURCE_EXHAUSTED;
+  }
+
+  /**
+   * Whether users may be on without this server knowing it, and nothing later would put that right: renewals and the list of clients
+   * take no read round, and the write of a caller with a certificate or the secret would name nobody.
+   */
+  private doubtsSwitch({ access, kind }: Door, { caller }: Who): boolean {
+    if (this.confirmed === this.guard.server.store.auth || caller.isSelf === true) {
+      return false;
+    }
+    return access === "inspector" || (access === "writer" && (kind === "streaming" || caller.proof !== null || caller.token !== undefined));
   }
 
   private decide(door: Door, found: Who | Promise<Who>, then: (verdict: Who | Failure) => void): void {
+    const { server } = this.guard;
     if (found instanceof Promise) {
       void found.then((who) => (this.isClear(door, who) ? then(who) : this.decide(door, who, then)));
-    } else if (this.guard.server.store.auth.isEnabled) {
-      found.confirmRights(() => then(this.refusalOf(door, found) ?? found));
+    } else if (server.store.auth.isEnabled || this.doubtsSwitch(door, found)) {
+      found.confirmRights((isConfirmed) => {
+        this.confirmed = isConfirmed ? server.store.auth : this.confirmed;
+        then(this.refusalOf(door, found) ?? found);
+      });
     } else {
       then(this.refusalOf(door, found) ?? found);
     }

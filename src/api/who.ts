@@ -112,16 +112,16 @@ export class Who {
   }
 
   /** Calls `then` once this server knows all changes of rights that were acknowledged before, or has failed to learn them. */
-  confirmRights(then: () => void): void {
+  confirmRights(then: (isConfirmed: boolean) => void): void {
     const { server } = this.entrance.guard;
     const answer = (): number => {
-      then();
+      then(true);
       return 0;
     };
     if (server.coordinator === null) {
-      then();
+      then(false);
     } else {
-      server.read({ deadline: server.nowMicros() + CONFIRM_MS_MAX * MICROS_A_MILLI, answer, fail: then });
+      server.read({ deadline: server.nowMicros() + CONFIRM_MS_MAX * MICROS_A_MILLI, answer, fail: () => then(false) });
     }
   }
 

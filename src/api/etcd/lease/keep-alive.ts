@@ -117,9 +117,21 @@ class Renewals {
       this.isPaused = true;
       this.stream.pause();
     }
-    checkLeaseKeys({ store: server.store, who: this.who, access: "write", isGone: () => this.stream.closed }, id, (refusal) =>
-      refusal === undefined ? server.leases.renew(id, renewal) : renewal.refuse(refusal),
-    );
+    this.renew(renewal, false);
+  }
+
+  /** A server that is behind catches up before it refuses: clients give a lease up at the first refusal. */
+  private renew(renewal: Renewal, isConfirmed: boolean): void {
+    const { server, stream, who } = this;
+    checkLeaseKeys({ store: server.store, who, access: "write", isGone: () => stream.closed }, renewal.id, (refusal) => {
+      if (refusal === undefined) {
+        server.leases.renew(renewal.id, renewal);
+      } else if (isConfirmed || stream.closed) {
+        renewal.refuse(refusal);
+      } else {
+        who.confirmRights(() => this.renew(renewal, true));
+      }
+    });
   }
 
   /** The client sends nothing more. */
