@@ -1,4 +1,5 @@
 /** Routes one event to the rules, which are in the folders beside this file. Must hold no rule of its own. */
+
 import { assert, unreachable } from "../base/assert.js";
 import { forgetQuestion, onChunkStored, onSnapshotLoaded, onSnapshotTaken, tickCatchUp } from "./liveness/catch-up.js";
 import { onCheckpoint } from "./liveness/checkpoint.js";
@@ -14,6 +15,7 @@ import { onChangeRequest, pumpChanges } from "./membership/change-requests.js";
 import { greet, HELLO_MS, sayHello, tryFound } from "./membership/founding.js";
 import { askToJoin } from "./membership/joining.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
+import { persistDecided } from "./membership/settling.js";
 import { forgetStrangers } from "./membership/strangers.js";
 import { answerNewServer, resendGenesis } from "./membership/welcome.js";
 import { remindPeers } from "./safety/disk-memory.js";
@@ -59,6 +61,8 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
     case "eager":
       state.isEager = event.isEager;
       return;
+    case "keepDecided":
+      return persistDecided(state, out);
     case "inform":
       return informEager(state, out);
     case "clockGap":

@@ -52,7 +52,7 @@ import { whatIsMissing } from "./requests/explain.js";
 import { reachLevel } from "./requests/level-gate.js";
 import { Proposals } from "./requests/proposals.js";
 import { Reads, type ReadWaiter } from "./requests/reads.js";
-import { checkAtDoor, secondLook } from "./requests/rights-gate.js";
+import { checkAtDoor, SecondLooks } from "./requests/rights-gate.js";
 import { RightsNews } from "./requests/rights-news.js";
 import { StoreError } from "./requests/store-error.js";
 import type { WriteNumber, WriteWaiter } from "./requests/write.js";
@@ -103,6 +103,7 @@ export class Server {
   readonly watches: WatchHub;
   /** Changes of users, for those who must end a stream or write a log. */
   readonly rights: RightsNews;
+  private readonly secondLooks = new SecondLooks(this);
   private readonly changes: Changes;
   private readonly intake: Intake;
   private readonly snapshots: Snapshots;
@@ -156,6 +157,12 @@ export class Server {
     this.proposals = new Proposals({ ...loop, notices: this.notices, caps, waitingBytesMax });
     this.writes = this.proposals.writes;
     this.rights = new RightsNews(store.auth);
+    // After a restart without a quorum, stale reads and watches must not find the rights from before the change.
+    this.rights.onRightsChanged(() => {
+      if (!this.store.auth.isUnused) {
+        this.driver.deliver({ kind: "keepDecided" });
+      }
+    });
     this.applier = new Applier({
       ...loop,
       store,
@@ -231,7 +238,7 @@ export class Server {
     }
     const needed = level === LEVEL_MAX ? level : Math.max(levelBySize, levelOfCommand(command));
     if (store.auth.isEnabled && checkAtDoor(store, caller, command, number) !== undefined) {
-      this.read(secondLook(this, { encoded, caller, number, waiter }, () => this.writes.submit(encoded, waiter, number)));
+      this.secondLooks.take({ encoded, caller, number, waiter }, () => this.writes.submit(encoded, waiter, number));
     } else if (needed <= level) {
       this.writes.submit(encoded, waiter, number);
     } else if (hasIdentity(this.driver.replica)) {

@@ -9,6 +9,7 @@ import type { Command } from "../kv/operations/command.js";
 import { bytes } from "../kv/testing/kit.js";
 import { addUser, idOf, outcomeOf, permit, settingUp } from "../kv/testing/users.js";
 import type { ServerConfig } from "./config.js";
+import { WRITES_WAITING_BYTES_MAX } from "./requests/write-queue.js";
 import { Watcher } from "./watch/watcher.js";
 
 const PUT: Command = { kind: "put", key: bytes("a"), value: bytes("v") };
@@ -90,6 +91,26 @@ for (const by of ["the log", "a snapshot"]) {
     deepEqual([heard[0], server.store !== store], ["permission-denied", by === "a snapshot"]);
   });
 }
+
+test("a server that restarts without a quorum knows the last change of rights that it had applied", async () => {
+  const { cluster } = await withAnn();
+  for (const i of [0, 1, 2]) {
+    cluster.kill(i);
+  }
+  for (const i of [0, 1, 2]) {
+    await cluster.start(i);
+    equal(cluster.server(i).store.auth.isEnabled, true);
+    cluster.kill(i);
+  }
+});
+
+test("writes that wait for a second look at their rights are bounded in bytes", async () => {
+  const { cluster, follower } = await withAnn();
+  const large = { ...PUT, value: new Uint8Array(WRITES_WAITING_BYTES_MAX / 32) };
+  const outcomes = Array.from({ length: 33 }, () => begin(cluster, follower, NOBODY, large));
+  deepEqual([await outcomes[31]?.(), await outcomes[32]?.()], ["user-empty", "overloaded"]);
+  equal(await begin(cluster, follower, NOBODY, large)(), "user-empty");
+});
 
 test("every server tells who changed what", async () => {
   const { cluster, coordinator, follower } = await withAnn();

@@ -13,6 +13,7 @@ import {
   SERVER,
   STRANGER,
   TOKENS_A_USER_MAX,
+  TOKENS_A_USER_MIN,
   TOKENS_MAX,
   type Token,
   type User,
@@ -39,6 +40,8 @@ export class AuthTable {
   listener: ((applied: AppliedChange) => void) | undefined;
   /** Sum over all items; its `bytes` are those of users and roles. */
   readonly sum = new HashSum();
+  /** The tokens' share of it, so that all can end in one step. */
+  private tokenSum = new HashSum();
   private readonly usersByName = new Map<string, User>();
   private readonly usersById = new Map<Caller, User>();
   private readonly rolesByName = new Map<string, Role>();
@@ -49,6 +52,7 @@ export class AuthTable {
   private readonly rightsByUser = new Map<Caller, Rights>();
   private readonly rightsByRoles = new Map<string, Rights>();
   private readonly hasher = new ItemHasher();
+  private readonly tokenWriter = new ByteWriter();
 
   /** Whether there never was a user or a role. Such a state has the snapshot and the hash of the levels before users. */
   get isUnused(): boolean {
@@ -116,7 +120,7 @@ export class AuthTable {
   login(token: Token): void {
     this.endToken(token.digest);
     const own = this.tokensByUser.get(token.user);
-    if (own !== undefined && (own.size >= TOKENS_A_USER_MAX || this.tokensByDigest.size >= TOKENS_MAX)) {
+    if (own !== undefined && own.size >= (this.tokensByDigest.size >= TOKENS_MAX ? TOKENS_A_USER_MIN : TOKENS_A_USER_MAX)) {
       const [oldest] = own;
       this.endToken((oldest as Token).digest);
     }
@@ -151,9 +155,10 @@ export class AuthTable {
   }
 
   endAllTokens(): void {
-    for (const digest of this.tokensByDigest.keys()) {
-      this.endToken(digest);
-    }
+    this.sum.copyFrom(this.sum.minus(this.tokenSum));
+    this.tokenSum = new HashSum();
+    this.tokensByDigest.clear();
+    this.tokensByUser.clear();
   }
 
   /** All items as they are now, for a snapshot. Later changes do not show in them. */
@@ -193,10 +198,13 @@ export class AuthTable {
   }
 
   private hash(item: AuthItem, how: "add" | "subtract"): void {
-    const writer = new ByteWriter(128);
+    const writer = item.kind === "token" ? this.tokenWriter.rewind() : new ByteWriter();
     writeItem(writer, item);
     const { high, low } = this.hasher.begin(HASH_SEED.auth).bytes(writer.finish()).end();
     this.sum[how](high, low, item.kind === "token" ? 0 : writer.length + AUTH_ITEM_BYTES * (1 + partsOf(item)));
+    if (item.kind === "token") {
+      this.tokenSum[how](high, low, 0);
+    }
   }
 
   private mergeRights(caller: Caller): Rights | undefined {

@@ -76,3 +76,5 @@ export const AUTH_ITEM_BYTES = 128;
 export const TOKENS_A_USER_MAX = 65_536;
 /** From this many tokens on, a login also ends its user's oldest. No login ends another user's token. */
 export const TOKENS_MAX = 262_144;
+/** A user keeps this many whatever the others have, so that its clients do not end each other's tokens for ever. */
+export const TOKENS_A_USER_MIN = 16;

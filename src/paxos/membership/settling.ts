@@ -38,6 +38,14 @@ function hintRecords(state: ReplicaState, entry: Slot): WalRecord[] {
   return state.durable.hint >= entry ? [] : [{ kind: "decided", slot: state.decided }];
 }
 
+/** Writes the decided slot now. Otherwise it waits for the next record, which an idle cluster never writes. */
+export function persistDecided(state: ReplicaState, out: Outbox): void {
+  const records = hintRecords(state, state.decided);
+  if (records.length > 0) {
+    persist(state, out, records, []);
+  }
+}
+
 /** Sends a SettleAck once our durable decided slot covers `entry`. */
 export function acknowledgeEntry(state: ReplicaState, out: Outbox, entry: Slot, to: Peer["address"] | null): void {
   if (entry > state.decided) {

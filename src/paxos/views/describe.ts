@@ -58,6 +58,8 @@ export function describeEvent(event: Event, naming: Naming): string {
       return event.low ? "runs out of disk space" : "has disk space again";
     case "eager":
       return event.isEager ? "is watched by clients" : "is not watched any more";
+    case "keepDecided":
+      return "wants its decided slot on disk";
     case "inform":
       return "has nothing more to propose for now";
     case "clockGap":

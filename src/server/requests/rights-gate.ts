@@ -8,7 +8,9 @@ import type { KvError } from "../../kv/error.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { type Command, decodeCommand } from "../../kv/operations/command.js";
 import type { ReadWaiter } from "./reads.js";
+import { StoreError } from "./store-error.js";
 import type { WriteNumber, WriteWaiter } from "./write.js";
+import { WRITES_WAITING_BYTES_MAX } from "./write-queue.js";
 
 /** A write with a client's number may repeat one that was applied, so only the log can refuse it for its keys. */
 export function checkAtDoor(store: KvStore, caller: Caller, command: Command, number: WriteNumber | undefined): KvError | undefined {
@@ -23,16 +25,27 @@ export type DoubtedWrite = {
   readonly waiter: WriteWaiter;
 };
 
-/** The read that precedes a refusal, because this server may not have applied a grant yet. It calls `submit` if the right is there. */
-export function secondLook(server: { readonly store: KvStore }, write: DoubtedWrite, submit: () => void): ReadWaiter {
-  const { encoded, caller, number, waiter } = write;
-  return {
-    deadline: waiter.deadline,
-    needsCoordinator: waiter.needsCoordinator === true,
-    isGone: () => waiter.isGone?.() === true,
-    fail: (error) => waiter.fail(error),
-    answer: () => {
-      const { store } = server;
+type Reader = { readonly store: KvStore; read(waiter: ReadWaiter): void };
+
+/** A read round precedes each refusal, because this server may not have applied a grant yet. */
+export class SecondLooks {
+  private readonly server: Reader;
+  /** Of the writes that wait for their round. They have a limit of their own, so they cannot keep allowed writes out. */
+  private bytes = 0;
+
+  constructor(server: Reader) {
+    this.server = server;
+  }
+
+  /** Calls `submit` if the right is there after the round, and otherwise answers the write. */
+  take({ encoded, caller, number, waiter }: DoubtedWrite, submit: () => void): void {
+    if (this.bytes >= WRITES_WAITING_BYTES_MAX) {
+      waiter.fail(new StoreError("overloaded", "not-applied", "Too many writes wait for a check of their rights. Nothing was written."));
+      return;
+    }
+    const answer = (): number => {
+      this.bytes -= encoded.length;
+      const { store } = this.server;
       const error = checkAtDoor(store, caller, decodeCommand(encoded), number);
       if (error === undefined) {
         submit();
@@ -40,6 +53,13 @@ export function secondLook(server: { readonly store: KvStore }, write: DoubtedWr
         waiter.done({ kind: "error", revision: store.revision, error });
       }
       return 0;
-    },
-  };
+    };
+    const fail = (error: StoreError): void => {
+      this.bytes -= encoded.length;
+      waiter.fail(error);
+    };
+    this.bytes += encoded.length;
+    const { deadline, needsCoordinator = false } = waiter;
+    this.server.read({ deadline, needsCoordinator, isGone: () => waiter.isGone?.() === true, answer, fail });
+  }
 }
