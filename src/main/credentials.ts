@@ -22,7 +22,7 @@ const HANDSHAKE_MS_MAX = 120_000;
 const EXPIRY_EVERY_MS = 24 * 3_600_000;
 
 export type CredentialsOptions = {
-  readonly config: Pick<ServerConfig, "secretFile" | "secret" | "clientCertificate" | "peerCertificate">;
+  readonly config: Pick<ServerConfig, "secretFile" | "secret" | "clientCertificate" | "peerCertificate" | "peerNames">;
   readonly random: Random;
   readonly log: Logger;
 };
