@@ -5,20 +5,19 @@ import { Election } from "../../src/gen/etcd/election_pb.js";
 import { Lock } from "../../src/gen/etcd/lock_pb.js";
 import { Auth, Cluster, Lease, Maintenance } from "../../src/gen/etcd/rpc_pb.js";
 import { call, pick, type RandomRequests, type Request } from "./random-requests.js";
+import { isDoubledByEtcd, type Range } from "./users-exceptions.js";
 
 export const USERS = ["root", "ann", "bob", "çé 名"];
 const ROLES = ["root", "staff", "guest", "a/b"];
 const PASSWORDS = ["one", "twö:2", ""];
 const { READ, WRITE, READWRITE } = Permission_Type;
 
-type Range = { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
-
 export class RandomUsers {
   private readonly prng: Prng;
   private readonly data: RandomRequests;
   private readonly passwords = new Map<string, string>();
-  /** The latest grants, so that revocations meet them. */
-  private readonly grants: Array<Range & { readonly role: string }> = [];
+  /** The grants to roles that exist, the latest first. */
+  private grants: Array<Range & { readonly role: string }> = [];
   private risksLeft = 12;
 
   constructor(prng: Prng, data: RandomRequests) {
@@ -39,7 +38,9 @@ export class RandomUsers {
     if (method === Auth.method.roleGrantPermission) {
       const { key, rangeEnd } = request["perm"] as Range;
       this.grants.unshift({ role: name, key, rangeEnd });
-      this.grants.splice(8);
+    }
+    if (method === Auth.method.roleDelete) {
+      this.grants = this.grants.filter(({ role }) => role !== request["role"]);
     }
   }
 
@@ -63,7 +64,8 @@ export class RandomUsers {
     const password = pick(this.prng, user === "root" ? PASSWORDS.slice(0, -1) : PASSWORDS);
     const noPassword = user !== "root" && this.chance(0.1);
     const perm = { ...this.range(), permType: pick(this.prng, [READ, WRITE, READWRITE, READWRITE]) };
-    const granted = this.chance(0.8) && this.grants.length > 0 ? pick(this.prng, this.grants) : { role, ...this.range() };
+    const granted = this.chance(0.8) && this.grants.length > 0 ? pick(this.prng, this.grants.slice(0, 8)) : { role, ...this.range() };
+    const ofRole = this.grants.filter((grant) => grant.role === role);
     const weighted: ReadonlyArray<readonly [number, Request]> = [
       [6, call(method.authEnable, {})],
       [1, call(method.authDisable, {})],
@@ -80,7 +82,7 @@ export class RandomUsers {
       [6, call(method.roleGet, { role })],
       [2, call(method.roleList, {})],
       [3, call(method.roleDelete, { role })],
-      [16, call(method.roleGrantPermission, { name: role, ...(this.chance(0.97) && { perm }) })],
+      [isDoubledByEtcd(perm, ofRole) ? 0 : 16, call(method.roleGrantPermission, { name: role, ...(this.chance(0.97) && { perm }) })],
       [9, call(method.roleRevokePermission, granted)],
     ];
     return pick(

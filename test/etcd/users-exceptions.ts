@@ -1,6 +1,8 @@
 /** Every case in which Synod, with users, answers differently from etcd 3.5.30. */
 import type { Request } from "./random-requests.js";
 
+export type Range = { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
+
 type Exception = {
   readonly why: string;
   /** Matches the name of the call. */
@@ -73,4 +75,15 @@ function rangesIn(part: unknown): ReadonlyArray<{ readonly key: Uint8Array; read
     return [];
   }
   return "key" in part ? [part as { key: Uint8Array }] : Object.values(part).flatMap(rangesIn);
+}
+
+/**
+ * If a role has several ranges with the same first key, etcd may list one twice when it is granted again, and keeps its former right.
+ * Synod replaces it. Such a grant is not sent. `earlier` are the ranges that the role was ever given.
+ */
+export function isDoubledByEtcd(range: Range, earlier: readonly Range[]): boolean {
+  const ends = earlier
+    .filter(({ key }) => Buffer.compare(key, range.key) === 0)
+    .map(({ rangeEnd }) => Buffer.compare(rangeEnd, range.rangeEnd));
+  return ends.includes(0) && ends.some((order) => order !== 0);
 }
