@@ -5,18 +5,18 @@
 
 import { concatBytes } from "../../base/bytes.js";
 import { Clients } from "../../gen/clients_pb.js";
-import type { UnaryHandler } from "../../grpc/service.js";
 import { GRPC_STATUS } from "../../grpc/status.js";
 import { decodeOr, encode } from "../messages.js";
 import { type Rpc, raw } from "../rpc.js";
 import { turns } from "../turns.js";
+import type { RawHandler } from "../who.js";
 import { type LeaseBackend, LeaseList } from "./lease-list.js";
 import { leaseUsers } from "./lease-users.js";
 import { type WatchBackend, watchList } from "./watch-list.js";
 
 export function clientsService(server: LeaseBackend & WatchBackend): readonly Rpc[] {
   const { list } = Clients.method;
-  const handler: UnaryHandler = (message, responder, stream) => {
+  const handler: RawHandler = (message, responder, stream, who) => {
     const request = decodeOr(list.input, message, undefined);
     if (request === undefined) {
       responder.fail(stream, GRPC_STATUS.INVALID_ARGUMENT, `The request is not a valid ${list.input.name}.`);
@@ -29,7 +29,10 @@ export function clientsService(server: LeaseBackend & WatchBackend): readonly Rp
         return true;
       }
       const isDone = leases?.step() ?? true;
-      if (isDone) {
+      const refusal = isDone ? who.check() : undefined;
+      if (refusal !== undefined) {
+        responder.fail(stream, refusal.status, refusal.text, refusal.trailers);
+      } else if (isDone) {
         responder.reply(
           stream,
           concatBytes([encode(list.output, { ...watchList(server), leaseUsers: leaseUsers(server) }), ...(leases?.parts ?? [])]),

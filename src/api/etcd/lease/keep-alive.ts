@@ -5,6 +5,7 @@
  */
 
 import type { ServerStream } from "../../../grpc/service.js";
+import { hasAllKeys } from "../../../kv/auth/rights.js";
 import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
 import type { LeaseWaiter } from "../../../server/lease/lease-calls.js";
@@ -120,13 +121,14 @@ class Renewals {
     this.renew(renewal, false);
   }
 
-  /** A server that is behind catches up before it refuses: clients give a lease up at the first refusal. */
+  /** A server that is behind catches up before it judges: it may lack the lease's keys, and clients give a lease up at the first refusal. */
   private renew(renewal: Renewal, isConfirmed: boolean): void {
     const { server, stream, who } = this;
     checkLeaseKeys({ store: server.store, who, access: "write", isGone: () => stream.closed }, renewal.id, (refusal) => {
-      if (refusal === undefined) {
+      const isKnown = isConfirmed || server.store.leases.get(renewal.id) !== undefined || hasAllKeys(server.store.auth, who.id, "write");
+      if (refusal === undefined && isKnown) {
         server.leases.renew(renewal.id, renewal);
-      } else if (isConfirmed || stream.closed) {
+      } else if (refusal !== undefined && (isConfirmed || stream.closed)) {
         renewal.refuse(refusal);
       } else {
         who.confirmRights(() => this.renew(renewal, true));
