@@ -3,7 +3,7 @@
  * message codec alone. The bounds asserted when writing are those checked when reading.
  */
 import { assert } from "../../base/assert.js";
-import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.js";
+import { type ByteReader, type ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { BATCH_PAYLOAD_MAX } from "../terms/batch.js";
 import { MEMBERS_MAX, ORIGIN_LEVEL, readOrigin, readReplicaId } from "../terms/configuration.js";
 import { type Address, BOOTS_END, type ReplicaId, type Slot } from "../terms/ids.js";
@@ -72,8 +72,8 @@ export function writeHello(writer: ByteWriter, hello: Hello): void {
     writer.text(listed);
   }
   writer.varint(hello.decided).varint(hello.highestRound);
-  if (hello.origin !== undefined) {
-    writer.bytes(hello.origin);
+  if (hello.peerVersion >= ORIGIN_LEVEL) {
+    writer.bytes(hello.origin ?? EMPTY_BYTES);
   }
 }
 
@@ -89,7 +89,8 @@ export function readHello(reader: ByteReader, peerVersion: number): Hello {
   }
   const decided = readSlot(reader);
   const highestRound = reader.varint();
-  const origin = peerVersion >= ORIGIN_LEVEL && reader.remaining > 0 ? { origin: readOrigin(reader) } : {};
+  const given = peerVersion >= ORIGIN_LEVEL ? readOrigin(reader) : EMPTY_BYTES;
+  const origin = given.length > 0 ? { origin: given } : {};
   return { kind: "hello", peerVersion, diskId, boot, beginning, address, label, list, decided, highestRound, ...origin };
 }
 
