@@ -8,7 +8,7 @@ const MIB = 1024 * 1024;
 
 /** A session whose connection window is never the bound, so that a stream that is not read blocks itself alone. */
 export async function openSession(address: string): Promise<ClientHttp2Session> {
-  const session = connect(`http://${address}`);
+  const session = connect(`http://${address}`, { maxSessionMemory: 1024 }); // gRPC clients lift this bound of 10 MB too
   session.on("error", () => undefined); // it may be destroyed with calls open
   await within("an HTTP/2 connection", once(session, "connect"));
   session.setLocalWindowSize(64 * MIB);

@@ -62,7 +62,7 @@ test("two members with TLS", { skip: LACKS_ETCDCTL, timeout: 240_000 }, async (c
     for (const path of ["/livez", "/readyz", "/health?exclude=NOSPACE&serializable=true", "/metrics"]) {
       await until(path, async () => assert.equal((await fetch(`http://${metrics[0]}${path}`)).status, 200));
     }
-    assert.equal((await read(metrics[0])).status, 501);
+    assert.equal((await read(metrics[0])).status, 404);
     assert.equal((await fetch(`http://${metrics[0]}/`)).status, 404);
     assert.match((await runProgram("etcdctl", words(`--endpoints ${metrics[0]} --command-timeout 50s get city`))).stderr, /Unimplemented/);
   });
