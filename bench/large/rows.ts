@@ -198,11 +198,10 @@ async function* largest(store: Store, size: number): AsyncGenerator<Figure> {
   yield { name: "memory when full, MB", value: store.residentBytes / MB };
   yield { name: "restart with a long log, s", value: await secondsOf(() => restart(store, keys)) };
   const before = await store.snapshotSlot();
-  let seconds = 0;
   while ((await store.snapshotSlot()) === before) {
-    seconds = await secondsOf(() => keys.write(STEP_PUTS).then(() => store.rest()));
+    await keys.write(STEP_PUTS);
+    await store.rest();
   }
-  yield { name: "100 MB of puts and a snapshot, s", value: seconds };
   const { address } = store;
   const backup = { address, path: "/etcdserverpb.Maintenance/Snapshot", request: "", answerBytesMin: count * LARGE_VALUE_BYTES };
   const [noticed, read] = await politelyBeside(address, () => inProcess<Read>("readers.js", { ...backup, readers: 1, ms: 0 }));
