@@ -62,7 +62,9 @@ export class GrpcPeerNetwork implements PeerNetwork {
     let frame: PeerFrame | null = null;
     for (const peer of to) {
       const link = this.links.get(peer);
-      if (link?.connected && !link.takesInBulk(header, message)) {
+      if (link?.connected === false) {
+        link.unsent++;
+      } else if (link !== undefined && !link.takesInBulk(header, message)) {
         frame ??= encodePeerFrame(header, message);
         link.send(frame, message.kind === "hello");
       }
@@ -83,7 +85,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
   }
 
   /** The bytes sent to and received from each peer. */
-  get traffic(): ReadonlyMap<Address, Readonly<Pick<PeerLink, "sentBytes" | "receivedBytes" | "dropped">>> {
+  get traffic(): ReadonlyMap<Address, Readonly<Pick<PeerLink, "sentBytes" | "receivedBytes" | "dropped" | "unsent">>> {
     return this.links;
   }
 

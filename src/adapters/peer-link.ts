@@ -91,6 +91,8 @@ export class PeerLink {
   private silentChecks = 0;
   /** Messages that found a full queue, over the life of the link. */
   dropped = 0;
+  /** Messages that found no stream, over the life of the link. The sender counts them, because it does not even encode them. */
+  unsent = 0;
   /** Bytes of messages, over the life of the link. */
   sentBytes = 0;
   receivedBytes = 0;

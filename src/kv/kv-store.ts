@@ -250,6 +250,8 @@ export interface KvStore {
   /** The hash of the whole replicated state; equal states have equal hashes. Not while a batch is under way. */
   stateHash(): Hash64;
   stats(): KvStats;
+  /** Keys put, keys deleted and transactions run since this store was opened. Differs between replicas. */
+  readonly done: { readonly puts: number; readonly deletes: number; readonly txns: number };
   /** A consistent view of the applied state that streams while writes go on. Not while a batch is under way. */
   openReadView(): ReadView;
 }

@@ -347,6 +347,10 @@ export class Store implements KvStore {
     };
   }
 
+  get done(): KvStore["done"] {
+    return this.mvcc.done;
+  }
+
   openReadView(): ReadView {
     assert(!this.busy, "a view is of the state between batches");
     const { mvcc, sessions, quota, auth } = this.context;

@@ -413,7 +413,7 @@ export class Server {
       this.coordinatorLostAt ??= this.options.clock.nowMicros();
     } else {
       this.coordinatorLostAt = null;
-      this.work.onCoordinator(ballot);
+      this.work.onCoordinator(coordinator);
     }
     this.proposals.onCoordination(coordinator, active);
     this.housekeeping.onCoordination(active);
@@ -481,7 +481,8 @@ export class Server {
     const { meter, work } = this;
     const waiting = { waiting: this.writes.waiting, waitingMs: meter.waitingMs };
     const limits = { dataBytesMax: this.memory.dataBytesMax, retentionCuts: this.retention.cuts };
-    return { ...meter.totals(), ...waiting, ...limits, work, watches: this.watches.counts(), leases: this.store.leases.size };
+    const { leases, done } = this.store;
+    return { ...meter.totals(), ...waiting, ...limits, work, watches: this.watches.counts(), leases: leases.size, done };
   }
 
   // --- time, and the end --------------------------------------------------------------------------------------------

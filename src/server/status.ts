@@ -1,5 +1,5 @@
 /** The view that a server has of itself and of the cluster, as a plain value for `synod status`. It comes from memory, also while nothing can be decided. */
-import type { KvStats } from "../kv/kv-store.js";
+import type { KvStats, KvStore } from "../kv/kv-store.js";
 import type { ReplicaStatus } from "../paxos/replica.js";
 import type { RequestTotals } from "./meters/request-meter.js";
 import type { WorkCounts } from "./meters/work-meter.js";
@@ -10,6 +10,7 @@ export type ServerCounts = RequestTotals & {
   readonly work: WorkCounts;
   readonly watches: WatchCounts;
   readonly leases: number;
+  readonly done: KvStore["done"];
   /** The most data that the memory of the smallest server holds. */
   readonly dataBytesMax: number;
   /** Compactions by this server that cut a retention short. */

@@ -24,6 +24,8 @@ test("a server's count of its requests", async (t) => {
       "Observe of a server that does not coordinate tells each request once, and no write longer than its client saw",
       observes,
     );
+    await cluster.step(t, "a transaction counts with its keys, and the id is that of etcd's API", countsAsEtcd);
+    await cluster.step(t, "messages to a dead member count as failed", countsFailures);
   });
 });
 
@@ -37,6 +39,8 @@ const ETCD_NAMES = `
   etcd_network_peer_round_trip_time_seconds_bucket etcd_network_peer_sent_bytes_total etcd_network_peer_received_bytes_total
   etcd_network_peer_sent_failures_total etcd_network_client_grpc_sent_bytes_total etcd_network_client_grpc_received_bytes_total
   grpc_server_started_total grpc_server_handled_total
+  etcd_server_version etcd_cluster_version etcd_server_id etcd_server_is_learner
+  etcd_mvcc_put_total etcd_mvcc_delete_total etcd_mvcc_range_total etcd_mvcc_txn_total
   etcd_debugging_mvcc_keys_total etcd_debugging_mvcc_events_total etcd_debugging_mvcc_watcher_total
   etcd_debugging_mvcc_slow_watcher_total etcd_debugging_mvcc_pending_events_total
   process_resident_memory_bytes process_cpu_seconds_total process_start_time_seconds
@@ -87,6 +91,8 @@ async function answersPrometheus(cluster: Cluster): Promise<void> {
     ["grpc_server_handled_total", WRITES + 2],
     ["synod_keys", 0],
     ["synod_revision", WRITES],
+    ["etcd_mvcc_put_total", WRITES],
+    ["etcd_mvcc_range_total", 2],
   ] as const) {
     equal(rise(name), by, name);
   }
@@ -103,8 +109,43 @@ async function answersPrometheus(cluster: Cluster): Promise<void> {
     text,
     /^grpc_server_handled_total\{grpc_type="unary",grpc_service="keyvaluestore.KeyValueStore",grpc_method="GetValue",grpc_code="NotFound"\} 1$/m,
   );
+  match(text, /^grpc_server_handled_total\{.*grpc_method="Watch",grpc_code="Unavailable"\} 0$/m);
+  ok((after.get("synod_history_bytes") ?? 0) > 0);
+  for (const name of ["etcd_mvcc_db_total_size_in_bytes", "etcd_mvcc_db_total_size_in_use_in_bytes"]) {
+    equal(after.get(name), after.get("synod_data_bytes"), `${name} leaves the history out`);
+  }
   channel.close();
   judge(text);
+}
+
+async function scrape(address: string): Promise<string> {
+  return (await askHttp(address, "/metrics", "", { method: "GET" })).text;
+}
+
+async function countsAsEtcd(cluster: Cluster): Promise<void> {
+  const { clientAddress } = cluster.server(await cluster.awaitCoordinator());
+  const before = valuesOf(await scrape(clientAddress));
+  const success = [
+    { request_put: { key: btoa("a") } },
+    { request_put: { key: btoa("b") } },
+    { request_delete_range: { key: btoa("city") } },
+  ];
+  const { header } = JSON.parse((await askHttp(clientAddress, "/v3/kv/txn", JSON.stringify({ success }))).text);
+  const text = await scrape(clientAddress);
+  const rise = (name: string): number => (valuesOf(text).get(name) ?? 0) - (before.get(name) ?? 0);
+  deepEqual(
+    ["put", "delete", "txn"].map((name) => rise(`etcd_mvcc_${name}_total`)),
+    [2, 1, 1],
+  );
+  ok(text.includes(`etcd_server_id{server_id="${BigInt(header.member_id).toString(16)}"} 1`));
+}
+
+async function countsFailures(cluster: Cluster): Promise<void> {
+  const { clientAddress } = cluster.server(0);
+  const read = async (name: string): Promise<number> => valuesOf(await scrape(clientAddress)).get(name) ?? 0;
+  const before = await read("etcd_network_peer_sent_failures_total");
+  await cluster.server(1).kill();
+  await until("sends fail", async () => ((await read("etcd_network_peer_sent_failures_total")) > before ? true : null));
 }
 
 function judge(text: string): void {

@@ -155,6 +155,7 @@ export function* runTxn(writes: WriteSet, txn: TxnRequest, quota: Quota): Sliced
     }
   }
   writes.commit();
+  mvcc.done.txns++;
   top.revision = at;
   return { revision: at, succeeded: top.succeeded, results: top.results };
 }

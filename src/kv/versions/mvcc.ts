@@ -32,6 +32,8 @@ export class Mvcc {
   keys = 0;
   /** While above zero somebody holds row numbers, and no version may be freed. */
   holds = 0;
+  /** For monitoring only: no part of the replicated state. */
+  readonly done = { puts: 0, deletes: 0, txns: 0 };
   private readonly pins = new Pins(this.freed, this.freedCompacted);
 
   /** Keeps all that can be read now, and the events from revision `from` on, which must still be in memory. */
@@ -107,6 +109,7 @@ export class Mvcc {
       this.index.insert(row);
     }
     this.keys += exists ? 0 : 1;
+    this.done.puts++;
     if (exists) {
       this.leases.detach(before);
     }
@@ -128,6 +131,7 @@ export class Mvcc {
     draft.version = 0;
     const row = this.versions.add();
     this.keys--;
+    this.done.deletes++;
     this.leases.detach(before);
     this.record(row);
     return row;

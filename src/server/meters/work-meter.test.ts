@@ -2,7 +2,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
-import { ballot } from "../../paxos/terms/ballot.js";
 import { type Address, address, slot } from "../../paxos/terms/ids.js";
 import { NEVER } from "../../paxos/terms/state.js";
 import { WorkMeter } from "./work-meter.js";
@@ -30,13 +29,8 @@ test("a commit of the log is timed from its beginning until it is on disk", () =
 
 test("a coordinator counts once, however often it is told", () => {
   const { meter } = harness();
-  for (const [round, replica] of [
-    [1, 1],
-    [1, 1],
-    [2, 1],
-    [2, 2],
-  ] as const) {
-    meter.onCoordinator(ballot(round, replica));
+  for (const host of ["a", "a", "b", "b", "a"]) {
+    meter.onCoordinator(address(`${host}:9000`));
   }
   equal(meter.coordinators, 3);
 });

@@ -2,7 +2,6 @@
  * Statistics of the server's own work, for monitoring: log commits, changes of coordinator, and sampled values.
  * No decision may depend on these figures.
  */
-import { type Ballot, equalBallots } from "../../paxos/terms/ballot.js";
 import type { Address, Micros, Slot } from "../../paxos/terms/ids.js";
 import type { Peer } from "../../paxos/terms/state.js";
 import type { Clock } from "../../ports/clock.js";
@@ -18,7 +17,7 @@ const TRIPS_EVERY_US = 1_000_000;
 export type WorkCounts = {
   /** From handing a batch of records to the log until they were on disk. */
   readonly commits: Durations;
-  /** How often another server began to coordinate, or the same one anew. */
+  /** How often another server began to coordinate. The first counts too, as in etcd. */
   readonly coordinators: number;
   readonly slowApplies: number;
   /** Sampled once a second, by peer address. */
@@ -33,7 +32,7 @@ export class WorkMeter implements WorkCounts {
   coordinators = 0;
   slowApplies = 0;
   private readonly clock: Pick<Clock, "nowMicros">;
-  private ballot: Ballot | null = null;
+  private coordinator: Address | null = null;
   private tripsAt: Micros = 0;
   /** The last slot that was applied, and since when; null for the latter once it is counted as slow. */
   private applied: Slot | null = null;
@@ -56,10 +55,10 @@ export class WorkMeter implements WorkCounts {
     };
   }
 
-  /** A coordinator is followed under `ballot`. */
-  onCoordinator(ballot: Ballot): void {
-    if (this.ballot === null || !equalBallots(this.ballot, ballot)) {
-      this.ballot = ballot;
+  /** A new ballot of the same server is no change: each change of members takes one. */
+  onCoordinator(coordinator: Address): void {
+    if (this.coordinator !== coordinator) {
+      this.coordinator = coordinator;
       this.coordinators++;
     }
   }

@@ -3,15 +3,27 @@
  * docs/ETCD-COMPATIBILITY.md.
  */
 import type { DescMethod } from "@bufbuild/protobuf";
+import { MethodCounts } from "../../../grpc/call-counts.js";
 import { pathOf } from "../../../grpc/path.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { FILES } from "../../catalog.js";
 import { memberIdOf } from "../../etcd/header.js";
+import { ETCD_VERSION } from "../../etcd/maintenance/maintenance-service.js";
 import type { Facts, PeerTraffic } from "./facts.js";
 import { counter, type Family, gauge, histogram, type Labels, type Sample, untyped } from "./family.js";
 
 export function etcdMetrics(facts: Facts): readonly Family[] {
-  return [...agreement(facts), ...health(facts), ...store(facts), ...network(facts), ...calls(facts)];
+  return [identity, agreement, health, store, operations, network, calls].flatMap((familiesOf) => familiesOf(facts));
+}
+
+function identity({ status: { replica } }: Facts): readonly Family[] {
+  const labelled = (name: string, labels: Labels): Family => gauge(name, "Always 1; the label has the value.", [{ labels, value: 1 }]);
+  return [
+    labelled("etcd_server_version", { server_version: ETCD_VERSION }),
+    labelled("etcd_cluster_version", { cluster_version: ETCD_VERSION.replace(/\.\d+$/, "") }),
+    labelled("etcd_server_id", { server_id: memberIdOf(replica.clusterId, replica.replica).toString(16) }),
+    gauge("etcd_server_is_learner", "1 if this server holds the data and does not vote.", replica.role === "observer"),
+  ];
 }
 
 function agreement({ status: { replica, applied }, counts: { work, waiting, failedWrites } }: Facts): readonly Family[] {
@@ -38,12 +50,14 @@ function health({ calls: counts }: Facts): readonly Family[] {
   ];
 }
 
-function store({ status: { store: stats }, counts: { watches } }: Facts): readonly Family[] {
-  const { quotaBytes, dataBytes, liveBytes, keys } = stats;
+/** etcd's alerts hold the size against the quota, and take its excess over the size in use for fragmentation. History is neither. */
+function store({ status: { store: stats }, counts: { watches, dataBytesMax } }: Facts): readonly Family[] {
+  const { quotaBytes, liveBytes, keys, revision } = stats;
   return [
-    gauge("etcd_server_quota_backend_bytes", "Limit of the size of the store without history.", quotaBytes),
-    gauge("etcd_mvcc_db_total_size_in_bytes", "Size of the store: keys, values and history.", dataBytes),
-    gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the store without history.", liveBytes),
+    gauge("etcd_server_quota_backend_bytes", "The quota, or what the memory holds if that is less.", Math.min(quotaBytes, dataBytesMax)),
+    gauge("etcd_mvcc_db_total_size_in_bytes", "Size of the store as the quota counts it: without history.", liveBytes),
+    gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same: there is nothing to defragment.", liveBytes),
+    gauge("etcd_debugging_mvcc_current_revision", "Newest revision of the store.", revision),
     untyped("etcd_debugging_mvcc_keys_total", "Keys in the store.", keys),
     untyped("etcd_debugging_mvcc_watcher_total", "Watchers at this server.", watches.watchers),
     untyped("etcd_debugging_mvcc_slow_watcher_total", "Watchers that lag.", watches.slow),
@@ -52,12 +66,21 @@ function store({ status: { store: stats }, counts: { watches } }: Facts): readon
   ];
 }
 
+function operations({ counts: { done, reads } }: Facts): readonly Family[] {
+  return [
+    counter("etcd_mvcc_put_total", "Keys that this server put, also in transactions.", done.puts),
+    counter("etcd_mvcc_delete_total", "Keys that this server deleted, also in transactions and with leases.", done.deletes),
+    counter("etcd_mvcc_txn_total", "Transactions that this server ran.", done.txns),
+    counter("etcd_mvcc_range_total", "Reads that this server answered.", reads),
+  ];
+}
+
 function network({ status, counts, clients, peers }: Facts): readonly Family[] {
   const { clusterId, members } = status.replica;
   const ids = new Map(members.map(({ address, replica }) => [address as string, memberIdOf(clusterId, replica).toString(16)]));
   const labelled = (label: string, address: string): Labels => ({ [label]: ids.get(address) ?? address });
-  const ofPeers = (label: string, read: (traffic: PeerTraffic) => number): readonly Sample[] =>
-    [...peers].map(([address, traffic]) => ({ labels: labelled(label, address), value: read(traffic) }));
+  const ofPeers = (label: string, read: (traffic: PeerTraffic, address: string) => number): readonly Sample[] =>
+    [...peers].map(([address, traffic]) => ({ labels: labelled(label, address), value: read(traffic, address) }));
   const trips = [...counts.work.roundTrips].map(([address, value]) => ({ labels: labelled("To", address), value }));
   return [
     counter("etcd_network_client_grpc_received_bytes_total", "Bytes from clients, on the wire.", clients.receivedBytes),
@@ -75,8 +98,9 @@ function network({ status, counts, clients, peers }: Facts): readonly Family[] {
     ),
     counter(
       "etcd_network_peer_sent_failures_total",
-      "Messages to another server that were dropped.",
-      ofPeers("To", ({ dropped }) => dropped),
+      "Messages to another member that were dropped: it is out of reach, or reads too slowly.",
+      // An address that only stands in the settings is dialled too, and is no member that is down.
+      ofPeers("To", ({ dropped, unsent }, address) => (ids.has(address) ? dropped + unsent : 0)),
     ),
   ];
 }
@@ -98,13 +122,14 @@ function calls({ calls: counts }: Facts): readonly Family[] {
   const started: Sample[] = [];
   const handled: Sample[] = [];
   for (const method of FILES.flatMap(({ services }) => services).flatMap(({ methods }) => methods)) {
-    const of = counts.all().get(pathOf(method));
+    // etcd's series begin at 0: rate() misses the first step of one that appears later, and dashboards subtract one from another.
+    const isEtcds = method.parent.typeName.startsWith("etcdserverpb.");
+    const of = counts.all().get(pathOf(method)) ?? (isEtcds ? new MethodCounts() : undefined);
     const labels = { grpc_type: KINDS[method.methodKind], grpc_service: method.parent.typeName, grpc_method: method.name };
     if (of !== undefined) {
       started.push({ labels, value: of.started });
-      handled.push(
-        ...of.ended.flatMap((value, code) => (value > 0 ? [{ labels: { ...labels, grpc_code: CODE_NAMES[code] ?? "" }, value }] : [])),
-      );
+      const ended = of.ended.map((value, code) => ({ labels: { ...labels, grpc_code: CODE_NAMES[code] ?? "" }, value }));
+      handled.push(...ended.filter(({ value }) => isEtcds || value > 0));
     }
   }
   return [

@@ -7,6 +7,8 @@ export type PeerTraffic = {
   readonly receivedBytes: number;
   /** Messages that did not leave, because too many waited. */
   readonly dropped: number;
+  /** Messages that did not leave, because there was no connection. */
+  readonly unsent: number;
 };
 
 export type Facts = {
