@@ -8,7 +8,8 @@
  * This covers all processes of one machine, containers included. A directory shared over a network is not protected.
  */
 import { randomBytes } from "node:crypto";
-import { mkdtemp, readdir, rename, rm, symlink, unlink } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdtemp, open, readdir, rename, rm, symlink, unlink } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -20,6 +21,7 @@ const LOCK_NAME = /^lock\.(\d+)\.[0-9a-f]{24}$/;
 /** A socket's path has 108 bytes on Linux, 104 on macOS; the name takes some. */
 const SOCKET_PATH_MAX = 100;
 const SOCKET_NAME_MAX = 50;
+const DESCRIPTORS = "/proc/self/fd";
 /** A live process answers at once; one that is stopped counts as alive all the same. */
 const ANSWER_MS = 300;
 /** How long to wait for another contender to give way. */
@@ -40,9 +42,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     await contender.leave();
     throw error;
   } finally {
-    if (shortcut !== null) {
-      await rm(shortcut.remove, { recursive: true, force: true });
-    }
+    await shortcut?.remove();
   }
 }
 
@@ -85,7 +85,8 @@ class Contender {
       const mustYield = rival.state === "holds" || rival.name < this.name || waited >= GIVE_WAY_MS;
       if (mustYield) {
         const owner = Number(LOCK_NAME.exec(rival.name)?.[1]);
-        const who = owner === process.pid ? "this very process" : `process ${owner}`;
+        // Each container has a process 1 of its own.
+        const who = owner === process.pid && owner !== 1 ? "this very process" : `process ${owner}`;
         throw Object.assign(new Error(`the data directory ${this.directory} is in use by ${who}`), { code: "ELOCKED" });
       }
       await new Promise((done) => setTimeout(done, GIVE_WAY_STEP_MS));
@@ -146,15 +147,22 @@ function ask(path: string): Promise<Neighbour> {
   });
 }
 
-/** Makes a temporary link to a directory whose path is too long for a socket. A bound socket does not need the link any more. */
-async function shortPath(directory: string): Promise<{ readonly path: string; readonly remove: string } | null> {
+/**
+ * A temporary name for a directory whose path is too long for a socket. A bound socket does not need it any more. Linux has one for each
+ * open descriptor, so nothing is written outside the directory.
+ */
+async function shortPath(directory: string): Promise<{ readonly path: string; readonly remove: () => Promise<void> } | null> {
   if (Buffer.byteLength(directory) + SOCKET_NAME_MAX <= SOCKET_PATH_MAX) {
     return null;
   }
-  const remove = await mkdtemp(join(tmpdir(), "synod-"));
-  const path = join(remove, "d");
+  if (existsSync(DESCRIPTORS)) {
+    const handle = await open(directory);
+    return { path: `${DESCRIPTORS}/${handle.fd}`, remove: () => handle.close() };
+  }
+  const folder = await mkdtemp(join(tmpdir(), "synod-"));
+  const path = join(folder, "d");
   await symlink(resolve(directory), path);
-  return { path, remove };
+  return { path, remove: () => rm(folder, { recursive: true, force: true }) };
 }
 
 function ignoreMissing(error: NodeJS.ErrnoException): void {

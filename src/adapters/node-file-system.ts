@@ -14,6 +14,7 @@ import { lockDirectory } from "./node-directory-lock.js";
 const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
 /** Only the server's user may read the files, which hold clients' data and the secrets of their sessions. */
 const FILE_MODE = 0o600;
+const DIRECTORY_MODE = 0o700;
 
 /**
  * On Linux O_DSYNC makes write and sync one system call and one hop through the pool. Elsewhere it does not reach
@@ -40,7 +41,7 @@ export class NodeFileSystem implements FileSystem {
       levels.unshift(above);
     }
     for (const level of levels) {
-      if (await makeOne(level)) {
+      if (await makeOne(level, level === directory ? DIRECTORY_MODE : undefined)) {
         await this.syncDirectory(dirname(level));
       }
     }
@@ -187,9 +188,9 @@ async function isMissing(path: string): Promise<boolean> {
 }
 
 /** Makes one directory; returns false if it existed. */
-async function makeOne(directory: string): Promise<boolean> {
+async function makeOne(directory: string, mode?: number): Promise<boolean> {
   try {
-    await fsPromises.mkdir(directory);
+    await fsPromises.mkdir(directory, mode);
     return true;
   } catch (error) {
     const isThere = await fsPromises.stat(directory).then(

@@ -1,10 +1,10 @@
-/** Finds the cluster's secret on this machine, for servers and for operators' commands. It must never use a file that others can read. */
+/** Finds the cluster's secret on this machine, for servers and for operators' commands. It must never silently use a file that others can read. */
 import { badArgument, badInput, reasonOf } from "../../packages/client/src/ctl/frame/errors.js";
 import { type Environment, type Flags, textFlag, variable } from "../../packages/client/src/ctl/frame/flags.js";
 import { readPath } from "../../packages/client/src/ctl/input/path.js";
 import { warn } from "../../packages/client/src/ctl/output/print.js";
 import { parseSecrets } from "../grpc/secret.js";
-import { isOpenToOthers, readSecretText, usualSecretFile } from "../main/secret-file.js";
+import { isOpenToOthers, opennessText, readSecretText, usualSecretFile } from "../main/secret-file.js";
 
 /** The variable that holds the secret itself, in place of a file. */
 export const SECRET_VARIABLE = "SYNOD_SECRET";
@@ -22,9 +22,9 @@ export function operatorSecret(flags: Flags, environment: Environment): string |
   const named = flag ?? variable(environment, "SYNOD_SECRET_FILE");
   const where = flag === undefined ? "SYNOD_SECRET_FILE" : "--secret-file";
   const path = named === undefined ? usualSecretFile() : readPath(named, where, warn);
-  let content: string | undefined;
+  let content: string;
   try {
-    content = isOpenToOthers(path) ? undefined : readSecretText(path);
+    content = readSecretText(path);
   } catch (error) {
     if (named === undefined) {
       return undefined;
@@ -34,8 +34,11 @@ export function operatorSecret(flags: Flags, environment: Environment): string |
       "the file of a server's user, or a copy of it",
     );
   }
-  if (content === undefined) {
-    throw badArgument(`other users of this machine may read the secret file '${path}'`, `chmod 600 ${path}`);
+  if (isOpenToOthers(path)) {
+    if (named === undefined) {
+      throw badArgument(`other users of this machine may read the secret file '${path}'`, `chmod 600 ${path}`);
+    }
+    warn(opennessText(path));
   }
   return checked(content, `the secret file '${path}'`);
 }

@@ -17,17 +17,24 @@ export const SECRET_BYTES = 32;
 /** This many fit into the hint that a TLS server gives. */
 export const SECRETS_MAX = 8;
 const FINGERPRINT_DIGITS = 8;
-const SECRET_TEXT = /^[0-9a-f]{64}$/i;
+const KEY_IN_DIGITS = /^[0-9a-f]{64}$/i;
+/** Every caller is told the fingerprint, and can test guesses against it at leisure. */
+const SECRET_CHARACTERS_MIN = 32;
+/** The frame of a PEM file, which everybody knows, or the signs of a binary one. */
+const WRONG_FILE = /^-----|[\p{Cc}\ufffd]/u;
 
 export function secretOf(key: Uint8Array): Secret {
+  return { key, fingerprint: digestOf("synod secret", key).toString("hex").slice(0, FINGERPRINT_DIGITS) };
+}
+
+function digestOf(purpose: string, bytes: Uint8Array): Buffer {
   const { createHash } = process.getBuiltinModule("node:crypto"); // on demand: most programs that import the client have no secret
-  const digest = createHash("sha256").update("synod secret\0").update(key).digest("hex");
-  return { key, fingerprint: digest.slice(0, FINGERPRINT_DIGITS) };
+  return createHash("sha256").update(`${purpose}\0`).update(bytes).digest();
 }
 
 /**
  * The secrets in `text`, one a line, the one to be used first on top; empty lines and those that begin with # are skipped. A string says
- * what is wrong with the text, without repeating any of it.
+ * what is wrong with the text, without repeating any of it. 64 hexadecimal digits are the key itself; any other line is hashed.
  */
 export function parseSecrets(text: string): readonly Secret[] | string {
   const secrets: Secret[] = [];
@@ -36,13 +43,13 @@ export function parseSecrets(text: string): readonly Secret[] | string {
     if (word === "" || word.startsWith("#")) {
       continue;
     }
-    if (!SECRET_TEXT.test(word)) {
-      return `line ${index + 1} is not a secret: it must have ${2 * SECRET_BYTES} hexadecimal digits`;
+    if (word.length < SECRET_CHARACTERS_MIN || WRONG_FILE.test(word)) {
+      return `line ${index + 1} is not a secret: it must be random text of ${SECRET_CHARACTERS_MIN} characters or more, as from \`openssl rand -hex 32\``;
     }
-    secrets.push(secretOf(Buffer.from(word, "hex")));
+    secrets.push(secretOf(KEY_IN_DIGITS.test(word) ? Buffer.from(word, "hex") : digestOf("synod key", Buffer.from(word))));
   }
   if (secrets.length === 0 || secrets.length > SECRETS_MAX) {
-    return `it holds ${secrets.length} secrets: there must be 1 to ${SECRETS_MAX}`;
+    return `it holds ${secrets.length} secrets: there must be 1 to ${SECRETS_MAX}, each on a line that does not begin with #`;
   }
   return secrets;
 }
@@ -63,5 +70,5 @@ export function differentSecrets(theirs: string, ours: readonly Secret[]): strin
   if (theirs === "" || ours.length === 0) {
     return "one of us proves itself by a secret, the other by a certificate: set peer_cert, peer_key and peer_ca on all servers or on none";
   }
-  return `its secret has the fingerprint ${theirs}, ours ${hintOf(ours)}: copy the secret file of a server that works to the other machine`;
+  return `its secret has the fingerprint ${theirs}, ours ${hintOf(ours)}: copy the secret file of a server that works to the other machine, or give all servers the same SYNOD_SECRET=TEXT`;
 }

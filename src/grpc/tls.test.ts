@@ -89,7 +89,7 @@ test("a secret that both know proves the caller and encrypts; plain text beside 
 test("another secret gets no answer, and both sides are told the two fingerprints", async (context) => {
   const { port, callers, refused } = await serve(context, { secrets: [OURS] });
   const outcome = await ask(port, { kind: "secret", secrets: [THEIRS] });
-  const remedy = "copy the secret file of a server that works to the other machine";
+  const remedy = "copy the secret file of a server that works to the other machine, or give all servers the same SYNOD_SECRET=TEXT";
   assert.equal(outcome, `${NOT_PROVED}: its secret has the fingerprint ${OURS.fingerprint}, ours ${THEIRS.fingerprint}: ${remedy}`);
   assert.deepEqual(refused, [`its secret has the fingerprint ${THEIRS.fingerprint}, ours ${OURS.fingerprint}: ${remedy}`]);
   const liar = { key: THEIRS.key, fingerprint: OURS.fingerprint };
@@ -278,7 +278,14 @@ test("the text of secrets: one a line, comments skipped; what is wrong is told w
   assert.ok(typeof secrets !== "string");
   assert.deepEqual(secrets[0], secretOf(Buffer.from(digits, "hex")));
   assert.deepEqual(secrets[0], secrets[1]);
-  assert.match(`${parseSecrets("password")}`, /^line 1 is not a secret: it must have 64 hexadecimal digits$/);
+  for (const wrong of ["x".repeat(31), "-----BEGIN ENCRYPTED PRIVATE KEY-----", `${digits}\0`, `${digits}\ufffd`]) {
+    assert.match(`${parseSecrets(wrong)}`, /^line 1 is not a secret: .* 32 characters or more, as from `openssl rand -hex 32`$/);
+  }
+  // From `printf 'synod key\0TEXT' | sha256sum`: every release must derive the same key.
+  assert.deepEqual(
+    parseSecrets("hT7qLw2ZrB9xKc4VmN8sYd3FgJ6pAe5U\n"),
+    parseSecrets("5ddabc6ca2835557952720b2eb3f02066ac82b330fc94e8fff9ab22386df320d"),
+  );
   assert.match(`${parseSecrets("# nothing\n")}`, /^it holds 0 secrets/);
   assert.match(`${parseSecrets(`${digits}\n`.repeat(9))}`, /^it holds 9 secrets/);
 });

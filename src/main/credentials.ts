@@ -3,8 +3,9 @@
  * they change, and ends connections whose secret or authority was removed. It must never decide which calls a caller may make:
  * api/access.ts does.
  */
+import { existsSync } from "node:fs";
 import { isLoopback, isWildcard, joinAddress } from "../base/address.js";
-import { hintOf, parseSecrets, type Secret } from "../grpc/secret.js";
+import { hintOf, parseSecrets, SECRET_BYTES, type Secret, secretOf } from "../grpc/secret.js";
 import type { GrpcServer } from "../grpc/server.js";
 import type { Security } from "../grpc/tls-client.js";
 import { TlsServer } from "../grpc/tls-server.js";
@@ -14,7 +15,7 @@ import type { Logger } from "../server/logger.js";
 import { StorageFailure } from "../storage/storage-failure.js";
 import { type Certificates, CLIENT_SETTINGS, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.js";
 import { type Following, type FollowOptions, follow } from "./follow.js";
-import { openSecretFile, readSecretFile } from "./secret-file.js";
+import { isOpenToOthers, opennessText, openSecretFile, readSecretFile, usualSecretFile } from "./secret-file.js";
 
 /** The time limit of a TLS handshake, enough for a starved caller. Unfinished ones are the first to go when room or memory is needed. */
 const HANDSHAKE_MS_MAX = 120_000;
@@ -41,6 +42,8 @@ export type Peers = {
 export class Credentials {
   private readonly options: CredentialsOptions;
   private known: readonly Secret[];
+  /** Stands in while there is no secret file and none can be made. Nobody else knows it. */
+  private readonly standIn: readonly Secret[];
   /** Null: without certificates, clients speak plain text and servers prove that they know the secret. */
   private readonly certificates: { client: Certificates | null; paxos: Certificates | null };
   private made: { readonly client: TlsServer; readonly paxos: TlsServer };
@@ -56,7 +59,8 @@ export class Credentials {
       client: clientCertificate && readCertificates(clientCertificate, CLIENT_SETTINGS),
       paxos: peerCertificate && readCertificates(peerCertificate, PEER_SETTINGS),
     };
-    this.known = firstSecrets(options);
+    this.standIn = [secretOf(options.random.bytes(SECRET_BYTES))];
+    this.known = firstSecrets(options) ?? this.standIn;
     this.made = this.make();
   }
 
@@ -90,6 +94,7 @@ export class Credentials {
       ...this.followCertificate("client", clientCertificate, ports),
       ...this.followCertificate("paxos", peerCertificate, ports),
     ];
+    this.reload(); // the files may have changed while the server read its data
     this.warnOfSharedCa();
     this.warnOfExpiry();
     this.expiry = setInterval(() => {
@@ -152,7 +157,9 @@ export class Credentials {
         this.peers.renew();
       }
     };
-    return [this.follow("secret", { paths: [secretFile], read: () => readSecretFile(secretFile), first: this.known, onChange })];
+    const read = (): readonly Secret[] =>
+      this.known === this.standIn && !existsSync(secretFile) ? this.standIn : readSecretFile(secretFile);
+    return [this.follow("secret", { paths: [secretFile], read, first: this.known, onChange })];
   }
 
   private followCertificate(port: keyof Ports, files: CertificateFiles | null, ports: Ports): readonly Following[] {
@@ -225,15 +232,38 @@ export function exposureOf(config: Pick<ServerConfig, "clientListen" | "clientCe
   return `Everybody who reaches ${where.join(" or ")} can read and change all data${how}. To ask for certificates, set cert, key and client_ca. To ask for passwords, run \`synod auth enable\`.`;
 }
 
-function firstSecrets({ config, random, log }: CredentialsOptions): readonly Secret[] {
-  if (config.secret === null) {
-    const { secretFile } = config;
-    const made = `Made a secret for all servers that this user starts, in ${secretFile}. Servers on other machines need a copy of it.`;
-    return openSecretFile(
+/** Null if the default file is missing and cannot be made, as under a read-only root. */
+function secretsInFile({ config, random, log }: CredentialsOptions): readonly Secret[] | null {
+  const { secretFile } = config;
+  const made = `Made a secret for all servers that this user starts, in ${secretFile}. Servers on other machines need a copy of it.`;
+  try {
+    const secrets = openSecretFile(
       secretFile,
       (count) => random.bytes(count),
       () => log.log("warn", "secret-made", made),
     );
+    if (isOpenToOthers(secretFile)) {
+      log.log("warn", "secret", `The secret is not safe: ${opennessText(secretFile)}.`);
+    }
+    return secrets;
+  } catch (error) {
+    if (secretFile !== usualSecretFile() || existsSync(secretFile)) {
+      throw error;
+    }
+    const isCertified = config.peerCertificate !== null;
+    const use = isCertified
+      ? "Only `synod member`, `handover` and `backup` need one. For them"
+      : "It cannot talk to other servers. If there are any";
+    const text = `This server has no secret, and cannot make ${secretFile}. ${use}, give all servers the same SYNOD_SECRET=TEXT, with a text from \`openssl rand -hex 32\`.`;
+    log.log(isCertified ? "info" : "warn", "no-secret", text);
+    return null;
+  }
+}
+
+function firstSecrets(options: CredentialsOptions): readonly Secret[] | null {
+  const { config } = options;
+  if (config.secret === null) {
+    return secretsInFile(options);
   }
   const secrets = parseSecrets(config.secret);
   if (typeof secrets === "string") {

@@ -57,7 +57,7 @@ if (process.send !== undefined) {
   });
 
   test("a file that cannot be used is refused with its name and what helps, and is never written over", (context) => {
-    const path = join(folder(context), "secret");
+    const path = join(folder(context), ".synod_secret");
     const failure = (work: () => unknown): string => {
       try {
         work();
@@ -76,6 +76,8 @@ if (process.send !== undefined) {
     assert.equal(readFileSync(path, "utf8"), "hunter2");
     writeFileSync(path, "12".repeat(32));
     chmodSync(path, 0o644);
+    assert.equal(readSecretFile(path).length, 1, "a named file is used whatever its mode");
+    process.env["HOME"] = join(path, "..");
     assert.match(
       failure(() => openSecretFile(path, filled(1))),
       /other users .* chmod 600/,

@@ -119,7 +119,8 @@ test("synod up takes certificates from the environment; commands in its director
     const secretFile = join(cwd, "secret");
     writeFileSync(secretFile, SECRET, { mode: 0o644 });
     const open = await synod([...status, "--secret-file", secretFile], { cwd });
-    assert.match(open.stderr, /^Error: other users of this machine may read the secret file '.*'\n.*chmod 600 /);
+    assert.match(open.stderr, /other users of this machine may read the secret file '.*': run chmod 600 /);
+    assert.match(open.stdout, /^healthy: /m);
   } finally {
     up.kill("SIGTERM");
     await ending(up);

@@ -1,15 +1,15 @@
 /** The history file of the prompt. A file that cannot be read or written must never stop the prompt. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { type Environment, variable } from "../../../packages/client/src/ctl/frame/flags.js";
+import { homeDirectory } from "../../../packages/client/src/ctl/input/path.js";
 
 /** Lines kept. */
 export const HISTORY_MAX = 1000;
 
 /** The path of the history: SYNOD_HISTORY, or `~/.synod_history`. */
 export function historyPath(environment: Environment): string {
-  return variable(environment, "SYNOD_HISTORY") ?? join(homedir(), ".synod_history");
+  return variable(environment, "SYNOD_HISTORY") ?? join(homeDirectory(), ".synod_history");
 }
 
 /** The newest line first, as readline wants it. */

@@ -1,8 +1,10 @@
 /** The file of named clusters: `~/.config/synod/contexts.json`. It must never hold a password. */
+
 import { dirname, join } from "node:path";
 import { badArgument, CliError, EXIT, reasonOf } from "../frame/errors.js";
 import { type Environment, variable } from "../frame/flags.js";
 import { decodeText } from "../input/decode.js";
+import { homeDirectory } from "../input/path.js";
 
 const { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } = process.getBuiltinModule("node:fs");
 
@@ -55,6 +57,6 @@ export function contextNamed({ contexts }: Contexts, name: string): Context {
 }
 
 function pathOf(environment: Environment): string {
-  const folder = variable(environment, "XDG_CONFIG_HOME") ?? join(process.getBuiltinModule("node:os").homedir(), ".config");
+  const folder = variable(environment, "XDG_CONFIG_HOME") ?? join(homeDirectory(), ".config");
   return join(folder, "synod", "contexts.json");
 }

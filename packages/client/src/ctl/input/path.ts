@@ -20,7 +20,16 @@ export function readPath(text: string, where: string, warn: (sentence: string) =
   if (!isUtf8) {
     throw badArgument(`the path '${text}' (${where}) is not UTF-8`, "writing it in UTF-8");
   }
-  return join(process.getBuiltinModule("node:os").homedir(), text.slice(1));
+  return join(homeDirectory(), text.slice(1));
+}
+
+/** The root directory stands in for the home of a user who has none, as in containers. */
+export function homeDirectory(): string {
+  try {
+    return process.getBuiltinModule("node:os").homedir() || "/";
+  } catch {
+    return "/";
+  }
 }
 
 /** Whether there is a file at `path`, or a directory that is not empty. */
