@@ -102,6 +102,10 @@ export type ServerOptions = ClusterOptions & {
   readonly plainListen?: readonly string[];
   /** Addresses that serve only metrics and health checks, without TLS. */
   readonly metricsListen?: readonly string[];
+  /** Further host names by which browsers may ask. */
+  readonly allowedHosts?: readonly string[];
+  /** A file that gets the log as well. */
+  readonly logFile?: string;
   /** `myPaxos` of every server of a new cluster, this one included. */
   readonly replica?: readonly string[];
   /** `peerAddress` of one or more servers of a running cluster, to join it. */

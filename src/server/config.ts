@@ -91,6 +91,11 @@ export const SETTING_TABLE = {
   paxosListen: text("addresses", "127.0.0.1:9000", "addresses to listen on for servers; my_paxos is then only advertised"),
   plainListen: text("addresses", "127.0.0.1:8200", "extra loopback addresses that stay open without TLS when cert is set"),
   metricsListen: text("addresses", "127.0.0.1:8100", "addresses that serve only /metrics and health checks, without TLS"),
+  allowedHosts: text(
+    "addresses",
+    "synod.example.org",
+    "further host names by which browsers may ask, such as that of a Service or Ingress",
+  ),
   failRate: number("ratio", [0, 0, 1], "for tests: share of messages that this server refuses or ignores"),
   dataDir: text("path", "./synod-data/one", "directory for the log and the snapshots"),
   secretFile: text("path", "/etc/synod/secret", "file with the secret that all servers of the cluster share; made if it is missing"),
@@ -127,6 +132,7 @@ export const SETTING_TABLE = {
   auditWrites: choice(["true", "false"], "false", "whether audit_log also gets a line for each write of keys"),
   logLevel: { ...choice(["fatal", "error", "warn", "info", "debug", "trace"], "info", "log level"), example: "'info'" },
   logFormat: choice(["auto", "json", "pretty"], "auto", "log format; auto: pretty on a terminal, json elsewhere"),
+  logFile: text("path", "/var/log/synod/synod.log", "file that gets the log as well as stderr; it may be moved at any time"),
   pingMs: number("duration", [10, 100, MINUTE], "heartbeat interval"),
   grantMs: number("duration", [50, 600, 10 * MINUTE], "coordinator lease: no other server takes over within this time after a heartbeat"),
   suspectMs: number(
@@ -228,6 +234,8 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly plainListen: readonly ListenAddress[];
   /** Addresses that serve only metrics and health checks, in plain text and to everybody. Default: none. */
   readonly metricsListen: readonly ListenAddress[];
+  /** Further names by which browsers may ask: `host` or `host:port`, in lower case. */
+  readonly allowedHosts: readonly string[];
   /** This server's name in the list of replicas: an element of `replicas`. */
   readonly paxosAddress: string;
   /** The Paxos addresses of all servers of the cluster, this one included: normalised, without repetition, in ascending order of code units. */
@@ -256,6 +264,7 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly jwtKey: string | null;
   readonly jwtPublicKey: string | null;
   readonly auditLog: string | null;
+  readonly logFile: string | null;
   /** The password itself, used instead of `rootPasswordFile`; null if not given. */
   readonly rootPassword: string | null;
   /** Whether clients may connect without TLS. Default: unless there is a certificate for them. */

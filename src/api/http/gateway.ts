@@ -133,7 +133,7 @@ export class Gateway {
     if (headers.origin !== undefined) {
       allowPage(response, headers.origin);
     }
-    const [path = "", query = ""] = (incoming.url ?? "").split("?", 2);
+    const [path, query] = targetOf(incoming);
     const page = this.pages.get(path) ?? this.files?.pageAt(path);
     const method = page?.like ?? this.routes.get(path);
     if (method === undefined) {
@@ -172,7 +172,7 @@ export class Gateway {
   }
 
   private onUpgrade(incoming: IncomingMessage, head: Buffer): void {
-    const { headers, socket, url = "" } = incoming;
+    const { headers, socket } = incoming;
     const connection = this.connections.get(socket);
     if (connection === undefined || !connection.isQuiet) {
       socket.destroy(); // no client pipelines an upgrade after other requests
@@ -180,7 +180,7 @@ export class Gateway {
       socket.unshift(Buffer.concat([withoutUpgrade(incoming), head]));
       this.http.emit("connection", socket);
     } else {
-      const method = this.routes.get(url.replace(/\?.*/, ""));
+      const method = this.routes.get(targetOf(incoming)[0]);
       const handler = method && this.services.streaming.get(pathOf(method));
       const withToken = { ...headers, authorization: authorizationOf(headers) };
       const caller = this.callerOf(connection, withToken);
@@ -212,6 +212,12 @@ export class Gateway {
     const isPage = origin !== undefined || others["sec-fetch-site"] !== undefined;
     return { ...caller, isPage, ...(secret !== undefined && { token: secret.fingerprint }) };
   }
+}
+
+/** The path and the query of a request. Clients of etcd 3.3 have /v3beta for /v3. */
+function targetOf({ url = "" }: IncomingMessage): readonly [path: string, query: string] {
+  const [path = "", query = ""] = url.split("?", 2);
+  return [path.replace(/^\/v3beta\//, "/v3/"), query];
 }
 
 /** Answers as to any request, and closes the connection. */

@@ -11,7 +11,7 @@ import type { Server } from "../../server/server.js";
 
 export type SiteOptions = {
   readonly server: Pick<Server, "replicaStatus">;
-  readonly config: Pick<ServerConfig, "clientListen">;
+  readonly config: Pick<ServerConfig, "clientListen" | "allowedHosts">;
 };
 
 /** The default port of each scheme. */
@@ -36,12 +36,12 @@ export class Site {
 
   /** The reason to refuse a browser that sends `headers`; undefined for members' pages and for programs. */
   refusalOf({ origin, host = "", ...others }: IncomingHttpHeaders, { isEncrypted }: Pick<Caller, "isEncrypted">): string | undefined {
-    if (origin !== undefined && !this.isOwn(origin)) {
-      return `Pages of ${origin} may not call this server: only those at the address of a member may.`;
+    if (origin !== undefined && !this.isOwn(origin, host.toLowerCase())) {
+      return `Pages of ${origin} may not call this server: only those at the address of a member, or in allowed_hosts, may.`;
     }
     const isBrowser = origin !== undefined || others["sec-fetch-site"] !== undefined || others["user-agent"]?.startsWith("Mozilla/");
-    if (isBrowser === true && !this.isMember(host, PORTS.get(isEncrypted ? "https" : "http"))) {
-      return "This server answers browsers only at the address of a member (my_addr), which `synod status` shows.";
+    if (isBrowser === true && !this.isAllowed(host.toLowerCase()) && !this.isMember(host, PORTS.get(isEncrypted ? "https" : "http"))) {
+      return "This server answers browsers only at the address of a member (my_addr), which `synod status` shows, or at a name in allowed_hosts.";
     }
     return undefined;
   }
@@ -52,9 +52,15 @@ export class Site {
     return members.map(({ clientAddress }) => clientAddress).filter((address) => address !== "");
   }
 
-  private isOwn(origin: string): boolean {
+  /** A name without a port admits no page of another port, which may be another program's, unless that page asks its own address. */
+  private isOwn(origin: string, asked: string): boolean {
     const [, scheme = "", host = ""] = ORIGIN.exec(origin) ?? [];
-    return this.isMember(host, PORTS.get(scheme));
+    const isAllowed = host === asked ? this.isAllowed(host) : this.options.config.allowedHosts.includes(host);
+    return isAllowed || this.isMember(host, PORTS.get(scheme));
+  }
+
+  private isAllowed(host: string): boolean {
+    return this.options.config.allowedHosts.some((allowed) => allowed === host || allowed === host.replace(/:\d+$/, ""));
   }
 
   private isMember(host: string, defaultPort = 0): boolean {

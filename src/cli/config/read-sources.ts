@@ -9,8 +9,8 @@ import { merge, type RawSettings, type RawValue } from "../../main/config/raw-se
 import { showSettings } from "../../main/config/server-config.js";
 import { settingNamed } from "../../main/config/settings.js";
 import { SECRET_VARIABLE } from "../secret.js";
-import { parseFormerYaml } from "./etcd/former-yaml.js";
-import { etcdFile, type Given, type Value } from "./etcd/given.js";
+import { readFormerFile } from "./etcd/former-yaml.js";
+import type { Given, Value } from "./etcd/given.js";
 import { etcdTranslator } from "./etcd/translate.js";
 import { readConfigFile } from "./files.js";
 import { fromEnvironment, fromFile, fromFlags, fromText } from "./sources.js";
@@ -41,7 +41,7 @@ type Reading = {
 /** How version 0.1.0 read files. */
 const FORMER: Reading = {
   decode: (bytes) => bytes.toString(),
-  yaml: (text, path, warn) => etcdFile(parseFormerYaml(text, path), path, warn),
+  yaml: readFormerFile,
 };
 
 /** The sources of this process. Only etcd's file makes it load the YAML library. */

@@ -37,6 +37,8 @@ test("defaults", () => {
     clientAddress: "127.0.0.1:8000",
     plainListen: [],
     metricsListen: [],
+    allowedHosts: [],
+    logFile: null,
     paxosListen: [{ host: "127.0.0.1", port: 9000 }],
     paxosAddress: "127.0.0.1:9000",
     replicas: ["127.0.0.1:9000", "127.0.0.1:9001", "127.0.0.1:9002"],

@@ -11,6 +11,7 @@ import type { Layer, Origin, RawSettings, RawValue } from "../../main/config/raw
 import { flagOf, optionOf, SETTING_NAMES, SETTINGS, type Setting, settingNamed, variableOf } from "../../main/config/settings.js";
 import { SECRET_VARIABLE } from "../secret.js";
 import { ETCD_FLAGS } from "./etcd/flags.js";
+import { isOfKubernetes } from "./service-variables.js";
 import { parseTextFormat, TEXT_LENGTH_MAX, type TextField, TextFormatError, type TextValue } from "./text-format.js";
 
 /** Variables that belong to the command, not to a server's settings. */
@@ -80,7 +81,7 @@ export function fromEnvironment(environment: Readonly<Record<string, string | un
   }
   const warnings: string[] = [];
   for (const name of Object.keys(environment)) {
-    if (name.startsWith("SYNOD_") && !known.has(name)) {
+    if (name.startsWith("SYNOD_") && !known.has(name) && !isOfKubernetes(name, environment[name])) {
       const guess = nearest(name, [...known]);
       warnings.push(
         `the environment variable ${name} is not a setting and is ignored${guess === undefined ? "" : `; did you mean ${guess}?`}`,

@@ -38,9 +38,41 @@ export class SettingError extends Error {
   override readonly name = "SettingError";
   /** A correction, which the command line prints after "try:". */
   readonly hint: string | undefined;
+  /** The single mistakes, if this error lists several. */
+  private readonly parts: readonly SettingError[] | undefined;
 
-  constructor(message: string, hint?: string) {
+  constructor(message: string, hint?: string, parts?: readonly SettingError[]) {
     super(message);
     this.hint = hint;
+    this.parts = parts;
   }
+
+  /** Throws one error that names each mistake with its correction, unless there are none. */
+  static throwAll(errors: readonly SettingError[]): void {
+    const parts = errors.flatMap((error) => error.parts ?? error);
+    const lines = parts.map(
+      ({ message, hint }) => `\n- ${message}${hint === undefined ? "" : `\n  try: ${hint.replaceAll("\n", "\n       ")}`}`,
+    );
+    if (parts.length > 0) {
+      throw parts.length === 1 ? parts[0] : new SettingError(`${parts.length} settings are refused:${lines.join("")}`, undefined, parts);
+    }
+  }
+}
+
+/** Runs every step, so that an operator learns of all mistakes at once. Returns their results. */
+export function checkAll<Result>(steps: ReadonlyArray<() => Result>): readonly Result[] {
+  const results: Result[] = [];
+  const errors: SettingError[] = [];
+  for (const step of steps) {
+    try {
+      results.push(step());
+    } catch (error) {
+      if (!(error instanceof SettingError)) {
+        throw error;
+      }
+      errors.push(error);
+    }
+  }
+  SettingError.throwAll(errors);
+  return results;
 }

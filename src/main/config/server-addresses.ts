@@ -10,7 +10,16 @@ import { settingNamed } from "./settings.js";
 /** The addresses as `ServerConfig` holds them. */
 export type ServerAddresses = Pick<
   ServerConfig,
-  "clientListen" | "clientAddress" | "paxosListen" | "paxosAddress" | "plainListen" | "metricsListen" | "replicas" | "join" | "warnings"
+  | "clientListen"
+  | "clientAddress"
+  | "paxosListen"
+  | "paxosAddress"
+  | "plainListen"
+  | "metricsListen"
+  | "allowedHosts"
+  | "replicas"
+  | "join"
+  | "warnings"
 >;
 
 type Written = {
@@ -60,6 +69,7 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
     paxosListen: listenAddresses(raw, "paxos_listen", [paxos]),
     plainListen: listenAddresses(raw, "plain_listen", []),
     metricsListen: listenAddresses(raw, "metrics_listen", []),
+    allowedHosts: raw.listeners("allowed_hosts").map(allowedHost),
     paxosAddress: paxos.address.canonical,
     replicas: list.map((replica) => replica.address.canonical).sort(),
     join: join.map((member) => member.address.canonical),
@@ -70,6 +80,21 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
 function listenAddresses(raw: RawAddresses, name: string, usual: readonly Written[]): readonly ListenAddress[] {
   const given = raw.listeners(name).map((one) => written(name, one));
   return (given.length > 0 ? given : usual).map(({ address: { host, port } }) => ({ host, port }));
+}
+
+/** A host as a browser writes it in its headers. etcd's list has IPv6 addresses without brackets. */
+function allowedHost({ value, origin }: RawValue): string {
+  const text = String(value)
+    .trim()
+    .toLowerCase()
+    .replace(/^[^[]*:.*:.*$/, "[$&]");
+  if ("problem" in parseAddress(text, { defaultPort: 80 })) {
+    throw new SettingError(
+      `allowed_hosts '${value}' (${origin.where}) is not a host name; expected host or host:port, without a scheme or a wildcard`,
+      spelled("allowed_hosts", exampleFor("allowed_hosts"), origin),
+    );
+  }
+  return text;
 }
 
 function checkPlain(listeners: readonly Written[]): void {

@@ -10,7 +10,7 @@ import { bufferBytes } from "../../server/memory.js";
 import { usualSecretFile } from "../secret-file.js";
 import { machineMemoryBytes } from "./machine-memory.js";
 import { connectionsWithin } from "./open-files.js";
-import { merge, type Origin, type RawSettings, type RawValue, SettingError, spelled } from "./raw-settings.js";
+import { checkAll, merge, type Origin, type RawSettings, type RawValue, SettingError, spelled } from "./raw-settings.js";
 import { serverAddresses } from "./server-addresses.js";
 import { allowedFor, SETTINGS, type Setting, settingNamed } from "./settings.js";
 
@@ -83,6 +83,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     rootPassword: overridesEnvironment(merged, "root_password_file") ? null : (options.rootPassword ?? null),
     ...jwtFiles(path, scalars),
     auditLog: auditFile(path, scalars),
+    logFile: path("log_file") ?? null,
     electable: scalars.electable === "true",
     warnings: [
       ...options.warnings,
@@ -138,11 +139,11 @@ export function meaningOf(shown: ShownSetting): string {
 }
 
 function checkScalars(merged: RawSettings, openFiles = Number.POSITIVE_INFINITY): ScalarSettings {
-  const entries = SETTINGS.filter((setting) => setting.default !== undefined).map((setting) => {
+  const checks = SETTINGS.filter((setting) => setting.default !== undefined).map((setting) => () => {
     const raw = merged.get(setting.name)?.[0];
     return [setting.key, raw === undefined ? setting.default : checked(setting, raw)];
   });
-  const scalars = Object.fromEntries(entries) as ScalarSettings;
+  const scalars = Object.fromEntries(checkAll(checks)) as ScalarSettings;
   const { maxKeyBytes, maxRequestBytes, windowBytes, segmentBytes, snapshotEveryBytes } = scalars;
   const maxMemoryBytes = scalars.maxMemoryBytes || machineMemoryBytes();
   return {

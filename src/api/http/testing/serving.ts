@@ -61,7 +61,7 @@ export async function serve(t: TestContext, admission: Admission = "anybody", li
   };
   const members = await TestCluster.started(1); // at 127.0.0.1:8000
   const secrets = (): readonly Secret[] => [SECRET];
-  const config = { clientListen: [{ host: "127.0.0.1", port: 8000 }] };
+  const config = { clientListen: [{ host: "127.0.0.1", port: 8000 }], allowedHosts: ["synod.example.org", "proxy.example.org:8443"] };
   const gateway = new Gateway({ services, server: members.server(0), config, secrets, webFolder: WEB_FOLDER });
   const tlsServer = new TlsServer({
     secrets: [],

@@ -1,5 +1,5 @@
 /**
- * Every flag of etcd 3.4 to 3.6, and whether Synod translates, ignores or refuses it. docs/ETCD-FLAGS.md shows the same table.
+ * Every flag of etcd 3.4 to 3.7, and whether Synod translates, ignores or refuses it. docs/ETCD-FLAGS.md shows the same table.
  * A flag that restricts access must never be ignored, unless Synod is at least as strict without it.
  */
 
@@ -10,11 +10,14 @@ export type Mapped = {
   readonly convert: (text: string) => string | undefined;
 };
 
-/** The treatment of one flag. `combined`: translated together with others. `refused`: unless Synod behaves as the value asks anyway. */
+/**
+ * The treatment of one flag. `combined`: translated together with others. `ignored`: the log names it, with the `reason` if an operator may
+ * rely on the flag. `refused`: unless Synod behaves as the value asks anyway.
+ */
 export type Rule =
   | Mapped
   | { readonly kind: "combined" }
-  | { readonly kind: "ignored" }
+  | { readonly kind: "ignored"; readonly reason?: string; readonly isMet?: (text: string) => boolean }
   | { readonly kind: "refused"; readonly reason: string; readonly remedy: string; readonly isMet: (text: string) => boolean };
 
 /** The suites that Synod offers with TLS 1.2, by Go's names. Go accepts those of ChaCha20 with and without a final `_SHA256`. */
@@ -22,11 +25,17 @@ const CIPHER_SUITES = ["ECDSA", "RSA"].flatMap((key) =>
   ["AES_128_GCM_SHA256", "AES_256_GCM_SHA384", "CHACHA20_POLY1305"].map((cipher) => `TLS_ECDHE_${key}_WITH_${cipher}`),
 );
 
+const MEMBER_LIST = "--initial-cluster NAME=PEER_URL,NAME=PEER_URL,...\nin its place, with the same members on every server";
+
 const unlessZero = (text: string): string | undefined => (/^0s?$/.test(text) ? undefined : text);
 const is = (value: string) => (text: string) => text === value;
 
 function mapped(settings: string, convert: Mapped["convert"] = (text) => text): Rule {
   return { kind: "mapped", settings: settings.split(" "), convert };
+}
+
+function warned(reason: string, isMet = is("false")): Rule {
+  return { kind: "ignored", reason, isMet };
 }
 
 function refused(reason: string, remedy: string, isMet = is("false")): Rule {
@@ -55,7 +64,8 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   [
     `config-file listen-client-urls listen-client-http-urls advertise-client-urls listen-metrics-urls listen-peer-urls
     initial-advertise-peer-urls initial-cluster initial-cluster-state cert-file key-file trusted-ca-file client-cert-auth?
-    peer-client-cert-auth? auto-compaction-mode auto-compaction-retention auth-token auth-token-ttl`,
+    peer-client-cert-auth? auto-compaction-mode auto-compaction-retention auth-token auth-token-ttl host-whitelist log-output
+    log-outputs`,
     { kind: "combined" },
   ],
   [
@@ -65,17 +75,17 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
 
     compact-hash-check-enabled? compact-hash-check-time corrupt-check-time initial-corrupt-check?
 
-    downgrade-check-time enable-lease-checkpoint? enable-lease-checkpoint-persist? feature-gates initial-cluster-token
+    downgrade-check-time enable-lease-checkpoint? enable-lease-checkpoint-persist? feature-gates
     initial-election-tick-advance? max-learners pre-vote? strict-reconfig-check?
 
-    enable-grpc-gateway? grpc-keepalive-interval grpc-keepalive-min-time grpc-keepalive-timeout raft-read-timeout
+    grpc-keepalive-interval grpc-keepalive-min-time grpc-keepalive-timeout raft-read-timeout
     raft-write-timeout socket-reuse-address? socket-reuse-port?
 
-    client-cert-file client-key-file cors peer-auto-tls? peer-skip-client-san-verification?
+    client-cert-file client-key-file peer-auto-tls?
     self-signed-cert-validity
 
     debug? distributed-tracing-address distributed-tracing-instance-id distributed-tracing-sampling-rate distributed-tracing-service-name
-    enable-distributed-tracing? enable-log-rotation? enable-pprof? log-output log-outputs log-package-levels log-rotation-config-json
+    disable-log-sampling? enable-distributed-tracing? enable-pprof? log-package-levels
     logger metrics warning-apply-duration warning-unary-request-duration
 
     discovery-cacert discovery-cert discovery-dial-timeout discovery-fallback discovery-insecure-skip-tls-verify?
@@ -84,10 +94,22 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
     proxy-refresh-interval proxy-write-timeout v2-deprecation`,
     { kind: "ignored" },
   ],
-  ["wal-dir", refused("Synod keeps its log in the data directory", "--data-dir on the disk for the log")],
+  ["wal-dir", warned("Synod keeps its log in the data directory, so that is the one to put on a fast disk")],
+  ["enable-v2? enable-v2v3", warned("Synod serves only the v3 API, and answers /v2/ with 404")],
+  ["enable-grpc-gateway?", warned("the JSON gateway is always on, under the access rules of gRPC", is("true"))],
+  ["cors", warned("Synod refuses the pages of all websites but those in allowed_hosts")],
+  ["initial-cluster-token", warned("the secret or the peer CA, and a random cluster id, keep other clusters out")],
+  [
+    "peer-skip-client-san-verification?",
+    warned("Synod never compares a calling peer's address with its certificate; --peer-cert-allowed-cn limits the peers", is("true")),
+  ],
+  ["enable-log-rotation? log-rotation-config-json", warned("Synod does not rotate its log file; logrotate may move it at any time")],
   ["force-new-cluster?", refused("Synod never rewrites the members of a data directory", "synod recover --help")],
-  ["discovery discovery-srv discovery-token discovery-endpoints", refused("Synod has no discovery", "--initial-cluster")],
-  ["enable-v2? enable-v2v3", refused("Synod serves only the v3 API", "moving the clients to v3")],
+  [
+    "discovery discovery-token discovery-endpoints",
+    refused("Synod has no discovery service", `${MEMBER_LIST}; \`etcdctl member list\` shows them`),
+  ],
+  ["discovery-srv", refused("Synod reads no SRV records", `${MEMBER_LIST}; the targets of the records will do, as names`)],
   ["proxy", refused("Synod is not a proxy", "giving clients the addresses of the servers", is("off"))],
   ["auto-tls?", refused("a server makes no certificates", "--cert-file and --key-file; `synod certs` makes them")],
   ["ca-file peer-ca-file", refused("etcd 3.4 removed this flag", "--trusted-ca-file or --peer-trusted-ca-file")],
@@ -100,7 +122,6 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
     "peer-client-cert-file peer-client-key-file",
     refused("Synod has one certificate for peers", "a --peer-cert-file that is valid for both server and client use"),
   ],
-  ["host-whitelist", refused("Synod checks the host only for browsers", "--client-cert-auth, to keep other programs out", is("*"))],
   ["tls-min-version", refused("Synod always accepts TLS 1.2", "TLS1.2, if your policy allows it", is("TLS1.2"))],
   ["tls-max-version", refused("Synod always accepts TLS 1.3", "TLS1.3", is("TLS1.3"))],
   [

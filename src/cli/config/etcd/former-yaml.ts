@@ -4,7 +4,7 @@
  */
 import { lineFinder } from "../../../../packages/client/src/ctl/input/decode.js";
 import { SettingError } from "../../../main/config/raw-settings.js";
-import type { FileEntry } from "./given.js";
+import { etcdFile, type FileEntry, type Given, isAllKnown } from "./given.js";
 
 const QUOTED_OR_COMMENT = /('[^'\n]*'|"[^"\n]*")|(?<=^|\s)#.*/gm;
 /** After the key comes a list in brackets, a list with dashes, or the rest of the line. */
@@ -12,8 +12,16 @@ const ENTRY = /^( *)([\w-]+):(?=\s|$) *(?:\[((?:'[^']*'|"[^"]*"|[^\]'"])*)\] *$|
 /** Leaves out escapes, anchors, tags, blocks and maps in braces. */
 const SCALAR = /^(?:~|null|'([^']*)'|"([^"\\]*)"|([^'"&*!|>{[].*)?)$/;
 
-/** Throws `SettingError`, which names `path` and the line. */
-export function parseFormerYaml(yaml: string, path: string): readonly FileEntry[] {
+/** Throws `SettingError`, as that version did for an unknown key too. */
+export function readFormerFile(yaml: string, path: string, warn: (sentence: string) => void): Given {
+  const given = etcdFile(parseFormerYaml(yaml, path), path, warn);
+  if (!isAllKnown(given)) {
+    throw new SettingError(`${path} has a key that is not a setting of etcd`);
+  }
+  return given;
+}
+
+function parseFormerYaml(yaml: string, path: string): readonly FileEntry[] {
   const text = yaml.replaceAll("\r", "").replace(QUOTED_OR_COMMENT, "$1");
   const lineAt = lineFinder(text);
   const entries: FileEntry[] = [];

@@ -67,6 +67,9 @@ const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
   },
   [`${HTTPS} --trusted-ca-file ca --client-cert-auth`]: { certUsers: "true" },
   "--max-txn-ops 1024": { maxTxnOps: 1024 },
+  "--log-outputs stderr,stdout,logs/etcd.log": { logFile: "/w/logs/etcd.log" },
+  "--log-outputs default --host-whitelist *": { logFile: null, allowedHosts: [] },
+  "--host-whitelist Etcd.example.org,::1": { allowedHosts: ["etcd.example.org", "[::1]"] },
 };
 for (const [line, expected] of Object.entries(TRANSLATED)) {
   test(`translated: ${line}`, () => assertGives(line, expected));
@@ -82,7 +85,7 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   [`${HTTPS} --client-cert-auth`]: /^--client-cert-auth needs the CA .* \| --trusted-ca-file/,
   [`${HTTPS} --listen-metrics-urls https://a:1`]: /has no TLS/,
   "--peer-cert-file c --peer-key-file k": /peer_ca is not/,
-  "--peer-cert-allowed-hostname etcd": /^--peer-cert-allowed-hostname is 'etcd', but .* \| a CA that signs only/,
+  "--peer-cert-allowed-hostname etcd": /^--peer-cert-allowed-hostname is refused, because .* \| a CA that signs only/,
   "--client-crl-file crl": /no revocation lists/,
   "--tls-min-version TLS1.3": /always accepts TLS 1.2/,
   "--cipher-suites TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384": /suites are fixed/,
@@ -97,6 +100,8 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   "--listen-peer-urls ,": /not an http or https URL/,
   "--listen-peer-urls http://a": /^'http:\/\/a' \(--listen-peer-urls\) has no port/,
   "--initial-cluster http://a:1": /expected name=URL/,
+  "--discovery-srv example.org": /reads no SRV records \| --initial-cluster NAME=PEER_URL/,
+  "--name a --allowed-hosts https://a": /^allowed_hosts 'https:\/\/a' .* without a scheme/,
   "--initial-cluster-state old": /expected new or existing/,
   "--heartbeat-interval soon": /^ping_ms \(--heartbeat-interval\) is 'soon'/,
   "--my-addr a:1 --cert-file c": /^--cert-file is a flag of etcd, and cannot be combined with my_addr/,
@@ -205,7 +210,57 @@ test("no line of a configuration file is skipped", () => {
   for (const yaml of ["data-dir: *d", "data-dir: !env D", "data-dir: [[d]]", "data-dir: 'd", '{"name": "a"}']) {
     assert.match(refusalOf(yaml), /etcd.yml 2: /);
   }
-  assert.match(refusalOf("client-transport-security:\n  trusted-ca-fil: ca"), /3: .* is not a setting of etcd \| trusted-ca-file$/);
+  assert.match(refusalOf("client-transport-security:\n  trusted-ca-fil: ca"), /3: .* etcd has no such key.* \| trusted-ca-file$/);
   assert.match(refusalOf("peer-transport-security:\n  allowed-hostname:\n  - a"), /accepts every certificate/);
   assertGives(fileFlag("peer-transport-security:\n  allowed-cn:\n  - a\n  - b c"), { peerNames: ["a", "b c"] });
+});
+
+test("a flag that an operator may rely on gets a sentence of its own, unless Synod does as it asks", () => {
+  for (const [flag, note] of Object.entries({
+    "--wal-dir=w": /log in the data directory/,
+    "--enable-v2": /404/,
+    "--enable-grpc-gateway=false": /always on/,
+    "--cors=https://a": /refuses the pages/,
+    "--host-whitelist=a": /browsers only/,
+    "--initial-cluster-token=t": /other clusters/,
+    "--peer-skip-client-san-verification=false": /never compares/,
+    "--enable-log-rotation": /does not rotate/,
+    "--log-outputs=stdout": /goes to stderr/,
+  })) {
+    assert.match(sourcesOf(flag).notes.join(), note);
+  }
+  assert.deepEqual(sourcesOf("--enable-v2=false --enable-grpc-gateway --peer-skip-client-san-verification").notes, []);
+});
+
+test("an unknown key of the file is named, and refused if it may be about security", () => {
+  const notesOf = (yaml: string): string => sourcesOf(fileFlag(yaml)).notes.join();
+  assert.match(notesOf("socket-options:\n  reuse-address: true"), /Synod has no such setting .* 2: socket-options.reuse-address\.$/);
+  assert.match(notesOf("snapshot-cuont: 5"), /no such key \(did you mean snapshot-count\?\): .* 1: snapshot-cuont\.$/);
+  assert.match(notesOf("colour: red"), /no such key: /);
+  for (const yaml of [
+    "client-transport-secruity:\n  kye: k",
+    "client-transport-security:\n  frobnicate: true",
+    "clinet-cret-atuh: true",
+    "tls-minimum-version: TLS1.3",
+    "kye-file: k",
+  ]) {
+    assert.match(refusal(input(fileFlag(yaml))), /could leave the server open/);
+  }
+  assert.match(refusal(input(fileFlag("discovery-config:\n  token: t"))), /no discovery service/);
+});
+
+test("unknown variables are named, but not those that Kubernetes sets for a Service", () => {
+  const names = ["SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_CLIENT", "PORT", "CLIENT_PORT", "PORT_2379_TCP", "PORT_2379_TCP_ADDR"];
+  const services = Object.fromEntries(names.flatMap((name) => ["ETCD", "SYNOD"].map((app) => [`${app}_${name}`, "tcp://10.96.0.5:2379"])));
+  const { notes, warnings } = sourcesOf("--name a", { ...services, ETCD_ROOT_PASSWORD: "p", ETCD_ON_K8S: "yes", ETCD_CERT_FLIE: "c" });
+  assert.deepEqual(notes, ["Ignored, because etcd has no such variable: ETCD_ON_K8S, ETCD_CERT_FLIE (did you mean ETCD_CERT_FILE?)."]);
+  assert.deepEqual(warnings, []);
+  assert.match(sourcesOf("--name a", { SYNOD_PORT: "8000" }).warnings.join(), /SYNOD_PORT is not a setting/);
+});
+
+test("all refused settings are named at once, each with its remedy", () => {
+  const line = `--proxy on --discovery-srv a --heartbeat-interval soon --bcrypt-cost 1 --listen-peer-urls a ${fileFlag("cert-fiel: c")}`;
+  const text = refusal(input(line));
+  assert.match(text, /^6 settings are refused:\n/);
+  assert.equal(text.match(/\n- .*\n {2}try: /g)?.length, 6, text);
 });

@@ -4,9 +4,10 @@
  */
 import type { Environment, Flags } from "../../../../packages/client/src/ctl/frame/flags.js";
 import { parseDuration } from "../../../base/quantities.js";
-import { type RawSettings, SettingError } from "../../../main/config/raw-settings.js";
+import { checkAll, type RawSettings, SettingError } from "../../../main/config/raw-settings.js";
+import { showSettings } from "../../../main/config/server-config.js";
 import { flagOf, SETTINGS } from "../../../main/config/settings.js";
-import { etcdFlags, etcdVariables, type Given, mergeGiven, type Value } from "./given.js";
+import { etcdFlags, etcdVariables, type Given, itemsOf, mergeGiven, unknownVariables, type Value } from "./given.js";
 import { ETCD_DEFAULT, Translation } from "./translation.js";
 import { type Owner, translateClientUrls, translateMetricsUrls, translatePeerUrls } from "./urls.js";
 import { translateUsers } from "./users.js";
@@ -39,13 +40,19 @@ export function etcdTranslator(
   return (owner) => {
     const to = new Translation(given, own);
     to.ignore(overridden, "because flags and variables beat the file, unlike in etcd");
-    applyRules(to);
-    applyDefaults(to);
-    translateCompaction(to);
-    translateUsers(to);
-    translateClientUrls(to);
-    translateMetricsUrls(to);
-    translatePeerUrls(to, owner);
+    to.ignore(unknownVariables(environment), "because etcd has no such variable");
+    checkAll([
+      () => applyRules(to),
+      () => applyDefaults(to),
+      () => translateCompaction(to),
+      () => translateUsers(to),
+      () => translateLogOutputs(to),
+      () => translateHostWhitelist(to),
+      () => translateClientUrls(to),
+      () => translateMetricsUrls(to),
+      () => translatePeerUrls(to, owner),
+      () => showSettings({ layers: [to.settings], workingDir: "" }), // so that wrong numbers are named in the same error
+    ]);
     return to;
   };
 }
@@ -64,7 +71,8 @@ function untranslated(to: Translation, address: string | undefined): Translated 
 }
 
 function applyRules(to: Translation): void {
-  const ignored: Value[] = [];
+  const ignored = new Map<string, readonly Value[]>();
+  const refused: SettingError[] = [];
   for (const { text, origin, rule } of to.given.values()) {
     if (rule.kind === "mapped") {
       const converted = rule.convert(text);
@@ -72,12 +80,38 @@ function applyRules(to: Translation): void {
         to.set(setting, ...(converted === undefined ? [] : [{ text: converted, origin }]));
       }
     } else if (rule.kind === "refused" && !rule.isMet(text)) {
-      throw new SettingError(`${origin.where} is '${text}', but ${rule.reason}`, rule.remedy);
-    } else if (rule.kind !== "combined") {
-      ignored.push({ text, origin });
+      refused.push(new SettingError(`${origin.where} is refused, because ${rule.reason}`, rule.remedy));
+    } else if (rule.kind === "ignored" && rule.isMet?.(text) !== true) {
+      const { reason = "Synod has no such setting (docs/ETCD-FLAGS.md)" } = rule;
+      ignored.set(reason, [...(ignored.get(reason) ?? []), { text, origin }]);
     }
   }
-  to.ignore(ignored, "because Synod has no such setting (docs/ETCD-FLAGS.md)");
+  for (const [reason, values] of ignored) {
+    to.ignore(values, `because ${reason}`);
+  }
+  SettingError.throwAll(refused);
+}
+
+/** The log always goes to stderr. The first file among the outputs gets it too. */
+function translateLogOutputs(to: Translation): void {
+  const outputs = itemsOf(to.given.get("log-outputs") ?? to.given.get("log-output"));
+  const others = outputs.filter(({ text }) => !/^(|default|(\/dev\/)?stderr|systemd\/journal)$/.test(text));
+  const file = others.find(({ text }) => !/^(\/dev\/)?stdout$/.test(text));
+  to.set("log_file", ...(file === undefined ? [] : [{ ...file, text: file.text.replace(/^file:\/\//, "") }]));
+  const unused = others.filter((output) => output !== file);
+  to.ignore(
+    unused.map(({ text, origin }) => ({ text, origin: { ...origin, where: `${text} (${origin.where})` } })),
+    "because the log goes to stderr and at most one file",
+  );
+}
+
+/** The list is a defence against DNS rebinding, which Synod has without it. So `*` opens nothing. */
+function translateHostWhitelist(to: Translation): void {
+  const hosts = itemsOf(to.given.get("host-whitelist")).filter(({ text }) => text !== "*");
+  to.set("allowed_hosts", ...hosts);
+  for (const { origin } of hosts.slice(0, 1)) {
+    to.notes.push(`${origin.where} binds browsers only, and they may also use the address of a member. Other programs may use any name.`);
+  }
 }
 
 function applyDefaults(to: Translation): void {

@@ -1,7 +1,7 @@
 /** Translates etcd's URLs into addresses, members and TLS settings. A client URL with https must never serve plain text. */
 import { asksForTls, isLoopback, joinAddress, parseAddress, splitAddress } from "../../../base/address.js";
 import { SettingError } from "../../../main/config/raw-settings.js";
-import type { Value } from "./given.js";
+import { itemsOf, type Value } from "./given.js";
 import type { Translation } from "./translation.js";
 
 /** `text` is `host:port`. */
@@ -144,11 +144,6 @@ function membersOf(list: Value | undefined): ReadonlyMap<string, readonly Url[]>
 /** A server has one Paxos address. Every server must pick the same one of its URLs, in whatever order they are listed. */
 function lowest(urls: readonly Url[]): Url {
   return urls.reduce((a, b) => (b.text < a.text ? b : a));
-}
-
-function itemsOf(list: Value | undefined): readonly Value[] {
-  const texts = list?.text.replace(/,\s*$/, "").split(",") ?? [];
-  return list === undefined ? [] : texts.map((text) => ({ text: text.trim(), origin: list.origin }));
 }
 
 function urlsOf(list: Value | undefined): readonly Url[] {

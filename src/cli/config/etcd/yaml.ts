@@ -1,7 +1,7 @@
 /** Reads a --config-file as etcd reads it. Import this file dynamically, since it loads the YAML library. */
 import { readYaml, type YamlEntry, YamlError } from "../../../../packages/client/src/ctl/input/yaml.js";
 import { SettingError } from "../../../main/config/raw-settings.js";
-import { parseFormerYaml } from "./former-yaml.js";
+import { readFormerFile } from "./former-yaml.js";
 import { etcdFile, type FileEntry, type Given } from "./given.js";
 
 const NULL = /^(~|null|Null|NULL)$/;
@@ -27,7 +27,7 @@ export function readEtcdFile(text: string, path: string, warn: (sentence: string
 /** Version 0.1.0 started from some files that are not valid YAML, such as those with a tab or uneven indentation. */
 function lineByLine(text: string, path: string, problem: string, warn: (sentence: string) => void): Given {
   try {
-    const given = etcdFile(parseFormerYaml(text, path), path, warn);
+    const given = readFormerFile(text, path, warn);
     warn(`${problem}; the file is read line by line, but etcd would refuse it`);
     return given;
   } catch {
