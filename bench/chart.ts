@@ -9,11 +9,13 @@ export type Bar = {
   readonly ratio: Spread;
   /** The range of ratios of systems measured against themselves. A ratio within it is noise. */
   readonly noChange?: Spread;
+  /** The ratio of a second contender, drawn as a dot. */
+  readonly second?: number;
 };
 
 const WIDTH = 860;
-const NAME_WIDTH = 190;
-const RATIO_WIDTH = 70;
+const NAME_WIDTH = 210;
+const RATIO_WIDTH = 120;
 const ROW_HEIGHT = 24;
 const TOP = 92;
 const BOTTOM = 34;
@@ -30,6 +32,7 @@ const STYLE = `
   .page { fill: #ffffff; stroke: #d1d9e0 }
   .grid { stroke: #e3e7eb }
   .middle, .whisker { stroke: #1f2328 }
+  .dot { fill: #ffffff; stroke: #1f2328 }
   .better { fill: #3b82d6 }
   .worse { fill: #e0762f }
   .band { fill: #8b949e; opacity: 0.3 }
@@ -53,6 +56,7 @@ export function drawChart(title: string, sides: { readonly worse: string; readon
   const largest = Math.max(
     2,
     ...bars.flatMap(({ ratio, noChange = ratio }) => [ratio, noChange].flatMap(({ min, max }) => [max, 1 / min])),
+    ...bars.flatMap(({ second = 1 }) => [second, 1 / second]),
   );
   const x = (ratio: number): number => Math.round(10 * (MIDDLE + (HALF * Math.log(ratio)) / Math.log(largest))) / 10;
   const height = TOP + bars.length * ROW_HEIGHT + BOTTOM;
@@ -80,7 +84,7 @@ export function drawChart(title: string, sides: { readonly worse: string; readon
   ].join("\n");
 }
 
-function drawBar({ name, ratio, noChange }: Bar, top: number, x: (ratio: number) => number): string {
+function drawBar({ name, ratio, noChange, second }: Bar, top: number, x: (ratio: number) => number): string {
   const middle = top + ROW_HEIGHT / 2;
   const end = x(ratio.median);
   const box = (from: number, to: number, inset: number): string =>
@@ -91,6 +95,8 @@ function drawBar({ name, ratio, noChange }: Bar, top: number, x: (ratio: number)
     noChange === undefined ? "" : `<rect class="band" ${box(x(noChange.min), x(noChange.max), 1)}/>`,
     `<rect class="${ratio.median >= 1 ? "better" : "worse"}" ${box(x(1), end, 5)}/>`,
     `<path class="whisker" fill="none" d="${whisker}"/>`,
-    `<text text-anchor="end" x="${WIDTH - 16}" y="${middle + 4}">${ratioText(ratio.median)}</text>`,
+    second === undefined ? "" : `<circle class="dot" cx="${x(second)}" cy="${middle}" r="3.5"/>`,
+    `<text text-anchor="end" x="${WIDTH - 66}" y="${middle + 4}">${ratioText(ratio.median)}</text>`,
+    second === undefined ? "" : `<text class="note" text-anchor="end" x="${WIDTH - 16}" y="${middle + 4}">${ratioText(second)}</text>`,
   ].join("");
 }

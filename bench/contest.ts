@@ -4,12 +4,12 @@
  */
 
 import { type ChildProcess, fork } from "node:child_process";
-import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { Servers } from "../test/support/stores.js";
 import { cpuMicros, residentBytes } from "../test/support/usage.js";
-import type { Fault, Job, Outcome, Reply } from "./load/job.js";
+import type { Fault, Job, Order, Outcome, Reply } from "./load/job.js";
+import { fill, restart } from "./restart.js";
 import type { Row } from "./rows.js";
 import { turns } from "./statistics.js";
 import { type System, start, type View, viewOf } from "./systems.js";
@@ -17,11 +17,13 @@ import { type System, start, type View, viewOf } from "./systems.js";
 /** The number of rounds, and their durations in milliseconds. */
 export type Pace = {
   readonly rounds: number;
-  /** Before the first turn, once for each cluster: until its code is compiled. */
+  /** Before the first turn, once for each cluster, under a mixed load and again under the row's own: until its code is compiled. */
   readonly firstWarmUpMs: number;
   /** Before each turn. */
   readonly warmUpMs: number;
   readonly measureMs: number;
+  /** How long a cluster is idle or lightly loaded before its CPU time counts, and one round of that. */
+  readonly ageMs: number;
   readonly idleMs: number;
   readonly faultMs: number;
 };
@@ -35,7 +37,14 @@ export type Figures = {
   /** Percent of one core, as the mean of all servers. */
   readonly cpuPercent?: number;
   readonly residentMiB?: number;
-  /** CPU time per call: of the coordinator, of a follower (the mean), of the load generator. */
+  /** From the start of a killed server to its first read; its CPU time; and that of its Node.js alone. */
+  readonly startMs?: number;
+  readonly startCpuMs?: number;
+  readonly bareNodeCpuMs?: number;
+  /** Percent of one core that the clusters used whose turn it was not. */
+  readonly othersPercent?: number;
+  /** CPU time per call: of all servers together, of the coordinator, of a follower (the mean), of the load generator. */
+  readonly clusterMicros?: number;
   readonly coordinatorMicros?: number;
   readonly followerMicros?: number;
   readonly clientMicros?: number;
@@ -45,20 +54,27 @@ export type Figures = {
 type Cluster = { readonly system: System; readonly servers: Servers };
 
 const ATTEMPTS_MAX = 3;
-/** Fewer than for a load, because each turn needs a new cluster. */
-const FAULT_ROUNDS = 3;
-const WARM_VALUE_BYTES = 256;
-/** How long a new cluster is left alone before its idle time counts. */
-const SETTLE_MS = 5000;
+/** Synod's rate rises for about this many seconds of a new load. That of etcd, which is compiled ahead, does not rise at all. */
+const JIT_FACTOR = 3;
+const MIXED = { connections: 16, streams: 16, keys: 1, valueBytes: 256, putShare: 0.5 } as const;
+/** The time that a server gets after a load, to write its snapshot and shrink its heap. */
+const REST_MS = 15_000;
+/** A store with fewer keys has nothing to tidy up. */
+const MANY_KEYS = 10_000;
+/** The time that followers get to apply the first puts, whose events no watcher expects. */
+const CATCH_UP_MS = 500;
 
 export class Contest {
   private readonly generator: ChildProcess = fork(fileURLToPath(new URL("load/generator.js", import.meta.url)));
   private readonly pace: Pace;
+  private readonly jobs = new Map<number, (reply: Reply) => void>();
+  private jobsSent = 0;
   /** Turns that had to be taken again, in words. */
   readonly repeated: string[] = [];
 
   constructor(pace: Pace) {
     this.pace = pace;
+    this.generator.on("message", (reply: Reply) => this.jobs.get(reply.id)?.(reply));
   }
 
   close(): void {
@@ -68,21 +84,36 @@ export class Contest {
   /** The figures of each system, round by round. */
   async measure(row: Row, systems: readonly System[]): Promise<Figures[][]> {
     const { kind } = row;
-    if (kind === "idle") {
-      return await this.withClusters(row, systems, (clusters) => this.idle(clusters));
+    switch (kind) {
+      case "idle":
+      case "light":
+        return await this.withClusters(row, systems, (clusters) => this.steady(row, clusters, this.pace.ageMs));
+      case "restart":
+        return await this.withClusters(row, systems, (clusters) => this.restarts(row, clusters));
+      case "load":
+        return await this.withClusters(row, systems, async (clusters) => {
+          for (const cluster of clusters) {
+            await this.again(`${row.name}: warming up ${cluster.system.name}`, () => this.warmUp(row, cluster));
+          }
+          return await this.inTurns(row, clusters, (cluster) => this.load(row, cluster, clusters));
+        });
+      default:
+        return await this.inTurns(row, systems, (system) =>
+          this.withClusters(row, [system], ([cluster]) => this.disturb(row, kind, cluster as Cluster)),
+        );
     }
-    if (kind === "load") {
-      return await this.withClusters(row, systems, (clusters) => this.inTurns(clusters, (cluster) => this.load(row, cluster)));
-    }
-    const trial = (system: System) => this.withClusters(row, [system], ([cluster]) => this.disturb(row, kind, cluster as Cluster));
-    return await this.inTurns(systems, trial, FAULT_ROUNDS);
   }
 
-  private async inTurns<Side>(
-    sides: readonly Side[],
-    measure: (side: Side) => Promise<Figures>,
-    rounds = this.pace.rounds,
-  ): Promise<Figures[][]> {
+  /** The figures of `light`, then those of `idle` on the same clusters, which so have to age only once. */
+  measureAged(light: Row, idle: Row, systems: readonly System[]): Promise<readonly [Figures[][], Figures[][]]> {
+    return this.withClusters(light, systems, async (clusters) => [
+      await this.steady(light, clusters, this.pace.ageMs),
+      await this.steady(idle, clusters, REST_MS),
+    ]);
+  }
+
+  private async inTurns<Side>(row: Row, sides: readonly Side[], measure: (side: Side) => Promise<Figures>): Promise<Figures[][]> {
+    const rounds = Math.round(this.pace.rounds * row.roundsFactor);
     const figures: Figures[][] = sides.map(() => []);
     for (let round = 0; round < rounds; round++) {
       for (const side of turns(sides.length, round)) {
@@ -99,41 +130,37 @@ export class Contest {
         clusters.push({ system, servers: await start(system, row.servers) });
         await system.prepare?.((clusters.at(-1) as Cluster).servers);
       }
-      for (const cluster of clusters) {
-        await this.again(`${row.name}: warming up ${cluster.system.name}`, () => this.warmUp(row, cluster));
-      }
       return await use(clusters);
     } finally {
       await Promise.all(clusters.map((cluster) => cluster.servers.close()));
     }
   }
 
-  /** Writes every key of the row, and gives the runtime time to compile the servers' code. */
+  /** Writes every key of the row once. */
+  private async writeKeys({ load: { keys, valueBytes } }: Row, cluster: Cluster): Promise<void> {
+    await this.run({ ...baseJob(cluster, await viewOf(cluster.servers)), ...MIXED, keys, valueBytes, measureMs: 0 });
+  }
+
+  /** Gives the runtime time to compile the servers' code. A row of few calls would take minutes for that, so a mixed load comes first. */
   private async warmUp(row: Row, cluster: Cluster): Promise<void> {
-    const { keys, valueBytes, work } = row.load;
-    const job = {
-      ...baseJob(cluster, await viewOf(cluster.servers)),
-      connections: 16,
-      streams: 16,
-      keys,
-      valueBytes: WARM_VALUE_BYTES,
-      putShare: 0.5,
-    };
-    await this.run({ ...job, measureMs: 0 });
-    await this.run({ ...job, ...(work === undefined ? {} : row.load), measureMs: this.pace.firstWarmUpMs });
-    if (valueBytes !== WARM_VALUE_BYTES) {
-      await this.run({ ...job, valueBytes, measureMs: 0 });
+    const view = await viewOf(cluster.servers);
+    const job = { ...baseJob(cluster, view), measureMs: this.pace.firstWarmUpMs };
+    await this.run({ ...job, ...MIXED, measureMs: 0 });
+    await this.run({ ...job, ...MIXED, ports: portsOf(row, view) });
+    await this.writeKeys(row, cluster);
+    if (row.kind === "load") {
+      const factor = cluster.system.kind === "Synod" ? JIT_FACTOR * row.roundsFactor : 1;
+      await this.run({ ...job, ...row.load, ports: portsOf(row, view), measureMs: factor * job.measureMs });
     }
   }
 
-  private async load(row: Row, cluster: Cluster): Promise<Figures> {
+  private async load(row: Row, cluster: Cluster, all: readonly Cluster[]): Promise<Figures> {
     return await this.again(`${row.name}: ${cluster.system.name}`, async () => {
       const before = await viewOf(cluster.servers);
-      const [coordinator, follower] = before.servers;
-      const target = row.toFollower ? follower : coordinator;
+      const [coordinator] = before.servers;
       const { warmUpMs, measureMs } = this.pace;
-      const ports = target === undefined ? [] : [target.port];
-      const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports, warmUpMs, measureMs });
+      const othersPercent = cpuMeter(all.filter((other) => other !== cluster).flatMap(pidsOf));
+      const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports: portsOf(row, before), warmUpMs, measureMs });
       const after = await viewOf(cluster.servers);
       if (after.servers[0]?.pid !== coordinator?.pid) {
         throw new Error("the coordinator changed during the turn");
@@ -141,11 +168,12 @@ export class Contest {
       if (after.revision - before.revision !== outcome.puts) {
         throw new Error(`${outcome.puts} puts were acknowledged, and the revision rose by ${after.revision - before.revision}`);
       }
-      return loadFigures(outcome);
+      return { ...loadFigures(outcome), othersPercent: othersPercent() };
     });
   }
 
   private async disturb(row: Row, signal: Fault, cluster: Cluster): Promise<Figures> {
+    await this.again(`${row.name}: warming up ${cluster.system.name}`, () => this.warmUp(row, cluster));
     const before = await viewOf(cluster.servers);
     const coordinator = await cluster.servers.leader();
     cluster.servers.cluster.server(coordinator).mayEnd(true);
@@ -163,23 +191,47 @@ export class Contest {
     return { gapMs: outcome.gapMs };
   }
 
-  /** All clusters at the same time: they hardly disturb each other. */
-  private async idle(clusters: readonly Cluster[]): Promise<Figures[][]> {
-    await sleep(SETTLE_MS);
-    const pids = await Promise.all(clusters.map(async (cluster) => (await viewOf(cluster.servers)).servers.map((server) => server.pid)));
+  /** All clusters at the same time, since they hardly disturb each other. Nothing warms them up but their age. */
+  private async steady(row: Row, clusters: readonly Cluster[], ageMs: number): Promise<Figures[][]> {
+    const { rounds, idleMs } = this.pace;
+    const jobs: Job[] = [];
+    for (const cluster of row.kind === "light" ? clusters : []) {
+      await this.writeKeys(row, cluster);
+      await sleep(CATCH_UP_MS);
+      const view = await viewOf(cluster.servers);
+      const ports = view.servers.map((server) => server.port);
+      jobs.push({ ...baseJob(cluster, view), ...row.load, ports, warmUpMs: ageMs, measureMs: rounds * idleMs });
+    }
     const figures: Figures[][] = clusters.map(() => []);
-    for (let round = 0; round < this.pace.rounds; round++) {
-      const from = performance.now();
-      const before = pids.map((each) => sum(each.map(cpuMicros)));
-      await sleep(this.pace.idleMs);
-      const micros = (performance.now() - from) * 1000;
-      for (const [side, each] of pids.entries()) {
-        const used = sum(each.map(cpuMicros)) - (before[side] ?? 0);
-        const residentMiB = sum(each.map(residentBytes)) / each.length / 2 ** 20;
-        figures[side]?.push({ cpuPercent: (100 * used) / micros / each.length, residentMiB });
+    const sample = async (): Promise<void> => {
+      await sleep(ageMs);
+      for (let round = 0; round < rounds; round++) {
+        const meters = clusters.map(pidsOf).map((pids) => ({ pids, percent: cpuMeter(pids) }));
+        await sleep(idleMs);
+        for (const [side, { pids, percent }] of meters.entries()) {
+          figures[side]?.push({ cpuPercent: percent() / pids.length, residentMiB: meanMiB(pids) });
+        }
       }
+    };
+    await Promise.all([sample(), ...jobs.map((job) => this.run(job))]);
+    for (const { servers } of clusters) {
+      servers.cluster.assertNoCrash();
     }
     return figures;
+  }
+
+  /** Memory is taken once, at rest before the first restart. */
+  private async restarts(row: Row, clusters: readonly Cluster[]): Promise<Figures[][]> {
+    const filled = [];
+    for (const cluster of clusters) {
+      filled.push({ ...cluster, keys: await fill(cluster.servers, row.load.keys) });
+    }
+    await sleep(row.load.keys < MANY_KEYS ? 0 : REST_MS);
+    const sides = filled.map((side) => ({ ...side, residentMiB: meanMiB(pidsOf(side)) }));
+    return await this.inTurns(row, sides, async ({ system, servers, keys, residentMiB }) => ({
+      ...(await restart(system, servers, keys)),
+      residentMiB,
+    }));
   }
 
   /** A busy machine can cost a cluster its coordinator, and calls with it: such a turn is taken again, and the results say so. */
@@ -200,8 +252,10 @@ export class Contest {
   }
 
   private async run(job: Job): Promise<Outcome> {
-    this.generator.send(job);
-    const [reply] = (await once(this.generator, "message")) as [Reply];
+    const id = this.jobsSent++;
+    this.generator.send({ id, job } satisfies Order);
+    const reply = await new Promise<Reply>((resolve) => this.jobs.set(id, resolve));
+    this.jobs.delete(id);
     if ("error" in reply) {
       throw new Error(reply.error);
     }
@@ -219,12 +273,27 @@ function baseJob(cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" 
   };
 }
 
+function portsOf({ toFollower }: Row, { servers }: View): readonly number[] {
+  return (toFollower ? servers.slice(1, 2) : servers.slice(0, 1)).map((server) => server.port);
+}
+
+const pidsOf = ({ servers }: Cluster): readonly number[] => servers.cluster.servers.flatMap((server) => server.pid ?? []);
+const meanMiB = (pids: readonly number[]): number => sum(pids.map(residentBytes)) / pids.length / 2 ** 20;
+
+/** Tells the percent of one core that the processes have used together since now. */
+function cpuMeter(pids: readonly number[]): () => number {
+  const from = performance.now();
+  const before = sum(pids.map(cpuMicros));
+  return () => (100 * (sum(pids.map(cpuMicros)) - before)) / ((performance.now() - from) * 1000);
+}
+
 function loadFigures({ calls, seconds, p50Ms, p99Ms, cpuMicros: cpu, ownCpuMicros }: Outcome): Figures {
   const [coordinator = 0, ...followers] = cpu;
   return {
     perSecond: calls / seconds,
     p50Ms,
     p99Ms,
+    clusterMicros: sum(cpu) / calls,
     coordinatorMicros: coordinator / calls,
     followerMicros: sum(followers) / followers.length / calls,
     clientMicros: ownCpuMicros / calls,

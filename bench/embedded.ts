@@ -5,7 +5,9 @@
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { connect } from "../packages/client/src/index.js";
+import { measuredSynod } from "../test/support/measured.js";
 import { MACHINE_TEXT, tableOf, writeFigures } from "../test/support/page.js";
+import { ROOT } from "../test/support/processes.js";
 import { spread } from "./statistics.js";
 
 const ROUNDS = 11;
@@ -42,7 +44,7 @@ function report(): void {
     const { median, min, max } = spread(timings.flatMap(([name, millis]) => (name === step ? [millis] : [])));
     return [step, ...[median, min, max].map((millis) => millis.toFixed(1))];
   });
-  const text = `${ROUNDS} processes. ${MACHINE_TEXT}\n\n${tableOf(["step", "median, ms", "fastest", "slowest"], rows)}`;
+  const text = `Synod ${measuredSynod(ROOT).commit}, ${ROUNDS} processes. ${MACHINE_TEXT}\n\n${tableOf(["step", "median, ms", "fastest", "slowest"], rows)}`;
   console.log(text);
   if (process.argv.includes("--write")) {
     writeFigures("PERFORMANCE", "embedded", text);

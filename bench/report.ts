@@ -15,8 +15,11 @@ export type RowResult = {
   readonly noChange?: readonly number[];
 };
 
+type Named = { readonly name: string; readonly version: string; readonly node?: { readonly version: string } };
+
 export type Run = {
-  readonly systems: ReadonlyArray<{ readonly name: string; readonly version: string }>;
+  /** Each is compared with the last. */
+  readonly systems: readonly Named[];
   readonly pace: Pace;
   readonly results: readonly RowResult[];
   /** Turns that were taken again, and rows that failed. */
@@ -49,71 +52,168 @@ export function verdict(ratio: Spread, noChange: Spread): string {
   return ratio.median > noChange.max ? "better" : ratio.median < noChange.min ? "worse" : "no difference shown";
 }
 
-/** The secondary figures of a row, with their column titles. */
-const MORE = {
-  p50Ms: "p50 ms",
-  p99Ms: "p99 ms",
-  coordinatorMicros: "coordinator µs",
-  followerMicros: "follower µs",
-  clientMicros: "client µs",
-  residentMiB: "memory MiB",
-} as const;
-
-/** One row in one line, for the terminal while others are still measured. */
-export function summary({ row, figures }: RowResult): string {
-  const ratio = figures.length === 2 ? spread(ratiosOf(row, figures)) : undefined;
-  const ratioPart = ratio === undefined ? "" : `, ${ratioText(ratio.median)} (${rangeText(ratio)})`;
-  return `${row.name}: ${cell(figures, row.judged.figure)}${row.judged.unit}${ratioPart}`;
+/** The figure of the first system over that of the second, for each round; undefined where there is no such pair. */
+function ratioOf(figures: ReadonlyArray<readonly Figures[]>, name: keyof Figures): Spread | undefined {
+  const [first = [], second = []] = figures.map((side) => side.flatMap((each) => each[name] ?? []));
+  return first.length === 0 || second.length === 0 ? undefined : spread(pairRatios(first, second, "higher"));
 }
 
+/** As `cell`, followed by the ratio. */
+function cellWithRatio(figures: ReadonlyArray<readonly Figures[]>, name: keyof Figures): string {
+  const ratio = ratioOf(figures, name);
+  return ratio === undefined ? cell(figures, name) : `${cell(figures, name)} (${ratioText(ratio.median)})`;
+}
+
+/** The system that is better in the median, with a question mark if the other one won a round. */
+function winner({ row, figures }: RowResult, systems: readonly Named[]): string {
+  const { median, min, max } = spread(ratiosOf(row, figures));
+  return `${systems[median > 1 ? 0 : 1]?.name}${min <= 1 && max >= 1 ? "?" : ""}`;
+}
+
+/** One run for each system but the last, of that system and the last, with a result for each line of the table. */
+export function pairsOf(run: Run): Run[] {
+  const lines = run.results.flatMap((result) => [
+    result,
+    ...result.row.also.map((more) => ({ row: { ...result.row, ...more }, figures: result.figures })),
+  ]);
+  const last = run.systems.length - 1;
+  return run.systems.slice(0, Math.max(1, last)).map((_, side) => {
+    const isIn = (_: unknown, at: number): boolean => at === side || at === last;
+    const results = lines.map((line) => ({ ...line, row: { ...line.row, also: [] }, figures: line.figures.filter(isIn) }));
+    return { ...run, systems: run.systems.filter(isIn), results };
+  });
+}
+
+/** The secondary figures of a row: their column titles, and how they are written. */
+const MORE = [
+  ["p99Ms", "p99 ms", cellWithRatio],
+  ["clusterMicros", "cluster µs", cellWithRatio],
+  ["clientMicros", "client µs", cell],
+] as const;
+
+/** The terminal has these too. */
+const DETAILS = [
+  ["p50Ms", "p50 ms", cell],
+  ["coordinatorMicros", "coordinator µs", cell],
+  ["followerMicros", "follower µs", cell],
+  ["startMs", "first read ms", cell],
+  ["othersPercent", "other clusters % CPU", cell],
+] as const;
+
+/** Each row in one line, for the terminal while others are still measured. */
+export function summary(run: Run): string {
+  const lineOf = ({ row, figures }: RowResult, { node }: Named): string => {
+    const ratio = ratioOf(figures, row.judged.figure);
+    const ratioPart = ratio === undefined ? "" : `, ${ratioText(ratio.median)} (${rangeText(ratio)})`;
+    const more = [...MORE, ...DETAILS].flatMap(([name, title, write]) => (cell(figures, name) ? `${title} ${write(figures, name)}` : []));
+    const rounds = figures.map((side) => side.map((round) => numberText(round[row.judged.figure] ?? 0)).join(" ")).join(" / ");
+    const name = run.systems.length > 2 ? `${row.name}, Node ${node?.version}` : row.name;
+    return [`${name}: ${cell(figures, row.judged.figure)}${row.judged.unit}${ratioPart}`, ...more, `rounds ${rounds}`].join("; ");
+  };
+  return pairsOf(run)
+    .flatMap(({ results, systems }) => results.map((result) => lineOf(result, systems[0] as Named)))
+    .join("\n");
+}
+
+/** The table of one or two systems. */
 export function table({ systems, results }: Run): string {
-  const isPair = systems.length === 2;
   const hasNoChange = results.some((result) => result.noChange !== undefined);
-  const more = (Object.keys(MORE) as Array<keyof typeof MORE>).filter((name) => results.some(({ figures }) => cell(figures, name) !== ""));
+  const more = MORE.filter(([name]) => results.some(({ figures }) => cell(figures, name) !== ""));
   const heads = [
     "row",
     systems.map((system) => system.name).join(" / "),
-    ...(isPair ? ["times better", "range"] : []),
+    ...(systems.length === 2 ? ["ratio", "range", "better"] : []),
     ...(hasNoChange ? ["no change", "verdict"] : []),
-    ...more.map((name) => MORE[name]),
+    ...more.map(([, title]) => title),
   ];
-  const lines = results.map(({ row, figures, noChange }) => {
-    const ratio = isPair ? spread(ratiosOf(row, figures)) : undefined;
+  const lines = results.map((result) => {
+    const { row, figures, noChange } = result;
+    const ratio = ratioOf(figures, row.judged.figure);
     const still = noChange === undefined ? undefined : spread(noChange);
     return [
       row.name,
       `${cell(figures, row.judged.figure)}${row.judged.unit}`,
-      ...(ratio === undefined ? [] : [`**${ratioText(ratio.median)}**`, rangeText(ratio)]),
-      ...(ratio === undefined || still === undefined ? [] : [rangeText(still), verdict(ratio, still)]),
-      ...more.map((name) => cell(figures, name)),
+      ...(ratio === undefined ? [] : [`**${ratioText(ratio.median)}**`, rangeText(ratio), winner(result, systems)]),
+      ...(still === undefined ? (hasNoChange ? ["", ""] : []) : [rangeText(still), verdict(spread(ratiosOf(row, figures)), still)]),
+      ...more.map(([name, , write]) => write(figures, name)),
     ];
   });
   return tableOf(heads, lines);
 }
 
 /** When two commits of Synod are compared, each is named by its commit. */
-export const fullName = ({ name, version }: Run["systems"][number]): string => (name === version ? name : `${name} ${version}`);
+export const fullName = ({ name, version }: Named): string => (name === version ? name : `${name} ${version}`);
 
-function chart({ systems, results }: Run): string {
-  const [first, second] = systems.map(fullName);
-  const bars = results.map(({ row, figures, noChange }): Bar => {
+function chart(run: Run): string {
+  const [main = run, other] = pairsOf(run);
+  const [first, second] = main.systems as readonly [Named, Named];
+  const bars = main.results.map(({ row, figures }, at): Bar => {
     const bar = { name: row.name, ratio: spread(ratiosOf(row, figures)) };
-    return noChange === undefined ? bar : { ...bar, noChange: spread(noChange) };
+    return other === undefined ? bar : { ...bar, second: spread(ratiosOf(row, other.results[at]?.figures ?? [])).median };
   });
-  return drawChart(`${first} against ${second}`, { worse: `${systems[1]?.name} is better`, better: `${systems[0]?.name} is better` }, bars);
+  const nodes = `on Node ${first.node?.version}${other === undefined ? "" : ` (bars) and ${other.systems[0]?.node?.version} (dots)`}`;
+  const title = `${fullName(first)} ${nodes}, times better than ${fullName(second)}`;
+  return drawChart(title, { worse: `${second.name} is better`, better: `${first.name} is better` }, bars);
+}
+
+/** The cost of a start over that of Node.js alone, if the run has that row. */
+function startText({ results }: Run): string[] {
+  const rounds = results.find(({ row }) => row.judged.figure === "startCpuMs")?.figures[0] ?? [];
+  if (rounds.length === 0) {
+    return [];
+  }
+  const median = (name: keyof Figures): number => spread(rounds.map((round) => round[name] ?? Number.NaN)).median;
+  const bare = median("bareNodeCpuMs");
+  return [`Node alone takes ${numberText(bare)} ms of CPU to start, and Synod **${ratioText(median("startCpuMs") / bare)}** that.`];
 }
 
 /** The run as a passage of docs/PERFORMANCE.md. */
 export function passage(run: Run): string {
-  const { systems, pace, remarks } = run;
-  const setting = `${systems.map(fullName).join(" against ")}, ${pace.rounds} rounds of ${pace.measureMs / 1000} s. ${MACHINE_TEXT}`;
+  const { systems, pace, results, remarks } = run;
+  const names = [...new Set(systems.map(fullName))].join(" against ");
+  const times = [
+    ...(results.some(({ row }) => row.kind === "load") ? [`rounds of ${pace.measureMs / 1000} s`] : []),
+    ...(results.some(({ row }) => row.judged.figure === "cpuPercent") ? [`light load and idle after ${pace.ageMs / 60_000} min`] : []),
+  ];
+  const tables = pairsOf(run).flatMap((pair) => [
+    ...(systems.length > 2 ? [`**Synod on Node ${pair.systems[0]?.node?.version}**`] : []),
+    table(pair),
+    ...startText(pair),
+  ]);
   const repeated = ["Turns that were taken again, and rows that failed:", ...remarks.map((remark) => `- ${remark}`)].join("\n");
-  return [setting, table(run), ...(remarks.length === 0 ? [] : [repeated])].join("\n\n");
+  return [`${[names, ...times].join(", ")}. ${MACHINE_TEXT}`, ...tables, ...(remarks.length === 0 ? [] : [repeated])].join("\n\n");
+}
+
+/** A whole run for the README: the first system under load, and every row that it does not win in all rounds. */
+export function headline(run: Run): string {
+  const [{ systems, results } = run] = pairsOf(run);
+  const [first, second] = systems as readonly [Named, Named];
+  const times = (names: RegExp): string => {
+    const medians = results.filter(({ row }) => names.test(row.name)).map(({ row, figures }) => spread(ratiosOf(row, figures)).median);
+    const { min, max } = spread(medians);
+    return [...new Set([min.toFixed(1), max.toFixed(1)])].join(" to ");
+  };
+  const rowsWonBy = (title: string, winners: readonly string[]): string[] => {
+    const found = results.filter((result) => winners.includes(winner(result, systems)));
+    return found.length === 0 ? [] : [`- ${title}: ${found.map(({ row }) => row.name).join(", ")}.`];
+  };
+  const notWon = [
+    ...rowsWonBy(`${second.name} is better`, [second.name]),
+    ...rowsWonBy("No clear difference", [`${first.name}?`, `${second.name}?`]),
+  ];
+  const lines = [
+    `With three servers and 64 or more concurrent requests, on ${MACHINE.cores} cores and Node ${first.node?.version}, Synod answers:`,
+    `- ${times(/^put (?!1x1)\d+x/)} times as many puts of 256 bytes as ${fullName(second)};`,
+    `- ${times(/^get (?!1x1)\d+x/)} times as many linearizable gets;`,
+    `- ${times(/^Kubernetes/)} times as many of the transactions by which Kubernetes writes.`,
+    ...(notWon.length === 0 ? [] : ["", "It does not win every row of the chart:", ...notWon]),
+  ];
+  return lines.map((line) => line.replace(/(?=.{119})(.{1,118}) /g, "$1\n  ")).join("\n");
 }
 
 /** Writes `latest.svg`, the chart that the README shows, and `latest.json` with the figures of every round. */
 export function writeLatest(run: Run, folder: string): void {
-  const systems = run.systems.map(({ name, version }) => ({ name, version }));
+  const systems = run.systems.map(({ name, version, node }) => ({ name, version, node: node?.version }));
   writeFileSync(join(folder, "latest.json"), `${JSON.stringify({ ...run, systems, machine: MACHINE, node: process.version }, rounded)}\n`);
   writeFileSync(join(folder, "latest.svg"), chart(run));
 }

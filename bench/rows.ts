@@ -3,7 +3,7 @@ import type { Fault, Job } from "./load/job.js";
 
 /** The figure that a row compares. */
 export type Judged = {
-  readonly figure: "perSecond" | "p50Ms" | "gapMs" | "cpuPercent";
+  readonly figure: "perSecond" | "p50Ms" | "gapMs" | "cpuPercent" | "startCpuMs" | "startMs" | "residentMiB";
   readonly unit: string;
   readonly better: "higher" | "lower";
 };
@@ -11,65 +11,90 @@ export type Judged = {
 const RATE: Judged = { figure: "perSecond", unit: "/s", better: "higher" };
 const LATENCY: Judged = { figure: "p50Ms", unit: " ms", better: "lower" };
 const GAP: Judged = { figure: "gapMs", unit: " ms", better: "lower" };
-const IDLE: Judged = { figure: "cpuPercent", unit: " % CPU", better: "lower" };
+const CPU: Judged = { figure: "cpuPercent", unit: " % CPU", better: "lower" };
+const START_CPU: Judged = { figure: "startCpuMs", unit: " ms CPU", better: "lower" };
+const START: Judged = { figure: "startMs", unit: " ms", better: "lower" };
+const MEMORY: Judged = { figure: "residentMiB", unit: " MiB", better: "lower" };
 
 type Load = Pick<Job, "connections" | "streams" | "keys" | "valueBytes" | "putShare" | "everyMs" | "work">;
 
 export type Row = {
   readonly name: string;
   /**
-   * `load`: both clusters run, and are loaded in turns. `idle`: both clusters run, and nobody uses them. Else a new cluster for each turn,
-   * whose coordinator gets this signal under writes to all servers.
+   * `load`: all clusters run, and are loaded in turns. `light`: all are loaded at the same time, at each server. `idle`: nobody uses them.
+   * `restart`: a lone server with the row's keys is killed and started, in turns. Else a new cluster for each turn, whose coordinator gets
+   * this signal under writes to all servers.
    */
-  readonly kind: "load" | "idle" | Fault;
+  readonly kind: "load" | "light" | "idle" | "restart" | Fault;
   readonly judged: Judged;
+  /** More lines of the table from the same measurement. */
+  readonly also: ReadonlyArray<{ readonly name: string; readonly judged: Judged }>;
+  /** Times the usual number of rounds: more where they are noisy, fewer where they are long. */
+  readonly roundsFactor: number;
   readonly servers: number;
   readonly load: Load;
   /** Whether a follower gets the calls, in place of the coordinator. */
   readonly toFollower: boolean;
   /** Whether `--quick` measures it. */
   readonly isQuick: boolean;
+  /** Whether only `--rows` measures it, because it tells little that other rows do not. */
+  readonly isExtra: boolean;
 };
 
 const PLAIN: Load = { connections: 16, streams: 16, keys: 1, valueBytes: 256, putShare: 1 };
 
 /** Each key has a watcher, and a thousand puts a second go to any of them. */
 const WATCHED = { work: "watches", everyMs: 1, judged: LATENCY } as const;
+/** One call at a time: its time depends on which core each server happens to wake on. */
+const LONE = { connections: 1, streams: 1, roundsFactor: 1.8 } as const;
+const LARGE = { valueBytes: 100_000, connections: 4, streams: 4 } as const;
+const TXN = { work: "txn-puts", keys: 256 } as const;
+/** Half puts and half gets, under 300 watchers of which three see each put. */
+const LIGHT = { work: "prefix-watches", everyMs: 10, connections: 3, keys: 100, valueBytes: 6000, putShare: 0.5 } as const;
+const FAULT = { judged: GAP, connections: 3, everyMs: 10, roundsFactor: 0.6 } as const;
 
 type Details = Partial<Load> & Partial<Omit<Row, "name" | "load">>;
 
 function row(name: string, details: Details = {}): Row {
-  const { kind = "load", judged = RATE, servers = 3, toFollower = false, isQuick = false, ...load } = details;
-  return { name, kind, judged, servers, toFollower, isQuick, load: { ...PLAIN, ...load } };
+  const { kind = "load", judged = RATE, servers = 3, toFollower = false, isQuick = false, ...rest } = details;
+  const { also = [], roundsFactor = 1, isExtra = false, ...load } = rest;
+  return { name, kind, judged, also, roundsFactor, servers, toFollower, isQuick, isExtra, load: { ...PLAIN, ...load } };
 }
 
 export const ROWS: readonly Row[] = [
-  row("put 1x1", { connections: 1, streams: 1, isQuick: true }),
+  row("put 1x1", { ...LONE, isQuick: true }),
+  row("put 1x1 at a follower", { ...LONE, toFollower: true }),
+  row("one put every 20 ms", { connections: 1, everyMs: 20, judged: LATENCY }),
   row("put 8x8", { connections: 8, streams: 8 }),
   row("put 16x16", { isQuick: true }),
   row("put 32x32", { connections: 32, streams: 32 }),
+  row("put 256x1", { connections: 256, streams: 1 }),
+  row("put 16x16 at a follower", { toFollower: true, keys: 100_000 }),
+  row("put 100 KB", { ...LARGE, isQuick: true }),
+  row("Kubernetes' txn 256 B", { ...TXN, isQuick: true }),
+  row("Kubernetes' txn 2 KB", { ...TXN, valueBytes: 2048 }),
   row("get 1x1", { putShare: 0, connections: 1, streams: 1 }),
   row("get 8x8", { putShare: 0, connections: 8, streams: 8 }),
   row("get 16x16", { putShare: 0, isQuick: true }),
-  row("get 32x32", { putShare: 0, connections: 32, streams: 32 }),
-  row("put 100k keys", { keys: 100_000 }),
-  row("get 100k keys", { keys: 100_000, putShare: 0 }),
-  row("put 10 KB", { valueBytes: 10_000, connections: 4, streams: 4 }),
-  row("put 100 KB", { valueBytes: 100_000, connections: 4, streams: 4, isQuick: true }),
-  row("get 100 KB", { valueBytes: 100_000, connections: 4, streams: 4, putShare: 0 }),
-  row("put 1x1 at a follower", { toFollower: true, connections: 1, streams: 1 }),
-  row("put 16x16 at a follower", { toFollower: true }),
-  row("get 16x16 at a follower", { toFollower: true, putShare: 0 }),
-  row("put 256x1", { connections: 256, streams: 1 }),
-  row("one put every 20 ms", { connections: 1, everyMs: 20, judged: LATENCY }),
-  row("Kubernetes' txn put 16x16", { work: "txn-puts", keys: 256, isQuick: true }),
+  row("get 16x16 at a follower", { toFollower: true, putShare: 0, keys: 100_000, isExtra: true }),
+  row("get 100 KB", { ...LARGE, putShare: 0, isExtra: true }),
   row("range of 10k keys 4x1", { work: "ranges", keys: 10_000, putShare: 0, connections: 4, streams: 1 }),
-  row("event for 1 watcher", { ...WATCHED, keys: 1 }),
-  row("event for one of 10k watchers", { ...WATCHED, keys: 10_000 }),
+  row("event for 1 watcher", { ...WATCHED, keys: 1, roundsFactor: LONE.roundsFactor }),
+  row("event for one of 10k watchers", { ...WATCHED, keys: 10_000, isExtra: true }),
   row("keep-alive 16x16", { work: "keep-alives" }),
-  row("idle with five servers", { kind: "idle", servers: 5, judged: IDLE }),
-  row("coordinator killed", { kind: "SIGKILL", judged: GAP, connections: 3, everyMs: 10, isQuick: true }),
-  row("coordinator hangs", { kind: "SIGSTOP", judged: GAP, connections: 3, everyMs: 10 }),
+  row("light load", { ...LIGHT, kind: "light", judged: CPU, also: [{ name: "memory at light load", judged: MEMORY }] }),
+  row("idle", { kind: "idle", judged: CPU }),
+  row("start", { kind: "restart", servers: 1, keys: 100, judged: START_CPU }),
+  row("restart with 1 M keys", {
+    kind: "restart",
+    servers: 1,
+    keys: 1_000_000,
+    judged: START,
+    also: [{ name: "memory with 1 M keys", judged: MEMORY }],
+    roundsFactor: 0.6,
+  }),
+  row("coordinator killed", { ...FAULT, kind: "SIGKILL", isQuick: true }),
+  row("coordinator hangs", { ...FAULT, kind: "SIGSTOP" }),
 ];
 
 /** Whether the row can be measured by Synod's own API and by etcd's. */
@@ -77,10 +102,10 @@ export function hasEitherApi({ kind, load }: Row): boolean {
   return kind === "load" && load.work === undefined;
 }
 
-/** The rows that `picked` names, separated by commas: whole names or parts of names. By default all rows, or those of `--quick`. */
+/** The rows that `picked` names, separated by commas: whole names or parts of names. By default the usual rows, or those of `--quick`. */
 export function pickRows(picked: string | undefined, quick: boolean): Row[] {
   if (picked === undefined) {
-    return ROWS.filter((each) => each.isQuick || !quick);
+    return ROWS.filter((each) => (quick ? each.isQuick : !each.isExtra));
   }
   const found = picked.split(",").flatMap((word) => rowsNamed(word.trim()));
   return ROWS.filter((each) => found.includes(each));

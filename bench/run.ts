@@ -8,28 +8,33 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { isRecent } from "../test/support/etcd.js";
 import { fail } from "../test/support/flags.js";
 import { MACHINE_TEXT, writeFigures } from "../test/support/page.js";
 import { Contest, type Pace } from "./contest.js";
 import { measureFloods } from "./floods/measure.js";
-import { fullName, passage, type RowResult, type Run, ratiosOf, summary, writeLatest } from "./report.js";
+import { fullName, headline, passage, type RowResult, type Run, ratiosOf, summary, writeLatest } from "./report.js";
 import { hasEitherApi, pickRows, ROWS, type Row } from "./rows.js";
 import { bothWays } from "./statistics.js";
 import { etcdIfAny, type System, synodAt } from "./systems.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-const FULL: Pace = { rounds: 5, firstWarmUpMs: 1500, warmUpMs: 200, measureMs: 1000, idleMs: 4000, faultMs: 3000 };
+const FULL: Pace = { rounds: 5, firstWarmUpMs: 1000, warmUpMs: 200, measureMs: 1000, ageMs: 60_000, idleMs: 3000, faultMs: 3000 };
 const QUICK: Pace = { ...FULL, rounds: 3 };
+const TLS_ROWS = "put 1x1,put 16x16,get 16x16,100 KB";
+const MS_A_MINUTE = 60_000;
 
 const HELP = `Usage: npm run bench -- [options]
 
   --quick         six rows, three rounds: about 2 minutes
   --rows NAMES    only these rows, or parts of their names, parted by commas
+  --node PATH     Synod under this Node.js too, in the same turns
+  --warm MINUTES  in place of the rows: the CPU at light load and idle, of clusters that old
   --compare REV   against another commit of Synod, in place of etcd
   --apis          Synod's etcd API against its own, in place of etcd
   --tls           clients with TLS against clients without, in place of etcd
-  --write         write the table to docs/PERFORMANCE.md, and the chart to bench/results/
+  --write         write the table to docs/PERFORMANCE.md, the chart to bench/results/, the headline to the README
   --floods        in place of the rows: memory and latency under the floods of docs/SECURITY.md
 
 Rows: ${ROWS.map((row) => row.name).join(", ")}`;
@@ -47,9 +52,12 @@ function checkOut(revision: string): string {
   return folder;
 }
 
-type Choice = { readonly compare?: string | undefined; readonly tls?: boolean; readonly apis?: boolean };
+type Choice = { readonly compare?: string; readonly node?: string; readonly tls?: boolean; readonly apis?: boolean };
 
-function chooseSystems({ compare, tls = false, apis = false }: Choice): System[] {
+function chooseSystems({ compare, node, tls = false, apis = false }: Choice): System[] {
+  if (node !== undefined && (tls || apis || compare !== undefined)) {
+    fail("--node is for comparisons with etcd");
+  }
   if (tls) {
     return [
       { ...synodAt(root, { isEncrypted: true }), name: "TLS" },
@@ -66,7 +74,11 @@ function chooseSystems({ compare, tls = false, apis = false }: Choice): System[]
     // With default settings, which every commit understands.
     return [root, checkOut(compare)].map((at) => synodAt(at, { settings: {} })).map((system) => ({ ...system, name: system.version }));
   }
-  return [synodAt(root), ...etcdIfAny()];
+  const etcd = etcdIfAny();
+  if (node !== undefined && etcd.length === 0) {
+    fail("--node needs etcd to compare with");
+  }
+  return [synodAt(root), ...(node === undefined ? [] : [synodAt(root, { node })]), ...etcd];
 }
 
 async function measureRow(contest: Contest, row: Row, systems: readonly System[], withNoChange: boolean): Promise<RowResult> {
@@ -88,8 +100,8 @@ async function measureAll(rows: readonly Row[], systems: readonly System[], pace
   for (const row of rows) {
     try {
       const result = await measureRow(contest, row, systems, withNoChange);
+      console.error(summary({ systems, pace, results: [result], remarks: [] }));
       results.push(result);
-      console.error(summary(result));
     } catch (error) {
       failed.push(`FAILED ${(error as Error).message}`);
       console.error(failed.at(-1));
@@ -100,11 +112,28 @@ async function measureAll(rows: readonly Row[], systems: readonly System[], pace
   return { systems, pace, results, remarks: [...failed, ...contest.repeated] };
 }
 
+async function measureWarm(systems: readonly System[], minutes: number): Promise<Run> {
+  if (!(minutes > 0 && minutes <= 24 * 60)) {
+    fail("--warm takes a number of minutes, up to a day\ntry: --warm 10");
+  }
+  const pace = { ...FULL, ageMs: minutes * MS_A_MINUTE };
+  const contest = new Contest(pace);
+  const [light, idle] = pickRows("light load,idle", false) as [Row, Row];
+  const [lightFigures, idleFigures] = await contest.measureAged(light, idle, systems).finally(() => contest.close());
+  const results = [
+    { row: light, figures: lightFigures },
+    { row: idle, figures: idleFigures },
+  ];
+  return { systems, pace, results, remarks: [] };
+}
+
 async function main(): Promise<void> {
   const { values } = parseArgs({
     options: {
       quick: { type: "boolean", default: false },
       rows: { type: "string" },
+      node: { type: "string" },
+      warm: { type: "string" },
       compare: { type: "string" },
       tls: { type: "boolean", default: false },
       apis: { type: "boolean", default: false },
@@ -119,11 +148,11 @@ async function main(): Promise<void> {
   }
   const isPartial = values.quick || values.rows !== undefined;
   if (values.write && (values.apis || values.compare !== undefined || (isPartial && !values.tls))) {
-    fail("--write is for the whole benchmark, for --tls and for --floods");
+    fail("--write is for the whole benchmark, for --warm, --tls and --floods");
   }
   const systems = chooseSystems(values);
-  if (values.write && systems.length < 2) {
-    fail("--write needs etcd to compare with");
+  if (values.write && !values.tls && !systems.some(({ kind, version }) => kind === "etcd" && isRecent(version))) {
+    fail("--write needs etcd 3.5 or newer to compare with\ntry: set SYNOD_ETCD to the path of that program");
   }
   const publish = (name: string, text: string): void => {
     console.log(`\n${text}`);
@@ -135,11 +164,18 @@ async function main(): Promise<void> {
     publish("floods", `${systems.map(fullName).join(" and ")}. ${MACHINE_TEXT}\n\n${await measureFloods(systems)}`);
     return;
   }
-  const rows = pickRows(values.rows, values.quick).filter((row) => !values.apis || hasEitherApi(row));
+  if (values.warm !== undefined) {
+    publish("warm", passage(await measureWarm(systems, Number(values.warm))));
+    return;
+  }
+  const rows = pickRows(values.rows ?? (values.tls && !values.quick ? TLS_ROWS : undefined), values.quick).filter(
+    (row) => !values.apis || hasEitherApi(row),
+  );
   const run = await measureAll(rows, systems, values.quick ? QUICK : FULL, values.compare !== undefined);
   publish(values.tls ? "tls" : "benchmark", passage(run));
   if (values.write && !values.tls) {
     writeLatest(run, join(root, "bench", "results"));
+    writeFigures("../README", "headline", headline(run));
   }
 }
 

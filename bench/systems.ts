@@ -1,8 +1,8 @@
 /** The systems that are measured: Synod from any checkout, and etcd. Both are started as a user would, and speak TLS between servers. */
-import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { splitAddress } from "../src/base/address.js";
 import { etcdToCompare } from "../test/support/etcd.js";
+import { measuredSynod } from "../test/support/measured.js";
 import type { Settings } from "../test/support/server-process.js";
 import { type Kind, Servers, type Status, type StoreOptions } from "../test/support/stores.js";
 import type { Job } from "./load/job.js";
@@ -20,6 +20,8 @@ export type System = {
   readonly protocol: Protocol;
   readonly kind: Kind;
   readonly options: StoreOptions;
+  /** The version of the servers' Node.js, and the words that start it alone. */
+  readonly node?: { readonly version: string; readonly program: readonly string[] };
   /** Sets a new cluster up. If it logs in, the load runs as that user. */
   readonly prepare?: (servers: Servers) => Promise<void>;
 };
@@ -45,15 +47,17 @@ export async function viewOf(servers: Servers): Promise<View> {
   };
 }
 
-type SynodOptions = Partial<Protocol> & { readonly settings?: Settings };
+type SynodOptions = Partial<Protocol> & { readonly settings?: Settings; readonly node?: string };
 
 /** The Synod of the checkout at `root`. By default it has etcd's quorums, and clients use etcd's API without TLS. */
-export function synodAt(root: string, { api = "etcd", isEncrypted = false, settings = { quorum: "majority" } }: SynodOptions = {}): System {
-  const version = execFileSync("git", ["describe", "--always", "--dirty", "--exclude=*"], { cwd: root, encoding: "utf8" }).trim();
+export function synodAt(root: string, chosen: SynodOptions = {}): System {
+  const { api = "etcd", isEncrypted = false, settings = { quorum: "majority" } } = chosen;
+  const { commit, nodeVersion, program, bareNode } = measuredSynod(root, chosen.node);
   const pem = (name: string): string => join(root, "src", "grpc", "testdata", `${name}.pem`);
   const tls = isEncrypted ? { cert: pem("server"), key: pem("server-key"), plain_text: "true" } : {};
-  const options = { program: [join(root, "bin", "synod"), "server"], settings: { ...settings, ...tls } };
-  return { name: "Synod", version, protocol: { api, isEncrypted }, kind: "Synod", options };
+  const options = { program, settings: { ...settings, ...tls } };
+  const node = { version: nodeVersion, program: bareNode };
+  return { name: "Synod", version: commit, protocol: { api, isEncrypted }, kind: "Synod", options, node };
 }
 
 /** etcd with default settings but for TLS and the quota. The list is empty where there is none. */

@@ -19,7 +19,7 @@ import { ROWS } from "./rows.js";
 import { spread } from "./statistics.js";
 import { type System, start, synodAt } from "./systems.js";
 
-const PACE: Pace = { rounds: 8, firstWarmUpMs: 1500, warmUpMs: 150, measureMs: 800, idleMs: 0, faultMs: 0 };
+const PACE: Pace = { rounds: 8, firstWarmUpMs: 1500, warmUpMs: 150, measureMs: 800, ageMs: 0, idleMs: 0, faultMs: 0 };
 const SMOKE: Pace = { ...PACE, rounds: 1, firstWarmUpMs: 100, measureMs: 100 };
 const RATE_ROWS = ROWS.filter(({ name }) => name === "put 16x16" || name === "get 16x16");
 const LOGINS = 200;

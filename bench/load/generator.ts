@@ -1,11 +1,11 @@
 /**
- * The load generator, a process of its own: takes jobs from the runner one after another and checks every answer. The same process loads all
+ * The load generator, a process of its own: takes jobs from the runner and checks every answer. The same process loads all
  * systems, so that its own compiled code favours none.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { cpuMicros } from "../../test/support/usage.js";
 import { CallLoad } from "./call-load.js";
-import type { Job, Outcome, Reply } from "./job.js";
+import type { Job, Order, Outcome, Reply } from "./job.js";
 import { KeepAlives } from "./keep-alives.js";
 import type { Load } from "./load.js";
 import { Tally } from "./tally.js";
@@ -14,6 +14,7 @@ import { WatchLoad } from "./watch-load.js";
 function loadOf(job: Job, tally: Tally): Load {
   switch (job.work) {
     case "watches":
+    case "prefix-watches":
       return new WatchLoad(job, tally);
     case "keep-alives":
       return new KeepAlives(job, tally);
@@ -42,8 +43,8 @@ async function measure(job: Job, load: Load, tally: Tally): Promise<Outcome> {
   if (job.fault !== undefined) {
     process.kill(job.fault.pid, job.fault.signal);
   }
-  const from = tally.begin();
   const cpuBefore = [process.pid, ...job.pids].map(cpuMicros);
+  const from = tally.begin();
   await Promise.race([sleep(job.measureMs), tally.broken]);
   const seconds = (performance.now() - from) / 1000;
   const [ownCpuMicros = 0, ...cpu] = [process.pid, ...job.pids].map((pid, i) => cpuMicros(pid) - (cpuBefore[i] ?? 0));
@@ -54,10 +55,10 @@ async function measure(job: Job, load: Load, tally: Tally): Promise<Outcome> {
   return { puts: tally.puts, calls: count, seconds, p50Ms, p99Ms, gapMs, cpuMicros: cpu, ownCpuMicros };
 }
 
-process.on("message", async (job: Job) => {
+process.on("message", async ({ id, job }: Order) => {
   const reply: Reply = await run(job).then(
-    (outcome) => ({ outcome }),
-    (error: Error) => ({ error: error.message }),
+    (outcome) => ({ id, outcome }),
+    (error: Error) => ({ id, error: error.message }),
   );
   process.send?.(reply);
 });

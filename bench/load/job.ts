@@ -7,9 +7,10 @@ export type Fault = "SIGKILL" | "SIGSTOP";
 /**
  * Work in place of puts and gets of single keys, all of it through etcd's API. `txn-puts`: each call in flight has a key of its own, and
  * puts it if it has the revision of the last put. `ranges`: each get reads all keys. `watches`: each key has a watcher, and a put is done when
- * that watcher has its event. `keep-alives`: each connection has one stream, on which `streams` leases are renewed.
+ * that watcher has its event. `prefix-watches`: the same, but each connection watches each key, as a prefix. `keep-alives`: each connection has
+ * one stream, on which `streams` leases are renewed.
  */
-export type Work = "txn-puts" | "ranges" | "watches" | "keep-alives";
+export type Work = "txn-puts" | "ranges" | "watches" | "prefix-watches" | "keep-alives";
 
 export type Job = {
   readonly api: ApiName;
@@ -54,4 +55,6 @@ export type Outcome = {
   readonly ownCpuMicros: number;
 };
 
-export type Reply = { readonly outcome: Outcome } | { readonly error: string };
+/** Jobs may run at the same time, so an order and its reply share a number. */
+export type Order = { readonly id: number; readonly job: Job };
+export type Reply = { readonly id: number } & ({ readonly outcome: Outcome } | { readonly error: string });

@@ -1,6 +1,6 @@
 /**
- * Puts whose keys are watched, each by a watcher of its own. A put is done when that watcher has its event; the latency is the time from
- * sending the put to the arrival of the event. Both know the put's revision, which tells what belongs together.
+ * Puts whose keys are watched, each by one watcher or by one on each connection. Every watcher must get its event; the latency is the time
+ * from sending the put to the arrival of the event. Both know the put's revision, which tells what belongs together.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { Event } from "../../src/gen/etcd/data_pb.js";
@@ -25,7 +25,10 @@ export class WatchLoad implements Load {
   private readonly channels: readonly Channel[];
   private readonly key = new Template(Buffer.from(FIRST_KEY));
   private readonly value: Template;
-  /** By revision. */
+  /** The watchers of each key. */
+  private readonly copies: number;
+  private readonly isByPrefix: boolean;
+  /** By revision and copy. */
   private readonly waiting = new Map<number, Half>();
   /** The revision of each watcher's last event. */
   private readonly seen: number[];
@@ -37,10 +40,16 @@ export class WatchLoad implements Load {
     const { keys } = job;
     this.tally = tally;
     this.value = new Template(firstValue(job.valueBytes));
-    this.seen = Array<number>(keys).fill(0);
-    this.uncreated = keys;
-    this.puts = new CallLoad(job, tally, ({ key, revision, sentAt }) => this.pair(revision, { kind: "put", key, at: sentAt }));
-    this.channels = openChannels(job, Math.min(job.connections, keys), tally);
+    this.isByPrefix = job.work === "prefix-watches";
+    this.copies = this.isByPrefix ? job.connections : 1;
+    this.uncreated = keys * this.copies;
+    this.seen = Array<number>(this.uncreated).fill(0);
+    this.puts = new CallLoad(job, tally, ({ method, key, revision, sentAt }) => {
+      for (let copy = 0; method.isPut && copy < this.copies; copy++) {
+        this.pair(revision, copy, { kind: "put", key, at: sentAt });
+      }
+    });
+    this.channels = openChannels(job, Math.min(job.connections, this.uncreated), tally);
     const created = new Promise<void>((resolve) => {
       this.onReady = resolve;
     });
@@ -74,14 +83,16 @@ export class WatchLoad implements Load {
     }
   }
 
-  /** Opens one of n streams, with watchers for the key `first` and every n-th key after it. */
+  /** Opens one of n streams, with the watcher `first` and every n-th after it. */
   private watch(channel: Channel, first: number): void {
     const stream = channel.open(WATCH, {
       onMessage: (message) => this.receive(fromBinary(WatchResponseSchema, message)),
       onEnd: ({ status, statusMessage }) => this.tally.fail(`a watch ended with status ${status} ${statusMessage}`),
     });
-    for (let key = first; key < this.seen.length; key += this.channels.length) {
-      const value = { key: Buffer.from(this.key.of(key)), watchId: BigInt(watchIdOf(key)) };
+    for (let watcher = first; watcher < this.seen.length; watcher += this.channels.length) {
+      const key = Buffer.from(this.key.of(Math.floor(watcher / this.copies)));
+      const rangeEnd = this.isByPrefix ? key.map((byte, at) => (at === key.length - 1 ? byte + 1 : byte)) : new Uint8Array();
+      const value = { key, rangeEnd, watchId: BigInt(watchIdOf(watcher)) };
       stream.send(toBinary(WatchRequestSchema, create(WatchRequestSchema, { requestUnion: { case: "createRequest", value } })));
     }
   }
@@ -98,25 +109,27 @@ export class WatchLoad implements Load {
     }
   }
 
-  private take(key: number, { kv }: Event, now: number): void {
+  private take(watcher: number, { kv }: Event, now: number): void {
+    const key = Math.floor(watcher / this.copies);
     const revision = Number(kv?.modRevision ?? 0);
     if (kv === undefined || !this.key.of(key).equals(kv.key) || !this.value.of(key).equals(kv.value)) {
       this.tally.fail(`the watcher of key ${key} got the event of another put`);
-    } else if (revision <= (this.seen[key] ?? 0)) {
-      this.tally.fail(`the watcher of key ${key} got revision ${revision} after ${this.seen[key]}`);
+    } else if (revision <= (this.seen[watcher] ?? 0)) {
+      this.tally.fail(`the watcher of key ${key} got revision ${revision} after ${this.seen[watcher]}`);
     } else {
-      this.seen[key] = revision;
-      this.pair(revision, { kind: "event", key, at: now });
+      this.seen[watcher] = revision;
+      this.pair(revision, watcher % this.copies, { kind: "event", key, at: now });
     }
   }
 
-  private pair(revision: number, half: Half): void {
-    const other = this.waiting.get(revision);
+  private pair(revision: number, copy: number, half: Half): void {
+    const place = revision * this.copies + copy;
+    const other = this.waiting.get(place);
     if (other === undefined) {
-      this.waiting.set(revision, half);
+      this.waiting.set(place, half);
       return;
     }
-    this.waiting.delete(revision);
+    this.waiting.delete(place);
     if (other.kind === half.kind || other.key !== half.key) {
       this.tally.fail(`revision ${revision} belongs to keys ${other.key} and ${half.key}`);
     }
@@ -129,4 +142,4 @@ export class WatchLoad implements Load {
 }
 
 /** Never 0, which would let the server choose the id. */
-const watchIdOf = (key: number): number => key + 1;
+const watchIdOf = (watcher: number): number => watcher + 1;

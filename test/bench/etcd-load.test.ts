@@ -25,7 +25,7 @@ type KeepAliveResponse = Of<typeof wire.LeaseKeepAliveResponseSchema>;
 class Store {
   revision = 1n;
   readonly pairs = new Map<string, Pair>();
-  readonly watchers = new Map<string, { readonly stream: ServerStream; readonly watchId: bigint }>();
+  readonly watchers = new Map<string, ReadonlyArray<{ readonly stream: ServerStream; readonly watchId: bigint }>>();
 
   put({ key, value }: { readonly key: Uint8Array; readonly value: Uint8Array }): Of<typeof wire.PutResponseSchema> {
     const pair = { key, value, modRevision: ++this.revision };
@@ -53,8 +53,9 @@ class Store {
   }
 
   tell(name: string, kv: Pair): void {
-    const watcher = this.watchers.get(name);
-    watcher?.stream.send(bytesOf(wire.WatchResponseSchema, { watchId: watcher.watchId, events: [{ kv }] }));
+    for (const { stream, watchId } of this.watchers.get(name) ?? []) {
+      stream.send(bytesOf(wire.WatchResponseSchema, { watchId, events: [{ kv }] }));
+    }
   }
 
   keepAlive(ID: bigint): KeepAliveResponse {
@@ -81,7 +82,8 @@ function serve(store: Store): GrpcServer {
       const { requestUnion } = fromBinary(wire.WatchRequestSchema, message);
       assert.equal(requestUnion.case, "createRequest");
       const { key, watchId } = requestUnion.value as wire.WatchCreateRequest;
-      store.watchers.set(Buffer.from(key).toString(), { stream, watchId });
+      const name = Buffer.from(key).toString();
+      store.watchers.set(name, [...(store.watchers.get(name) ?? []), { stream, watchId }]);
       stream.send(bytesOf(wire.WatchResponseSchema, { watchId, created: true }));
     });
   const keepAlive = (stream: ServerStream): void =>
@@ -110,7 +112,13 @@ const KEYS = 4;
 const VALUE_BYTES = 64;
 /** So many right answers are enough, and every lie below is told before. */
 const ENOUGH = 40;
-const LOADS = { "txn-puts": CallLoad, ranges: CallLoad, watches: WatchLoad, "keep-alives": KeepAlives } as const;
+const LOADS = {
+  "txn-puts": CallLoad,
+  ranges: CallLoad,
+  watches: WatchLoad,
+  "prefix-watches": WatchLoad,
+  "keep-alives": KeepAlives,
+} as const;
 
 /** Tells when enough is done. */
 class Counter extends Tally {
@@ -234,10 +242,20 @@ test("watches: an event that is lost, doubled, changed or another watcher's is n
   }
   class Cancels extends Store {
     override tell(name: string): void {
-      this.watchers.get(name)?.stream.send(bytesOf(wire.WatchResponseSchema, { canceled: true, cancelReason: "too slow" }));
+      this.watchers.get(name)?.[0]?.stream.send(bytesOf(wire.WatchResponseSchema, { canceled: true, cancelReason: "too slow" }));
     }
   }
   assert.equal(await outcome("watches", filled(new Cancels())), "a watch was canceled: too slow");
+});
+
+test("prefix-watches: an event that reaches only one of a key's watchers is noticed", async () => {
+  class TellsOne extends Store {
+    override tell(name: string, pair: Pair): void {
+      this.watchers.set(name, this.watchers.get(name)?.slice(0, 1) ?? []);
+      super.tell(name, pair);
+    }
+  }
+  assert.match(await outcome("prefix-watches", filled(new TellsOne()), 200), LOST);
 });
 
 test("keep-alives: a lease that is gone, and the answer to another request, are noticed", async () => {

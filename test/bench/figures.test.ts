@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { drawChart } from "../../bench/chart.js";
-import { type Run, ratiosOf, table, verdict } from "../../bench/report.js";
+import { headline, pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../bench/report.js";
 import { pickRows, ROWS, type Row } from "../../bench/rows.js";
 import { bothWays, pairRatios, spread, turns } from "../../bench/statistics.js";
 
@@ -57,7 +57,7 @@ test("rows are picked by their name, else by a part of it", () => {
   assert.deepEqual(names("put 1x1"), ["put 1x1"]);
   assert.deepEqual(names("100 KB, killed"), ["put 100 KB", "get 100 KB", "coordinator killed"]);
   assert.throws(() => names("put 1x1,nonsense"), /no row is called "nonsense"/);
-  assert.equal(pickRows(undefined, false).length, ROWS.length);
+  assert.equal(pickRows(undefined, false).length, ROWS.filter((row) => !row.isExtra).length);
   assert.ok(pickRows(undefined, true).length < ROWS.length);
   assert.equal(new Set(ROWS.map((row) => row.name)).size, ROWS.length);
   assert.ok(ROWS.every((row) => !row.name.includes(",")));
@@ -70,11 +70,43 @@ test("the table has medians of both systems and the median of the ratios", () =>
       { name: "synod", version: "1" },
       { name: "etcd", version: "2" },
     ],
-    pace: { rounds: 3, firstWarmUpMs: 0, warmUpMs: 0, measureMs: 0, idleMs: 0, faultMs: 0 },
+    pace: { rounds: 3, firstWarmUpMs: 0, warmUpMs: 0, measureMs: 0, ageMs: 0, idleMs: 0, faultMs: 0 },
     results: [{ row: rowNamed("put 1x1"), figures: [side([100, 200, 400]), side([100, 50, 200])] }],
     remarks: [],
   };
-  assert.match(table(run), /\| put 1x1 \| 200 \/ 100\/s \| \*\*2\.0x\*\* \| 1\.00x to 4\.0x \|/);
+  assert.match(table(run), /\| put 1x1 \| 200 \/ 100\/s \| \*\*2\.0x\*\* \| 1\.00x to 4\.0x \| synod\? \|/);
+});
+
+/** Synod under two runtimes, and etcd. The first doubles every figure of etcd, and the second triples it. */
+function runOfThree(): Run {
+  const side = (factor: number) => {
+    const names = ["perSecond", "p50Ms", "p99Ms", "gapMs", "cpuPercent", "residentMiB", "startMs", "startCpuMs", "clusterMicros"];
+    return [{ ...Object.fromEntries(names.map((name) => [name, 10 * factor])), bareNodeCpuMs: 5 }];
+  };
+  return {
+    systems: [
+      { name: "Synod", version: "abc", node: { version: "20" } },
+      { name: "Synod", version: "abc", node: { version: "24" } },
+      { name: "etcd", version: "3.5" },
+    ],
+    pace: { rounds: 1, firstWarmUpMs: 0, warmUpMs: 0, measureMs: 0, ageMs: 0, idleMs: 0, faultMs: 0 },
+    results: ROWS.map((row) => ({ row, figures: [side(2), side(3), side(1)] })),
+    remarks: [],
+  };
+}
+
+test("each runtime has its table against etcd, in which a lost row names etcd", () => {
+  const [first = "", second = ""] = pairsOf(runOfThree()).map(table);
+  assert.ok(first.includes("| put 8x8 | 20 / 10/s | **2.0x** | 2.0x to 2.0x | Synod | 20 / 10 (2.0x) | 20 / 10 (2.0x) |"), first);
+  assert.ok(second.includes("| memory with 1 M keys | 30 / 10 MiB | **3.0x** | 3.0x to 3.0x | etcd |"), second);
+  assert.match(passage(runOfThree()), /Node 20.*5 ms of CPU to start, and Synod \*\*4.0x.*Node 24.*Synod \*\*6.0x/s);
+});
+
+test("the headline has the rates of the first runtime, and names the rows that it loses", () => {
+  const text = headline(runOfThree());
+  assert.match(text, /- 2\.0 times as many puts of 256 bytes as etcd 3\.5;/);
+  assert.match(text, /etcd is better: one put every 20 ms,.*\sidle,\s+start,/s);
+  assert.doesNotMatch(text, /put 8x8/);
 });
 
 test("half as fast is drawn as long as twice as fast, on the other side of the middle", () => {

@@ -3,28 +3,37 @@
  * write the output of a failed run, or leave a process behind.
  */
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, loadavg } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { etcdToCompare } from "../support/etcd.js";
+import { etcdToCompare, isRecent } from "../support/etcd.js";
 import { fail, flagsOf } from "../support/flags.js";
-import { ROOT, SYNOD } from "../support/processes.js";
+import { measuredSynod } from "../support/measured.js";
+import { ROOT } from "../support/processes.js";
 import { type Kind, Servers } from "../support/stores.js";
 import { within } from "../support/wait.js";
+import { record } from "./records.js";
 import { SERVERS, Store } from "./store.js";
 
 const STEP_MS_MAX = 300_000;
 const LOG_LINES_SHOWN = 15;
 
-type Contender = { readonly kind: Kind; readonly system: string; readonly program: readonly string[] };
+/** `label` names its file of results. */
+type Contender = { readonly kind: Kind; readonly label: string; readonly system: string; readonly program: readonly string[] };
 
 /** Under etcd's flags Synod has etcd's quorums. */
-const SYNOD_BY_MAJORITY: Contender = { kind: "Synod", system: `Synod (Node ${process.versions.node})`, program: [SYNOD, "server"] };
+function synod({ node }: Flags): Contender {
+  const { commit, nodeVersion, program } = measuredSynod(ROOT, node);
+  return { kind: "Synod", label: `synod-node${Number.parseInt(nodeVersion, 10)}`, system: `Synod ${commit}, Node ${nodeVersion}`, program };
+}
 
-function etcd(): Contender {
+function etcd({ write }: Flags): Contender {
   const { program, version } = etcdToCompare() ?? fail("--store etcd needs etcd");
-  return { kind: "etcd", system: `etcd ${version}`, program: [program] };
+  if (write && !isRecent(version)) {
+    fail(`--write needs etcd 3.5 or newer, not ${version}\ntry: set SYNOD_ETCD to the path of that program`);
+  }
+  return { kind: "etcd", label: "etcd", system: `etcd ${version}`, program: [program] };
 }
 
 /** The tools of a scenario. */
@@ -58,7 +67,7 @@ export function versionOf(program: string, remedy: string): string {
 /** Plays the scenario as the command line asks. Exits with status 0 only if every check held. */
 export async function runScenario({ name, versions, play, takesUsers = false }: Scenario): Promise<never> {
   const flags = readFlags(name, takesUsers);
-  const { kind, system, program } = flags.store === "etcd" ? etcd() : SYNOD_BY_MAJORITY;
+  const { kind, label, system, program } = flags.store === "etcd" ? etcd(flags) : synod(flags);
   const servers = await Servers.create(kind, { size: SERVERS.length, program, byEtcdFlags: true, etcdFlags: ["--peer-auto-tls"] });
   const { cluster } = servers;
   const { folder } = cluster;
@@ -86,17 +95,23 @@ export async function runScenario({ name, versions, play, takesUsers = false }: 
     process.exit(1);
   }
   if (flags.write) {
-    writeFileSync(join(ROOT, "bench", "results", `${name}-${flags.store}${flags.users ? "-users" : ""}.txt`), `${output.join("\n")}\n`);
+    record(`${name}${flags.users ? "-users" : ""}`, label, `${output.join("\n")}\n`);
   }
   process.exit(0);
 }
 
-type Flags = { readonly store: "synod" | "etcd"; readonly write?: boolean; readonly keep?: boolean; readonly users?: boolean };
+type Flags = {
+  readonly store: "synod" | "etcd";
+  readonly node?: string;
+  readonly write?: boolean;
+  readonly keep?: boolean;
+  readonly users?: boolean;
+};
 
 function readFlags(name: string, takesUsers: boolean): Flags {
   const flag = { type: "boolean" } as const;
-  const options = { store: { type: "string", default: "synod" }, write: flag, keep: flag, users: flag } as const;
-  const usage = `npm run ${name} -- [--store etcd] ${takesUsers ? "[--users] " : ""}[--write] [--keep]`;
+  const options = { store: { type: "string", default: "synod" }, node: { type: "string" }, write: flag, keep: flag, users: flag } as const;
+  const usage = `npm run ${name} -- [--store etcd | --node PATH] ${takesUsers ? "[--users] " : ""}[--write] [--keep]`;
   const { store, ...rest } = flagsOf(() => parseArgs({ options }).values, usage);
   if (rest.users && !takesUsers) {
     fail(`this scenario has no --users\ntry: ${usage}`);

@@ -23,6 +23,7 @@ export function eventually<T>(what: string, ask: () => Promise<T | null>): Promi
 export class Store {
   readonly servers: Servers;
   private readonly cpuMicrosByPid = new Map<number, number>();
+  private readonly startedAt = performance.now();
   private residentBytesMax = 0;
 
   constructor(servers: Servers) {
@@ -63,6 +64,7 @@ export class Store {
     const cpuSeconds = [...this.cpuMicrosByPid.values()].reduce((sum, micros) => sum + micros, 0) / 1e6;
     const diskKib = this.servers.cluster.servers.map(({ dataDir }) => Number.parseInt(execFileSync("du", ["-sk", dataDir]).toString(), 10));
     return [
+      `duration         ${((performance.now() - this.startedAt) / 1000).toFixed(0)} s`,
       `CPU time         ${cpuSeconds.toFixed(1)} s, all store servers together, with ${this.cpuMicrosByPid.size} starts`,
       `resident memory  ${Math.round(this.residentBytesMax / 2 ** 20)} MiB, the peak of the largest server`,
       `disk             ${Math.round(Math.max(...diskKib) / 1024)} MiB, the largest data directory at the end`,

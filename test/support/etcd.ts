@@ -13,6 +13,9 @@ function etcdAt(program: string): Etcd | null {
   return version === undefined ? null : { program, version };
 }
 
+/** Whether figures may be published against this version. etcd 3.4 reads much slower than 3.5, which would flatter Synod. */
+export const isRecent = (version: string): boolean => version.localeCompare("3.5", "en", { numeric: true }) >= 0;
+
 /** The reason to skip a test that needs etcd, or false. Tests take the one on the PATH, whatever its version. */
 export const LACKS_ETCD = etcdAt("etcd") === null && "etcd is not installed (Debian: etcd-server)";
 
@@ -29,8 +32,7 @@ export function etcdToCompare(): Etcd | null {
     spawnSync("sh", [join(ROOT, "scripts", "fetch-etcd.sh"), FETCHED], { stdio: ["ignore", 2, 2] });
     return etcdAt(fetched);
   };
-  const isRecent = installed !== null && installed.version.localeCompare("3.5", "en", { numeric: true }) >= 0;
-  const etcd = named ? etcdAt(named) : isRecent ? installed : (etcdAt(fetched) ?? fetch());
+  const etcd = named ? etcdAt(named) : installed !== null && isRecent(installed.version) ? installed : (etcdAt(fetched) ?? fetch());
   if (etcd === null) {
     const cause = named ? `SYNOD_ETCD is ${named}, which does not run` : "there is no etcd 3.5 or newer";
     console.error(`WARNING: ${cause}, so Synod runs alone. Put etcd on the PATH, or set SYNOD_ETCD to the path of the program.`);

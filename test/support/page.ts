@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { ROOT } from "./processes.js";
 
 /** This machine. */
@@ -28,5 +28,5 @@ export function writeFigures(page: string, name: string, text: string): void {
   const [before, after] = readFileSync(path, "utf8").split(mark);
   assert.ok(after?.includes("<!-- end -->"), `${path} has the marks ${mark} and <!-- end -->`);
   writeFileSync(path, `${before}${mark}\n\n${text.trim()}\n\n${after?.slice(after.indexOf("<!-- end -->"))}`);
-  console.error(`Wrote the figures to docs/${page}.md.`);
+  console.error(`Wrote the figures to ${relative(ROOT, path)}.`);
 }

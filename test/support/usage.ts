@@ -1,5 +1,5 @@
 /** The CPU time and memory of a process, from /proc. */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 
 /** Linux counts CPU time in ticks of 10 ms. */
 const MICROS_PER_TICK = 10_000;
@@ -8,7 +8,17 @@ const MICROS_PER_TICK = 10_000;
 export function cpuMicros(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[11]) + Number(fields[12])) * MICROS_PER_TICK;
+  // The ticks are coarse, and the threads' exact times leave out threads that have ended. Both err on the low side.
+  const exact = readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + threadMicros(pid, thread), 0);
+  return Math.max(exact, (Number(fields[11]) + Number(fields[12])) * MICROS_PER_TICK);
+}
+
+function threadMicros(pid: number, thread: string): number {
+  try {
+    return Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10) / 1000;
+  } catch {
+    return 0; // the thread has just ended, or the kernel keeps no such times
+  }
 }
 
 /** Resident memory of a process. Bytes. */
