@@ -1,6 +1,7 @@
 /** The call Status of synod.Admin, for `synod status`. It answers from memory at any time and changes nothing. */
 
 import { create } from "@bufbuild/protobuf";
+import { canonicalOf } from "../base/address.js";
 import { LEVEL_MAX } from "../base/levels.js";
 import { Admin, type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.js";
 import { formatBallot } from "../paxos/terms/ballot.js";
@@ -50,7 +51,7 @@ function responseOf(status: ServerStatus, { memoryBytes, isBreakable }: ProcessF
     members: replica.members.map((member) => ({
       replicaId: BigInt(member.replica),
       paxosAddress: member.address,
-      clientAddress: member.clientAddress,
+      clientAddress: canonicalOf(member.clientAddress),
       name: member.name,
       ...member.build,
       kind: member.kind,

@@ -3,11 +3,13 @@
  * or open a socket.
  */
 
+import { utf8Encode } from "./utf8.js";
+
 /** An address that was understood. */
 export type Address = {
-  /** As written, IPv6 without its brackets, lower case. `0.0.0.0` where none was written. */
+  /** As written, IPv6 without its brackets, lower case. `0.0.0.0` where none was written. For a Unix socket, `unix://` and its path. */
   readonly host: string;
-  /** 1 to 65535. */
+  /** 1 to 65535; 0 for a Unix socket. */
   readonly port: number;
   /**
    * `host:port` as others dial and list it: `localhost`, `0.0.0.0` and no host are `127.0.0.1`, `[::]` is `[::1]`.
@@ -24,8 +26,13 @@ export type AddressOptions = {
   readonly defaultPort?: number;
   /** Whether `http://` or `https://` before the address is dropped, as tools of other stores write it; see `asksForTls`. */
   readonly allowScheme?: boolean;
+  /** Whether `unix://PATH` is taken, and with `allowScheme` also `unixs://PATH`. */
+  readonly allowSocket?: boolean;
 };
 
+const SOCKET = "unix://";
+/** Linux takes 107 bytes, and Node cuts a longer path without a word. */
+const SOCKET_PATH_BYTES_MAX = 107;
 const PORT_MAX = 65_535;
 const HOST_LENGTH_MAX = 253;
 const ALLOWED_FORM = "host:port, such as 127.0.0.1:9000, localhost:9000, [::1]:9000 or db1.example.org:9000";
@@ -34,6 +41,21 @@ const HOST_NAME = /^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z
 
 /** Reads `text` as an address. Accepts `host:port`, `:port` (every interface) and `[ipv6]:port`. */
 export function parseAddress(text: string, options: AddressOptions = {}): Address | AddressProblem {
+  const [, secure, path] = /^unix(s?):\/\/(.*)$/is.exec(text.trim()) ?? [];
+  if (path !== undefined && options.allowSocket === true && (secure === "" || options.allowScheme === true)) {
+    return socketAddress(path);
+  }
+  return networkAddress(text, options);
+}
+
+function socketAddress(path: string): Address | AddressProblem {
+  if (!/^\P{Cc}+$/u.test(path) || utf8Encode(path).length > SOCKET_PATH_BYTES_MAX) {
+    return { problem: `needs a path of 1 to ${SOCKET_PATH_BYTES_MAX} bytes`, allowed: `${SOCKET}PATH, such as ${SOCKET}/run/synod.sock` };
+  }
+  return { host: SOCKET + path, port: 0, canonical: SOCKET + path };
+}
+
+function networkAddress(text: string, options: AddressOptions): Address | AddressProblem {
   const written =
     options.allowScheme === true
       ? text
@@ -67,29 +89,61 @@ export function parseAddress(text: string, options: AddressOptions = {}): Addres
   return { host: plain, port, canonical: joinAddress(canonicalHost(plain), port) };
 }
 
-/** Whether an endpoint begins with `https://`. */
+/** Whether an endpoint begins with `https://` or `unixs://`. */
 export function asksForTls(endpoint: string): boolean {
-  return /^\s*https:\/\//i.test(endpoint);
+  return /^\s*(https|unixs):\/\//i.test(endpoint);
+}
+
+/** The file of a host or an address that is a Unix socket. */
+export function socketPathOf(host: string): string | undefined {
+  return host.startsWith(SOCKET) ? host.slice(SOCKET.length) : undefined;
+}
+
+/** An address with the scheme that etcd's tools want before it. */
+export function urlOf(address: string, isTls: boolean): string {
+  const path = socketPathOf(address);
+  return `${path === undefined ? "http" : "unix"}${isTls ? "s" : ""}://${path ?? address}`;
+}
+
+/** The canonical form of an address; any other text stays as it is. */
+export function canonicalOf(text: string): string {
+  const address = parseAddress(text);
+  return "canonical" in address ? address.canonical : text;
+}
+
+/**
+ * Whether two canonical addresses are one, however their IPv6 hosts are spelled. The canonical form keeps the spelling, because data
+ * directories and other servers know a member by it.
+ */
+export function isSameAddress(one: string, other: string): boolean {
+  const [a, b] = [splitAddress(one), splitAddress(other)];
+  return a.port === b.port && plainHost(a.host) === plainHost(b.host);
 }
 
 /** Whether `host` (as in `Address.host`) means every interface. A server can listen on it, but it cannot be dialled. */
 export function isWildcard(host: string): boolean {
-  return host === "0.0.0.0" || host === "::";
+  return host === "0.0.0.0" || plainHost(host) === "::";
 }
 
 /** Whether `host` reaches only the machine itself; every wildcard counts, since it is dialled as loopback. */
 export function isLoopback(host: string): boolean {
-  const canonical = canonicalHost(host);
-  return canonical === "::1" || (canonical.startsWith("127.") && isIpv4(canonical));
+  const canonical = canonicalHost(plainHost(host));
+  return canonical === "::1" || host.startsWith(SOCKET) || (canonical.startsWith("127.") && isIpv4(canonical));
 }
 
 /** `host:port`, IPv6 in brackets. */
 export function joinAddress(host: string, port: number): string {
+  if (host.startsWith(SOCKET)) {
+    return host;
+  }
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 /** `host:port` in its two parts, as sockets take them: an IPv6 host without its brackets. */
 export function splitAddress(address: string): { readonly host: string; readonly port: number } {
+  if (address.startsWith(SOCKET)) {
+    return { host: address, port: 0 };
+  }
   const colon = address.lastIndexOf(":");
   const host = address.slice(0, colon).replace(/^\[(.*)\]$/, "$1");
   return { host, port: Number(address.slice(colon + 1)) };
@@ -156,6 +210,22 @@ function isIpv6(text: string): boolean {
     }
   }
   return halves.length === 2 ? groups <= 7 : groups === 8;
+}
+
+/** One text for all spellings of an IPv6 address. Other hosts stay as they are. */
+function plainHost(host: string): string {
+  if (!host.includes(":") || !isIpv6(host)) {
+    return host;
+  }
+  const hex = host.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_, a, b, c, d) =>
+    [256 * Number(a) + Number(b), 256 * Number(c) + Number(d)].map((group) => group.toString(16)).join(":"),
+  );
+  const [head = [], tail = []] = hex.split("::").map((half) => half.split(":").filter((group) => group !== ""));
+  const groups = [...head, ...new Array<string>(8 - head.length - tail.length).fill("0"), ...tail];
+  return groups
+    .map((group) => group.replace(/^0+(?=.)/, ""))
+    .join(":")
+    .replace(/(^|:)0(:0)+(:|$)/, "::");
 }
 
 function canonicalHost(host: string): string {

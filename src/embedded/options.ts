@@ -24,6 +24,8 @@ const OF_ONE_SERVER = [
   "paxosListen",
   "plainListen",
   "metricsListen",
+  "metricsTlsListen",
+  "clientUrls",
   "replica",
   "join",
   "electable",

@@ -29,6 +29,10 @@ export type ClusterOptions = {
   /** Default `info`. Without `onLog`, this or `logFormat` turns on the log on stderr. */
   readonly logLevel?: LogLevel;
   readonly logFormat?: "auto" | "json" | "pretty";
+  /** Further host names by which browsers may ask. */
+  readonly allowedHosts?: readonly string[];
+  /** A file that gets the log as well. */
+  readonly logFile?: string;
   /** The file with the cluster's secret; made if it is missing. Default: a random secret that only this process knows. */
   readonly secretFile?: string;
   /** The path of a PEM file, like the five options after it. */
@@ -102,10 +106,10 @@ export type ServerOptions = ClusterOptions & {
   readonly plainListen?: readonly string[];
   /** Addresses that serve only metrics and health checks, without TLS. */
   readonly metricsListen?: readonly string[];
-  /** Further host names by which browsers may ask. */
-  readonly allowedHosts?: readonly string[];
-  /** A file that gets the log as well. */
-  readonly logFile?: string;
+  /** The same with the TLS and the client certificates of `myAddr`. */
+  readonly metricsTlsListen?: readonly string[];
+  /** The URLs that this server lists for itself in etcd's MemberList. Default: `myAddr`. */
+  readonly clientUrls?: readonly string[];
   /** `myPaxos` of every server of a new cluster, this one included. */
   readonly replica?: readonly string[];
   /** `peerAddress` of one or more servers of a running cluster, to join it. */

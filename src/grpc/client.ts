@@ -1,5 +1,6 @@
 /** Dials one server and gives its connection to its owner as a `Channel`. One attempt, one connection: dialling again is the owner's. */
 import type { LookupAddress } from "node:dns";
+import { joinAddress, socketPathOf } from "../base/address.js";
 import { SocketLink } from "../http2/socket-link.js";
 import type { CallOptions, Channel, ChannelEvents, ClientStream, ClientStreamEvents, ConnectOptions, UnaryReply } from "./channel.js";
 import { ClientConnection, type ClientOwner } from "./client-connection.js";
@@ -50,7 +51,7 @@ class SocketChannel implements Channel, ClientOwner {
     this.link = new SocketLink(socket);
     this.connection = new ClientConnection(
       {
-        authority: host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`,
+        authority: socketPathOf(host) === undefined ? joinAddress(host, port) : "localhost",
         messageBytesMax: options.messageBytesMax ?? REPLY_BYTES_MAX_DEFAULT,
         streamQueueBytesMax: options.streamQueueBytesMax ?? STREAM_QUEUE_BYTES_MAX_DEFAULT,
       },
@@ -95,8 +96,8 @@ class SocketChannel implements Channel, ClientOwner {
   abort(): void {
     this.silent = true;
     const { socket } = this.link;
-    if (socket.connecting || "encrypted" in socket) {
-      socket.destroy(); // Node cannot reset a connection with TLS on it
+    if (socket.connecting || "encrypted" in socket || socket.remoteAddress === undefined) {
+      socket.destroy(); // Node can reset only plain TCP
     } else {
       socket.resetAndDestroy();
     }

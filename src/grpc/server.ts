@@ -4,9 +4,11 @@
  */
 
 import { createServer, type Server, type Socket } from "node:net";
+import { socketPathOf } from "../base/address.js";
 import { PREFACE } from "../http2/frames.js";
 import { sniffProtocol } from "../http2/sniff.js";
 import { SocketLink } from "../http2/socket-link.js";
+import { bind } from "./bind.js";
 import { type Caller, callerOf, originOf } from "./caller.js";
 import { Connections, type Conversation, type Pressure } from "./connections.js";
 import { HandshakePace } from "./handshake-pace.js";
@@ -77,20 +79,17 @@ export class GrpcServer {
    * Adds an address, whose callers get `traits`; all addresses share the limits. Port 0 takes any free one.
    * Rejects with the system's error, e.g. EADDRINUSE.
    */
-  listen(host: string, port: number, traits: Pick<Caller, "isExempt"> = {}): Promise<{ readonly port: number }> {
-    const listener = createServer((socket) => this.onSocket(socket, { ...callerOf(socket), ...traits }));
+  async listen(host: string, port: number, traits: Pick<Caller, "isExempt"> = {}): Promise<{ readonly port: number }> {
+    // Whoever may open the file of a Unix socket is a process of this machine.
+    const local = socketPathOf(host) === undefined ? {} : { address: host, isLoopback: true };
+    const listener = createServer((socket) => this.onSocket(socket, { ...callerOf(socket), ...local, ...traits }));
     // One more than allowed: the newcomer for which another makes room.
     listener.maxConnections = this.limits.connectionsMax + this.limits.guestsMax + 1;
     this.listeners.push(listener);
-    return new Promise((resolve, reject) => {
-      listener.once("error", reject);
-      listener.listen(port, host, () => {
-        listener.removeListener("error", reject);
-        listener.on("error", (error) => this.options.onAcceptError?.(error));
-        const address = listener.address();
-        resolve({ port: typeof address === "object" && address !== null ? address.port : port });
-      });
-    });
+    await bind(listener, host, port);
+    listener.on("error", (error) => this.options.onAcceptError?.(error));
+    const address = listener.address();
+    return { port: typeof address === "object" && address !== null ? address.port : port };
   }
 
   /**

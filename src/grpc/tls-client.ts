@@ -1,7 +1,7 @@
 /** Opens the socket to a server: in plain text, with a secret that both know, or by certificates. Must never send a byte to a server that failed to prove itself. */
 import { createConnection, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
 import type { PeerCertificate } from "node:tls";
-import { isLoopback } from "../base/address.js";
+import { isLoopback, socketPathOf } from "../base/address.js";
 import { commonSecret, differentSecrets, SECRET_CIPHER, type Secret } from "./secret.js";
 import { handshakeProblem } from "./tls-reasons.js";
 
@@ -34,10 +34,11 @@ const tls = () => process.getBuiltinModule("node:tls");
 
 /** How the host's addresses are found and tried. */
 export type Route = Pick<TcpNetConnectOpts, "lookup" | "autoSelectFamilyAttemptTimeout">;
-type Target = Route & { readonly host: string; readonly port: number };
+type Target = Route & { readonly host: string; readonly port: number; readonly path?: string };
 
 export function openSocket(host: string, port: number, security: Security | undefined, route: Route = {}): Socket {
-  const target = { host, port, ...route };
+  const path = socketPathOf(host);
+  const target = path === undefined ? { host, port, ...route } : { host: "localhost", port, path };
   switch (security?.kind) {
     case undefined:
       return createConnection(target);

@@ -38,7 +38,7 @@ export class TlsServer {
   /** Never listens: it is given connections. */
   private readonly server: Server;
   /** Handshakes under way, by both ends of the connection: a caller may use one port of its own for several addresses of ours. */
-  private readonly handshakes = new Map<string, Admit>();
+  private readonly handshakes = new Map<unknown, Admit>();
   /** The secrets that callers named. A name proves nothing: it is public, and TLS 1.3 goes on by certificate where the key does not fit. */
   private readonly named = new WeakMap<TLSSocket, Secret>();
   /** The fingerprints of secrets that are not ours. */
@@ -125,8 +125,12 @@ export class TlsServer {
   }
 }
 
-function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
-  return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
+/** A key that a connection shares with the TLS on top of it. A Unix socket has no addresses, and Node links the two by `_parent` alone. */
+function endsOf(socket: Socket): unknown {
+  const { remoteAddress, remotePort, localAddress, localPort } = socket;
+  return remoteAddress === undefined
+    ? (Reflect.get(socket, "_parent") ?? socket)
+    : `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }
 
 /** The last certificate of the chain: the one that we have ourselves. */

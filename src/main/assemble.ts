@@ -18,6 +18,7 @@ import { MICROS_A_MILLI } from "../base/time.js";
 import { connect } from "../grpc/client.js";
 import type { Pressure } from "../grpc/connections.js";
 import { GrpcServer } from "../grpc/server.js";
+import type { GrpcServices } from "../grpc/service.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { Store } from "../kv/store.js";
 import { address, NO_CLUSTER } from "../paxos/terms/ids.js";
@@ -151,8 +152,14 @@ async function listen({ config, log, beforeListen }: Parts, ports: AllPorts): Pr
   for (const { host, port } of config.plainListen) {
     await ports.client.listen(host, port, { isExempt: true });
   }
+  for (const { host, port } of config.metricsListen) {
+    await ports.metrics.listen(host, port, { isExempt: true });
+  }
+  for (const { host, port } of config.metricsTlsListen) {
+    await ports.metrics.listen(host, port);
+  }
   // The Paxos port opens last, and the server starts in the same turn of the event loop, so it misses no Hello.
-  for (const name of ["client", "metrics", "paxos"] as const) {
+  for (const name of ["client", "paxos"] as const) {
     for (const { host, port } of config[`${name}Listen`]) {
       await ports[name].listen(host, port);
     }
@@ -237,7 +244,7 @@ function portsOf({ config, credentials, log, supervisor }: Parts, server: Server
     onPressure: warnOfPressure("my_addr"),
   });
   return {
-    ...metricsPort({ server, config, pages: new Map([...pagesOf(forClients), ...pages]) }),
+    ...metricsPort({ server, config, pages: new Map([...pagesOf(forClients), ...pages]) }, forClients, credentials),
     gateway,
     client,
     // Unauthenticated connections never displace an authenticated server from this port.
@@ -250,11 +257,17 @@ function portsOf({ config, credentials, log, supervisor }: Parts, server: Server
   };
 }
 
-/** The port of metrics_listen. It asks callers for no proof, so it has only `pages` and not a single call. */
-function metricsPort(options: Pick<GatewayOptions, "server" | "config" | "pages">): Pick<AllPorts, "metrics" | "metricsGateway"> {
+/** The port of metrics_listen, which asks callers for no proof, and of metrics_tls_listen. It has only `pages` and not a single call. */
+function metricsPort(
+  options: Pick<GatewayOptions, "server" | "pages"> & Pick<Parts, "config">,
+  forClients: Pick<GrpcServices, "bar">,
+  credentials: Credentials,
+): Pick<AllPorts, "metrics" | "metricsGateway"> {
   const services = { rpcs: [], unary: new Map(), streaming: new Map(), limits: { connectionsMax: METRICS_CONNECTIONS_MAX } };
-  const metricsGateway = new Gateway({ ...options, services, secrets: () => [] });
-  return { metricsGateway, metrics: new GrpcServer({ ...services, onOtherProtocol: metricsGateway.take }) };
+  const bar: GrpcServices["bar"] = (path, caller) => (caller.isExempt === true ? undefined : forClients.bar?.(path, caller));
+  const tls = options.config.metricsTlsListen.length > 0 ? { tls: () => credentials.client } : {};
+  const metricsGateway = new Gateway({ ...options, services: { ...services, bar }, secrets: () => [] });
+  return { metricsGateway, metrics: new GrpcServer({ ...services, ...tls, onOtherProtocol: metricsGateway.take }) };
 }
 
 /** The log message for a port that reached its limits. */

@@ -14,9 +14,9 @@ const DAY = 24 * HOUR;
 
 /** The address that a server listens on, as it is handed to the socket. `0.0.0.0` and `::` are every interface of the machine. */
 export type ListenAddress = {
-  /** A host name or an IP address, IPv6 without brackets. */
+  /** A host name, an IP address (IPv6 without brackets), or `unix://` and the path of a socket. */
   readonly host: string;
-  /** 1 to 65535. */
+  /** 1 to 65535; 0 for a Unix socket. */
   readonly port: number;
 };
 
@@ -87,10 +87,12 @@ export const SETTING_TABLE = {
   join: text("addresses", "127.0.0.1:9000", "to join a running cluster: my_paxos of some of its servers (needs an empty data_dir)"),
   electable: choice(["true", "false"], "true", "if false, a new server is a learner until you run: synod member promote"),
   name: text("name", "node1", "name of this server in lists of members; default: my_paxos"),
-  clientListen: text("addresses", "127.0.0.1:8000", "addresses to listen on for clients; my_addr is then only advertised"),
+  clientListen: text("addresses", "127.0.0.1:8000", "addresses or unix://PATH to listen on for clients; my_addr is then only advertised"),
   paxosListen: text("addresses", "127.0.0.1:9000", "addresses to listen on for servers; my_paxos is then only advertised"),
   plainListen: text("addresses", "127.0.0.1:8200", "extra loopback addresses that stay open without TLS when cert is set"),
   metricsListen: text("addresses", "127.0.0.1:8100", "addresses that serve only /metrics and health checks, without TLS"),
+  metricsTlsListen: text("addresses", "127.0.0.1:8101", "like metrics_listen, but with the TLS and the client certificates of my_addr"),
+  clientUrls: text("addresses", "http://localhost:8000", "URLs that this server lists for itself in etcd's MemberList; default: my_addr"),
   allowedHosts: text(
     "addresses",
     "synod.example.org",
@@ -234,6 +236,10 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly plainListen: readonly ListenAddress[];
   /** Addresses that serve only metrics and health checks, in plain text and to everybody. Default: none. */
   readonly metricsListen: readonly ListenAddress[];
+  /** The same under the rules of TLS that hold for clients. Default: none. */
+  readonly metricsTlsListen: readonly ListenAddress[];
+  /** The URLs of this server in its own answers to MemberList. Without any, it lists `clientAddress`, as the other servers do. */
+  readonly clientUrls: readonly string[];
   /** Further names by which browsers may ask: `host` or `host:port`, in lower case. */
   readonly allowedHosts: readonly string[];
   /** This server's name in the list of replicas: an element of `replicas`. */

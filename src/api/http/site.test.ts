@@ -70,3 +70,14 @@ test("a page may change something only with a token of the cluster's secret; pro
   equal(await statusOf("/synod/Admin/Handover", {}), 401);
   equal(await statusOf("/synod/Admin/Handover", good), 501);
 });
+
+test("a browser may ask by a name in allowed_hosts, but no page of another port of that name may", async (t) => {
+  const { port } = await serve(t);
+  const statusOf = async (host: string, origin: string) => (await ask(port, "/v3/kv/range", { headers: { host, origin } })).status;
+  equal(await statusOf("synod.example.org", "https://synod.example.org"), 200);
+  equal(await statusOf("Synod.example.org:2379", "http://synod.example.org:2379"), 200);
+  equal(await statusOf("127.0.0.1:8000", "https://proxy.example.org:8443"), 200);
+  equal(await statusOf("synod.example.org:2379", "http://synod.example.org:3000"), 403);
+  equal(await statusOf("proxy.example.org", "https://proxy.example.org"), 403);
+  equal(await statusOf("synod.example.org", "https://example.org"), 403);
+});

@@ -4,7 +4,7 @@
  * A host name must never be trusted just because it resolves to us: anybody can point a name at our address (DNS rebinding).
  */
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
-import { isLoopback, parseAddress, splitAddress } from "../../base/address.js";
+import { canonicalOf, isLoopback, isSameAddress, joinAddress, parseAddress, socketPathOf } from "../../base/address.js";
 import type { Caller } from "../../grpc/caller.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { Server } from "../../server/server.js";
@@ -20,8 +20,6 @@ const PORTS: ReadonlyMap<string, number> = new Map([
   ["https", 443],
 ]);
 const ORIGIN = /^(https?):\/\/([^/]+)$/;
-/** All of them lead to the machine of the browser, and nobody else can have them. */
-const LOOPBACK_HOSTS: readonly string[] = ["127.0.0.1", "::1"];
 
 const NO_CONTENT = 204;
 /** How long a browser may cache a preflight response. Seconds. */
@@ -49,7 +47,9 @@ export class Site {
   /** The client addresses of the members, as far as known. */
   get members(): readonly string[] {
     const { members } = this.options.server.replicaStatus();
-    return members.map(({ clientAddress }) => clientAddress).filter((address) => address !== "");
+    return members
+      .map(({ clientAddress }) => canonicalOf(clientAddress))
+      .filter((address) => address !== "" && socketPathOf(address) === undefined);
   }
 
   /** A name without a port admits no page of another port, which may be another program's, unless that page asks its own address. */
@@ -66,8 +66,8 @@ export class Site {
   private isMember(host: string, defaultPort = 0): boolean {
     const place = placeOf(host, defaultPort);
     const { clientListen } = this.options.config;
-    const isHere = clientListen.some((own) => isLoopback(own.host) && place === `loopback:${own.port}`);
-    return isHere || (place !== undefined && this.members.some((member) => placeOf(member) === place));
+    const isHere = clientListen.some((own) => isLoopback(own.host) && place === joinAddress("127.0.0.1", own.port));
+    return isHere || (place !== undefined && this.members.some((member) => isSameAddress(placeOf(member) ?? "", place)));
   }
 }
 
@@ -77,7 +77,8 @@ function placeOf(text: string, defaultPort = 0): string | undefined {
   if ("problem" in address) {
     return undefined;
   }
-  return LOOPBACK_HOSTS.includes(splitAddress(address.canonical).host) ? `loopback:${address.port}` : address.canonical;
+  // All names of loopback lead to the machine of the browser, and nobody else can have them.
+  return isSameAddress(address.canonical, joinAddress("::1", address.port)) ? joinAddress("127.0.0.1", address.port) : address.canonical;
 }
 
 /** Lets a member's page read the response. Browsers present client certificates only if the response allows it. */

@@ -6,7 +6,7 @@
 
 import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
-import { joinAddress } from "../../base/address.js";
+import { joinAddress, socketPathOf } from "../../base/address.js";
 import { resolveServerConfig } from "../../main/config/server-config.js";
 import { readVersion } from "../../main/package.js";
 import type { ServerConfig } from "../../server/config.js";
@@ -51,8 +51,14 @@ function isOnTerminal(): boolean {
 }
 
 /** Every address that the server listens on, with the name of its port. */
-function listenersOf({ clientListen, paxosListen, plainListen, metricsListen }: ServerConfig) {
-  const ports = Object.entries({ my_addr: clientListen, my_paxos: paxosListen, plain_listen: plainListen, metrics_listen: metricsListen });
+function listenersOf({ clientListen, paxosListen, plainListen, metricsListen, metricsTlsListen }: ServerConfig) {
+  const ports = Object.entries({
+    my_addr: clientListen,
+    my_paxos: paxosListen,
+    plain_listen: plainListen,
+    metrics_listen: metricsListen,
+    metrics_tls_listen: metricsTlsListen,
+  });
   return ports.flatMap(([name, addresses]) => addresses.map((address) => ({ name, ...address })));
 }
 
@@ -76,6 +82,15 @@ function fieldOf(error: unknown, name: string): unknown {
 
 /** Turns the error of a failed start into one that names the setting to change. */
 export function startFailure(error: unknown, config: ServerConfig): unknown {
+  const socket = listenersOf(config).find(({ host }) => socketPathOf(host) === (fieldOf(error, "address") ?? fieldOf(error, "path") ?? ""));
+  if (socket !== undefined) {
+    const isTaken = fieldOf(error, "code") === "EADDRINUSE";
+    return new CliError(`${socket.name} ${socket.host} ${isTaken ? "is another program's socket, or another file" : "cannot be made"}`, {
+      exitCode: EXIT_STATUS.startup,
+      hint: isTaken ? "stopping that program, or another path" : "a path in a directory that exists, and that this user may write to",
+      cause: error,
+    });
+  }
   switch (fieldOf(error, "code")) {
     case "EADDRINUSE":
       return new CliError(`${settingOf(error, config)} is in use by another program`, {

@@ -37,6 +37,8 @@ test("defaults", () => {
     clientAddress: "127.0.0.1:8000",
     plainListen: [],
     metricsListen: [],
+    metricsTlsListen: [],
+    clientUrls: [],
     allowedHosts: [],
     logFile: null,
     paxosListen: [{ host: "127.0.0.1", port: 9000 }],

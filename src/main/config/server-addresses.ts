@@ -2,7 +2,7 @@
  * Checks a server's addresses against each other and against the list of replicas. A mistake here founds the wrong cluster or none, so each
  * has its own message. It must never use the network.
  */
-import { type Address, isLoopback, isWildcard, joinAddress, parseAddress } from "../../base/address.js";
+import { type Address, isLoopback, isSameAddress, isWildcard, joinAddress, parseAddress } from "../../base/address.js";
 import { type ListenAddress, REPLICAS_MAX, type ServerConfig } from "../../server/config.js";
 import { type Origin, type RawValue, SettingError, spelled } from "./raw-settings.js";
 import { settingNamed } from "./settings.js";
@@ -16,6 +16,8 @@ export type ServerAddresses = Pick<
   | "paxosAddress"
   | "plainListen"
   | "metricsListen"
+  | "metricsTlsListen"
+  | "clientUrls"
   | "allowedHosts"
   | "replicas"
   | "join"
@@ -40,11 +42,14 @@ export type RawAddresses = {
   readonly listeners: (name: string) => readonly RawValue[];
 };
 
+/** Servers do not talk to each other through Unix sockets. */
+const FOR_SERVERS = ["my_paxos", "paxos_listen", "replica", "join"];
+
 /** Reads and checks the address settings together. Throws `SettingError`. */
 export function serverAddresses(raw: RawAddresses): ServerAddresses {
   const client = written("my_addr", raw.client);
-  const paxos = written("my_paxos", raw.paxos);
   const replicas = raw.replicas.map((one) => written("replica", one));
+  const paxos = asListed(written("my_paxos", raw.paxos), replicas);
   const join = raw.join.map((one) => written("join", one));
   if (client.address.port === paxos.address.port && sharesHost(client.address, paxos.address)) {
     throw new SettingError(
@@ -69,12 +74,34 @@ export function serverAddresses(raw: RawAddresses): ServerAddresses {
     paxosListen: listenAddresses(raw, "paxos_listen", [paxos]),
     plainListen: listenAddresses(raw, "plain_listen", []),
     metricsListen: listenAddresses(raw, "metrics_listen", []),
+    metricsTlsListen: listenAddresses(raw, "metrics_tls_listen", []),
+    clientUrls: raw.listeners("client_urls").map(clientUrl),
     allowedHosts: raw.listeners("allowed_hosts").map(allowedHost),
     paxosAddress: paxos.address.canonical,
     replicas: list.map((replica) => replica.address.canonical).sort(),
     join: join.map((member) => member.address.canonical),
     warnings: [...wildcardWarnings(paxos), ...spellingWarnings(paxos, list)],
   };
+}
+
+/** Servers know each other by the text of an address, so the list's spelling of an IPv6 address wins. */
+function asListed(paxos: Written, replicas: readonly Written[]): Written {
+  const same = replicas.filter(({ address }) => isSameAddress(address.canonical, paxos.address.canonical));
+  const [listed] = same;
+  return listed === undefined || same.some(({ address }) => address.canonical === paxos.address.canonical)
+    ? paxos
+    : { ...paxos, text: listed.text, address: listed.address };
+}
+
+function clientUrl({ value, origin }: RawValue): string {
+  const url = String(value).trim();
+  if (!url.includes("://") || "problem" in parseAddress(url, { allowScheme: true, allowSocket: true })) {
+    throw new SettingError(
+      `client_urls '${url}' (${origin.where}) is not a URL; expected http, https, unix or unixs, and an address`,
+      spelled("client_urls", exampleFor("client_urls"), origin),
+    );
+  }
+  return url;
 }
 
 function listenAddresses(raw: RawAddresses, name: string, usual: readonly Written[]): readonly ListenAddress[] {
@@ -127,7 +154,7 @@ function checkJoin(paxos: Written, join: readonly Written[]): void {
 
 function written(field: string, raw: RawValue): Written {
   const text = String(raw.value);
-  const address = parseAddress(text);
+  const address = parseAddress(text, { allowSocket: !FOR_SERVERS.includes(field) });
   if ("problem" in address) {
     throw new SettingError(
       `${field} '${text}' ${address.problem} (${raw.origin.where}); expected ${address.allowed}`,

@@ -62,6 +62,9 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
   if (clientCertificate === null && addresses.plainListen.length > 0) {
     throw new SettingError("plain_listen is set and cert is not: there is no TLS to make an exception from", "client_listen");
   }
+  if (clientCertificate === null && addresses.metricsTlsListen.length > 0) {
+    throw new SettingError("metrics_tls_listen is set and cert is not", "metrics_listen, or cert and key");
+  }
   const config: ServerConfig = {
     version: options.version,
     ...scalars,

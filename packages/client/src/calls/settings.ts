@@ -68,7 +68,7 @@ function listOf(endpoints: unknown): readonly string[] {
 
 /** An endpoint as it is dialled and compared. */
 export function dialled(endpoint: string): string {
-  const address = parseAddress(endpoint, { allowScheme: true });
+  const address = parseAddress(endpoint, { allowScheme: true, allowSocket: true });
   if ("problem" in address) {
     throw new StoreError(`the endpoint '${endpoint}' ${address.problem}; expected ${address.allowed}`, { code: "invalid-argument" });
   }

@@ -1,5 +1,5 @@
 /** Translates between the roster and etcd's members. A member that has joined must never look unstarted, because tools remove those. */
-import { parseAddress } from "../../../base/address.js";
+import { parseAddress, urlOf } from "../../../base/address.js";
 import type { Caller } from "../../../grpc/caller.js";
 import { type Address, address } from "../../../paxos/terms/ids.js";
 import type { ServerConfig } from "../../../server/config.js";
@@ -11,7 +11,8 @@ import { refused } from "./refusals.js";
 export type Member = ReturnType<Server["replicaStatus"]>["members"][number] & { readonly id: bigint };
 
 /** The settings that decide how members are shown. */
-export type MemberConfig = Pick<ServerConfig, "peerCertificate" | "quorum" | "removeAfterMs">;
+export type MemberConfig = Pick<ServerConfig, "peerCertificate" | "quorum" | "removeAfterMs"> &
+  Partial<Pick<ServerConfig, "paxosAddress" | "clientUrls">>;
 
 /** The members as `server` knows them, oldest first. */
 export function membersOf(server: Pick<Server, "replicaStatus">): readonly Member[] {
@@ -30,12 +31,14 @@ export function memberFields(member: Member, config: MemberConfig, caller: Calle
   const peerScheme = config.peerCertificate === null ? "http" : "https";
   // Every client address accepts TLS, with or without plain text, so the caller can keep its scheme.
   // The addresses of plain_listen are not advertised, so their callers need TLS at the listed ones.
-  const clientScheme = caller.isEncrypted || caller.isExempt === true ? "https" : "http";
+  const known = member.clientAddress === "" ? [] : [urlOf(member.clientAddress, caller.isEncrypted || caller.isExempt === true)];
+  // Servers tell each other one client address. Only its own further URLs are known to a server.
+  const own = member.address === config.paxosAddress ? (config.clientUrls ?? []) : [];
   return {
     ID: member.id,
     name: member.kind === "unstarted" ? "" : member.name || member.address,
     peerURLs: [`${peerScheme}://${member.address}`],
-    clientURLs: member.clientAddress === "" ? [] : [`${clientScheme}://${member.clientAddress}`],
+    clientURLs: own.length > 0 ? [...own] : known,
     isLearner: isLearner(member, config),
   };
 }

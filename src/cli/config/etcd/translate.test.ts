@@ -68,6 +68,20 @@ const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
   [`${HTTPS} --trusted-ca-file ca --client-cert-auth`]: { certUsers: "true" },
   "--max-txn-ops 1024": { maxTxnOps: 1024 },
   "--log-outputs stderr,stdout,logs/etcd.log": { logFile: "/w/logs/etcd.log" },
+  "--listen-client-urls http://0.0.0.0:1 --listen-peer-urls http://0.0.0.0:2 --listen-metrics-urls http://0.0.0.0:3": {
+    ...{ clientListen: at(1, "::"), paxosListen: at(2, "::"), metricsListen: at(3, "::") },
+    ...{ clientAddress: "127.0.0.1:1", paxosAddress: "127.0.0.1:2" },
+  },
+  "--listen-client-urls http://0.0.0.0:1,http://[::1]:1": { clientListen: at(1, "0.0.0.0", "::1") },
+  [`${HTTPS} --listen-client-urls unixs://a:0,unix:///run/A,https://localhost:1 --listen-metrics-urls https://a:2,http://a:3`]: {
+    ...{ clientListen: [...at(0, "unix://a:0"), ...at(1, "127.0.0.1")], plainListen: at(0, "unix:///run/A") },
+    ...{ clientAddress: "127.0.0.1:1", metricsTlsListen: at(2, "a"), metricsListen: at(3, "a") },
+  },
+  "--advertise-client-urls http://localhost:1,http://0.0.0.0:1,http://b:2": { clientUrls: ["http://localhost:1", "http://b:2"] },
+  "--initial-advertise-peer-urls http://[::1]:1 --initial-cluster a=http://[0:0:0:0:0:0:0:1]:1,b=http://[::1]:2": {
+    paxosAddress: "[0:0:0:0:0:0:0:1]:1",
+    replicas: ["[0:0:0:0:0:0:0:1]:1", "[::1]:2"],
+  },
   "--log-outputs default --host-whitelist *": { logFile: null, allowedHosts: [] },
   "--host-whitelist Etcd.example.org,::1": { allowedHosts: ["etcd.example.org", "[::1]"] },
 };
@@ -83,7 +97,9 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   "--name a --plain-listen 127.0.0.1:2": /^plain_listen is set and cert is not/,
   [`${HTTPS} --plain-text true`]: /must not serve plain text/,
   [`${HTTPS} --client-cert-auth`]: /^--client-cert-auth needs the CA .* \| --trusted-ca-file/,
-  [`${HTTPS} --listen-metrics-urls https://a:1`]: /has no TLS/,
+  "--listen-metrics-urls https://a:1": /has the TLS of the client URLs, which have none/,
+  "--name a --metrics-tls-listen a:1": /^metrics_tls_listen is set and cert is not/,
+  [`--listen-client-urls unix:///${"a".repeat(107)}`]: /needs a path of 1 to 107 bytes/,
   "--peer-cert-file c --peer-key-file k": /peer_ca is not/,
   "--peer-cert-allowed-hostname etcd": /^--peer-cert-allowed-hostname is refused, because .* \| a CA that signs only/,
   "--client-crl-file crl": /no revocation lists/,
@@ -96,7 +112,7 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   "--auth-token jwt,sign-method=RS1,pub-key=k": /^jwt_method \(--auth-token sign-method\) is 'RS1'/,
   "--name a --audit-writes true": /audit_log is not set/,
   "--force-new-cluster": /synod recover/,
-  "--listen-peer-urls unix://a:1": /not an http or https URL/,
+  "--listen-peer-urls unix://a:1": /begins with unix:\/\/, which is not part of an address here/,
   "--listen-peer-urls ,": /not an http or https URL/,
   "--listen-peer-urls http://a": /^'http:\/\/a' \(--listen-peer-urls\) has no port/,
   "--initial-cluster http://a:1": /expected name=URL/,
@@ -263,4 +279,13 @@ test("all refused settings are named at once, each with its remedy", () => {
   const text = refusal(input(line));
   assert.match(text, /^6 settings are refused:\n/);
   assert.equal(text.match(/\n- .*\n {2}try: /g)?.length, 6, text);
+});
+
+test("a server keeps the spelling of its IPv6 address that its data directory has", () => {
+  const line = "--initial-advertise-peer-urls http://[fd00::2]:1 --initial-cluster a=http://[fd00:0::2]:1";
+  assert.equal(sourcesOf(line).layersFor(null)[0]?.get("my_paxos")?.[0]?.value, "[fd00:0::2]:1");
+  const [settings] = sourcesOf(line).layersFor("[fd00::0002]:1");
+  assert.deepEqual([settings?.get("my_paxos")?.[0]?.value, settings?.get("replica")?.[0]?.value], ["[fd00::0002]:1", "[fd00::0002]:1"]);
+  const own = resolve({ text: "my_addr:'[::1]:1' my_paxos:'[fd00::2]:2' replica:'[fd00:0::0.0.0.2]:2'" }).config;
+  assert.deepEqual([own.paxosAddress, own.warnings], ["[fd00:0::0.0.0.2]:2", []]);
 });

@@ -1,11 +1,21 @@
 /** Translates etcd's URLs into addresses, members and TLS settings. A client URL with https must never serve plain text. */
-import { asksForTls, isLoopback, joinAddress, parseAddress, splitAddress } from "../../../base/address.js";
+import {
+  asksForTls,
+  isLoopback,
+  isSameAddress,
+  isWildcard,
+  joinAddress,
+  parseAddress,
+  socketPathOf,
+  splitAddress,
+  urlOf,
+} from "../../../base/address.js";
 import { SettingError } from "../../../main/config/raw-settings.js";
 import { itemsOf, type Value } from "./given.js";
 import type { Translation } from "./translation.js";
 
-/** `text` is `host:port`. */
-type Url = Value & { readonly isTls: boolean };
+/** `text` is `host:port` or `unix://PATH`. */
+type Url = Value & { readonly isTls: boolean; readonly written: string };
 
 /** The Paxos address in the data directory; null if the directory has none yet, undefined before it is opened. */
 export type Owner = string | null | undefined;
@@ -25,8 +35,12 @@ export function translateClientUrls(to: Translation): void {
   const isRegular = ({ isTls }: Url): boolean => isTls || secure === undefined;
   const candidates = (advertised.some(isRegular) ? advertised : listen).filter(isRegular);
   const remote = candidates.filter(({ text }) => !isLoopback(splitAddress(text).host));
-  to.set("my_addr", ...[...remote, ...candidates].slice(0, 1));
-  to.set("client_listen", ...listen.filter(isRegular));
+  const onNetwork = candidates.filter(({ text }) => socketPathOf(text) === undefined);
+  to.set("my_addr", ...[...remote, ...onNetwork, ...candidates].slice(0, 1));
+  // A wildcard cannot be dialled, so the host of the peer URL is listed in its place.
+  const listed = advertised.some(isRegular) ? advertised.filter(({ text }) => !isWildcard(splitAddress(text).host)) : [];
+  to.set("client_urls", ...listed.map(({ written, origin }) => ({ text: written, origin })));
+  to.set("client_listen", ...onBothFamilies(listen.filter(isRegular), listen));
   to.set("plain_listen", ...listen.filter((url) => !isRegular(url)));
   translateClientTls(to, secure);
 }
@@ -35,10 +49,24 @@ export function translateClientUrls(to: Translation): void {
 export function translateMetricsUrls(to: Translation): void {
   const metrics = urlsOf(to.given.get("listen-metrics-urls"));
   const secure = metrics.find(({ isTls }) => isTls);
-  if (secure !== undefined) {
-    throw new SettingError(`${describe(secure)}: this port has no TLS in Synod`, "http, or /metrics at a client URL with https");
+  if (secure !== undefined && !urlsOf(to.given.get("listen-client-urls")).some(({ isTls }) => isTls)) {
+    throw new SettingError(
+      `${describe(secure)} has the TLS of the client URLs, which have none`,
+      "http, or https in --listen-client-urls too",
+    );
   }
-  to.set("metrics_listen", ...metrics);
+  const listen = onBothFamilies(metrics);
+  to.set("metrics_listen", ...listen.filter(({ isTls }) => !isTls));
+  to.set("metrics_tls_listen", ...listen.filter(({ isTls }) => isTls));
+}
+
+/** Go listens on IPv6 too for 0.0.0.0. A port on which one of `all` has an IPv6 address is left to that. */
+function onBothFamilies(urls: readonly Url[], all = urls): readonly Url[] {
+  return urls.map((url) => {
+    const { host, port } = splitAddress(url.text);
+    const isTaken = all.some(({ text }) => text.startsWith("[") && splitAddress(text).port === port);
+    return host === "0.0.0.0" && !isTaken ? { ...url, text: joinAddress("::", port) } : url;
+  });
 }
 
 /** `secure` is one of the client URLs with https, if there are any. */
@@ -70,8 +98,11 @@ export function translatePeerUrls(to: Translation, owner: Owner): void {
   const stored: Value | undefined = owner ? { text: owner, origin: { layer: "default", where: "data directory" } } : undefined;
   const named = members.get(String(to.settings.get("name")?.[0]?.value));
   const advertised = to.given.get("initial-advertise-peer-urls");
-  const self = advertised === undefined ? (stored ?? lowest(named ?? listen)) : lowest(urlsOf(advertised));
-  to.set("paxos_listen", ...listen);
+  const given = advertised === undefined ? (stored ?? lowest(named ?? listen)) : lowest(urlsOf(advertised));
+  // Servers know each other by the text of an address, so the spelling that they have of an IPv6 address wins.
+  const known = [stored ?? [], ...members.values()].flat().find(({ text }) => isSameAddress(text, given.text));
+  const self = { ...given, text: (known ?? given).text };
+  to.set("paxos_listen", ...onBothFamilies(listen));
   to.set("my_paxos", self);
   if (owner === null) {
     checkNames(to, members, advertised === undefined ? [self] : urlsOf(advertised));
@@ -89,7 +120,7 @@ export function translatePeerUrls(to: Translation, owner: Owner): void {
 function checkNames(to: Translation, members: ReadonlyMap<string, readonly Url[]>, own: readonly Value[]): void {
   const isSure =
     to.given.has("initial-advertise-peer-urls") || (members.size === 1 && to.given.get("initial-cluster-state")?.text === "existing");
-  const isOwn = (url: Url): boolean => own.some(({ text }) => text === url.text);
+  const isOwn = (url: Url): boolean => own.some(({ text }) => isSameAddress(text, url.text));
   for (const [name, urls] of members) {
     const other = urls.find((url) => !isOwn(url));
     if (isSure && other !== undefined && urls.some(isOwn)) {
@@ -107,11 +138,11 @@ function translateMembers(to: Translation, self: Value, members: readonly Url[],
   if (state.text !== "new" && state.text !== "existing") {
     throw new SettingError(`${state.origin.where} is '${state.text}'; expected new or existing`, `${state.origin.prefix}new`);
   }
-  const others = members.filter(({ text }) => text !== self.text);
+  const others = members.filter(({ text }) => !isSameAddress(text, self.text));
   if (state.text === "existing" && others.length > 0) {
     to.set("join", ...others);
   } else if (state.text === "new" && others.length < members.length) {
-    to.set("replica", ...members);
+    to.set("replica", ...members.map((member) => (others.includes(member) ? member : { ...member, text: self.text })));
   } else if (isNew && state.text === "existing") {
     throw new SettingError(
       `${state.origin.where} is 'existing', but --initial-cluster names no other member`,
@@ -135,7 +166,7 @@ function membersOf(list: Value | undefined): ReadonlyMap<string, readonly Url[]>
     if (written === undefined) {
       throw new SettingError(`${origin.where} has '${text}'; expected name=URL`, `${origin.prefix}node1=http://10.0.0.1:2380`);
     }
-    const url = urlOf({ text: written, origin: { ...origin, prefix: `${origin.prefix}${name}=` } });
+    const url = readUrl({ text: written, origin: { ...origin, prefix: `${origin.prefix}${name}=` } });
     members.set(name, [...(members.get(name) ?? []), url]);
   }
   return members;
@@ -150,14 +181,15 @@ function urlsOf(list: Value | undefined): readonly Url[] {
   return [
     ...new Map(
       itemsOf(list)
-        .map(urlOf)
+        .map(readUrl)
         .map((url) => [describe(url), url]),
     ).values(),
   ];
 }
 
-function urlOf({ text, origin }: Value): Url {
-  const address = /^https?:\/\//i.test(text) ? parseAddress(text, { allowScheme: true }) : { problem: "is not an http or https URL" };
+function readUrl({ text, origin }: Value): Url {
+  const isUrl = /^(http|unix)s?:\/\//i.test(text);
+  const address = isUrl ? parseAddress(text, { allowScheme: true, allowSocket: true }) : { problem: "is not an http or https URL" };
   if ("problem" in address) {
     throw new SettingError(`'${text}' (${origin.where}) ${address.problem}`, "http://host:port or https://host:port");
   }
@@ -166,9 +198,10 @@ function urlOf({ text, origin }: Value): Url {
     text: address.host === "localhost" ? address.canonical : joinAddress(address.host, address.port),
     origin: origin.prefix === undefined ? origin : { ...origin, prefix: `${origin.prefix}${asksForTls(text) ? "https" : "http"}://` },
     isTls: asksForTls(text),
+    written: text,
   };
 }
 
 function describe({ isTls, text, origin }: Url): string {
-  return `${isTls ? "https" : "http"}://${text} (${origin.where})`;
+  return `${urlOf(text, isTls)} (${origin.where})`;
 }

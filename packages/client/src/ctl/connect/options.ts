@@ -102,7 +102,7 @@ export function parseEndpoints({ text, where }: Given, defaultPort?: number): re
     throw badArgument(`${where} names no server; expected host:port, or several with commas between them`, example);
   }
   const endpoints = parts.map((part) => {
-    const address = parseAddress(part, { ...(defaultPort === undefined ? {} : { defaultPort }), allowScheme: true });
+    const address = parseAddress(part, { ...(defaultPort === undefined ? {} : { defaultPort }), allowScheme: true, allowSocket: true });
     if ("problem" in address) {
       throw badArgument(`${where} '${part}' ${address.problem}; expected ${address.allowed}`, example);
     }
