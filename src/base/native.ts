@@ -2,9 +2,16 @@
  * Work that Node does in machine code, several times as fast as JavaScript. Without it the results are the same, only slower: that is why
  * pure layers may use it, and why this is the one file below the I/O line that looks for Node.
  */
+import { present } from "./assert.js";
 
 declare const Buffer: { allocUnsafeSlow(length: number): Uint8Array } | undefined;
-declare const process: { getBuiltinModule?(name: "node:zlib"): { readonly crc32?: (bytes: Uint8Array) => number } } | undefined;
+type Builtins = {
+  readonly "node:zlib": { readonly crc32?: (bytes: Uint8Array) => number };
+  readonly "node:crypto": { createHash(name: "sha256"): Digest };
+};
+declare const process: { getBuiltinModule?<Name extends keyof Builtins>(name: Name): Builtins[Name] } | undefined;
+
+type Digest = { update(bytes: Uint8Array): unknown; digest(): Uint8Array };
 
 /** Up to this length, zeroing an array costs less than the extra Buffer object. */
 const CLEARED_MAX = 4096;
@@ -54,3 +61,8 @@ const zlib = typeof process === "undefined" ? undefined : process.getBuiltinModu
  * headers have CRC-32C.
  */
 export const crc32: (bytes: Uint8Array) => number = zlib?.crc32 ?? crc32Portable;
+
+/** The checksum of etcd's snapshots. It alone has no form without Node: no server state depends on it. */
+export function sha256(): Digest {
+  return present(process?.getBuiltinModule?.("node:crypto"), "SHA-256 is there").createHash("sha256");
+}

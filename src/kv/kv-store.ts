@@ -68,6 +68,21 @@ export interface ReadView {
   close(): void;
 }
 
+/**
+ * What another system can take over, as it was when the image was opened. It holds a pin: close it.
+ * Walks can be repeated, one at a time. They yield undefined where they have worked for about a millisecond without a result.
+ */
+export interface HistoryImage {
+  readonly revision: Revision;
+  readonly compactedRevision: Revision;
+  readonly users: UserListing;
+  /** All retained versions by their revisions. A deletion has version 0. Key and value are the store's own bytes. */
+  versions(): Iterable<Pair | undefined>;
+  /** By their ids, as unsigned numbers. */
+  leases(): Iterable<Lease | undefined>;
+  close(): void;
+}
+
 /** A store being made from the chunks of a read view, given in order. Throws SnapshotFailure on bytes that are not a whole, intact snapshot. */
 export interface Restore {
   /** Hands over the next chunk, which must not change until `step` returned true. */
@@ -254,4 +269,6 @@ export interface KvStore {
   readonly done: { readonly puts: number; readonly deletes: number; readonly txns: number };
   /** A consistent view of the applied state that streams while writes go on. Not while a batch is under way. */
   openReadView(): ReadView;
+  /** Not while a batch is under way. */
+  openHistoryImage(): HistoryImage;
 }

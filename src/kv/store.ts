@@ -30,6 +30,7 @@ import { checkOwner, checkRange as checkRight, isProofStale, mayReadReply } from
 import { type KvError, kvError } from "./error.js";
 import type {
   EventsWanted,
+  HistoryImage,
   HistoryReader,
   KeyVersion,
   KeyWalk,
@@ -72,6 +73,8 @@ import { checkTxn } from "./operations/txn-check.js";
 import { keptForm, replyFromKept } from "./sessions/kept-reply.js";
 import { type KeptReply, REPLY_STATE, type Session } from "./sessions/session.js";
 import { SESSION_LIMITS, type SessionLimits, SessionTable } from "./sessions/session-table.js";
+import { openHistoryImage } from "./snapshot/history-image.js";
+import { HistoryLoad } from "./snapshot/history-load.js";
 import { type RestoredState, SnapshotRestore } from "./snapshot/snapshot-restore.js";
 import { SnapshotView } from "./snapshot/snapshot-view.js";
 import { HistoryWalk } from "./versions/history.js";
@@ -130,6 +133,11 @@ export class Store implements KvStore {
   /** A store from the chunks of a read view. */
   static restore(limits: SessionLimits = SESSION_LIMITS): Restore {
     return new SnapshotRestore(limits, (state) => new Store(state));
+  }
+
+  /** A store from the history of another system. */
+  static load(): HistoryLoad {
+    return new HistoryLoad((state) => new Store(state));
   }
 
   get appliedSlot(): number {
@@ -355,6 +363,11 @@ export class Store implements KvStore {
     assert(!this.busy, "a view is of the state between batches");
     const { mvcc, sessions, quota, auth } = this.context;
     return new SnapshotView({ mvcc, sessions, slot: this.applied, quota, auth, stateHash: this.stateHash() });
+  }
+
+  openHistoryImage(): HistoryImage {
+    assert(!this.busy, "an image is of the state between batches");
+    return openHistoryImage(this.mvcc, this.context.auth);
   }
 
   private nextGroup(batch: Batch): boolean {

@@ -7,12 +7,14 @@ import { NodeRandom } from "../adapters/node-random.js";
 import { ByteReader } from "../base/bytes.js";
 import { hash64 } from "../base/hash64.js";
 import type { BackupPart } from "../gen/admin_pb.js";
-import { BackupBroken, type BackupContent, type BackupParts, readBackup, restoreBackup, writeBackup } from "../offline/backup-file.js";
+import { BackupBroken, type BackupParts, type OpenedBackup, openBackup, restoreBackup, writeBackup } from "../offline/backup-file.js";
+import type { OpenOptions } from "../offline/etcd-snapshot.js";
 import { prepareRecovery, type Recovery, type Tools } from "../offline/forced-recovery.js";
 import { recoveryReport } from "../offline/recovery-report.js";
 import type { RevisionSkip } from "../offline/revision-skip.js";
 import { readConfiguration } from "../paxos/terms/configuration.js";
 import { address as addressOf, formatClusterId, slot as slotOf } from "../paxos/terms/ids.js";
+import { machineMemoryBytes } from "./config/machine-memory.js";
 
 function tools(): Tools {
   return { fileSystem: new NodeFileSystem(), clock: new NodeClock(), random: new NodeRandom() };
@@ -40,17 +42,21 @@ export async function prepare(from: readonly string[], to: string, address: stri
 
 /** A summary of a backup, for the operator. */
 export type BackupFacts = {
+  readonly kind: OpenedBackup["kind"];
   readonly slot: number;
   readonly revision: number;
   readonly keys: number;
   /** The size of keys, values and history. */
   readonly dataBytes: number;
   readonly sessions: number;
+  readonly leases: number;
+  readonly users: number;
   /** The size of the file, without its table. */
   readonly bytes: number;
   readonly stateHash: string;
   /** Paxos addresses of the members at that time. */
   readonly members: readonly string[];
+  readonly warnings: readonly string[];
 };
 
 /** Writes the parts that a server sends to a new file; resolves with the slot, and the bytes in it. Rejects with a StorageFailure or BackupBroken. */
@@ -88,9 +94,9 @@ async function* understood(parts: AsyncIterable<BackupPart>): AsyncIterable<Back
   }
 }
 
-/** Reads and verifies a whole backup. Rejects with a StorageFailure. */
-export async function inspectBackup(path: string): Promise<BackupFacts> {
-  return factsOf(await readBackup(tools().fileSystem, path));
+/** Reads and verifies a whole backup of either store. Rejects with a StorageFailure. */
+export async function inspectBackup(path: string, options: OpenOptions = {}): Promise<BackupFacts> {
+  return factsOf(await openBackup(tools().fileSystem, path, { memoryBytesMax: machineMemoryBytes(), ...options }));
 }
 
 /** Makes the first data directory of a new cluster. Rejects with a StorageFailure. */
@@ -98,13 +104,16 @@ export async function restore(
   path: string,
   to: string,
   address: string,
+  options: OpenOptions = {},
 ): Promise<BackupFacts & { readonly clusterId: string; readonly skip: RevisionSkip }> {
-  const restored = await restoreBackup({ ...tools(), path, to, address: addressOf(address) });
+  const memoryBytesMax = machineMemoryBytes();
+  const restored = await restoreBackup({ ...tools(), memoryBytesMax, ...options, path, to, address: addressOf(address) });
   return { ...factsOf(restored), clusterId: formatClusterId(restored.clusterId), skip: restored.skip };
 }
 
-function factsOf({ meta, stats }: BackupContent): BackupFacts {
-  const { revision, keys, dataBytes, sessions } = stats;
-  const members = meta.configuration.roster.map(({ address }) => String(address));
-  return { slot: meta.index, revision, keys, dataBytes, sessions, bytes: meta.bytes, stateHash: meta.stateHash, members };
+export function factsOf({ kind, store, hash, meta, bytes, warnings }: OpenedBackup): BackupFacts {
+  const { revision, keys, dataBytes, sessions } = store.stats();
+  const members = meta?.configuration.roster.map(({ address }) => String(address)) ?? [];
+  const counts = { keys, dataBytes, sessions, leases: store.leases.size, users: store.auth.users.size };
+  return { kind, slot: store.appliedSlot, revision, ...counts, bytes: meta?.bytes ?? bytes, stateHash: hash, members, warnings };
 }

@@ -24,7 +24,7 @@ import { takeOrigin } from "../server/upkeep/origin.js";
 import { applyEntries } from "../server/upkeep/replay.js";
 import { hashChunk } from "../storage/snapshots/snapshot-file.js";
 import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.js";
-import { type BackupParts, readBackup, restoreBackup, writeBackup } from "./backup-file.js";
+import { type BackupParts, openBackup, restoreBackup, writeBackup } from "./backup-file.js";
 
 const FILE = "/backups/b";
 const ADDRESS = address("127.0.0.1:9007");
@@ -86,8 +86,8 @@ test("a backup is read back, and starts a cluster with the same state at a later
     const { fileSystem } = tools(disk);
     const written = await writeBackup(fileSystem, FILE, streamOf(partsOf(of)));
     assert.equal(written.index, keys);
-    const { meta, stats } = await readBackup(fileSystem, FILE);
-    assert.deepEqual([meta, stats.keys, stats.revision], [written, keys, keys + 1]);
+    const { meta, store: opened } = await openBackup(fileSystem, FILE);
+    assert.deepEqual([meta, opened.stats().keys, opened.revision], [written, keys, keys + 1]);
     await assert.rejects(writeBackup(fileSystem, FILE, streamOf(partsOf(of))), /^StorageFailure: \/backups\/b: exists already/);
 
     const restored = await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
@@ -133,7 +133,7 @@ test("after any sequence of restores, revisions go on above all that were given 
     wall += 60_000;
     const { meta, skip } = await restoreBackup({ ...tools(machine), clock, path, to: "/new", address: ADDRESS });
     const { storage } = await openWorld(machine, ++count, { directory: "/new" });
-    const state = await loadStore(storage.snapshots, storage.durable.snapshot ?? meta, Store.restore());
+    const state = await loadStore(storage.snapshots, storage.durable.snapshot ?? meta ?? assert.fail(), Store.restore());
     applyEntries(state, [...storage.durable.learned.values()]);
     return { state, skip };
   };
@@ -164,7 +164,7 @@ test("every bit of damage and every cut is refused, with the file and a remedy",
   for (let at = 0; at < length; at++) {
     const damaged = disk.clone();
     damaged.inode(FILE).rot(at, 1 << (at % 8));
-    const read = await readBackup(tools(damaged).fileSystem, FILE).then(
+    const read = await openBackup(tools(damaged).fileSystem, FILE).then(
       () => "read",
       (error: Error) => error.message,
     );
@@ -175,11 +175,11 @@ test("every bit of damage and every cut is refused, with the file and a remedy",
     await assert.rejects(restoreBackup({ ...tools(cut), path: FILE, to: "/new", address: ADDRESS }), /^StorageFailure: \/backups\/b: /);
     assert.throws(() => cut.directoryOf("/new"), "nothing is made of it");
   }
-  await assert.rejects(readBackup(tools(disk).fileSystem, "/backups/none"), /there is no such file/);
+  await assert.rejects(openBackup(tools(disk).fileSystem, "/backups/none"), /there is no such file/);
   const closed = tools(disk).fileSystem;
   closed.open = () => Promise.reject(Object.assign(new Error("EACCES: permission denied"), { code: "EACCES" }));
   const isForbidden = { kind: "foreign", remedy: "Check the path, and whether this user may use it." };
-  await assert.rejects(readBackup(closed, FILE), { ...isForbidden, finding: "this user may not read it: EACCES: permission denied" });
+  await assert.rejects(openBackup(closed, FILE), { ...isForbidden, finding: "this user may not read it: EACCES: permission denied" });
   await assert.rejects(writeBackup(closed, "/backups/new", streamOf(partsOf(store(1)))), {
     ...isForbidden,
     path: "/backups",
@@ -189,7 +189,10 @@ test("every bit of damage and every cut is refused, with the file and a remedy",
     const other = disk.clone();
     other.inode(FILE).truncate(0);
     other.inode(FILE).write(0, utf8Encode(text), true);
-    await assert.rejects(readBackup(tools(other).fileSystem, FILE), { kind: "foreign", finding: "this is not a backup of Synod" });
+    await assert.rejects(openBackup(tools(other).fileSystem, FILE), {
+      kind: "foreign",
+      finding: "this is not a backup of Synod or of etcd",
+    });
   }
 });
 
@@ -226,7 +229,7 @@ test("a power cut at any step leaves the whole backup under its name, or none", 
       const isThere = disk.directoryOf("/backups").names.has("b");
       ends[isThere ? "whole" : "none"]++;
       if (isThere) {
-        await readBackup(tools(disk).fileSystem, FILE);
+        await openBackup(tools(disk).fileSystem, FILE);
       } else {
         await writeBackup(tools(disk).fileSystem, FILE, streamOf(parts));
       }

@@ -1,26 +1,29 @@
 /**
  * A backup file has the format of a snapshot file (docs/STORAGE.md §3). It is written under a temporary name, synced, renamed and read
- * back. It is verified by loading its whole state, and restored as the start of a new cluster.
+ * back. It is verified by loading its whole state, and restored as the start of a new cluster. So is a snapshot of etcd.
  */
-import { compareBytes } from "../base/bytes.js";
+import { MalformedBytes } from "../base/bytes.js";
 import { chainHash, type Hash64, ZERO_HASH } from "../base/hash64.js";
-import type { KvStats } from "../kv/kv-store.js";
+import { isBolt } from "../etcd-file/bolt-reader.js";
+import { EtcdFileRefused } from "../etcd-file/records.js";
+import type { KvStore } from "../kv/kv-store.js";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
-import { atLevel, genesisConfiguration, levelOf } from "../paxos/terms/configuration.js";
-import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO } from "../paxos/terms/ids.js";
+import { atLevel, type Configuration, genesisConfiguration, levelOf } from "../paxos/terms/configuration.js";
+import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO, slot } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
 import type { File, FileSystem } from "../ports/file.js";
 import type { SnapshotBase } from "../ports/snapshot-store.js";
 import { removeIfThere } from "../storage/directory/layout.js";
-import { createDirectory, refuseOccupied } from "../storage/directory/new-directory.js";
+import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.js";
 import { chunksOf } from "../storage/directory/read-directory.js";
 import { hashChunk, isMarked, readContent } from "../storage/snapshots/snapshot-file.js";
 import { DiskSnapshotWriter } from "../storage/snapshots/snapshot-writing.js";
 import { codeOf, failureOf, isForbidden, StorageFailure } from "../storage/storage-failure.js";
+import { type OpenOptions, openEtcdSnapshot } from "./etcd-snapshot.js";
 import { copySnapshot, draw64, type Tools } from "./forced-recovery.js";
 import { recordsOfNewLife } from "./new-life.js";
 import { type RevisionSkip, revisionSkip, skipRevisions } from "./revision-skip.js";
-import { stateOf } from "./state.js";
+import { chunksOfStore, stateOf } from "./state.js";
 
 /** The parts of a backup, as a server sends them. */
 export type BackupParts =
@@ -28,8 +31,19 @@ export type BackupParts =
   | { readonly kind: "chunk"; readonly bytes: Uint8Array }
   | { readonly kind: "end"; readonly chunks: number; readonly bytes: number; readonly hash: Hash64 };
 
-/** The content of a backup. */
-export type BackupContent = { readonly meta: SnapshotMeta; readonly stats: KvStats };
+export type OpenedBackup = {
+  readonly kind: "synod" | "etcd";
+  readonly store: KvStore;
+  /** The store's state hash. It is the same wherever this file is opened. */
+  readonly hash: Hash64;
+  /** The level of a cluster that begins with it. */
+  readonly level: number;
+  /** Null for a file of etcd's. */
+  readonly meta: SnapshotMeta | null;
+  /** The size of the file. */
+  readonly bytes: number;
+  readonly warnings: readonly string[];
+};
 
 /** The stream of a backup was incomplete. No file is kept. */
 export class BackupBroken extends Error {
@@ -39,11 +53,9 @@ export class BackupBroken extends Error {
 const REMEDY_BACKUP = "Use another backup; a damaged one cannot be restored.";
 const REMEDY_PATH = "Check the path.";
 const REMEDY_RIGHTS = "Check the path, and whether this user may use it.";
-const REMEDY_ETCD = "Restore it into a temporary etcd, and copy the keys from there with make-mirror: see docs/MIGRATING.md.";
 
-/** A snapshot of etcd is a bbolt database, which has these bytes after the header of its first page. */
-const BBOLT_MAGIC = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
-const BBOLT_MAGIC_AT = 16;
+/** The level of a cluster that begins with a file of etcd's: the first with users. */
+const IMPORT_LEVEL = 10;
 
 /** Texts for the error codes that mean a wrong path rather than a bad disk: for the backup's file, and for its directory. */
 const NO_FILE: Readonly<Record<string, string>> = {
@@ -130,36 +142,58 @@ function split(path: string): { readonly directory: string; readonly name: strin
   return { directory: at === 0 ? "/" : path.slice(0, at), name: path.slice(at + 1) };
 }
 
-/** Verifies every byte of a backup by loading its state into memory. Rejects with a StorageFailure that names file and byte. */
-export async function readBackup(fileSystem: FileSystem, path: string): Promise<BackupContent> {
+/** Verifies a backup of either store by loading its state into memory. Rejects with a StorageFailure. */
+export async function openBackup(fileSystem: FileSystem, path: string, options: OpenOptions = {}): Promise<OpenedBackup> {
   return await aboutBackup(path, async () => {
-    const meta = await readMeta(fileSystem, path);
-    const store = await stateOf(chunksOf(fileSystem, path));
-    if (store.stateHash() !== meta.stateHash || store.appliedSlot !== meta.index) {
-      throw new SnapshotFailure("the state is not the one that the footer describes");
+    const file = await fileSystem.open(path, { mode: "read", durable: false });
+    try {
+      const bytes = await file.size();
+      if (await isBolt((position, length) => file.read(position, length))) {
+        const { store, warnings } = await openEtcdSnapshot(file, options);
+        return { kind: "etcd", store, hash: store.stateHash(), level: IMPORT_LEVEL, meta: null, bytes, warnings };
+      }
+      const meta = await readMeta(file, path);
+      const store = await stateOf(counted(chunksOf(fileSystem, path), (read) => options.onProgress?.(read, meta.bytes)));
+      if (store.stateHash() !== meta.stateHash || store.appliedSlot !== meta.index) {
+        throw new SnapshotFailure("the state is not the one that the footer describes");
+      }
+      return { kind: "synod", store, hash: meta.stateHash, level: levelOf(meta.configuration), meta, bytes, warnings: [] };
+    } finally {
+      await file.close();
     }
-    return { meta, stats: store.stats() };
   });
 }
 
-async function readMeta(fileSystem: FileSystem, path: string): Promise<SnapshotMeta> {
-  const file = await fileSystem.open(path, { mode: "read", durable: false });
+async function* counted(chunks: AsyncIterable<Uint8Array>, onRead: (bytes: number) => void): AsyncIterable<Uint8Array> {
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    bytes += chunk.length;
+    onRead(bytes);
+    yield chunk;
+  }
+}
+
+async function readMeta(file: File, path: string): Promise<SnapshotMeta> {
   try {
     return (await readContent(file, path)).meta;
   } catch (error) {
     if (!(error instanceof StorageFailure) || (await isMarked(file))) {
       throw error;
     }
-    throw (await isOfEtcd(file))
-      ? new StorageFailure("foreign", "this is a snapshot of etcd, which Synod cannot read", { path, remedy: REMEDY_ETCD, cause: error })
-      : new StorageFailure("foreign", "this is not a backup of Synod", { path, remedy: REMEDY_PATH, cause: error });
-  } finally {
-    await file.close();
+    throw new StorageFailure("foreign", "this is not a backup of Synod or of etcd", { path, remedy: REMEDY_PATH, cause: error });
   }
 }
 
-async function isOfEtcd(file: File): Promise<boolean> {
-  return compareBytes(await file.read(BBOLT_MAGIC_AT, BBOLT_MAGIC.length), BBOLT_MAGIC) === 0;
+/** Writes the backup's store, as it is now, as the snapshot that a new directory begins with. The store must have applied a slot. */
+export async function storeSnapshot(
+  disk: NewDisk,
+  backup: OpenedBackup,
+  configuration: Configuration,
+  chain = backup.meta?.chain ?? backup.hash,
+): Promise<SnapshotMeta> {
+  const { store } = backup;
+  const base = { index: slot(store.appliedSlot), chain, stateHash: store.stateHash(), configuration };
+  return await copySnapshot(disk, base, chunksOfStore(store));
 }
 
 /** Gives failures the remedy for a backup. Unlike a data directory, a backup cannot be replaced from other servers. */
@@ -169,6 +203,12 @@ async function aboutBackup<T>(path: string, work: () => Promise<T>): Promise<T> 
   } catch (error) {
     if (error instanceof SnapshotFailure) {
       throw new StorageFailure("corrupt", error.message, { path, remedy: REMEDY_BACKUP, cause: error });
+    }
+    if (error instanceof MalformedBytes) {
+      throw new StorageFailure("corrupt", `the file is damaged: ${error.message}`, { path, remedy: REMEDY_BACKUP, cause: error });
+    }
+    if (error instanceof EtcdFileRefused) {
+      throw new StorageFailure("foreign", error.message, { path, remedy: error.remedy, cause: error });
     }
     if (isForbidden(error) && error instanceof Error) {
       throw new StorageFailure("foreign", `this user may not read it: ${error.message}`, { path, remedy: REMEDY_RIGHTS, cause: error });
@@ -184,33 +224,33 @@ async function aboutBackup<T>(path: string, work: () => Promise<T>): Promise<T> 
   }
 }
 
-export type RestoreOptions = Tools & { readonly path: string; readonly to: string; readonly address: Address };
+export type RestoreOptions = Tools & OpenOptions & { readonly path: string; readonly to: string; readonly address: Address };
 
 /** Creates the data directory `to` for the only voter of a new cluster with the backup's state. Rejects with a StorageFailure. */
 export async function restoreBackup(
   options: RestoreOptions,
-): Promise<BackupContent & { readonly clusterId: ClusterId; readonly skip: RevisionSkip }> {
+): Promise<OpenedBackup & { readonly clusterId: ClusterId; readonly skip: RevisionSkip }> {
   const { fileSystem, path, to, address, random } = options;
   await refuseOccupied(fileSystem, to);
-  const content = await readBackup(fileSystem, path);
-  const { meta } = content;
-  const skip = await revisionSkip(options.clock.wallMillis(), async () => content.stats.revision);
+  const backup = await openBackup(fileSystem, path, options);
+  const { store } = backup;
+  const skip = await revisionSkip(options.clock.wallMillis(), async () => store.revision);
   const id = clusterId(draw64(random) | 1n);
   await createDirectory({ ...options, directory: to }, async (disk) => {
-    const isEmpty = meta.index === SLOT_ZERO; // the backup of a store without writes needs no snapshot, only its origin
-    const origin = isEmpty ? meta.configuration.origin : undefined;
-    const first = atLevel(genesisConfiguration([{ address, diskId: disk.diskId }]), levelOf(meta.configuration));
+    const isEmpty = store.appliedSlot === SLOT_ZERO; // the backup of a store without writes needs no snapshot, only its origin
+    const origin = isEmpty ? backup.meta?.configuration.origin : undefined;
+    const first = atLevel(genesisConfiguration([{ address, diskId: disk.diskId }]), backup.level);
     const configuration = { ...first, ...(origin && { origin }) };
     return recordsOfNewLife({
       clusterId: id,
       lineage: { number: 1, random: draw64(random) },
       diskId: disk.diskId,
       replica: replicaId(1),
-      snapshot: isEmpty ? null : await copySnapshot(disk, { ...meta, configuration }, chunksOf(fileSystem, path)),
+      snapshot: isEmpty ? null : await storeSnapshot(disk, backup, configuration),
       baseConfiguration: configuration,
       entries: [skipRevisions(skip)],
       round: 1,
     });
   });
-  return { ...content, clusterId: id, skip };
+  return { ...backup, clusterId: id, skip };
 }

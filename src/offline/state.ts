@@ -18,6 +18,17 @@ export async function stateOf(chunks: AsyncIterable<Uint8Array>): Promise<KvStor
   return restore.finish();
 }
 
+/** The chunks of a snapshot of `store`. Each is valid until the next. */
+export async function* chunksOfStore(store: KvStore): AsyncIterable<Uint8Array> {
+  const view = store.openReadView();
+  while (!view.done) {
+    const chunk = view.next(Number.MAX_SAFE_INTEGER);
+    if (chunk !== undefined) {
+      yield chunk;
+    }
+  }
+}
+
 /** Whether a server would stop at this batch, because it cannot read it. */
 export function stopsServers({ kind, payload }: Batch, level: number): boolean {
   try {

@@ -7,6 +7,7 @@ import type { BackupFacts } from "../../main/last-resort.js";
 import { clientAddressBeside } from "../../operator/join-command.js";
 import { AdminClient } from "../admin-client.js";
 import { operatorOptions } from "../client-options.js";
+import { progressLine } from "../progress.js";
 import { storageError } from "../storage-error.js";
 import { target } from "./recover.js";
 
@@ -15,7 +16,9 @@ export async function runBackup(file: string, flags: Flags): Promise<number> {
   const path = resolve(file);
   const { saveBackup, inspectBackup } = await import("../../main/last-resort.js");
   if (isSet(flags, "verify")) {
-    process.stdout.write(`${path}: whole.\n${factLines(await told(inspectBackup(path)))}`);
+    const facts = await told(inspectBackup(path, { onProgress: progressLine("Reading") }));
+    process.stdout.write(`${path}: whole.\n${factLines(facts)}`);
+    warn(facts.warnings);
     return EXIT.ok;
   }
   const client = new AdminClient(await operatorOptions(flags));
@@ -33,7 +36,7 @@ export async function runRestore(file: string, flags: Flags): Promise<number> {
   const { to, address } = target(flags);
   const path = resolve(file);
   const { restore } = await import("../../main/last-resort.js");
-  const made = await told(restore(path, to, address));
+  const made = await told(restore(path, to, address, { onProgress: progressLine("Reading") }));
   process.stdout.write(
     asTyped(`${path}: whole.
 ${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId}. Revisions go on at ${made.revision + made.skip.by}. Now:
@@ -44,13 +47,22 @@ ${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId
   Give each server the quorum setting of the old cluster, such as --quorum majority.
 `),
   );
-  if (made.skip.warning !== null) {
-    process.stderr.write(`warning: ${made.skip.warning}\n`);
-  }
+  warn([...made.warnings, made.skip.warning]);
   return EXIT.ok;
 }
 
-function factLines({ slot, revision, keys, dataBytes, sessions, bytes, stateHash, members }: BackupFacts): string {
+function warn(warnings: readonly (string | null)[]): void {
+  for (const warning of warnings.filter((text) => text !== null)) {
+    process.stderr.write(`warning: ${warning}\n`);
+  }
+}
+
+function factLines({ kind, slot, revision, keys, dataBytes, sessions, leases, users, bytes, stateHash, members }: BackupFacts): string {
+  if (kind === "etcd") {
+    return `  etcd's format, revision ${revision}, state hash ${stateHash}
+  ${keys} keys, ${dataBytes} bytes of data, ${leases} leases, ${users} users, ${bytes} bytes in the file
+`;
+  }
   return `  slot ${slot}, revision ${revision}, state hash ${stateHash}
   ${keys} keys, ${dataBytes} bytes of data, ${sessions} sessions, ${bytes} bytes in the file
   members then: ${members.join(", ")}

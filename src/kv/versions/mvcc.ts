@@ -269,7 +269,7 @@ export class Mvcc {
   }
 
   /** Adds a new version to log and totals. */
-  private record(row: Row): void {
+  record(row: Row): void {
     const { versions } = this;
     this.log.append(row, this.freed);
     addFreed(versions, row, this.freed);

@@ -270,6 +270,13 @@ export class Versions {
     this.slab.free(fromPage, size);
   }
 
+  /** Only while a store is being loaded: nothing else may have seen the version. */
+  clearLease(row: Row): void {
+    const base = (row & CHUNK_MASK) * ROW_WORDS;
+    this.wordsOf(row).fill(0, base + LEASE_LOW, base + LEASE_HIGH + 1);
+    this.hash(row);
+  }
+
   /** Recomputes the hash of a version from its content, to check the stored one. */
   rehash(row: Row): ItemHasher {
     const words = this.wordsOf(row);

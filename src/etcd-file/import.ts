@@ -1,0 +1,163 @@
+/**
+ * Makes a store from etcd's database: keys with their history, leases, users and roles. The result depends on the file alone, so members
+ * that read the same file get the same state hash. Throws MalformedBytes or EtcdFileRefused.
+ */
+import { byteString, MalformedBytes } from "../base/bytes.js";
+import { formatBytes } from "../base/quantities.js";
+import { listingProblem } from "../kv/auth/listing.js";
+import type { UserListing } from "../kv/auth/model.js";
+import type { KvStore } from "../kv/kv-store.js";
+import { KEY_BYTES_MAX, LEASES_MAX, VALUE_BYTES_MAX } from "../kv/limits.js";
+import { EMPTY_REVISION, type Pair } from "../kv/model.js";
+import type { HistoryLoad } from "../kv/snapshot/history-load.js";
+import { Store } from "../kv/store.js";
+import type { Entry } from "./bolt-format.js";
+import type { BoltReader } from "./bolt-reader.js";
+import {
+  AUTH_ENABLED,
+  AUTH_REVISION,
+  BUCKETS,
+  type BucketName,
+  COMPACTION_MARKS,
+  EtcdFileRefused,
+  isCorruptionAlarm,
+  readLease,
+  readNumber,
+  readRole,
+  readStamp,
+  readUser,
+  readVersion,
+} from "./records.js";
+
+/** A higher revision would leave too few safe integers. */
+const REVISION_MAX = 2 ** 52;
+/** etcd notes its release in the file from 3.6 on. Up to 3.7 that is all that it has added to what is read here. */
+const STORAGE_VERSION = "storageVersion";
+const KNOWN_STORAGE_VERSION = /^(3\.[0-7]\.\d+)?$/;
+
+export type ImportOptions = {
+  /** The most memory that the store may take. */
+  readonly memoryBytesMax: number;
+  /** Called after each leaf of the history. */
+  readonly onLeaf: () => void;
+};
+
+/** `missingRevision`: the first revision after the last compaction that has lost writes. etcd leaves no such gap. */
+export type Imported = { readonly store: KvStore; readonly warnings: readonly string[]; readonly missingRevision: number | undefined };
+
+export async function importStore(bolt: BoltReader, options: ImportOptions): Promise<Imported> {
+  if (!bolt.bucketNames.includes("key") || !bolt.bucketNames.includes("meta")) {
+    throw new EtcdFileRefused("this is a bbolt database, but not one of etcd", "Check the path.");
+  }
+  const meta = new Map(await listOf(bolt, "meta", named));
+  const marks = COMPACTION_MARKS.map((name) => meta.get(name)).map((mark) => (mark === undefined ? 0 : readStamp(mark).revision));
+  const mark = checkRevision(Math.max(...marks));
+  const load = Store.load();
+  await loadLeases(bolt, load);
+  const { lastRevision, missingRevision } = await loadHistory(bolt, load, { ...options, mark });
+  // etcd keeps the events at its mark, and Synod drops those at its compacted revision.
+  const { store, orphans } = load.finish({
+    revision: Math.max(EMPTY_REVISION, lastRevision, mark),
+    compactedRevision: Math.max(0, mark - 1),
+  });
+  store.loadUsers(await usersOf(bolt));
+  const version = byteString(meta.get(STORAGE_VERSION) ?? new Uint8Array());
+  const foreign = bolt.bucketNames.filter((name) => !BUCKETS.some((known) => known === name));
+  const warnings = [
+    orphans > 0 && `The leases of ${orphans} keys are not in the file. As in etcd, these keys stay until they are deleted.`,
+    (await listOf(bolt, "alarm", isCorruptionAlarm)).includes(true) &&
+      "etcd had raised its alarm CORRUPT, so its members disagreed. Make sure that this file is from one that was right.",
+    !KNOWN_STORAGE_VERSION.test(version) && "The file is from an etcd after 3.7. Whatever that release has added to it is left out.",
+    foreign.length > 0 && `Buckets that etcd 3.7 does not have are left out: ${foreign.map(encodeURIComponent).join(", ")}.`,
+  ];
+  return { store, warnings: warnings.filter((warning) => warning !== false), missingRevision };
+}
+
+function named({ key, value }: Entry): readonly [string, Uint8Array] {
+  return [byteString(key), value];
+}
+
+async function listOf<T>(bolt: BoltReader, bucket: BucketName, read: (entry: Entry) => T): Promise<T[]> {
+  const list: T[] = [];
+  for await (const entries of bolt.leavesOf(bucket)) {
+    list.push(...entries.map(read));
+  }
+  return list;
+}
+
+async function loadLeases(bolt: BoltReader, load: HistoryLoad): Promise<void> {
+  let count = 0;
+  for await (const entries of bolt.leavesOf("lease")) {
+    count += entries.length;
+    if (count > LEASES_MAX) {
+      throw new EtcdFileRefused(`it has more than ${LEASES_MAX} leases`, "Revoke those that etcd does not need, and save a new snapshot.");
+    }
+    for (const { id, ttlSeconds } of entries.map(readLease)) {
+      load.addLease(id, ttlSeconds);
+    }
+  }
+}
+
+async function loadHistory(
+  bolt: BoltReader,
+  load: HistoryLoad,
+  { mark, memoryBytesMax, onLeaf }: ImportOptions & { readonly mark: number },
+): Promise<{ readonly lastRevision: number; readonly missingRevision: number | undefined }> {
+  let last = { revision: 0, position: 0 };
+  let missingRevision: number | undefined;
+  for await (const entries of bolt.leavesOf("key")) {
+    for (const { key, value } of entries) {
+      const stamp = readStamp(key);
+      const pair = checkSize(readVersion({ ...stamp, revision: checkRevision(stamp.revision) }, value));
+      const due = stamp.position > 0 ? last.revision : Math.max(last.revision, mark, EMPTY_REVISION) + 1;
+      const isNext = stamp.revision === due && (stamp.position === 0 || stamp.position === last.position + 1);
+      if (stamp.revision === 0) {
+        throw new MalformedBytes("a write has revision 0");
+      }
+      if (pair.key.length > 0) {
+        missingRevision ??= isNext || stamp.revision <= mark ? undefined : Math.max(due, mark + 1);
+        load.addVersion(pair);
+      }
+      last = stamp;
+    }
+    if (load.memoryBytes > memoryBytesMax) {
+      const remedy = "Use a machine with more memory. If much of the file is history, compact etcd and save a new snapshot.";
+      throw new EtcdFileRefused(`its data need more than the ${formatBytes(memoryBytesMax)} of memory that a store can have here`, remedy);
+    }
+    onLeaf();
+  }
+  return { lastRevision: last.revision, missingRevision };
+}
+
+function checkRevision(revision: number): number {
+  if (revision > REVISION_MAX) {
+    throw new EtcdFileRefused("it has a revision above 2^52", "Copy the keys with make-mirror instead, which gives them new revisions.");
+  }
+  return revision;
+}
+
+function checkSize(pair: Pair): Pair {
+  const { key, value, modRevision } = pair;
+  const [what, bytes, most] = key.length > KEY_BYTES_MAX ? ["key", key.length, KEY_BYTES_MAX] : ["value", value.length, VALUE_BYTES_MAX];
+  if (bytes > most) {
+    const finding = `revision ${modRevision} wrote a ${what} of ${bytes} bytes, and Synod holds at most ${most}`;
+    throw new EtcdFileRefused(finding, "Delete that key in etcd, compact past the deletion, and save a new snapshot.");
+  }
+  return pair;
+}
+
+async function usersOf(bolt: BoltReader): Promise<UserListing> {
+  const auth = new Map(await listOf(bolt, "auth", named));
+  const revision = auth.get(AUTH_REVISION);
+  const listing = {
+    isEnabled: auth.get(AUTH_ENABLED)?.[0] === 1,
+    revision: revision === undefined ? 0 : readNumber(revision),
+    users: await listOf(bolt, "authUsers", readUser),
+    roles: await listOf(bolt, "authRoles", readRole),
+  };
+  const problem = listingProblem(listing);
+  if (problem !== undefined) {
+    throw new MalformedBytes(problem);
+  }
+  return listing;
+}

@@ -1,0 +1,88 @@
+/**
+ * Builds a state from the history of another system, all at once. Each version brings its own numbers, because compaction may have
+ * removed the versions before it, even the one that a deletion deleted.
+ */
+import { AuthTable } from "../auth/auth-table.js";
+import { IndexCursor } from "../index/index-cursor.js";
+import type { KvStore } from "../kv-store.js";
+import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Pair } from "../model.js";
+import { Quota } from "../operations/quota.js";
+import { SESSION_LIMITS, SessionTable } from "../sessions/session-table.js";
+import { Mvcc } from "../versions/mvcc.js";
+import { NO_BYTES, NO_ROW } from "../versions/versions.js";
+import type { RestoredState } from "./snapshot-restore.js";
+
+/** The slot that a loaded store has applied. Slot 0 is that of the empty store. */
+const LOADED_SLOT = 1;
+
+/** `orphans`: the keys whose lease was not added. They have none now. */
+export type Loaded = { readonly store: KvStore; readonly orphans: number };
+
+export class HistoryLoad {
+  private readonly mvcc = new Mvcc();
+  private readonly makeStore: (state: RestoredState) => KvStore;
+
+  constructor(makeStore: (state: RestoredState) => KvStore) {
+    this.makeStore = makeStore;
+  }
+
+  get memoryBytes(): number {
+    return this.mvcc.memoryBytes;
+  }
+
+  /** Each lease once, before the versions. */
+  addLease(id: LeaseId, ttlSeconds: number): void {
+    this.mvcc.leases.grant(id, ttlSeconds, LOADED_SLOT);
+  }
+
+  /** In the order in which they were written. A deletion has only its key and `modRevision`. */
+  addVersion({ key, value, createRevision, modRevision, version, lease }: Pair): void {
+    const { mvcc } = this;
+    const { versions, index, leases } = mvcc;
+    mvcc.draftKey(key, 0, key.length);
+    mvcc.draftValue(value, 0, value.length);
+    mvcc.draftLease(Number(BigInt.asUintN(32, lease)), Number(BigInt.asUintN(32, lease >> 32n)));
+    const before = mvcc.locateDraft() ? index.row() : NO_ROW;
+    Object.assign(versions.draft, { previous: before, revision: modRevision, createRevision, version });
+    const row = versions.add();
+    if (before === NO_ROW) {
+      index.insert(row);
+    } else {
+      index.setRow(row);
+      leases.detach(before);
+      mvcc.keys -= versions.isTombstone(before) ? 0 : 1;
+    }
+    mvcc.keys += version === 0 ? 0 : 1;
+    leases.attach(row);
+    mvcc.record(row);
+  }
+
+  finish({ revision, compactedRevision }: { readonly revision: number; readonly compactedRevision: number }): Loaded {
+    const { mvcc } = this;
+    mvcc.draftPair(NO_BYTES, 0, 0, 0);
+    mvcc.visibleRevision = revision;
+    if (compactedRevision > 0) {
+      mvcc.compact(compactedRevision);
+    }
+    const orphans = this.freeOrphans();
+    const state = { mvcc, sessions: new SessionTable(SESSION_LIMITS), slot: LOADED_SLOT, quota: new Quota(mvcc), auth: new AuthTable() };
+    return { store: this.makeStore(state), orphans };
+  }
+
+  /** A key must not name a lease that is gone: if that id is granted again, only the servers that load a later snapshot would attach it. */
+  private freeOrphans(): number {
+    const { versions, index, leases, retained } = this.mvcc;
+    const cursor = new IndexCursor(index, FIRST_KEY, OPEN_END);
+    let orphans = 0;
+    cursor.resume();
+    for (let row = cursor.next(); row !== NO_ROW; row = cursor.next()) {
+      if (versions.leaseOf(row) !== NO_LEASE && leases.ofRow(row) === undefined) {
+        retained.subtract(versions.hashHighOf(row), versions.hashLowOf(row), versions.weightOf(row));
+        versions.clearLease(row);
+        retained.add(versions.hashHighOf(row), versions.hashLowOf(row), versions.weightOf(row));
+        orphans++;
+      }
+    }
+    return orphans;
+  }
+}

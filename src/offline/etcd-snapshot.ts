@@ -1,0 +1,83 @@
+/** Opens a snapshot of etcd, which is its database and then the SHA-256 of that, or the database of a stopped etcd. */
+import { equalBytes, MalformedBytes } from "../base/bytes.js";
+import { sha256 } from "../base/native.js";
+import { formatBytes } from "../base/quantities.js";
+import { BoltReader } from "../etcd-file/bolt-reader.js";
+import { importStore } from "../etcd-file/import.js";
+import type { KvStore } from "../kv/kv-store.js";
+import { QUOTA_BYTES_DEFAULT } from "../kv/limits.js";
+import type { File } from "../ports/file.js";
+import { dataBytesWithin, pageBytesFor, storeBytesWithin } from "../server/memory.js";
+
+/** A database is a multiple of this, so the rest of a file's size tells whether it has a checksum. */
+const SECTOR_BYTES = 512;
+const CHECKSUM_BYTES = 32;
+const BLOCK_BYTES = 4 * 1024 * 1024;
+
+const NO_CHECKSUM =
+  "The file has no checksum, like the member/snap/db of a stopped etcd. Such a file may be behind etcd's log, and lack the last " +
+  "writes. If etcd can still run, use `etcdctl snapshot save`.";
+
+export type OpenOptions = {
+  /** A file with a checksum is read twice, and `bytesInAll` counts that. */
+  readonly onProgress?: (bytesRead: number, bytesInAll: number) => void;
+  /** The memory of this machine. A file of etcd's that does not fit is refused. */
+  readonly memoryBytesMax?: number;
+  /** Takes a file of etcd's whose checksum is wrong, or whose history has a gap, with a warning. */
+  readonly skipHashCheck?: boolean;
+};
+
+/** Rejects with MalformedBytes, EtcdFileRefused, or an error of the file. */
+export async function openEtcdSnapshot(
+  file: File,
+  options: OpenOptions,
+): Promise<{ readonly store: KvStore; readonly warnings: string[] }> {
+  const { onProgress = () => {}, memoryBytesMax = Number.POSITIVE_INFINITY } = options;
+  const size = await file.size();
+  const bolt = await BoltReader.open((position, length) => file.read(position, length), size);
+  const warnings: string[] = [];
+  const distrust = (finding: string): void => {
+    if (options.skipHashCheck !== true) {
+      throw new MalformedBytes(finding);
+    }
+    warnings.push(`The file is damaged: ${finding}. Data may be wrong or missing.`);
+  };
+  const checked = size % SECTOR_BYTES === 0 ? 0 : size;
+  if (checked === 0) {
+    warnings.push(NO_CHECKSUM);
+  } else if (!(await matchesChecksum(file, size, (bytes) => onProgress(bytes, checked + size)))) {
+    distrust("it does not match its checksum");
+  }
+  const imported = await importStore(bolt, {
+    memoryBytesMax: pageBytesFor(storeBytesWithin(memoryBytesMax)),
+    onLeaf: () => onProgress(checked + bolt.bytesRead, checked + size),
+  });
+  if (imported.missingRevision !== undefined && warnings.length > 0) {
+    distrust(`writes of revision ${imported.missingRevision} are missing`);
+  }
+  onProgress(checked + size, checked + size);
+  const { store } = imported;
+  return { store, warnings: [...warnings, ...imported.warnings, ...sizeWarnings(store.liveBytes, memoryBytesMax)] };
+}
+
+async function matchesChecksum(file: File, size: number, onRead: (bytes: number) => void): Promise<boolean> {
+  const end = size - CHECKSUM_BYTES;
+  const checksum = sha256();
+  const room = new Uint8Array(Math.min(BLOCK_BYTES, end));
+  for (let at = 0; at < end; at += room.length) {
+    onRead(at);
+    checksum.update(await file.read(at, Math.min(room.length, end - at), room));
+  }
+  return equalBytes(checksum.digest(), await file.read(end, CHECKSUM_BYTES));
+}
+
+/** The file has no quota, and the servers' settings are not known here. */
+function sizeWarnings(liveBytes: number, memoryBytes: number): readonly string[] {
+  const data = `The current data take ${formatBytes(liveBytes)}`;
+  if (liveBytes > dataBytesWithin(memoryBytes)) {
+    return [`${data}, too much for the memory of this machine. Servers like it will refuse writes that add to them.`];
+  }
+  return liveBytes > QUOTA_BYTES_DEFAULT
+    ? [`${data}, more than the default quota. Start the servers with a larger --quota-backend-bytes, or they refuse to add data.`]
+    : [];
+}
