@@ -1,0 +1,22 @@
+# In a clone: docker build -f deploy/Dockerfile -t synod .
+# The base needs node, npm, a shell and the usual file commands.
+ARG BASE=node:24-slim
+
+FROM ${BASE} AS build
+WORKDIR /source
+COPY . .
+RUN npm pack --silent . ./packages/client \
+ && npm install --global --prefix /opt/synod --ignore-scripts --no-audit --no-fund ./synod-*.tgz
+
+FROM ${BASE}
+COPY --from=build /opt/synod /usr/local
+COPY deploy/etcd /usr/local/bin/etcd
+# Group 0 may write too, for platforms that choose the uid.
+RUN ln -s etcd /usr/local/bin/etcdctl && ln -s etcd /usr/local/bin/etcdutl && chmod 755 /usr/local/bin/etcd \
+ && mkdir -p -m 775 /var/lib/synod /etc/synod && chown 10001:0 /var/lib/synod /etc/synod
+USER 10001:10001
+ENV HOME=/var/lib/synod
+WORKDIR /var/lib/synod
+EXPOSE 2379 2380
+ENTRYPOINT []
+CMD ["etcd"]

@@ -1,0 +1,80 @@
+# Prometheus' rules for Synod. The name of the job must contain "synod".
+groups:
+  - name: synod
+    rules:
+      - alert: SynodServerDown
+        expr: up{job=~".*synod.*"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer."
+          description: Start or replace it.
+      - alert: SynodNoQuorum
+        # The second half holds when too few servers answer to report the first.
+        expr: synod_blocked == 1 or avg without (instance, pod) (up{job=~".*synod.*"}) <= 0.5
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Nothing can be written at {{ or $labels.instance $labels.job }}."
+          description: "`synod status` says what is missing."
+      - alert: SynodWritesStuck
+        expr: synod_write_gap_seconds > 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Writes wait at {{ $labels.instance }}, and none is answered."
+          description: "`synod status` says what is missing."
+      - alert: SynodVoterMissing
+        expr: synod_voters_live < synod_voters
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not hear every voter."
+          description: Start or replace the one that `synod status` names, or check the network.
+      - alert: SynodOneDiskIsQuorum
+        expr: synod_quorum_disks == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "One lost disk can lose writes of {{ $labels.job }}."
+          description: Start or add servers.
+      - alert: SynodNearlyFull
+        expr: synod_data_bytes / synod_quota_bytes > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the quota."
+          description: Delete keys, or raise quota_bytes.
+      - alert: SynodMemoryNearlyFull
+        expr: synod_data_bytes / synod_data_max_bytes > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of the data that the memory holds."
+          description: Delete keys, or add memory.
+      - alert: SynodHistoryCut
+        expr: increase(synod_retention_cuts_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} keeps history shorter than asked."
+          description: "`synod status` names the limit to raise."
+      - alert: SynodSlowDisk
+        expr: histogram_quantile(0.99, rate(synod_log_commit_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow."
+          description: Look for other programs that use it.
+      - alert: SynodAuditLinesLost
+        expr: increase(synod_audit_lost_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The audit log of {{ $labels.instance }} loses lines."
+          description: Make room on its disk, or use a faster one.
+      - alert: SynodFrequentElections
+        # A rolling restart may move the coordinator once for each server.
+        expr: increase(synod_coordinator_changes_total[15m]) > synod_voters + 1
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} sees the coordinator change again and again."
+          description: Check the network, and whether the machines are overloaded.

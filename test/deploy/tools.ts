@@ -1,0 +1,34 @@
+/** The programs that judge the files of deploy/. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { ROOT, type RunOptions, runProgram } from "../support/processes.js";
+
+export const DEPLOY = join(ROOT, "deploy");
+export const CHART = join(DEPLOY, "chart");
+export const ALERTS = join(CHART, "alerts.yaml");
+
+const SOURCES = {
+  buildah: "Debian: buildah",
+  umoci: "Debian: umoci",
+  promtool: "Debian: prometheus",
+  "systemd-analyze": "Debian: systemd",
+  helm: "conda-forge: kubernetes-helm",
+  kubectl: "conda-forge: kubernetes-client",
+  "kube-apiserver": "conda-forge: kubernetes-server",
+  "docker-compose": "conda-forge: docker-compose",
+};
+export type Tool = keyof typeof SOURCES;
+export const TOOLS = Object.keys(SOURCES) as readonly Tool[];
+
+/** A sentence that says where to get the program, or false if it is there. */
+export function missing(tool: Tool): string | false {
+  return spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0 && `${tool} is NOT INSTALLED (${SOURCES[tool]})`;
+}
+
+/** The output of a command that must succeed. */
+export async function output([command = "", ...args]: readonly string[], options: RunOptions = {}): Promise<string> {
+  const { status, stdout, stderr } = await runProgram(command, args, { withinMs: 600_000, ...options });
+  assert.equal(status, 0, `${command} ${args.join(" ")}\n${stdout}${stderr}`);
+  return stdout;
+}
