@@ -10,11 +10,13 @@ const WIRE_BYTES = 2;
 const WIRE_32 = 5;
 const FIELD_SHIFT = 3;
 const WIRE_MASK = 7;
-/** A protobuf varint has at most ten bytes. */
-const VARINT_BITS_MAX = 70;
+const VARINT_BYTES_MAX = 10;
 const TWO_32 = 2 ** 32;
 /** In place of a byte that is missing. */
 const CUT = 0x100;
+
+/** Joins 64 bits: arithmetic on a bigint allocates at each step. */
+const halves = new DataView(new ArrayBuffer(8));
 
 /** The tag of a field whose values are numbers. */
 export const numberTag = (field: number): number => (field << FIELD_SHIFT) | WIRE_VARINT;
@@ -26,6 +28,9 @@ export class FieldReader {
   /** The tag of the current field. */
   tag = 0;
   private input: Uint8Array = EMPTY_BYTES;
+  /** Where the input lies. Asking an array for its buffer is a call into the runtime. */
+  private buffer: ArrayBufferLike = EMPTY_BYTES.buffer;
+  private offset = 0;
   private at = 0;
   private end = 0;
   /** The nesting depth of the current message. */
@@ -33,6 +38,8 @@ export class FieldReader {
 
   begin(input: Uint8Array): this {
     this.input = input;
+    this.buffer = input.buffer;
+    this.offset = input.byteOffset;
     this.at = 0;
     this.end = input.length;
     this.depth = 0;
@@ -54,10 +61,10 @@ export class FieldReader {
   /** A view of the bytes of the field. */
   bytes(): Uint8Array {
     const length = this.short();
-    const { input, at } = this;
+    const { at } = this;
     this.pass(length);
     // Not subarray: a Buffer's makes another Buffer, at twice the price.
-    return new Uint8Array(input.buffer, input.byteOffset + at, length);
+    return new Uint8Array(this.buffer, this.offset + at, length);
   }
 
   /** The message in the field, as `read` reads it to its end. */
@@ -83,9 +90,9 @@ export class FieldReader {
   number(): number {
     const { input } = this;
     let value = 0;
-    for (let shift = 0; shift < VARINT_BITS_MAX; shift += 7) {
+    for (let count = 0, scale = 1; count < VARINT_BYTES_MAX; count++, scale *= 0x80) {
       const byte = this.at < this.end ? (input[this.at++] as number) : CUT;
-      value += (byte & 0x7f) * 2 ** shift;
+      value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
         return value <= Number.MAX_SAFE_INTEGER ? value : Number.POSITIVE_INFINITY;
       }
@@ -138,11 +145,15 @@ export class FieldReader {
 
   /** The 64 bits of the number that was read from `from` on. */
   private bits(from: number): bigint {
-    let bits = 0n;
-    for (let at = from; at < this.at; at++) {
-      bits |= BigInt((this.input[at] as number) & 0x7f) << BigInt(7 * (at - from));
+    let low = 0;
+    let high = 0;
+    for (let at = this.at - 1; at >= from; at--) {
+      high = (high << 7) | (low >>> 25);
+      low = (low << 7) | ((this.input[at] as number) & 0x7f);
     }
-    return BigInt.asIntN(64, bits);
+    halves.setInt32(0, high);
+    halves.setInt32(4, low);
+    return halves.getBigInt64(0);
   }
 
   private pass(length: number): void {

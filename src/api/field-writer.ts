@@ -14,6 +14,9 @@ const TWO_56 = 1n << 56n;
 /** The most overhead that a field can have: a tag, and ten bytes of a number or five of a length. */
 export const FIELD_BYTES_MAX = 11;
 
+/** Splits 64 bits: arithmetic on a bigint allocates at each step. */
+const halves = new DataView(new ArrayBuffer(8));
+
 /** The size of the varint for a length, which has at most 32 bits. */
 function varintLength(value: number): number {
   let length = 1;
@@ -72,16 +75,18 @@ export class FieldWriter {
 
   /** Any 64 bits. */
   int64(field: number, value: bigint): this {
-    const short = Number(value);
-    if (short >= 0 && short <= Number.MAX_SAFE_INTEGER) {
-      return this.number(field, short); // several times as fast
+    if (value === 0n) {
+      return this;
     }
     this.bytes[this.at++] = (field << FIELD_SHIFT) | WIRE_VARINT;
-    let rest = BigInt.asUintN(64, value);
-    for (; rest >= 0x80n; rest >>= 7n) {
-      this.bytes[this.at++] = Number(rest & 0x7fn) | 0x80;
+    halves.setBigInt64(0, value);
+    let high = halves.getUint32(0);
+    let low = halves.getUint32(4);
+    for (; high !== 0 || low >= 0x80; high >>>= 7) {
+      this.bytes[this.at++] = low | 0x80;
+      low = ((low >>> 7) | (high << 25)) >>> 0;
     }
-    this.bytes[this.at++] = Number(rest);
+    this.bytes[this.at++] = low;
     return this;
   }
 

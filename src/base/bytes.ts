@@ -139,7 +139,7 @@ export class ByteWriter {
 
   /** Any 64 bits, as clients send them: lease and member ids exceed 2^53. */
   big64(value: bigint): this {
-    scratch.setBigUint64(0, BigInt.asUintN(64, value), true);
+    scratch.setBigUint64(0, value, true);
     return this.eight();
   }
 
@@ -249,13 +249,19 @@ export class ByteWriter {
   }
 }
 
+/** Four bytes as a signed number. */
+function wordAt(bytes: Uint8Array, at: number): number {
+  return (bytes[at] as number) | ((bytes[at + 1] as number) << 8) | ((bytes[at + 2] as number) << 16) | ((bytes[at + 3] as number) << 24);
+}
+
 /** Reads what `ByteWriter` wrote. `bytes` and `raw` return views into the input, not copies. Throws `MalformedBytes`. */
 export class ByteReader {
   private readonly input: Uint8Array;
   private at = 0;
 
   constructor(input: Uint8Array) {
-    this.input = input;
+    // A view of one of Node's Buffers is a Buffer again, at twice the price.
+    this.input = input.constructor === Uint8Array ? input : new Uint8Array(input.buffer, input.byteOffset, input.length);
   }
 
   get remaining(): number {
@@ -271,7 +277,7 @@ export class ByteReader {
   }
 
   u32(): number {
-    return this.word() >>> 0;
+    return wordAt(this.input, this.take(4)) >>> 0;
   }
 
   u64(): number {
@@ -297,9 +303,14 @@ export class ByteReader {
   }
 
   varint(): number {
-    let value = 0;
-    let scale = 1;
-    for (let i = 0; i < 8; i++) {
+    const first = this.u8();
+    return first < 0x80 ? first : this.longVarint(first & 0x7f);
+  }
+
+  private longVarint(lowest: number): number {
+    let value = lowest;
+    let scale = 0x80;
+    for (let i = 1; i < 8; i++) {
       const byte = this.u8();
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
@@ -333,11 +344,16 @@ export class ByteReader {
   /** Skips `count` bytes, and returns where they begin in the input. */
   take(count: number): number {
     const from = this.at;
-    if (count > this.remaining) {
-      throw new MalformedBytes(`needs ${count} bytes at ${from}, has ${this.remaining}`);
+    if (count > this.input.length - from) {
+      this.failToTake(count);
     }
     this.at = from + count;
     return from;
+  }
+
+  /** Apart from `take`, which must be small enough to be inlined everywhere. */
+  private failToTake(count: number): never {
+    throw new MalformedBytes(`needs ${count} bytes at ${this.at}, has ${this.remaining}`);
   }
 
   raw(length: number): Uint8Array {
@@ -364,16 +380,10 @@ export class ByteReader {
     }
   }
 
-  /** Four bytes as a signed number. */
-  private word(): number {
-    const { input } = this;
-    const at = this.take(4);
-    return (input[at] as number) | ((input[at + 1] as number) << 8) | ((input[at + 2] as number) << 16) | ((input[at + 3] as number) << 24);
-  }
-
   private eight(): DataView {
-    scratch.setInt32(0, this.word(), true);
-    scratch.setInt32(4, this.word(), true);
+    const at = this.take(8);
+    scratch.setInt32(0, wordAt(this.input, at), true);
+    scratch.setInt32(4, wordAt(this.input, at + 4), true);
     return scratch;
   }
 }

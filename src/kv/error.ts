@@ -105,3 +105,8 @@ export function errorKindOf(number: number): KvErrorKind {
   }
   return kind;
 }
+
+/** Tells an error from a result, both of which have a kind. */
+export function isKvError(outcome: { readonly kind: string }): outcome is KvError {
+  return "limit" in outcome;
+}

@@ -157,12 +157,11 @@ export type Compare = { readonly result: CompareResult; readonly key: Uint8Array
 
 /** A put as a command, or as an operation of a transaction. */
 export type PutOperation = { readonly kind: "put" } & PutRequest;
-
-export type Operation =
-  | PutOperation
-  | ({ readonly kind: "deleteRange" } & DeleteRangeRequest)
-  | ({ readonly kind: "range" } & RangeRequest)
-  | ({ readonly kind: "txn" } & TxnRequest);
+export type DeleteRangeOperation = { readonly kind: "deleteRange" } & DeleteRangeRequest;
+export type RangeOperation = { readonly kind: "range" } & RangeRequest;
+export type TxnOperation = { readonly kind: "txn" } & TxnRequest;
+/** Each is made as one literal, with its kind: a spread costs more than all the rest of a small transaction. */
+export type Operation = PutOperation | DeleteRangeOperation | RangeOperation | TxnOperation;
 
 export type TxnRequest = {
   readonly compares: readonly Compare[];

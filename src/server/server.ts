@@ -78,6 +78,11 @@ export function commandBytesMax({ batchBytesMax }: LevelRules): number {
   return batchBytesMax - 1024;
 }
 
+/** The lowest level that takes a command of this size. */
+function levelOfSize(bytes: number): number | undefined {
+  return bytes <= commandBytesMax(rulesOf(LEVEL_MIN)) ? LEVEL_MIN : lowestLevel((rules) => bytes <= commandBytesMax(rules));
+}
+
 export type Identity = {
   readonly clusterId: ClusterId;
   readonly lineage: Lineage;
@@ -230,7 +235,7 @@ export class Server {
       caller !== NOBODY && (rulesOf(level).hasUsers || command.kind === "auth")
         ? encodeSigned({ caller, passwordStamp: stampOf(store.auth, caller) }, command, this.arena.take)
         : encodeCommand(command, this.arena.take);
-    const levelBySize = lowestLevel((rules) => encoded.length <= commandBytesMax(rules));
+    const levelBySize = levelOfSize(encoded.length);
     if (levelBySize === undefined) {
       const text = `The write takes ${encoded.length} bytes, at most ${commandBytesMax(rulesOf(LEVEL_MAX))} are allowed. Nothing was written.`;
       waiter.fail(new StoreError("too-large", "not-applied", text));

@@ -4,7 +4,7 @@ import { rulesOf } from "../../base/levels.js";
 import { applyAuth } from "../auth/apply-auth.js";
 import { type Caller, NOBODY } from "../auth/model.js";
 import { checkApplied } from "../auth/rights.js";
-import { kvError } from "../error.js";
+import { isKvError, kvError } from "../error.js";
 import { applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.js";
 import { type DeleteRangeRequest, type PutRequest, revision, type TxnRequest } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
@@ -17,7 +17,11 @@ import { checkDeleteRange, checkPut, checkTxn } from "./txn-check.js";
 import { checkExisting, checkLease, WriteSet } from "./write.js";
 
 /** Applies one command of a session that belongs to `owner`. Rights come first, because other refusals reveal the state. */
-export function* applyCommand(context: ApplyContext, command: Command, owner: Caller): Sliced<Reply> {
+export function applyCommand(context: ApplyContext, command: Command, owner: Caller): Sliced<Reply> {
+  return command.kind === "txn" && !context.auth.isEnabled ? applyTxn(context, command) : applyAny(context, command, owner);
+}
+
+function* applyAny(context: ApplyContext, command: Command, owner: Caller): Sliced<Reply> {
   const { mvcc, sessions, auth } = context;
   const denied = auth.isEnabled ? yield* checkApplied(context, command, owner) : undefined;
   if (denied !== undefined) {
@@ -95,12 +99,12 @@ function* applyDeleteRange(context: ApplyContext, request: DeleteRangeRequest): 
   }
   const writes = writeSetOf(context);
   const result = yield* writes.deleteRange(request);
-  if ("kind" in result) {
+  if (isKvError(result)) {
     yield* writes.rollBack();
     return refusal(mvcc, result);
   }
   writes.commit();
-  return { kind: "deleteRange", ...result };
+  return result;
 }
 
 function* applyTxn(context: ApplyContext, txn: TxnRequest): Sliced<Reply> {
@@ -111,7 +115,7 @@ function* applyTxn(context: ApplyContext, txn: TxnRequest): Sliced<Reply> {
     return refusal(mvcc, refused);
   }
   const result = yield* runTxn(writeSetOf(context), txn, context.quota);
-  return "kind" in result ? refusal(mvcc, result) : { kind: "txn", ...result };
+  return isKvError(result) ? refusal(mvcc, result) : result;
 }
 
 function* applyExpire(context: ApplyContext, usedBelowSlot: number): Sliced<Reply> {

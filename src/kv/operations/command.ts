@@ -118,21 +118,26 @@ function isPlainPut(put: PutRequest): boolean {
   return put.prevKv !== true && put.ignoreValue !== true && put.ignoreLease !== true && (put.lease ?? NO_LEASE) === NO_LEASE;
 }
 
-/** Estimates the encoded size, because growing the buffer costs more than the encoding itself. */
-function roomFor(command: Command): number {
-  if (command.kind === "put") {
-    return 64 + command.key.length + command.value.length;
-  }
-  return command.kind === "txn" ? 512 : 64;
-}
+/** Commands are written here, and copied once their size is known. */
+const SCRATCH_BYTES = 256 * 1024;
+let scratch = new ByteWriter(SCRATCH_BYTES);
 
-/** The command as bytes for a BatchBuilder; `allocate` gives room for a plain put, the hot path. */
+/** The command as bytes for a BatchBuilder, in what `allocate` gives for its length. */
 export function encodeCommand(command: Command, allocate: (length: number) => Uint8Array = newArray): Uint8Array {
   if (command.kind === "put" && isPlainPut(command)) {
     return encodePlainPut(command.key, command.value, allocate);
   }
-  const writer = new ByteWriter(roomFor(command));
-  writer.u8(COMMAND_TAG["countsHistory" in command ? "setQuotaWithHistory" : command.kind]);
+  const written = writeCommand(scratch.rewind(), command).finish();
+  if (written.length > SCRATCH_BYTES) {
+    scratch = new ByteWriter(SCRATCH_BYTES);
+  }
+  const encoded = allocate(written.length);
+  encoded.set(written);
+  return encoded;
+}
+
+function writeCommand(writer: ByteWriter, command: Command): ByteWriter {
+  writer.u8(COMMAND_TAG[command.kind === "setQuota" && command.countsHistory === true ? "setQuotaWithHistory" : command.kind]);
   switch (command.kind) {
     case "put":
       writePut(writer, command);
@@ -179,7 +184,7 @@ export function encodeCommand(command: Command, allocate: (length: number) => Ui
     default:
       unreachable(command);
   }
-  return writer.finish();
+  return writer;
 }
 
 /** As `encodeCommand`, with a signature. */
@@ -189,10 +194,7 @@ export function encodeSigned(signature: Signature, command: Command, allocate: (
     signed = allocate(SIGNATURE_BYTES + length);
     return signed.subarray(SIGNATURE_BYTES);
   };
-  const body = encodeCommand(command, behindSignature);
-  if (signed.length === 0) {
-    behindSignature(body.length).set(body); // only a plain put is encoded in place
-  }
+  encodeCommand(command, behindSignature);
   signed[0] = SIGNATURE_TAG;
   for (let i = 0; i < 4; i++) {
     signed[1 + i] = signature.caller >>> (8 * i);
@@ -234,9 +236,9 @@ function readBody(tag: number, reader: ByteReader): Command {
     case COMMAND_TAG.put:
       return readPut(reader);
     case COMMAND_TAG.deleteRange:
-      return { kind: "deleteRange", ...readDeleteRange(reader) };
+      return readDeleteRange(reader);
     case COMMAND_TAG.txn:
-      return { kind: "txn", ...readTxn(reader) };
+      return readTxn(reader);
     case COMMAND_TAG.compact:
       return { kind: "compact", revision: readInteger(reader) };
     case COMMAND_TAG.registerWithoutSecret:

@@ -22,18 +22,18 @@ function satisfies(result: CompareResult, order: number): boolean {
   }
 }
 
-/** The compared number of a version, or 0 for NO_ROW. Clients send any 64 bits, so numbers are compared as bigint. */
-function fieldOf(mvcc: Mvcc, row: Row, target: "version" | "create" | "mod" | "lease"): bigint {
+/** The compared number of a version, or 0 for NO_ROW. */
+function fieldOf(mvcc: Mvcc, row: Row, target: "version" | "create" | "mod" | "lease"): number | bigint {
   if (row === NO_ROW) {
-    return 0n;
+    return 0;
   }
   switch (target) {
     case "version":
-      return BigInt(mvcc.versions.versionOf(row));
+      return mvcc.versions.versionOf(row);
     case "create":
-      return BigInt(mvcc.versions.createRevisionOf(row));
+      return mvcc.versions.createRevisionOf(row);
     case "mod":
-      return BigInt(mvcc.versions.revisionOf(row));
+      return mvcc.versions.revisionOf(row);
     case "lease":
       return mvcc.versions.leaseOf(row);
   }
@@ -51,16 +51,14 @@ function holdsFor(mvcc: Mvcc, row: Row, compare: Compare): boolean {
     return satisfies(compare.result, compareBytes(bytes.subarray(valueFrom, valueFrom + valueLength), compare.operand));
   }
   const field = fieldOf(mvcc, row, compare.target);
-  return satisfies(compare.result, field === compare.operand ? 0 : field > compare.operand ? 1 : -1);
+  // An operand that a number cannot hold exactly is beyond every revision and version, rounded or not.
+  const operand = typeof field === "number" ? Number(compare.operand) : compare.operand;
+  return satisfies(compare.result, field === operand ? 0 : field > operand ? 1 : -1);
 }
 
 /** Whether every key of the compare's range satisfies it at the visible revision; a range without keys is like one absent key. */
-function* evaluate(mvcc: Mvcc, compare: Compare, budget: Budget): Sliced<boolean> {
+function* holdsForRange(mvcc: Mvcc, compare: Compare, budget: Budget): Sliced<boolean> {
   const at = mvcc.visibleRevision;
-  if (compare.rangeEnd === undefined) {
-    budget.left--;
-    return holdsFor(mvcc, mvcc.readKey(compare.key, at), compare);
-  }
   const cursor = new IndexCursor(mvcc.index, compare.key, compare.rangeEnd);
   cursor.resume();
   let any = false;
@@ -82,10 +80,21 @@ function* evaluate(mvcc: Mvcc, compare: Compare, budget: Budget): Sliced<boolean
   return any || holdsFor(mvcc, NO_ROW, compare);
 }
 
-/** Whether all compares hold. */
-export function* evaluateAll(mvcc: Mvcc, compares: readonly Compare[], budget: Budget): Sliced<boolean> {
+/** Whether all compares of single keys hold. */
+export function keysHold(mvcc: Mvcc, compares: readonly Compare[], budget: Budget): boolean {
   for (const compare of compares) {
-    if (!(yield* evaluate(mvcc, compare, budget))) {
+    budget.left--;
+    if (compare.rangeEnd === undefined && !holdsFor(mvcc, mvcc.readKey(compare.key, mvcc.visibleRevision), compare)) {
+      return false;
+    }
+  }
+  return true;
+}
+
+/** Whether all compares of ranges hold. */
+export function* rangesHold(mvcc: Mvcc, compares: readonly Compare[], budget: Budget): Sliced<boolean> {
+  for (const compare of compares) {
+    if (compare.rangeEnd !== undefined && !(yield* holdsForRange(mvcc, compare, budget))) {
       return false;
     }
   }

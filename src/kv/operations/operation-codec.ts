@@ -9,13 +9,16 @@ import { TXN_OPERATIONS_MAX } from "../limits.js";
 import type {
   Compare,
   CompareResult,
+  DeleteRangeOperation,
   DeleteRangeRequest,
   Operation,
   PutOperation,
   PutRequest,
+  RangeOperation,
   RangeRequest,
   SortOrder,
   SortTarget,
+  TxnOperation,
   TxnRequest,
 } from "../model.js";
 import { leaseId, NO_LEASE } from "../model.js";
@@ -82,14 +85,22 @@ export function writeDeleteRange(writer: ByteWriter, request: DeleteRangeRequest
 }
 
 /** Key and end are views into the input. */
-export function readDeleteRange(reader: ByteReader): DeleteRangeRequest {
+export function readDeleteRange(reader: ByteReader): DeleteRangeOperation {
   const flags = reader.u8();
   if (flags > DELETE_FLAGS_KNOWN) {
     throw new MalformedBytes(`delete flags ${flags}`);
   }
   const key = reader.bytes();
   const prevKv = (flags & DELETE_FLAG.prevKv) !== 0;
-  return (flags & DELETE_FLAG.rangeEnd) === 0 ? { key, prevKv } : { key, rangeEnd: reader.bytes(), prevKv };
+  return withEnd({ kind: "deleteRange", key, prevKv }, (flags & DELETE_FLAG.rangeEnd) === 0 ? undefined : reader.bytes());
+}
+
+/** Gives a new request its end, if it has one. */
+export function withEnd<T extends { readonly key: Uint8Array; rangeEnd?: Uint8Array }>(request: T, end: Uint8Array | undefined): T {
+  if (end !== undefined) {
+    request.rangeEnd = end;
+  }
+  return request;
 }
 
 /** Reads a number that was written as an integer, and checks that it is one. */
@@ -122,10 +133,12 @@ function readCompare(reader: ByteReader): Compare {
   const result = pick(RESULTS, reader.u8(), "compare result");
   const target = pick(TARGETS, reader.u8(), "compare target");
   const key = reader.bytes();
-  const keys = reader.boolean() ? { key, rangeEnd: reader.bytes() } : { key };
-  return target === "value"
-    ? { result, ...keys, target, operand: reader.bytes() }
-    : { result, ...keys, target, operand: BigInt.asIntN(64, reader.big64()) };
+  const end = reader.boolean() ? reader.bytes() : undefined;
+  const compare: Compare =
+    target === "value"
+      ? { result, key, target, operand: reader.bytes() }
+      : { result, key, target, operand: BigInt.asIntN(64, reader.big64()) };
+  return withEnd(compare, end);
 }
 
 function writeRange(writer: ByteWriter, range: RangeRequest): void {
@@ -143,15 +156,16 @@ function writeRange(writer: ByteWriter, range: RangeRequest): void {
   writer.f64(range.minCreateRevision ?? 0).f64(range.maxCreateRevision ?? 0);
 }
 
-function readRange(reader: ByteReader): RangeRequest {
+function readRange(reader: ByteReader): RangeOperation {
   const flags = reader.u8();
   if (flags > 7) {
     throw new MalformedBytes(`range flags ${flags}`);
   }
   const key = reader.bytes();
-  const keys = (flags & RANGE_FLAG.rangeEnd) === 0 ? { key } : { key, rangeEnd: reader.bytes() };
-  return {
-    ...keys,
+  const end = (flags & RANGE_FLAG.rangeEnd) === 0 ? undefined : reader.bytes();
+  const range: RangeOperation = {
+    kind: "range",
+    key,
     countOnly: (flags & RANGE_FLAG.countOnly) !== 0,
     keysOnly: (flags & RANGE_FLAG.keysOnly) !== 0,
     sortOrder: pick(SORT_ORDERS, reader.u8(), "sort order"),
@@ -163,22 +177,22 @@ function readRange(reader: ByteReader): RangeRequest {
     minCreateRevision: readInteger(reader),
     maxCreateRevision: readInteger(reader),
   };
+  return withEnd(range, end);
 }
 
 function writeOperation(writer: ByteWriter, operation: Operation): void {
-  writer.u8(OPERATION_TAG[operation.kind]);
   switch (operation.kind) {
     case "put":
-      writePut(writer, operation);
+      writePut(writer.u8(OPERATION_TAG.put), operation);
       return;
     case "deleteRange":
-      writeDeleteRange(writer, operation);
+      writeDeleteRange(writer.u8(OPERATION_TAG.deleteRange), operation);
       return;
     case "range":
-      writeRange(writer, operation);
+      writeRange(writer.u8(OPERATION_TAG.range), operation);
       return;
     case "txn":
-      writeTxn(writer, operation);
+      writeTxn(writer.u8(OPERATION_TAG.txn), operation);
       return;
     default:
       unreachable(operation);
@@ -191,11 +205,11 @@ function readOperation(reader: ByteReader, depth: number): Operation {
     case OPERATION_TAG.put:
       return readPut(reader);
     case OPERATION_TAG.deleteRange:
-      return { kind: "deleteRange", ...readDeleteRange(reader) };
+      return readDeleteRange(reader);
     case OPERATION_TAG.range:
-      return { kind: "range", ...readRange(reader) };
+      return readRange(reader);
     case OPERATION_TAG.txn:
-      return { kind: "txn", ...readTxn(reader, depth + 1) };
+      return readTxn(reader, depth + 1);
     default:
       throw new MalformedBytes(`operation of kind ${tag}`);
   }
@@ -209,8 +223,12 @@ function writeOperations(writer: ByteWriter, operations: readonly Operation[]): 
 }
 
 function readOperations(reader: ByteReader, depth: number): readonly Operation[] {
+  const count = reader.varint();
+  if (count === 1) {
+    return [readOperation(reader, depth)]; // `push` would allocate for seventeen
+  }
   const operations: Operation[] = [];
-  for (let left = reader.varint(); left > 0; left--) {
+  for (let left = count; left > 0; left--) {
     operations.push(readOperation(reader, depth));
   }
   return operations;
@@ -227,7 +245,7 @@ export function writeTxn(writer: ByteWriter, txn: TxnRequest): void {
 }
 
 /** Byte fields are views into the input. `depth` is 0 for a transaction that is not nested. */
-export function readTxn(reader: ByteReader, depth = 0): TxnRequest {
+export function readTxn(reader: ByteReader, depth = 0): TxnOperation {
   if (depth > TXN_OPERATIONS_MAX) {
     throw new MalformedBytes(`transactions nested more than ${TXN_OPERATIONS_MAX} deep`);
   }
@@ -236,5 +254,5 @@ export function readTxn(reader: ByteReader, depth = 0): TxnRequest {
     compares.push(readCompare(reader));
   }
   const success = readOperations(reader, depth);
-  return { compares, success, failure: readOperations(reader, depth) };
+  return { kind: "txn", compares, success, failure: readOperations(reader, depth) };
 }

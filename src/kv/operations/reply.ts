@@ -5,17 +5,7 @@
 import { unreachable } from "../../base/assert.js";
 import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
 import { errorKindOf, errorNumber, type KvError } from "../error.js";
-import type {
-  DeleteRangeResult,
-  LeaseId,
-  OperationResult,
-  Pair,
-  PutResult,
-  RangeResult,
-  Revision,
-  SessionId,
-  TxnResult,
-} from "../model.js";
+import type { DeleteRangeResult, LeaseId, OperationResult, Pair, PutResult, Revision, SessionId, TxnResult } from "../model.js";
 import { leaseId, revision, sessionId } from "../model.js";
 
 /** `revision` is the store's after the command. A refusal changed nothing. */
@@ -34,6 +24,8 @@ export type Reply =
   /** `authRevision` is that after the change, and `slot` the one that made it. */
   | { readonly kind: "auth"; readonly revision: Revision; readonly authRevision: number; readonly slot: number }
   | { readonly kind: "error"; readonly revision: Revision; readonly error: KvError };
+
+type WriteResult = Exclude<OperationResult, { readonly kind: "range" }>;
 
 /** Receives each reply in the order of application. The reply may be kept. Must not call the store. */
 export interface ReplySink {
@@ -127,36 +119,36 @@ function writeResult(writer: ByteWriter, result: OperationResult): void {
   }
 }
 
-function readPut(reader: ByteReader, at: Revision): PutResult {
-  const [previous] = readPairs(reader);
-  return previous === undefined ? { revision: at } : { revision: at, previous };
+function readPut(reader: ByteReader, at: Revision): WriteResult {
+  const previous = readPairs(reader)[0];
+  return previous === undefined ? { kind: "put", revision: at } : { kind: "put", revision: at, previous };
 }
 
-function readDelete(reader: ByteReader, at: Revision): DeleteRangeResult {
+function readDelete(reader: ByteReader, at: Revision): WriteResult {
   const deleted = reader.varint();
-  return { revision: at, deleted, previous: readPairs(reader) };
+  return { kind: "deleteRange", revision: at, deleted, previous: readPairs(reader) };
 }
 
-function readRange(reader: ByteReader, at: Revision): RangeResult {
+function readRange(reader: ByteReader, at: Revision): OperationResult {
   const more = reader.boolean();
   const count = reader.varint();
-  return { revision: at, more, count, pairs: readPairs(reader) };
+  return { kind: "range", revision: at, more, count, pairs: readPairs(reader) };
 }
 
-function readTxn(reader: ByteReader, at: Revision): TxnResult {
+function readTxn(reader: ByteReader, at: Revision): WriteResult {
   const succeeded = reader.boolean();
   const results: OperationResult[] = [];
   for (let left = reader.varint(); left > 0; left--) {
     results.push(readResult(reader));
   }
-  return { revision: at, succeeded, results };
+  return { kind: "txn", revision: at, succeeded, results };
 }
 
 function readResult(reader: ByteReader): OperationResult {
   const tag = reader.u8();
   const at = revision(reader.varint());
   if (tag === TAG.range) {
-    return { kind: "range", ...readRange(reader, at) };
+    return readRange(reader, at);
   }
   const write = readWrite(reader, tag, at);
   if (write === undefined) {
@@ -166,14 +158,14 @@ function readResult(reader: ByteReader): OperationResult {
 }
 
 /** Reads the result of a write, alone or in a transaction; undefined if the tag is not that of a write. */
-function readWrite(reader: ByteReader, tag: number, at: Revision): Exclude<OperationResult, { readonly kind: "range" }> | undefined {
+function readWrite(reader: ByteReader, tag: number, at: Revision): WriteResult | undefined {
   switch (tag) {
     case TAG.put:
-      return { kind: "put", ...readPut(reader, at) };
+      return readPut(reader, at);
     case TAG.deleteRange:
-      return { kind: "deleteRange", ...readDelete(reader, at) };
+      return readDelete(reader, at);
     case TAG.txn:
-      return { kind: "txn", ...readTxn(reader, at) };
+      return readTxn(reader, at);
     default:
       return undefined;
   }

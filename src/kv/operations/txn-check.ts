@@ -68,9 +68,13 @@ function checkShape(txn: TxnRequest, budget: number, flaws: Flaws, keyBytesMax: 
       return refused;
     }
   }
-  for (const operation of [...txn.success, ...txn.failure]) {
-    const refused = checkOperation(operation, budget - most, flaws, keyBytesMax);
-    const flaw = flaws.get(operation);
+  return checkOperations(txn.success, budget - most, flaws, keyBytesMax) ?? checkOperations(txn.failure, budget - most, flaws, keyBytesMax);
+}
+
+function checkOperations(operations: readonly Operation[], budget: number, flaws: Flaws, keyBytesMax: number): KvError | undefined {
+  for (const operation of operations) {
+    const refused = checkOperation(operation, budget, flaws, keyBytesMax);
+    const flaw = flaws.size === 0 ? undefined : flaws.get(operation);
     if (refused !== undefined || flaw !== undefined) {
       return refused ?? (flaw && kvError(flaw));
     }
@@ -91,14 +95,16 @@ function checkOperation(operation: Operation, budget: number, flaws: Flaws, keyB
 }
 
 function checkBranches({ success, failure }: TxnRequest): KvError | undefined {
-  return [success, failure].every((branch) => isAlone(branch) || putsDistinctKeys(branch) || new BranchWrites().collect(branch))
-    ? undefined
-    : kvError("duplicate-key");
+  return isSound(success) && isSound(failure) ? undefined : kvError("duplicate-key");
+}
+
+function isSound(branch: readonly Operation[]): boolean {
+  return isAlone(branch) || putsDistinctKeys(branch) || new BranchWrites().collect(branch);
 }
 
 /** Whether a branch has at most one plain operation, so that no writes can conflict. This is the common case. */
-function isAlone([first, second]: readonly Operation[]): boolean {
-  return second === undefined && first?.kind !== "txn";
+function isAlone(branch: readonly Operation[]): boolean {
+  return branch.length === 0 || (branch.length === 1 && branch[0]?.kind !== "txn");
 }
 
 /** Whether a branch only puts, and no two of its keys have the same checksum. This is the common case of a bulk load. */

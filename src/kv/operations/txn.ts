@@ -4,99 +4,66 @@
  * writes. A refusal at any point leaves no trace.
  */
 import { assert } from "../../base/assert.js";
-import type { KvError } from "../error.js";
+import { isKvError, type KvError } from "../error.js";
 import {
+  type Compare,
   type Operation,
   type OperationResult,
   type Pair,
-  type PutOperation,
   type PutRequest,
   type RangeRequest,
   type Revision,
   revision,
+  type TxnOperation,
   type TxnRequest,
   type TxnResult,
 } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { Rows } from "../versions/rows.js";
 import type { Budget, Sliced } from "./budget.js";
-import { evaluateAll } from "./compare.js";
+import { keysHold, rangesHold } from "./compare.js";
 import type { Quota } from "./quota.js";
 import { checkRange, RangeWork } from "./range.js";
 import { checkExisting, checkLease, WriteSet } from "./write.js";
 
 /** The result of a transaction while it is being filled. */
 type OpenResult = { readonly kind: "txn"; revision: Revision; readonly succeeded: boolean; readonly results: OperationResult[] };
-type SimpleOperation = Exclude<Operation, { readonly kind: "txn" }>;
-/** One step of a plan: run an operation, or open a nested transaction that later steps fill. Either result is appended to `results`. */
-type Step =
-  | { readonly kind: "run"; readonly operation: SimpleOperation; readonly results: OperationResult[] }
-  | { readonly kind: "open"; readonly nested: OpenResult; readonly results: OperationResult[] };
-type Plan = { readonly top: OpenResult; readonly steps: readonly Step[] };
-/** A branch whose operations were planned up to `at`. */
-type Branch = { readonly operations: readonly Operation[]; readonly results: OperationResult[]; at: number };
+/** An operation to run, or the result of a nested transaction that later steps fill. Either result is appended to `results`. */
+type Step = { readonly operation: Exclude<Operation, TxnOperation> | OpenResult; readonly results: OperationResult[] };
 
-function* choose(mvcc: Mvcc, txn: TxnRequest, budget: Budget): Sliced<OpenResult> {
-  const succeeded = yield* evaluateAll(mvcc, txn.compares, budget);
-  return { kind: "txn", revision: revision(mvcc.visibleRevision), succeeded, results: [] };
-}
+const hasRange = ({ rangeEnd }: Compare): boolean => rangeEnd !== undefined;
 
-function branchOf(txn: TxnRequest, result: OpenResult): Branch {
-  return { operations: result.succeeded ? txn.success : txn.failure, results: result.results, at: 0 };
-}
-
-/** Answers the compares on the way and lays the chosen branches out as one list, in the order in which they will run. */
-function* makePlan(mvcc: Mvcc, txn: TxnRequest, budget: Budget): Sliced<Plan> {
-  const top = yield* choose(mvcc, txn, budget);
-  const steps: Step[] = [];
-  const open: Branch[] = [branchOf(txn, top)];
-  for (let branch = open.at(-1); branch !== undefined; branch = open.at(-1)) {
-    const operation = branch.operations[branch.at++];
-    if (operation === undefined) {
-      open.pop();
-    } else if (operation.kind === "txn") {
-      const nested = yield* choose(mvcc, operation, budget);
-      steps.push({ kind: "open", nested, results: branch.results });
-      open.push(branchOf(operation, nested));
-    } else {
-      steps.push({ kind: "run", operation, results: branch.results });
-    }
+/** Answers the compares, and appends the chosen branches to `steps` in the order in which they will run. */
+function* plan(mvcc: Mvcc, txn: TxnRequest, steps: Step[], budget: Budget): Sliced<OpenResult> {
+  const { compares } = txn;
+  const succeeded = keysHold(mvcc, compares, budget) && (!compares.some(hasRange) || (yield* rangesHold(mvcc, compares, budget)));
+  const results: OperationResult[] = [];
+  const branch = succeeded ? txn.success : txn.failure;
+  for (let at = 0; at < branch.length; at++) {
+    const operation = branch[at] as Operation;
+    // A nested result is complete by the end of the command, so its own step may follow those that fill it.
+    const planned = operation.kind === "txn" ? yield* plan(mvcc, operation, steps, budget) : operation;
+    steps.push({ operation: planned, results });
   }
-  return { top, steps };
+  return { kind: "txn", revision: revision(mvcc.visibleRevision), succeeded, results };
 }
 
 /** Checks the operations against the state: puts first, then reads, as in etcd; then the quota, for all puts together. */
 function checkSteps(mvcc: Mvcc, steps: readonly Step[], quota: Quota): KvError | undefined {
   const puts: PutRequest[] = [];
-  for (const step of steps) {
-    if (step.kind === "run" && step.operation.kind === "put") {
-      const refused = checkExisting(mvcc, step.operation) ?? checkLease(mvcc, step.operation);
+  let unreadable: KvError | undefined;
+  for (const { operation } of steps) {
+    if (operation.kind === "put") {
+      const refused = checkExisting(mvcc, operation) ?? checkLease(mvcc, operation);
       if (refused !== undefined) {
         return refused;
       }
-      puts.push(step.operation);
+      puts.push(operation);
+    } else if (operation.kind === "range") {
+      unreadable ??= checkRange(mvcc, operation, mvcc.visibleRevision);
     }
   }
-  for (const step of steps) {
-    if (step.kind === "run" && step.operation.kind === "range") {
-      const refused = checkRange(mvcc, step.operation, mvcc.visibleRevision);
-      if (refused !== undefined) {
-        return refused;
-      }
-    }
-  }
-  return quota.admitPuts(puts);
-}
-
-function* runSliced(writes: WriteSet, operation: Exclude<SimpleOperation, PutOperation>): Sliced<OperationResult | KvError> {
-  switch (operation.kind) {
-    case "deleteRange": {
-      const result = yield* writes.deleteRange(operation);
-      return "kind" in result ? result : { kind: "deleteRange", ...result };
-    }
-    case "range":
-      return yield* runRange(writes, operation);
-  }
+  return unreadable ?? quota.admitPuts(puts);
 }
 
 function* runRange(writes: WriteSet, range: RangeRequest): Sliced<OperationResult | KvError> {
@@ -117,47 +84,45 @@ function* runRange(writes: WriteSet, range: RangeRequest): Sliced<OperationResul
     }
   }
   const result = work.result();
-  return "kind" in result ? result : { kind: "range", ...result, pairs, ...writes.listed(rows) };
-}
-
-function isError(result: OperationResult | KvError): result is KvError {
-  return "limit" in result;
+  return "kind" in result
+    ? result
+    : writes.listed({ kind: "range", revision: result.revision, pairs, more: result.more, count: result.count }, rows);
 }
 
 /** Runs a transaction whose shape was checked (`checkTxn`). A refusal has changed nothing. */
-export function* runTxn(writes: WriteSet, txn: TxnRequest, quota: Quota): Sliced<TxnResult | KvError> {
+export function* runTxn(writes: WriteSet, txn: TxnRequest, quota: Quota): Sliced<OpenResult | KvError> {
   const { mvcc, budget } = writes;
-  const { top, steps } = yield* makePlan(mvcc, txn, budget);
+  const steps: Step[] = [];
+  const top = yield* plan(mvcc, txn, steps, budget);
   const refused = checkSteps(mvcc, steps, quota);
   if (refused !== undefined) {
     return refused;
   }
-  for (const step of steps) {
-    if (step.kind === "open") {
-      step.results.push(step.nested);
-      continue;
-    }
-    const { operation } = step;
-    const result = operation.kind === "put" ? writes.put(operation) : yield* runSliced(writes, operation);
-    if (isError(result)) {
+  for (let at = 0; at < steps.length; at++) {
+    const { operation, results } = steps[at] as Step;
+    const result =
+      operation.kind === "put"
+        ? writes.put(operation)
+        : operation.kind === "txn"
+          ? operation
+          : yield* operation.kind === "range" ? runRange(writes, operation) : writes.deleteRange(operation);
+    if (isKvError(result)) {
       yield* writes.rollBack();
       return result;
     }
-    step.results.push(result);
+    results.push(result);
     if (budget.left <= 0) {
       yield;
     }
   }
-  const at = revision(writes.current);
-  for (const step of steps) {
-    if (step.kind === "open") {
-      step.nested.revision = at;
+  top.revision = revision(writes.current);
+  for (const { operation } of steps) {
+    if (operation.kind === "txn") {
+      operation.revision = top.revision;
     }
   }
   writes.commit();
-  mvcc.done.txns++;
-  top.revision = at;
-  return { revision: at, succeeded: top.succeeded, results: top.results };
+  return top;
 }
 
 /** Whether either branch, nested ones included, may write. */
@@ -181,5 +146,5 @@ export function* readTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota, budget: Budg
   const before = mvcc.log.end;
   const result = yield* runTxn(new WriteSet(mvcc, budget), txn, quota);
   assert(mvcc.log.end === before, "a read-only transaction writes nothing");
-  return result;
+  return isKvError(result) ? result : { revision: result.revision, succeeded: result.succeeded, results: result.results };
 }

@@ -9,9 +9,9 @@ import { REPLY_BYTES_MAX } from "../limits.js";
 import {
   type DeleteRangeRequest,
   type DeleteRangeResult,
-  type Listed,
   NO_LEASE,
   newFound,
+  type OperationResult,
   type Pair,
   type PutRequest,
   type PutResult,
@@ -109,11 +109,14 @@ export class WriteSet {
     const rows = new Rows(mvcc);
     const copies: Pair[] = [];
     rows.add(before);
-    return this.copy(rows, 0, copies) ?? { ...result, ...(copies[0] !== undefined && { previous: copies[0] }), ...this.listed(rows) };
+    return (
+      this.copy(rows, 0, copies) ??
+      this.listed(copies[0] === undefined ? result : { kind: "put", revision: result.revision, previous: copies[0] }, rows)
+    );
   }
 
   /** Deletes every key of the range that exists, earlier writes of this command included. */
-  *deleteRange(request: DeleteRangeRequest): Sliced<DeleteRangeResult | KvError> {
+  *deleteRange(request: DeleteRangeRequest): Sliced<(DeleteRangeResult & { readonly kind: "deleteRange" }) | KvError> {
     const { mvcc, budget } = this;
     const previous: Pair[] = [];
     const rows = request.prevKv === true ? new Rows(mvcc) : undefined;
@@ -142,7 +145,7 @@ export class WriteSet {
         cursor.resume();
       }
     }
-    return { revision: revision(this.current), deleted, previous, ...this.listed(rows) };
+    return this.listed({ kind: "deleteRange", revision: revision(this.current), deleted, previous }, rows);
   }
 
   /** Deletes the key whose newest version is `row`. */
@@ -168,9 +171,9 @@ export class WriteSet {
     return undefined;
   }
 
-  /** What a result has of `rows`, once they are counted. */
-  listed(rows: Rows | undefined): Listed | undefined {
-    return rows !== undefined && rows.length > 0 && this.replyBytes >= LONG_REPLY_BYTES ? { list: rows } : undefined;
+  /** `result` with what it has of `rows`, once they are counted. */
+  listed<const T extends OperationResult>(result: T, rows: Rows | undefined): T {
+    return rows !== undefined && rows.length > 0 && this.replyBytes >= LONG_REPLY_BYTES ? { ...result, list: rows } : result;
   }
 }
 

@@ -114,12 +114,12 @@ export class Session {
     this.executedEnd = Math.max(this.executedEnd, this.prunedTo);
   }
 
-  /** Advances `prunedTo` to at least `seq` while no reply is kept, and frees a large ring. */
+  /** Advances `prunedTo` to at least `seq` while no reply is kept, and frees a large ring. Servers are few and busy, and keep theirs. */
   jumpTo(seq: number): void {
     assert(this.kept === 0, "no reply is forgotten unseen");
     this.prunedTo = Math.max(this.prunedTo, seq);
     this.executedEnd = Math.max(this.executedEnd, this.prunedTo);
-    if (this.states.length > RING_KEPT_MAX) {
+    if (this.states.length > RING_KEPT_MAX && this.secret.length > 0) {
       this.states = new Uint8Array(RING_MIN);
       this.revisions = new Float64Array(RING_MIN);
       this.details = new Float64Array(RING_MIN);
@@ -166,7 +166,7 @@ export class Session {
   }
 
   private at(seq: number): number {
-    return seq % this.states.length;
+    return seq & (this.states.length - 1);
   }
 
   private grow(): void {
@@ -177,7 +177,7 @@ export class Session {
     const bytes: (Uint8Array | undefined)[] = [];
     for (let seq = this.prunedTo; seq < this.executedEnd; seq++) {
       const from = this.at(seq);
-      const to = seq % length;
+      const to = seq & (length - 1);
       states[to] = this.states[from] as number;
       revisions[to] = this.revisions[from] as number;
       details[to] = this.details[from] as number;

@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import type { HistoryReader } from "../kv-store.js";
-import { type HistoryEvent, revision } from "../model.js";
+import { type HistoryEvent, type Pair, revision } from "../model.js";
 import type { Mvcc } from "./mvcc.js";
 import type { Rows } from "./rows.js";
 import { NO_BYTES, NO_ROW, type Row } from "./versions.js";
@@ -61,10 +61,13 @@ export class HistoryWalk implements HistoryReader {
   event(withPrevious: boolean): HistoryEvent {
     const { mvcc, row } = this;
     const previous = withPrevious ? this.previous() : NO_ROW;
-    const before = previous === NO_ROW ? {} : { previous: mvcc.pairOf(previous) };
-    return this.isDelete
-      ? { kind: "delete", key: mvcc.versions.keyOf(row), modRevision: revision(this.revision), ...before }
-      : { kind: "put", pair: mvcc.pairOf(row), ...before };
+    const event: HistoryEvent & { previous?: Pair } = this.isDelete
+      ? { kind: "delete", key: mvcc.versions.keyOf(row), modRevision: revision(this.revision) }
+      : { kind: "put", pair: mvcc.pairOf(row) };
+    if (previous !== NO_ROW) {
+      event.previous = mvcc.pairOf(previous);
+    }
+    return event;
   }
 
   /** Adds the event's pair to `rows`, and the previous pair or a gap. */

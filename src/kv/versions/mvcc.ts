@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.js";
 import { KeyIndex } from "../index/key-index.js";
 import { LeaseTable } from "../leases/lease-table.js";
-import { EMPTY_REVISION, leaseId, type Pair, type Pin, revision } from "../model.js";
+import { EMPTY_REVISION, type LeaseId, type Pair, type Pin, revision } from "../model.js";
 import { addFreed, EventLog, subtractFreed } from "./event-log.js";
 import { Pins } from "./pins.js";
 import { RangeCounts } from "./range-counts.js";
@@ -203,7 +203,7 @@ export class Mvcc {
       createRevision: revision(versions.createRevisionOf(row)),
       modRevision: revision(versions.revisionOf(row)),
       version: versions.versionOf(row),
-      lease: leaseId(versions.leaseOf(row)),
+      lease: versions.leaseOf(row) as LeaseId,
     };
   }
 

@@ -1,5 +1,5 @@
 /**
- * Room for commands that live for a few milliseconds: many in one buffer, because an array of its own for each costs more than
+ * Room for commands and keys that live for a few milliseconds: many in one buffer, because an array of its own for each costs more than
  * filling it. A view keeps its whole buffer alive, so what is to stay longer must be copied.
  */
 import { uncleared } from "../../base/native.js";
@@ -23,5 +23,11 @@ export class Arena {
     const from = this.used;
     this.used += length;
     return this.buffer.subarray(from, this.used);
+  };
+
+  readonly copy = (bytes: Uint8Array): Uint8Array => {
+    const copy = this.take(bytes.length);
+    copy.set(bytes);
+    return copy;
   };
 }

@@ -8,16 +8,18 @@ import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
 import {
   type Compare,
   type CompareResult,
-  type DeleteRangeRequest,
+  type DeleteRangeOperation,
   type LeaseId,
   NO_LEASE,
   type Operation,
   type PutOperation,
-  type RangeRequest,
+  type RangeEnd,
+  type RangeOperation,
   type SortOrder,
   type SortTarget,
-  type TxnRequest,
+  type TxnOperation,
 } from "../../../kv/model.js";
+import { withEnd } from "../../../kv/operations/operation-codec.js";
 import type { Flaws } from "../../../kv/operations/txn-check.js";
 import { bytesTag, type FieldReader, numberTag } from "../../field-reader.js";
 import { refusal } from "../errors.js";
@@ -71,9 +73,9 @@ const ALL_OPERATIONS_MAX = 8 * TXN_OPERATIONS_MAX;
 /** Compares and two branches: a transaction that fills all three always fits. */
 const LISTS_OF_A_TXN = 3;
 
-type Writable<T> = { -readonly [K in keyof T]: T[K] };
+export type Writable<T> = { -readonly [K in keyof T]: T[K] };
 /** A range request. `isStale`: local state may answer it. `isSortable`: its sort options are valid. */
-export type RangeRead = RangeRequest & { readonly isStale: boolean; readonly isSortable: boolean };
+export type RangeRead = RangeOperation & { readonly isStale: boolean; readonly isSortable: boolean };
 
 export function readPut(fields: FieldReader): PutOperation {
   const put: Writable<PutOperation> = { kind: "put", key: EMPTY_BYTES, value: EMPTY_BYTES, lease: NO_LEASE };
@@ -105,23 +107,21 @@ export function readPut(fields: FieldReader): PutOperation {
 }
 
 /** On the wire, an empty end means that the range has no end field. */
-function setEnd(request: { rangeEnd?: Uint8Array }, end: Uint8Array): void {
-  if (end.length > 0) {
-    request.rangeEnd = end;
-  } else {
-    delete request.rangeEnd;
-  }
+function readEnd(fields: FieldReader): RangeEnd {
+  const end = fields.bytes();
+  return end.length > 0 ? end : undefined;
 }
 
-export function readDeleteRange(fields: FieldReader): DeleteRangeRequest {
-  const request: Writable<DeleteRangeRequest> = { key: EMPTY_BYTES };
+export function readDeleteRange(fields: FieldReader): DeleteRangeOperation {
+  const request: Writable<DeleteRangeOperation> = { kind: "deleteRange", key: EMPTY_BYTES };
+  let end: RangeEnd;
   while (fields.next()) {
     switch (fields.tag) {
       case DELETE_RANGE.key:
         request.key = fields.bytes();
         break;
       case DELETE_RANGE.rangeEnd:
-        setEnd(request, fields.bytes());
+        end = readEnd(fields);
         break;
       case DELETE_RANGE.prevKv:
         request.prevKv = fields.boolean();
@@ -130,25 +130,28 @@ export function readDeleteRange(fields: FieldReader): DeleteRangeRequest {
         fields.skip();
     }
   }
-  return request;
+  return withEnd(request, end);
 }
 
 export function readRange(fields: FieldReader): RangeRead {
-  const range: Writable<RangeRead> = { key: EMPTY_BYTES, isStale: false, isSortable: true };
+  const range: Writable<RangeRead> = {
+    kind: "range",
+    key: EMPTY_BYTES,
+    isStale: false,
+    isSortable: true,
+    sortOrder: "none",
+    sortTarget: "key",
+  };
+  let end: RangeEnd;
   let order: SortOrder | undefined = "none";
   let target: SortTarget | undefined = "key";
   while (fields.next()) {
-    const number = RANGE_NUMBERS.get(fields.tag);
-    if (number !== undefined) {
-      range[number] = fields.integer();
-      continue;
-    }
     switch (fields.tag) {
       case RANGE.key:
         range.key = fields.bytes();
         break;
       case RANGE.rangeEnd:
-        setEnd(range, fields.bytes());
+        end = readEnd(fields);
         break;
       case RANGE.sortOrder:
         order = SORT_ORDERS[fields.number()];
@@ -165,8 +168,14 @@ export function readRange(fields: FieldReader): RangeRead {
       case RANGE.countOnly:
         range.countOnly = fields.boolean();
         break;
-      default:
-        fields.skip();
+      default: {
+        const number = RANGE_NUMBERS.get(fields.tag);
+        if (number === undefined) {
+          fields.skip();
+        } else {
+          range[number] = fields.integer();
+        }
+      }
     }
   }
   if (order === undefined || target === undefined) {
@@ -175,7 +184,7 @@ export function readRange(fields: FieldReader): RangeRead {
     range.sortOrder = order;
     range.sortTarget = target;
   }
-  return range;
+  return withEnd(range, end);
 }
 
 /** Faults of operations in the transaction that is being read. */
@@ -187,13 +196,15 @@ let operationsLeft = 0;
 export function readTxnRequest(
   fields: FieldReader,
   operationsMax: number = TXN_OPERATIONS_MAX,
-): { readonly txn: TxnRequest; readonly flaws: Flaws } {
-  flaws.clear();
+): { readonly txn: TxnOperation; readonly flaws: Flaws } {
+  if (flaws.size > 0) {
+    flaws.clear(); // it allocates
+  }
   operationsLeft = Math.max(ALL_OPERATIONS_MAX, LISTS_OF_A_TXN * operationsMax);
   return { txn: readTxn(fields), flaws };
 }
 
-function readTxn(fields: FieldReader): TxnRequest {
+function readTxn(fields: FieldReader): TxnOperation {
   if (fields.depth > DEPTH_MAX) {
     throw refusal("too-many-operations");
   }
@@ -215,7 +226,7 @@ function readTxn(fields: FieldReader): TxnRequest {
         fields.skip();
     }
   }
-  return { compares, success, failure };
+  return { kind: "txn", compares, success, failure };
 }
 
 function readOperation(fields: FieldReader): Operation {
@@ -227,7 +238,7 @@ function readOperation(fields: FieldReader): Operation {
     switch (fields.tag) {
       case REQUEST_OP.range: {
         const range = fields.message(readRange);
-        operation = { kind: "range", ...range };
+        operation = range;
         if (!range.isSortable) {
           flaws.set(operation, "invalid-sort");
         }
@@ -237,10 +248,10 @@ function readOperation(fields: FieldReader): Operation {
         operation = fields.message(readPut);
         break;
       case REQUEST_OP.deleteRange:
-        operation = { kind: "deleteRange", ...fields.message(readDeleteRange) };
+        operation = fields.message(readDeleteRange);
         break;
       case REQUEST_OP.txn:
-        operation = { kind: "txn", ...fields.message(readTxn) };
+        operation = fields.message(readTxn);
         break;
       default:
         fields.skip();
@@ -255,7 +266,8 @@ function readOperation(fields: FieldReader): Operation {
 
 /** The operand is read from the field of the target; another one that was sent counts as absent. */
 function readCompare(fields: FieldReader): Compare {
-  const keys: { key: Uint8Array; rangeEnd?: Uint8Array } = { key: EMPTY_BYTES };
+  let key = EMPTY_BYTES as Uint8Array;
+  let end: RangeEnd;
   let result: CompareResult | undefined = "equal";
   let target: Compare["target"] | undefined = "version";
   let operandTag = 0;
@@ -268,9 +280,9 @@ function readCompare(fields: FieldReader): Compare {
     } else if (tag === COMPARE.target) {
       target = COMPARE_TARGETS[fields.number()];
     } else if (tag === COMPARE.key) {
-      keys.key = fields.bytes();
+      key = fields.bytes();
     } else if (tag === COMPARE.rangeEnd) {
-      setEnd(keys, fields.bytes());
+      end = readEnd(fields);
     } else if (tag === OPERANDS.value) {
       operandTag = tag;
       value = fields.bytes();
@@ -285,7 +297,9 @@ function readCompare(fields: FieldReader): Compare {
     throw refusal("key-not-found");
   }
   const isSet = operandTag === OPERANDS[target];
-  return target === "value"
-    ? { ...keys, result, target, operand: isSet ? value : EMPTY_BYTES }
-    : { ...keys, result, target, operand: isSet ? number : 0n };
+  const compare: Compare =
+    target === "value"
+      ? { result, key, target, operand: isSet ? value : EMPTY_BYTES }
+      : { result, key, target, operand: isSet ? number : 0n };
+  return withEnd(compare, end);
 }

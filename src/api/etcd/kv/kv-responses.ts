@@ -1,13 +1,13 @@
 /** Replies of the state machine as messages of etcd's KV service, written by hand: they are the hot path. */
 import { uncleared } from "../../../base/native.js";
-import { newFound, type OperationResult, type PairList, type RangeResult } from "../../../kv/model.js";
+import { type Found, newFound, type OperationResult, type PairList, type RangeResult } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
 import { pairsIn } from "../../long/forms.js";
 import { LongAnswer, SHORT_BYTES_MAX } from "../../long/long-answer.js";
 import { fixed, items, message, nested, type Part } from "../../long/parts.js";
 import { writeHeader } from "../header.js";
-import { pairsBytesMax, writeFound, writePairs } from "./pair-codec.js";
+import { pairBytesMax, pairsBytesMax, writeFound, writePair, writePairs } from "./pair-codec.js";
 
 /** The fields of the responses; names and numbers are those of proto/etcd/rpc.proto. */
 const HEADER = 1;
@@ -40,7 +40,7 @@ function bytesMaxOf(result: OperationResult): number {
     case "range":
       return RESPONSE_BYTES_MAX + pairsBytesMax(result.pairs);
     case "put":
-      return RESPONSE_BYTES_MAX + (result.previous === undefined ? 0 : pairsBytesMax([result.previous]));
+      return RESPONSE_BYTES_MAX + (result.previous === undefined ? 0 : pairBytesMax(result.previous));
     case "deleteRange":
       return RESPONSE_BYTES_MAX + pairsBytesMax(result.previous);
     case "txn":
@@ -114,19 +114,30 @@ function encoded(write: () => void, bytesMax = RESPONSE_BYTES_MAX): Part {
 /** The response for a result that has copies of all its pairs; valid until the next. */
 export function encodeResult(result: OperationResult, server: Pick<Server, "identity">): Uint8Array {
   const bytes = bytesMaxOf(result);
-  writer.begin(bytes <= scratch.length ? scratch : uncleared(bytes));
-  const mark = writer.open(HEADER, RESPONSE_BYTES);
-  writeHeader(writer, server, result.revision);
-  writer.close(mark);
+  begin(bytes <= scratch.length ? scratch : uncleared(bytes), result.revision, server);
   writeBody(result);
+  return writer.written();
+}
+
+function begin(bytes: Uint8Array, revision: number, server: Pick<Server, "identity">): void {
+  const mark = writer.begin(bytes).open(HEADER, RESPONSE_BYTES);
+  writeHeader(writer, server, revision);
+  writer.close(mark);
+}
+
+/** The same for the read of one key, whose pair has at most SHORT_BYTES_MAX. */
+export function encodeGet(revision: number, pair: Found | undefined, server: Pick<Server, "identity">): Uint8Array {
+  begin(scratch, revision, server);
+  if (pair !== undefined) {
+    writeFound(writer, PAIRS, pair);
+    writer.number(COUNT, 1);
+  }
   return writer.written();
 }
 
 /** The same for a range whose pairs are in `list`; undefined unless it is short. */
 export function encodeShortRange(range: RangeResult, list: PairList, server: Pick<Server, "identity">): Uint8Array | undefined {
-  const mark = writer.begin(scratch).open(HEADER, RESPONSE_BYTES);
-  writeHeader(writer, server, range.revision);
-  writer.close(mark);
+  begin(scratch, range.revision, server);
   for (let index = 0; index < list.length; index++) {
     list.find(index, found);
     if (writer.at + found.valueEnd - found.keyFrom > SHORT_BYTES_MAX) {
@@ -149,7 +160,7 @@ function writeBody(result: OperationResult): void {
       return;
     case "put":
       if (result.previous !== undefined) {
-        writePairs(writer, PUT_PREVIOUS, [result.previous]);
+        writePair(writer, PUT_PREVIOUS, result.previous);
       }
       return;
     case "deleteRange":

@@ -9,11 +9,12 @@ import { GRPC_STATUS } from "../../../grpc/status.js";
 import { checkCommand } from "../../../kv/auth/rights.js";
 import { type KvError, kvError } from "../../../kv/error.js";
 import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
-import type { OperationResult, RangeRequest, TxnRequest } from "../../../kv/model.js";
+import { newFound, type Operation, type OperationResult, type RangeRequest, type TxnRequest } from "../../../kv/model.js";
 import type { Command } from "../../../kv/operations/command.js";
 import type { Reply } from "../../../kv/operations/reply.js";
 import { checkDeleteRange, checkPut, checkTxn } from "../../../kv/operations/txn-check.js";
 import type { ServerConfig } from "../../../server/config.js";
+import { Arena } from "../../../server/requests/arena.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
@@ -27,8 +28,8 @@ import type { CallBy, Who } from "../../who.js";
 import { type CallOptions, fail, ReadCall, serverStream, unaryHandlers } from "../calls.js";
 import { ETCD_WORDING, ofKvError, ofStoreError, Refusal, refusal } from "../errors.js";
 import { headerOf } from "../header.js";
-import { type RangeRead, readDeleteRange, readPut, readRange, readTxnRequest } from "./kv-requests.js";
-import { answerOf } from "./kv-responses.js";
+import { type RangeRead, readDeleteRange, readPut, readRange, readTxnRequest, type Writable } from "./kv-requests.js";
+import { answerOf, encodeGet } from "./kv-responses.js";
 import { answerRange, streamedRange } from "./range-reads.js";
 import { writeNumberOf } from "./write-number.js";
 
@@ -61,6 +62,7 @@ const TINY_BYTES_MAX = 2048;
 
 /** One for all requests: each is read to its end before the next. */
 const fields = new FieldReader();
+const found = newFound();
 
 /** Refuses what the state machine would refuse in any state. */
 function check(error: KvError | undefined): void {
@@ -74,8 +76,18 @@ function checkRange(range: RangeRead): RangeRead {
   return range;
 }
 
+/** Replaces the keys of a request, which are views, by copies. */
+function copyKeys(range: Writable<RangeRead>, copy = (bytes: Uint8Array): Uint8Array => bytes.slice()): RangeRead {
+  range.key = copy(range.key);
+  if (range.rangeEnd !== undefined) {
+    range.rangeEnd = copy(range.rangeEnd);
+  }
+  return range;
+}
+
 class KvService {
   private readonly server: KvBackend;
+  private readonly arena = new Arena();
   private readonly tokens: SessionTokens;
   private readonly txnOperationsMax: number;
 
@@ -86,7 +98,7 @@ class KvService {
   }
 
   range(message: Uint8Array, call: CallBy): void {
-    const range = checkRange(readRange(fields.begin(new Uint8Array(message))));
+    const range = copyKeys(checkRange(readRange(fields.begin(message))), this.arena.copy);
     const answer = (): number => {
       const { store } = this.server;
       const refused = call.who.checkRead(range);
@@ -95,20 +107,22 @@ class KvService {
         return 0;
       }
       if (range.rangeEnd === undefined && wantsNewest(range)) {
-        const pair = store.peek(range.key);
-        if ((pair?.value.length ?? 0) <= (call.responder.isBehind === true ? TINY_BYTES_MAX : SHORT_BYTES_MAX)) {
-          const pairs = pair === undefined ? [] : [pair];
-          return this.answer(call, { kind: "range", revision: store.revision, pairs, more: false, count: pairs.length });
+        const pair = store.find(range.key, found) ? found : undefined;
+        const bytes = pair === undefined ? 0 : pair.valueEnd - pair.keyFrom;
+        if (bytes <= TINY_BYTES_MAX || (bytes <= SHORT_BYTES_MAX && call.responder.isBehind !== true)) {
+          const response = encodeGet(store.revision, pair, this.server);
+          call.responder.reply(call.stream, response);
+          return response.length;
         }
       }
-      const pinned = store.pinRange(range);
+      const pinned = store.pinRange(copyKeys(range)); // a long answer must not keep the arena's buffer
       return "kind" in pinned ? this.answer(call, pinned) : answerRange(pinned, this.server, call);
     };
     this.read(new ReadCall(call, answer), range.isStale);
   }
 
   rangeStream(message: Uint8Array, stream: ServerStream, who: Who, deadline: number): void {
-    const range = checkRange(readRange(fields.begin(new Uint8Array(message))));
+    const range = copyKeys(checkRange(readRange(fields.begin(message))));
     if (!isInKeyOrder(range)) {
       throw new Refusal(NOT_STREAMED);
     }
@@ -149,7 +163,7 @@ class KvService {
   deleteRange(message: Uint8Array, call: CallBy): void {
     const request = readDeleteRange(fields.begin(message));
     check(checkDeleteRange(request));
-    this.submit({ kind: "deleteRange", ...request }, call);
+    this.submit(request, call);
   }
 
   /** A transaction that only reads single keys runs as a read. One with ranges goes through the log, where long work runs in slices. */
@@ -157,12 +171,12 @@ class KvService {
     const { txn, flaws } = readTxnRequest(fields.begin(message), this.txnOperationsMax);
     check(checkTxn(txn, flaws, this.txnOperationsMax));
     if (!readsKeys(txn)) {
-      this.submit({ kind: "txn", ...txn }, call);
+      this.submit(txn, call);
       return;
     }
     const { txn: kept } = readTxnRequest(fields.begin(new Uint8Array(message)), this.txnOperationsMax);
     const answer = (): number => {
-      const refused = call.who.check((auth, id) => checkCommand(auth, id, { kind: "txn", ...kept }));
+      const refused = call.who.check((auth, id) => checkCommand(auth, id, kept));
       if (refused !== undefined) {
         fail(call, refused);
         return 0;
@@ -260,11 +274,10 @@ function isFiltered(range: RangeRequest): boolean {
 
 /** Whether a transaction does nothing but read single keys. */
 function readsKeys({ compares, success, failure }: TxnRequest): boolean {
-  return (
-    compares.every(({ rangeEnd }) => rangeEnd === undefined) &&
-    [...success, ...failure].every((operation) => operation.kind === "range" && operation.rangeEnd === undefined)
-  );
+  return success.every(readsKey) && failure.every(readsKey) && compares.every(({ rangeEnd }) => rangeEnd === undefined);
 }
+
+const readsKey = (operation: Operation): boolean => operation.kind === "range" && operation.rangeEnd === undefined;
 
 /** Whether local state may answer the transaction: it has at least one read, and all its reads allow that. */
 function isStale({ success, failure }: TxnRequest): boolean {

@@ -20,20 +20,25 @@ export function writeFound(writer: FieldWriter, field: number, found: Found): vo
   writer.number(VERSION, found.version).slice(VALUE, bytes, valueFrom, valueEnd).int64(LEASE, found.lease).close(mark);
 }
 
-/** The room that `writePairs` needs at most. */
+/** The room that `writePair` needs at most. */
+export function pairBytesMax({ key, value }: Pair): number {
+  return PAIR_OVERHEAD_MAX + key.length + value.length;
+}
+
 export function pairsBytesMax(pairs: readonly Pair[]): number {
-  let bytes = 0;
-  for (const { key, value } of pairs) {
-    bytes += PAIR_OVERHEAD_MAX + key.length + value.length;
-  }
-  return bytes;
+  return pairs.reduce((bytes, pair) => bytes + pairBytesMax(pair), 0);
+}
+
+/** A pair as a message in `field`. */
+export function writePair(writer: FieldWriter, field: number, { key, value, createRevision, modRevision, version, lease }: Pair): void {
+  const mark = writer.open(field, PAIR_OVERHEAD + key.length + value.length);
+  writer.slice(KEY, key).number(CREATE_REVISION, createRevision).number(MOD_REVISION, modRevision).number(VERSION, version);
+  writer.slice(VALUE, value).int64(LEASE, lease).close(mark);
 }
 
 /** Each pair as a message in `field`, one after another. */
 export function writePairs(writer: FieldWriter, field: number, pairs: readonly Pair[]): void {
-  for (const { key, value, createRevision, modRevision, version, lease } of pairs) {
-    const mark = writer.open(field, PAIR_OVERHEAD + key.length + value.length);
-    writer.slice(KEY, key).number(CREATE_REVISION, createRevision).number(MOD_REVISION, modRevision).number(VERSION, version);
-    writer.slice(VALUE, value).int64(LEASE, lease).close(mark);
+  for (const pair of pairs) {
+    writePair(writer, field, pair);
   }
 }

@@ -4,17 +4,22 @@ import { uncleared } from "../../../base/native.js";
 import { WatchResponseSchema } from "../../../gen/etcd/rpc_pb.js";
 import type { PinnedPairs } from "../../../kv/kv-store.js";
 import { type HistoryEvent, NO_LEASE, type Pair, type Revision } from "../../../kv/model.js";
+import type { Server } from "../../../server/server.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
 import { eventsIn } from "../../long/forms.js";
 import { LongAnswer } from "../../long/long-answer.js";
 import { fixed, inRuns, items, message } from "../../long/parts.js";
 import { piece, type Writing } from "../../long/piece.js";
 import { encode } from "../../messages.js";
-import type { Header } from "../header.js";
-import { EVENT, pairsBytesMax, writePairs } from "../kv/pair-codec.js";
+import { headerOf, writeHeader } from "../header.js";
+import { EVENT, pairBytesMax, writePair } from "../kv/pair-codec.js";
 
-/** The field of WatchResponse. */
+/** The fields of WatchResponse. */
+const HEADER = 1;
+const WATCH_ID = 2;
 const EVENTS = 11;
+/** An upper bound on the header, with its four fields. */
+const HEADER_BYTES_MAX = 5 * FIELD_BYTES_MAX;
 const LISTED_EVENTS = eventsIn(EVENTS);
 
 /** The fields of a response without events. */
@@ -29,32 +34,36 @@ export type Answer = {
 type FragmentOptions = { readonly watchId: bigint; readonly bytesMax: number };
 
 const writer = new FieldWriter();
+const idScratch = new Uint8Array(FIELD_BYTES_MAX);
 
 export class WatchResponses {
-  private readonly headerOf: (revision: number) => Header;
+  private readonly server: Pick<Server, "identity">;
   private last: { readonly events: readonly HistoryEvent[]; readonly bytes: Uint8Array } | undefined;
 
-  constructor(headerOf: (revision: number) => Header) {
-    this.headerOf = headerOf;
+  constructor(server: Pick<Server, "identity">) {
+    this.server = server;
   }
 
   /** All of a response but the watcher's id, which may follow it: fields come in any order. */
   eventsOf(events: readonly HistoryEvent[], revision: Revision): Uint8Array {
     if (this.last?.events !== events) {
-      const head = encode(WatchResponseSchema, { header: this.headerOf(revision) });
-      this.last = { events, bytes: encodeEvents(events, head) };
+      const mark = writer.begin(uncleared(HEADER_BYTES_MAX + bytesMaxOf(events))).open(HEADER, HEADER_BYTES_MAX);
+      writeHeader(writer, this.server, revision);
+      writer.close(mark);
+      this.last = { events, bytes: writeEvents(events) };
     }
     return this.last.bytes;
   }
 
   /** The same events in several responses, each below `bytesMax` unless it has a single event; all but the last say that more follow. */
   fragmentsOf(events: readonly HistoryEvent[], revision: Revision, { watchId, bytesMax }: FragmentOptions): Uint8Array[] {
-    const header = this.headerOf(revision);
+    const header = headerOf(this.server, revision);
     const head = encode(WatchResponseSchema, { header, watchId, fragment: true });
     const fragments: Uint8Array[][] = [];
     let bytes = bytesMax;
     for (const event of events) {
-      const part = encodeEvents([event]);
+      writer.begin(uncleared(bytesMaxOf([event])));
+      const part = writeEvents([event]);
       if (bytes + part.length >= bytesMax) {
         fragments.push([head]);
         bytes = head.length;
@@ -68,7 +77,7 @@ export class WatchResponses {
 
   /** The same for events in the history. They make one response if it stays below `bytesMax`, and none if there are none. */
   long(events: PinnedPairs, revision: Revision, { watchId, bytesMax }: FragmentOptions): LongAnswer {
-    const header = this.headerOf(revision);
+    const header = headerOf(this.server, revision);
     const lastHead = encode(WatchResponseSchema, { header, watchId });
     const head = encode(WatchResponseSchema, { header, watchId, fragment: true });
     const all = items(() => events.slices(), LISTED_EVENTS);
@@ -90,25 +99,33 @@ export class WatchResponses {
 
   /** A response without events. `revision` 0: it says nothing of the store. */
   plain(revision: number, answer: Answer): Uint8Array {
-    return encode(WatchResponseSchema, { ...answer, header: this.headerOf(revision) });
+    return encode(WatchResponseSchema, { ...answer, header: headerOf(this.server, revision) });
   }
 }
 
 /** The bytes that a watcher's id adds to a response. */
 export function idBytes(watchId: bigint): Uint8Array {
-  return encode(WatchResponseSchema, { watchId });
+  return writer.begin(idScratch).int64(WATCH_ID, watchId).written().slice();
 }
 
-/** `head`, and the events behind it. */
-function encodeEvents(events: readonly HistoryEvent[], head: Uint8Array = EMPTY_BYTES): Uint8Array {
-  const pairs = events.flatMap((event) => [pairOf(event), ...(event.previous === undefined ? [] : [event.previous])]);
-  writer.begin(uncleared(head.length + pairsBytesMax(pairs) + events.length * 2 * FIELD_BYTES_MAX)).copy(head);
+function bytesMaxOf(events: readonly HistoryEvent[]): number {
+  let bytes = 0;
+  for (const event of events) {
+    bytes += 2 * FIELD_BYTES_MAX + pairBytesMax(pairOf(event)) + (event.previous === undefined ? 0 : pairBytesMax(event.previous));
+  }
+  return bytes;
+}
+
+/** Appends the events, and returns all that was written. */
+function writeEvents(events: readonly HistoryEvent[]): Uint8Array {
   for (const event of events) {
     const pair = pairOf(event);
     const mark = writer.open(EVENTS, pair.key.length + pair.value.length);
     writer.number(EVENT.type, event.kind === "delete" ? EVENT.deleteType : 0);
-    writePairs(writer, EVENT.pair, [pair]);
-    writePairs(writer, EVENT.previous, event.previous === undefined ? [] : [event.previous]);
+    writePair(writer, EVENT.pair, pair);
+    if (event.previous !== undefined) {
+      writePair(writer, EVENT.previous, event.previous);
+    }
     writer.close(mark);
   }
   return writer.written();

@@ -17,7 +17,6 @@ import { StoreError } from "../../../server/requests/store-error.js";
 import { WatchHub } from "../../../server/watch/watch-hub.js";
 import type { WatchClient } from "../../../server/watch/watcher.js";
 import { anybody, handlersOf } from "../../testing/handlers.js";
-import { headerOf } from "../header.js";
 import { StreamGuard } from "../stream-guard.js";
 import { StoreBackend } from "../testing/store-backend.js";
 import { WatchResponses } from "./watch-responses.js";
@@ -287,7 +286,7 @@ test("a client that does not read delays nobody, and loses nothing", async (cont
 
 test("nothing is encoded for a client that takes nothing", () => {
   const world = new World();
-  const responses = new WatchResponses(() => headerOf(world, 1));
+  const responses = new WatchResponses(world);
   let encoded = 0;
   const eventsOf = responses.eventsOf.bind(responses);
   responses.eventsOf = (...events) => {

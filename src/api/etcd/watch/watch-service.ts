@@ -2,7 +2,6 @@
 import { Watch } from "../../../gen/etcd/rpc_pb.js";
 import type { ServerConfig } from "../../../server/config.js";
 import { type Rpc, streaming } from "../../rpc.js";
-import { headerOf } from "../header.js";
 import type { StreamGuard } from "../stream-guard.js";
 import { WatchResponses } from "./watch-responses.js";
 import { type WatchBackend, WatchStream } from "./watch-stream.js";
@@ -19,7 +18,7 @@ export type WatchOptions = {
 };
 
 export function watchService({ server, config, guard }: WatchOptions): readonly Rpc[] {
-  const responses = new WatchResponses((revision) => headerOf(server, revision));
+  const responses = new WatchResponses(server);
   return [
     streaming(Watch.method.watch, { access: "reader", http: "/v3/watch", checksEachRequest: true }, (stream, who) => {
       const call = new WatchStream(stream, {
