@@ -15,9 +15,9 @@ export const EMPTY_METADATA: Metadata = [];
 
 /** The first value under `name` (lower case), or undefined. */
 export function metadataGet(metadata: Metadata, name: string): MetadataValue | undefined {
-  for (const [entryName, value] of metadata) {
-    if (entryName === name) {
-      return value;
+  for (const entry of metadata) {
+    if (entry[0] === name) {
+      return entry[1];
     }
   }
   return undefined;

@@ -1,10 +1,10 @@
 /**
  * Remembers the last few header blocks of a connection and what they meant: a client sends the same few bytes call after call. Valid only
  * while the decoder's dynamic table stands still, and only for blocks whose decoding left it so. A refusal is not kept: its
- * reason may pass.
+ * reason may pass. Go's clients send a new deadline with each call, so their blocks must be decoded, but need not be understood anew.
  */
-import type { HpackDecoder } from "../http2/hpack-decoder.js";
-import type { RequestHead } from "./request.js";
+import type { HeaderFields, HpackDecoder } from "../http2/hpack-decoder.js";
+import { type RequestHead, withTimeout } from "./request.js";
 
 /** Blocks kept: the methods that a client calls in turn, some with and without a deadline. */
 const BLOCKS_MAX = 8;
@@ -17,6 +17,8 @@ export class RequestCache {
   private blocks: Uint8Array[] = [];
   private heads: RequestHead[] = [];
   private next = 0;
+  /** The last heads with a deadline. */
+  private readonly timed: RequestHead[] = [];
 
   constructor(decoder: HpackDecoder) {
     this.decoder = decoder;
@@ -39,6 +41,24 @@ export class RequestCache {
       }
     }
     return undefined;
+  }
+
+  /** The head of `fields`, if those of an earlier call differ only in the deadline. */
+  findTimed(fields: HeaderFields): RequestHead | undefined {
+    for (const earlier of this.timed) {
+      const head = withTimeout(earlier, fields);
+      if (head !== undefined) {
+        return head;
+      }
+    }
+    return undefined;
+  }
+
+  /** Keeps the head of a block that `findTimed` did not know. */
+  rememberTimed(blockBytes: number, head: RequestHead): void {
+    if (head.timeoutMs !== undefined && blockBytes <= BLOCK_BYTES_MAX && this.timed.unshift(head) > BLOCKS_MAX) {
+      this.timed.pop();
+    }
   }
 
   /** Keeps a block just decoded; `versionBefore` is the table's version before that. */

@@ -104,6 +104,27 @@ export function readRequest(
   return { unary, streaming, refusal: undefined, malformed: undefined, timeoutMs, contentLength, fields, counts };
 }
 
+/** The head of `fields`, if they are those of `earlier` but for the value of a valid deadline. */
+export function withTimeout(earlier: RequestHead, fields: HeaderFields): RequestHead | undefined {
+  if (fields.length !== earlier.fields.length) {
+    return undefined;
+  }
+  let timeout = "";
+  for (let i = 0; i < fields.length; i++) {
+    if (i % 2 === 1 && fields[i - 1] === "grpc-timeout") {
+      timeout = fields[i] as string;
+    } else if (fields[i] !== earlier.fields[i]) {
+      return undefined;
+    }
+  }
+  const timeoutMs = parseTimeout(timeout);
+  const { unary, streaming, contentLength, counts } = earlier;
+  const metadata = requestMetadata(earlier);
+  return timeoutMs === undefined
+    ? undefined
+    : { unary, streaming, refusal: undefined, malformed: undefined, timeoutMs, contentLength, fields, counts, metadata };
+}
+
 /** Why the trailers of a request are malformed, or undefined. */
 export function checkTrailers(fields: HeaderFields): string | undefined {
   for (let i = 0; i < fields.length; i += 2) {

@@ -430,6 +430,24 @@ test("the fast path: alternating methods and fresh timeouts decode right while t
   }
 });
 
+test("calls that differ only in their deadlines keep their own; any other difference is seen", () => {
+  const { services } = testServices();
+  const client = new WireClient(services);
+  const calls = [
+    ["10S", "a"],
+    ["20S", "a"],
+    ["30S", "b"],
+    ["40S", "a"],
+  ] as const;
+  for (const [i, [timeout, token]] of calls.entries()) {
+    client.unary(2 * i + 1, HELLO, [...HOLD, "grpc-timeout", timeout, "token", token]);
+    assert.equal(client.connection.deadlineMs(2 * i + 1), (i + 1) * 10_000);
+    assert.deepEqual(client.connection.metadata(2 * i + 1), [["token", token]]);
+  }
+  client.unary(9, HELLO, [...HOLD, "grpc-timeout", "soon", "token", "a"]);
+  assert.equal(statusOf(client.framesOf(9)), String(GRPC_STATUS.INTERNAL));
+});
+
 test("the same bytes mean another call once the table has changed", () => {
   const { services, log } = testServices();
   const client = new WireClient(services);

@@ -21,7 +21,7 @@ import {
 import type { HeaderFields } from "../http2/hpack-decoder.js";
 import { RecentStreams } from "../http2/recent-streams.js";
 import { MESSAGE_PREFIX_BYTES } from "../http2/sender.js";
-import { RECEIVE_STREAM_WINDOW, Session, type SessionPort, type SessionRole } from "../http2/session.js";
+import { RECEIVE_FRAME_BYTES_MAX, RECEIVE_STREAM_WINDOW, Session, type SessionPort, type SessionRole } from "../http2/session.js";
 import type { Caller } from "./caller.js";
 import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
 import { Intake } from "./intake.js";
@@ -45,6 +45,17 @@ const SHORT_BLOCK_BYTES_MAX = 1024;
 const SMALL_CALL_BYTES = 256;
 /** To cancel a stream that is older than this is no flood: a client may end all its watches at once. */
 const RAPID_RESET_MS = 5000;
+
+/** Whether a whole DATA frame of `stream` lies at `at`. Most clients send it together with the headers. */
+function isDataOf(stream: number, bytes: Buffer, at: number): boolean {
+  const left = bytes.length - at - FRAME_HEADER_BYTES;
+  return (
+    left >= 0 &&
+    frameType(bytes, at) === FRAME.DATA &&
+    frameStream(bytes, at) === stream &&
+    readU24(bytes, at) <= Math.min(left, RECEIVE_FRAME_BYTES_MAX)
+  );
+}
 
 export class ServerConnection implements Responder, SessionRole, CallHost {
   readonly session: Session;
@@ -207,7 +218,9 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   // --- what the session reports -----------------------------------------------------------------------------------
 
   takeAhead(bytes: Buffer, at: number): number {
-    return frameType(bytes, at) === FRAME.HEADERS ? this.takeHeaders(bytes, at) : this.takeWholeMessage(bytes, at);
+    return frameType(bytes, at) === FRAME.HEADERS
+      ? this.takeHeaders(bytes, at)
+      : this.takeWholeMessage(bytes, at, this.awaited.get(frameStream(bytes, at)));
   }
 
   onHeaders(stream: number, fields: HeaderFields | undefined, endStream: boolean): void {
@@ -388,18 +401,22 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
       this.open(stream, head, false);
     } else {
       this.begin(stream, head);
+      const after = isDataOf(stream, bytes, end) ? this.takeWholeMessage(bytes, end, head) : 0;
+      if (after > 0 || this.closed) {
+        return after > 0 ? after : bytes.length;
+      }
       this.awaited.set(stream, head);
     }
     return end;
   }
 
   /** The one DATA frame of a unary call that holds its whole request. The position after it, or 0 for the slow path. */
-  private takeWholeMessage(bytes: Buffer, at: number): number {
+  private takeWholeMessage(bytes: Buffer, at: number, head: RequestHead | undefined): number {
     const stream = frameStream(bytes, at);
-    const head = frameFlags(bytes, at) === FLAG.END_STREAM ? this.awaited.get(stream) : undefined;
     const length = readU24(bytes, at);
     const from = at + FRAME_HEADER_BYTES;
     const whole =
+      frameFlags(bytes, at) === FLAG.END_STREAM &&
       length >= MESSAGE_PREFIX_BYTES &&
       length <= this.messageBytesMax &&
       bytes[from] === 0 &&
@@ -411,9 +428,11 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
       return 0;
     }
     this.session.controlGuard.earn();
-    this.awaited.delete(stream);
+    if (this.awaited.size > 0) {
+      this.awaited.delete(stream);
+    }
     this.calls.begin(stream, head);
-    head.unary(bytes.subarray(from + MESSAGE_PREFIX_BYTES, from + length), this, stream);
+    head.unary(new Uint8Array(bytes.buffer, bytes.byteOffset + from + MESSAGE_PREFIX_BYTES, length - MESSAGE_PREFIX_BYTES), this, stream);
     return from + length;
   }
 
@@ -439,7 +458,11 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   private decodeHead(bytes: Buffer, from: number, end: number): RequestHead {
     const version = this.session.decoder.table.version;
     const fields = this.session.decode(bytes, from, end);
-    const head = this.read(fields);
+    let head = fields && this.cache.findTimed(fields);
+    if (head === undefined) {
+      head = this.read(fields);
+      this.cache.rememberTimed(end - from, head);
+    }
     this.cache.remember(bytes.subarray(from, end), head, version);
     return head;
   }
