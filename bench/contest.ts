@@ -1,6 +1,6 @@
 /**
- * Measures one row for one or more systems in turns. Clusters are new for each row, so that no row depends on those before it. Throws where a
- * system did not do what it was asked: a wrong answer is never a result.
+ * Measures one row for one or more systems in turns. Rows of load share warm clusters, which are emptied between them; other rows get new
+ * ones. Throws where a system did not do what it was asked: a wrong answer is never a result.
  */
 
 import { type ChildProcess, fork } from "node:child_process";
@@ -12,12 +12,14 @@ import type { Fault, Job, Order, Outcome, Reply } from "./load/job.js";
 import { fill, restart } from "./restart.js";
 import type { Row } from "./rows.js";
 import { turns } from "./statistics.js";
-import { type System, start, type View, viewOf } from "./systems.js";
+import { empty, type System, start, type View, viewOf } from "./systems.js";
 
 /** The number of rounds, and their durations in milliseconds. */
 export type Pace = {
   readonly rounds: number;
-  /** Before the first turn, once for each cluster, under a mixed load and again under the row's own: until its code is compiled. */
+  /** Once for each shared cluster, under mixed loads: until its code is compiled. */
+  readonly clusterWarmUpMs: number;
+  /** Before the first turn of a row, under that row's load. */
   readonly firstWarmUpMs: number;
   /** Before each turn. */
   readonly warmUpMs: number;
@@ -54,8 +56,10 @@ export type Figures = {
 type Cluster = { readonly system: System; readonly servers: Servers };
 
 const ATTEMPTS_MAX = 3;
-/** Synod's rate rises for about this many seconds of a new load. That of etcd, which is compiled ahead, does not rise at all. */
-const JIT_FACTOR = 3;
+/** etcd is compiled ahead and runs at its full rate at once, so it gets only this part of each warm-up. */
+const ETCD_WARM_UP_SHARE = 1 / 4;
+/** Code that runs once for each batch gets hot only where batches are small. That takes longest, so it has most of the warm-up. */
+const LONE_SHARE = 0.8;
 const MIXED = { connections: 16, streams: 16, keys: 1, valueBytes: 256, putShare: 0.5 } as const;
 /** The time that a server gets after a load, to write its snapshot and shrink its heap. */
 const REST_MS = 15_000;
@@ -69,6 +73,8 @@ export class Contest {
   private readonly pace: Pace;
   private readonly jobs = new Map<number, (reply: Reply) => void>();
   private jobsSent = 0;
+  /** The clusters that the rows of load share. */
+  private warm: readonly Cluster[] = [];
   /** Turns that had to be taken again, in words. */
   readonly repeated: string[] = [];
 
@@ -77,13 +83,17 @@ export class Contest {
     this.generator.on("message", (reply: Reply) => this.jobs.get(reply.id)?.(reply));
   }
 
-  close(): void {
+  async close(): Promise<void> {
+    await this.endWarm();
     this.generator.disconnect();
   }
 
   /** The figures of each system, round by round. */
   async measure(row: Row, systems: readonly System[]): Promise<Figures[][]> {
     const { kind } = row;
+    if (kind !== "load" || systems.some((system, side) => this.warm[side]?.system !== system)) {
+      await this.endWarm();
+    }
     switch (kind) {
       case "idle":
       case "light":
@@ -91,12 +101,14 @@ export class Contest {
       case "restart":
         return await this.withClusters(row, systems, (clusters) => this.restarts(row, clusters));
       case "load":
-        return await this.withClusters(row, systems, async (clusters) => {
-          for (const cluster of clusters) {
-            await this.again(`${row.name}: warming up ${cluster.system.name}`, () => this.warmUp(row, cluster));
-          }
-          return await this.inTurns(row, clusters, (cluster) => this.load(row, cluster, clusters));
+        return await this.loads(row, systems).catch(async (error: Error) => {
+          await this.endWarm();
+          throw error;
         });
+      case "cold":
+        return await this.inTurns(row, systems, (system) =>
+          this.withClusters(row, [system], ([cluster]) => this.load(row, cluster as Cluster, [])),
+        );
       default:
         return await this.inTurns(row, systems, (system) =>
           this.withClusters(row, [system], ([cluster]) => this.disturb(row, kind, cluster as Cluster)),
@@ -124,16 +136,32 @@ export class Contest {
   }
 
   private async withClusters<T>(row: Row, systems: readonly System[], use: (clusters: readonly Cluster[]) => Promise<T>): Promise<T> {
-    const clusters: Cluster[] = [];
-    try {
-      for (const system of systems) {
-        clusters.push({ system, servers: await start(system, row.servers) });
-        await system.prepare?.((clusters.at(-1) as Cluster).servers);
+    const clusters = await startAll(row, systems);
+    return await use(clusters).finally(() => closeAll(clusters));
+  }
+
+  private async endWarm(): Promise<void> {
+    await closeAll(this.warm);
+    this.warm = [];
+  }
+
+  private async loads(row: Row, systems: readonly System[]): Promise<Figures[][]> {
+    if (this.warm.length === 0) {
+      this.warm = await startAll(row, systems);
+      for (const cluster of this.warm) {
+        await this.again(`warming up ${cluster.system.name}`, () => this.warmUp(cluster, this.pace.clusterWarmUpMs));
       }
-      return await use(clusters);
-    } finally {
-      await Promise.all(clusters.map((cluster) => cluster.servers.close()));
     }
+    await Promise.all(this.warm.map(({ servers }) => empty(servers)));
+    for (const cluster of this.warm) {
+      await this.again(`${row.name}: warming up ${cluster.system.name}`, async () => {
+        await this.writeKeys(row, cluster);
+        const view = await viewOf(cluster.servers);
+        const measureMs = shareOf(cluster) * this.pace.firstWarmUpMs;
+        await this.run({ ...baseJob(cluster, view), ...row.load, ports: portsOf(row, view), measureMs });
+      });
+    }
+    return await this.inTurns(row, this.warm, (cluster) => this.load(row, cluster, this.warm));
   }
 
   /** Writes every key of the row once. */
@@ -141,24 +169,22 @@ export class Contest {
     await this.run({ ...baseJob(cluster, await viewOf(cluster.servers)), ...MIXED, keys, valueBytes, measureMs: 0 });
   }
 
-  /** Gives the runtime time to compile the servers' code. A row of few calls would take minutes for that, so a mixed load comes first. */
-  private async warmUp(row: Row, cluster: Cluster): Promise<void> {
+  /** Gives the runtime time to compile the servers' code: many calls at once, then one at a time, at the coordinator and at a follower. */
+  private async warmUp(cluster: Cluster, millis: number): Promise<void> {
     const view = await viewOf(cluster.servers);
-    const job = { ...baseJob(cluster, view), measureMs: this.pace.firstWarmUpMs };
-    await this.run({ ...job, ...MIXED, measureMs: 0 });
-    await this.run({ ...job, ...MIXED, ports: portsOf(row, view) });
-    await this.writeKeys(row, cluster);
-    if (row.kind === "load") {
-      const factor = cluster.system.kind === "Synod" ? JIT_FACTOR * row.roundsFactor : 1;
-      await this.run({ ...job, ...row.load, ports: portsOf(row, view), measureMs: factor * job.measureMs });
-    }
+    const job = { ...baseJob(cluster, view), ...MIXED, ports: view.servers.slice(0, 2).map((server) => server.port) };
+    const total = shareOf(cluster) * millis;
+    await this.run({ ...job, measureMs: 0 });
+    await this.run({ ...job, measureMs: (1 - LONE_SHARE) * total });
+    await this.run({ ...job, connections: 2, streams: 1, putShare: 0.8, measureMs: LONE_SHARE * total });
   }
 
   private async load(row: Row, cluster: Cluster, all: readonly Cluster[]): Promise<Figures> {
     return await this.again(`${row.name}: ${cluster.system.name}`, async () => {
       const before = await viewOf(cluster.servers);
       const [coordinator] = before.servers;
-      const { warmUpMs, measureMs } = this.pace;
+      const { measureMs } = this.pace;
+      const warmUpMs = row.kind === "cold" ? 0 : this.pace.warmUpMs;
       const othersPercent = cpuMeter(all.filter((other) => other !== cluster).flatMap(pidsOf));
       const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports: portsOf(row, before), warmUpMs, measureMs });
       const after = await viewOf(cluster.servers);
@@ -173,7 +199,7 @@ export class Contest {
   }
 
   private async disturb(row: Row, signal: Fault, cluster: Cluster): Promise<Figures> {
-    await this.again(`${row.name}: warming up ${cluster.system.name}`, () => this.warmUp(row, cluster));
+    await this.again(`${row.name}: warming up ${cluster.system.name}`, () => this.warmUp(cluster, this.pace.firstWarmUpMs));
     const before = await viewOf(cluster.servers);
     const coordinator = await cluster.servers.leader();
     cluster.servers.cluster.server(coordinator).mayEnd(true);
@@ -262,6 +288,24 @@ export class Contest {
     return reply.outcome;
   }
 }
+
+async function startAll(row: Row, systems: readonly System[]): Promise<readonly Cluster[]> {
+  const clusters: Cluster[] = [];
+  try {
+    for (const system of systems) {
+      const servers = await start(system, row.servers);
+      clusters.push({ system, servers });
+      await system.prepare?.(servers);
+    }
+    return clusters;
+  } catch (error) {
+    await closeAll(clusters);
+    throw error;
+  }
+}
+
+const closeAll = (clusters: readonly Cluster[]): Promise<unknown> => Promise.all(clusters.map(({ servers }) => servers.close()));
+const shareOf = ({ system }: Cluster): number => (system.kind === "etcd" ? ETCD_WARM_UP_SHARE : 1);
 
 function baseJob(cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" | "token" | "ports" | "pids" | "warmUpMs"> {
   return {

@@ -202,7 +202,7 @@ export function headline(run: Run): string {
     ...rowsWonBy("No clear difference", [`${first.name}?`, `${second.name}?`]),
   ];
   const lines = [
-    `With three servers and 64 or more concurrent requests, on ${MACHINE.cores} cores and Node ${first.node?.version}, Synod answers:`,
+    `With three servers and 64 or more concurrent requests, on ${MACHINE.cores} cores and Node ${first.node?.version}, a warm Synod answers:`,
     `- ${times(/^put (?!1x1)\d+x/)} times as many puts of 256 bytes as ${fullName(second)};`,
     `- ${times(/^get (?!1x1)\d+x/)} times as many linearizable gets;`,
     `- ${times(/^Kubernetes/)} times as many of the transactions by which Kubernetes writes.`,

@@ -16,16 +16,16 @@ const START_CPU: Judged = { figure: "startCpuMs", unit: " ms CPU", better: "lowe
 const START: Judged = { figure: "startMs", unit: " ms", better: "lower" };
 const MEMORY: Judged = { figure: "residentMiB", unit: " MiB", better: "lower" };
 
-type Load = Pick<Job, "connections" | "streams" | "keys" | "valueBytes" | "putShare" | "everyMs" | "work">;
+type Load = Pick<Job, "connections" | "streams" | "keys" | "valueBytes" | "putShare" | "everyMs" | "work" | "hasDeadlines">;
 
 export type Row = {
   readonly name: string;
   /**
    * `load`: all clusters run, and are loaded in turns. `light`: all are loaded at the same time, at each server. `idle`: nobody uses them.
    * `restart`: a lone server with the row's keys is killed and started, in turns. Else a new cluster for each turn, whose coordinator gets
-   * this signal under writes to all servers.
+   * this signal under writes to all servers; or, for `cold`, which is loaded at once.
    */
-  readonly kind: "load" | "light" | "idle" | "restart" | Fault;
+  readonly kind: "load" | "cold" | "light" | "idle" | "restart" | Fault;
   readonly judged: Judged;
   /** More lines of the table from the same measurement. */
   readonly also: ReadonlyArray<{ readonly name: string; readonly judged: Judged }>;
@@ -48,7 +48,7 @@ const WATCHED = { work: "watches", everyMs: 1, judged: LATENCY } as const;
 /** One call at a time: its time depends on which core each server happens to wake on. */
 const LONE = { connections: 1, streams: 1, roundsFactor: 1.8 } as const;
 const LARGE = { valueBytes: 100_000, connections: 4, streams: 4 } as const;
-const TXN = { work: "txn-puts", keys: 256 } as const;
+const TXN = { work: "txn-puts", keys: 256, hasDeadlines: true } as const;
 /** Half puts and half gets, under 300 watchers of which three see each put. */
 const LIGHT = { work: "prefix-watches", everyMs: 10, connections: 3, keys: 100, valueBytes: 6000, putShare: 0.5 } as const;
 const FAULT = { judged: GAP, connections: 3, everyMs: 10, roundsFactor: 0.6 } as const;
@@ -82,6 +82,7 @@ export const ROWS: readonly Row[] = [
   row("event for 1 watcher", { ...WATCHED, keys: 1, roundsFactor: LONE.roundsFactor }),
   row("event for one of 10k watchers", { ...WATCHED, keys: 10_000, isExtra: true }),
   row("keep-alive 16x16", { work: "keep-alives" }),
+  row("first second of puts", { kind: "cold", roundsFactor: 0.6 }),
   row("light load", { ...LIGHT, kind: "light", judged: CPU, also: [{ name: "memory at light load", judged: MEMORY }] }),
   row("idle", { kind: "idle", judged: CPU }),
   row("start", { kind: "restart", servers: 1, keys: 100, judged: START_CPU }),

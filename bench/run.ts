@@ -20,8 +20,17 @@ import { etcdIfAny, type System, synodAt } from "./systems.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-const FULL: Pace = { rounds: 5, firstWarmUpMs: 1000, warmUpMs: 200, measureMs: 1000, ageMs: 60_000, idleMs: 3000, faultMs: 3000 };
-const QUICK: Pace = { ...FULL, rounds: 3 };
+const FULL: Pace = {
+  rounds: 5,
+  clusterWarmUpMs: 20_000,
+  firstWarmUpMs: 2500,
+  warmUpMs: 200,
+  measureMs: 1000,
+  ageMs: 60_000,
+  idleMs: 3000,
+  faultMs: 3000,
+};
+const QUICK: Pace = { ...FULL, rounds: 3, clusterWarmUpMs: 8000 };
 const TLS_ROWS = "put 1x1,put 16x16,get 16x16,100 KB";
 const MS_A_MINUTE = 60_000;
 
@@ -81,25 +90,13 @@ function chooseSystems({ compare, node, tls = false, apis = false }: Choice): Sy
   return [synodAt(root), ...(node === undefined ? [] : [synodAt(root, { node })]), ...etcd];
 }
 
-async function measureRow(contest: Contest, row: Row, systems: readonly System[], withNoChange: boolean): Promise<RowResult> {
-  const figures = await contest.measure(row, systems);
-  if (!withNoChange) {
-    return { row, figures };
-  }
-  const noChange: number[] = [];
-  for (const system of systems) {
-    noChange.push(...bothWays(ratiosOf(row, await contest.measure(row, [system, system]))));
-  }
-  return { row, figures, noChange };
-}
-
-async function measureAll(rows: readonly Row[], systems: readonly System[], pace: Pace, withNoChange: boolean): Promise<Run> {
+async function measureAll(rows: readonly Row[], systems: readonly System[], pace: Pace): Promise<Run> {
   const contest = new Contest(pace);
   const results: RowResult[] = [];
   const failed: string[] = [];
   for (const row of rows) {
     try {
-      const result = await measureRow(contest, row, systems, withNoChange);
+      const result = { row, figures: await contest.measure(row, systems) };
       console.error(summary({ systems, pace, results: [result], remarks: [] }));
       results.push(result);
     } catch (error) {
@@ -108,8 +105,28 @@ async function measureAll(rows: readonly Row[], systems: readonly System[], pace
       process.exitCode = 1;
     }
   }
-  contest.close();
+  await contest.close();
   return { systems, pace, results, remarks: [...failed, ...contest.repeated] };
+}
+
+/** Adds to each row the ratios of each system against itself. */
+async function withNoChange(run: Run, systems: readonly System[]): Promise<Run> {
+  const selves: Run[] = [];
+  for (const system of systems) {
+    selves.push(
+      await measureAll(
+        run.results.map(({ row }) => row),
+        [system, system],
+        run.pace,
+      ),
+    );
+  }
+  const all = selves.flatMap((self) => self.results);
+  const results = run.results.map((result) => {
+    const noChange = all.flatMap(({ row, figures }) => (row === result.row ? bothWays(ratiosOf(row, figures)) : []));
+    return noChange.length === 0 ? result : { ...result, noChange };
+  });
+  return { ...run, results, remarks: [run, ...selves].flatMap(({ remarks }) => remarks) };
 }
 
 async function measureWarm(systems: readonly System[], minutes: number): Promise<Run> {
@@ -171,7 +188,8 @@ async function main(): Promise<void> {
   const rows = pickRows(values.rows ?? (values.tls && !values.quick ? TLS_ROWS : undefined), values.quick).filter(
     (row) => !values.apis || hasEitherApi(row),
   );
-  const run = await measureAll(rows, systems, values.quick ? QUICK : FULL, values.compare !== undefined);
+  const measured = await measureAll(rows, systems, values.quick ? QUICK : FULL);
+  const run = values.compare === undefined ? measured : await withNoChange(measured, systems);
   publish(values.tls ? "tls" : "benchmark", passage(run));
   if (values.write && !values.tls) {
     writeLatest(run, join(root, "bench", "results"));

@@ -47,6 +47,15 @@ export async function viewOf(servers: Servers): Promise<View> {
   };
 }
 
+/** Deletes all keys, and waits until their history is gone. A cluster that is called as a user without such rights stays as it is. */
+export async function empty(servers: Servers): Promise<void> {
+  if (servers.token === "") {
+    const first = await servers.leader();
+    const { header } = await servers.ask<Status>(first, "kv/deleterange", { key: btoa("\0"), range_end: btoa("\0") });
+    await servers.ask(first, "kv/compaction", { revision: header.revision, physical: true });
+  }
+}
+
 type SynodOptions = Partial<Protocol> & { readonly settings?: Settings; readonly node?: string };
 
 /** The Synod of the checkout at `root`. By default it has etcd's quorums, and clients use etcd's API without TLS. */

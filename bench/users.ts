@@ -19,8 +19,17 @@ import { ROWS } from "./rows.js";
 import { spread } from "./statistics.js";
 import { type System, start, synodAt } from "./systems.js";
 
-const PACE: Pace = { rounds: 8, firstWarmUpMs: 1500, warmUpMs: 150, measureMs: 800, ageMs: 0, idleMs: 0, faultMs: 0 };
-const SMOKE: Pace = { ...PACE, rounds: 1, firstWarmUpMs: 100, measureMs: 100 };
+const PACE: Pace = {
+  rounds: 8,
+  clusterWarmUpMs: 8000,
+  firstWarmUpMs: 1500,
+  warmUpMs: 150,
+  measureMs: 800,
+  ageMs: 0,
+  idleMs: 0,
+  faultMs: 0,
+};
+const SMOKE: Pace = { ...PACE, rounds: 1, clusterWarmUpMs: 100, firstWarmUpMs: 100, measureMs: 100 };
 const RATE_ROWS = ROWS.filter(({ name }) => name === "put 16x16" || name === "get 16x16");
 const LOGINS = 200;
 const PASSWORD = "a password";
@@ -54,7 +63,7 @@ async function measureRates(system: System, pace: Pace): Promise<string> {
       lines.push([row.name, ...medians("perSecond"), median.toFixed(3), range, medians("coordinatorMicros").join(" / ")]);
     }
   } finally {
-    contest.close();
+    await contest.close();
   }
   const table = tableOf(["load", "users on, /s", "off, /s", "on / off", "range", "coordinator µs"], lines);
   return [table, ...contest.repeated].join("\n\n");

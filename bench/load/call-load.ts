@@ -36,7 +36,7 @@ export class CallLoad implements Load {
     };
     this.connections = Array.from(
       { length: job.connections },
-      (_, i) => new Connection((reader) => open(ports[i % ports.length] as number, reader), events, job.token),
+      (_, i) => new Connection((reader) => open(ports[i % ports.length] as number, reader), events, job),
     );
     this.ready = Promise.all(this.connections.map((connection) => connection.ready));
   }

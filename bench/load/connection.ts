@@ -24,6 +24,8 @@ import { HpackDecoder } from "../../src/http2/hpack-decoder.js";
 import { HpackEncoder, RepeatedBlock } from "../../src/http2/hpack-encoder.js";
 import { readSettings } from "../../src/http2/peer-settings.js";
 import type { Call } from "./call.js";
+import { Deadlines } from "./deadlines.js";
+import type { Job } from "./job.js";
 import { GRPC_PREFIX_BYTES } from "./protobuf.js";
 import { StatusReader } from "./status-reader.js";
 
@@ -44,6 +46,7 @@ export class Connection implements FrameSink {
   private readonly socket: Socket;
   private readonly events: ConnectionEvents;
   private readonly token: string;
+  private readonly deadlines: Deadlines | null;
   private readonly reader = new FrameReader(this, FRAME_BYTES_DEFAULT);
   private readonly encoder = new HpackEncoder();
   private readonly status = new StatusReader(new HpackDecoder(WINDOW_DEFAULT));
@@ -60,9 +63,14 @@ export class Connection implements FrameSink {
   private onReady: () => void = () => {};
 
   /** `open` returns a socket that passes incoming bytes to its argument. The bytes are valid only during that call. */
-  constructor(open: (onBytes: (bytes: Buffer) => void) => Socket, events: ConnectionEvents, token = "") {
+  constructor(
+    open: (onBytes: (bytes: Buffer) => void) => Socket,
+    events: ConnectionEvents,
+    { token = "", hasDeadlines = false }: Pick<Job, "token" | "hasDeadlines"> = {},
+  ) {
     this.events = events;
     this.token = token;
+    this.deadlines = hasDeadlines ? new Deadlines(this.encoder) : null;
     this.ready = new Promise((resolve) => {
       this.onReady = resolve;
     });
@@ -92,7 +100,8 @@ export class Connection implements FrameSink {
     call.fault = null;
     this.calls.set(stream, call);
     const { method } = call;
-    this.frame(FRAME.HEADERS, FLAG.END_HEADERS, stream, this.headOf(method.path).encodeBy(this.encoder));
+    const head = this.headOf(method.path).encodeBy(this.encoder);
+    this.frame(FRAME.HEADERS, FLAG.END_HEADERS, stream, this.deadlines?.appendTo(head) ?? head);
     call.rest = this.sendBody(stream, call, method.body(call));
     if (call.rest !== null) {
       call.rest = Buffer.from(call.rest); // the template is about to change

@@ -15,6 +15,8 @@ export type Work = "txn-puts" | "ranges" | "watches" | "prefix-watches" | "keep-
 export type Job = {
   readonly api: ApiName;
   readonly work?: Work;
+  /** Each call tells a timeout of its own, as those of Go's client do. */
+  readonly hasDeadlines?: boolean;
   /** Connections use TLS. */
   readonly isEncrypted: boolean;
   /** The token of a login, sent with each call. */

@@ -137,7 +137,16 @@ async function outcome(work: Work, store: Store, silenceMs?: number): Promise<st
   const server = serve(store);
   const { port } = await server.listen("127.0.0.1", 0);
   const base = { api: "etcd", isEncrypted: false, ports: [port], pids: [], warmUpMs: 0, measureMs: 1 } as const;
-  const job: Job = { ...base, work, connections: 2, streams: 2, keys: KEYS, valueBytes: VALUE_BYTES, putShare: work === "ranges" ? 0 : 1 };
+  const job: Job = {
+    ...base,
+    work,
+    hasDeadlines: work === "txn-puts",
+    connections: 2,
+    streams: 2,
+    keys: KEYS,
+    valueBytes: VALUE_BYTES,
+    putShare: work === "ranges" ? 0 : 1,
+  };
   const tally = new Counter();
   const load: Load = new LOADS[work](job, tally);
   const revision = store.revision;
