@@ -4,6 +4,7 @@
  */
 import { assert } from "./assert.js";
 import type { Brand } from "./brand.js";
+import { LONG_BYTES, mixLong } from "./hash-lanes.js";
 
 /** Sixteen lower-case hexadecimal digits. */
 export type Hash64 = Brand<string, "Hash64">;
@@ -76,11 +77,13 @@ function finalMix(word: number): number {
 
 /** Both lanes over `bytes`, as [high, low] unsigned words. `seed` separates uses. */
 export function hashWords(bytes: Uint8Array, seed: number): readonly [number, number] {
-  let h1 = seed | 0;
-  let h2 = ~seed;
+  const lanes = { high: seed | 0, low: ~seed };
+  const mixed = bytes.length < LONG_BYTES ? 0 : mixLong(lanes, bytes);
+  let h1 = lanes.high;
+  let h2 = lanes.low;
   const words = bytes.length & ~3;
   const view = new DataView(bytes.buffer, bytes.byteOffset, words); // one read a word, at any offset
-  for (let at = 0; at < words; at += 4) {
+  for (let at = mixed; at < words; at += 4) {
     const k = view.getInt32(at, true);
     const k1 = Math.imul(k, 0xcc9e2d51);
     h1 ^= Math.imul((k1 << 15) | (k1 >>> 17), 0x1b873593);

@@ -3,6 +3,7 @@
  * adding what appears and subtracting what goes, and equal states have equal hashes. The mixing is MurmurHash3's with a second lane of
  * other constants; it detects accidental divergence, but does not resist deliberate collisions.
  */
+import { LONG_BYTES, mixLong } from "../../base/hash-lanes.js";
 import { type Hash64, hash64 } from "../../base/hash64.js";
 
 const floats = new Float64Array(1);
@@ -51,9 +52,11 @@ export class ItemHasher {
 
   /** `words[from, end)`; the loop of every put, so it keeps its state in locals. */
   words(words: Int32Array, from: number, end: number): this {
+    const length = 4 * (end - from);
+    const mixed = length < LONG_BYTES ? 0 : mixLong(this, new Uint8Array(words.buffer, words.byteOffset + 4 * from, length));
     let h1 = this.high;
     let h2 = this.low;
-    for (let at = from; at < end; at++) {
+    for (let at = from + (mixed >> 2); at < end; at++) {
       const word = words[at] as number;
       const k1 = Math.imul(word, 0xcc9e2d51);
       h1 ^= Math.imul((k1 << 15) | (k1 >>> 17), 0x1b873593);
