@@ -7,7 +7,7 @@
  */
 import { assert, present } from "../../base/assert.js";
 import { chainHash, type Hash64 } from "../../base/hash64.js";
-import { type Batch, batchBytes } from "../terms/batch.js";
+import { type Batch, batchBytes, configurationAfter } from "../terms/batch.js";
 import { type Configuration, FOUNDING_EPOCH } from "../terms/configuration.js";
 import { type Slot, slotAfter } from "../terms/ids.js";
 import type { InformPart, PromiseEntry, SnapshotMeta } from "../terms/message.js";
@@ -79,15 +79,16 @@ function extend(state: ReplicaState, batch: Batch): Slot {
   state.prefix.set(slot, { digest: batch.digest, chain: state.chain, bytesBefore: state.decidedBytes });
   state.decidedBytes += batchBytes(batch);
   if (batch.kind === "configuration") {
-    adoptConfiguration(state, slot, batch.configuration);
+    adoptConfiguration(state, slot, batch);
   }
   return slot;
 }
 
 /** A configuration entry takes effect at the next slot, but only if it was derived from the current configuration (PROTOCOL §1.2). */
-function adoptConfiguration(state: ReplicaState, slot: Slot, configuration: Configuration): void {
+function adoptConfiguration(state: ReplicaState, slot: Slot, batch: Batch): void {
   const current = currentConfiguration(state);
-  if (configuration.prevEpoch === current.epoch) {
+  const configuration = configurationAfter(current, batch);
+  if (configuration !== current) {
     assert(configuration.epoch === current.epoch + 1, "invariant 13: epochs rise by exactly one");
     state.configurations.push({ from: slotAfter(slot), configuration });
   }

@@ -43,6 +43,11 @@ export function configurationBatch(configuration: Configuration): Batch {
   return { kind: "configuration", payload, digest: hashBytes(payload, BATCH_KIND.configuration), configuration };
 }
 
+/** The configuration after `batch`. An entry takes effect only if it was derived from the `current` one (PROTOCOL §1.2). */
+export function configurationAfter(current: Configuration, batch: Batch): Configuration {
+  return batch.kind === "configuration" && batch.configuration.prevEpoch === current.epoch ? batch.configuration : current;
+}
+
 /**
  * Builds a batch from its kind byte and payload; throws MalformedBytes on an unknown kind or a bad configuration. The payload is shared.
  */

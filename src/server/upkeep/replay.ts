@@ -6,7 +6,7 @@ import { present } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import type { KvStore } from "../../kv/kv-store.js";
-import { type Batch, batchBytes } from "../../paxos/terms/batch.js";
+import { type Batch, batchBytes, configurationAfter } from "../../paxos/terms/batch.js";
 import { type Configuration, levelOf } from "../../paxos/terms/configuration.js";
 import { type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import { type Durable, heldValue, lastStored } from "../../paxos/terms/record.js";
@@ -63,10 +63,6 @@ function unreadable(slot: number, { message }: MalformedBytes, directory: string
     path: directory,
     remedy: "Start it with the version that the other servers run. If none can read it, stop all and use `synod recover`.",
   });
-}
-
-function configurationAfter(configuration: Configuration, batch: Batch): Configuration {
-  return batch.kind === "configuration" && batch.configuration.prevEpoch === configuration.epoch ? batch.configuration : configuration;
 }
 
 /** The level of each of `entries`, which follow the configuration `base`. */
