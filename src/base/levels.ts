@@ -22,6 +22,8 @@ export type LevelRules = {
   readonly hasUsers: boolean;
   /** Whether a command fails if its reply has more than REPLY_BYTES_MAX. Otherwise it runs, and its session keeps only that it did. */
   readonly refusesLongReplies: boolean;
+  /** Whether a snapshot chunk travels with zlib's CRC-32, which Node computes faster. Otherwise it has a CRC-32C. */
+  readonly sendsCrc32: boolean;
 };
 
 /** The level of a configuration that names none. */
@@ -41,6 +43,7 @@ const LEVELS: readonly LevelRules[] = [
     skipsUnreadable: true,
     hasUsers: false,
     refusesLongReplies: true,
+    sendsCrc32: false,
   },
   {
     release: "0.2.0",
@@ -51,6 +54,7 @@ const LEVELS: readonly LevelRules[] = [
     skipsUnreadable: false,
     hasUsers: true,
     refusesLongReplies: false,
+    sendsCrc32: true,
   },
 ];
 

@@ -5,6 +5,7 @@
  */
 import { present } from "../../base/assert.js";
 import { crc32c } from "../../base/crc32c.js";
+import { crc32 } from "../../base/native.js";
 import { installSnapshot, learnEntries } from "../safety/learner.js";
 import { bytesFrom, chainAt, decidedDigest, isLoading, needsSnapshot, trimLog, valueAt } from "../safety/log.js";
 import { isKin } from "../safety/peers.js";
@@ -332,7 +333,8 @@ export function onSnapshotRequest(state: ReplicaState, out: Outbox, peer: Peer, 
 /** Stores the requested chunk, or asks again if its checksum is wrong. */
 export function onSnapshotChunk(state: ReplicaState, out: Outbox, { index, chunk, bytes, crc }: SnapshotChunk): void {
   const receiving = present(state.catchUp.receiving, "a chunk is let in while its snapshot is being received");
-  if (crc32c(bytes) !== crc) {
+  // The sender's level chooses the checksum, and a server that is behind does not know that level yet.
+  if (crc32(bytes) !== crc && crc32c(bytes) !== crc) {
     requestChunk(state, out);
     return;
   }

@@ -10,6 +10,7 @@ import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { TestDisk } from "../../../sim/testing/test-disk.js";
 import { present } from "../../base/assert.js";
 import { ZERO_HASH } from "../../base/hash64.js";
+import { crc32 } from "../../base/native.js";
 import { Store } from "../../kv/store.js";
 import { createReplica } from "../../paxos/replica.js";
 import { genesisConfiguration } from "../../paxos/terms/configuration.js";
@@ -157,6 +158,21 @@ for (const stage of STAGES) {
     deepEqual(cluster.exits, []);
   });
 }
+
+test("at level 10 the chunks of a snapshot travel with zlib's checksum", async () => {
+  const cluster = await TestCluster.started(3, { snapshotEverySlots: 20, keepSlots: 5, keepBytes: 0 });
+  const at = present(cluster.coordinator(), "there is a coordinator");
+  const away = at === 0 ? 1 : 0;
+  cluster.kill(away);
+  for (let k = 0; k < 50; k++) {
+    equal(await cluster.outcomeOf(cluster.put(at, `k${k}`, `v${k}`)), "ok");
+  }
+  await cluster.until(() => cluster.server(at).replicaStatus().trimmed > 20);
+  cluster.lose = (_from, _to, message) => message.kind === "snapshotChunk" && message.crc !== crc32(message.bytes);
+  await cluster.start(away);
+  await cluster.until(() => cluster.server(away).replicaStatus().snapshotSlot > 20);
+  ok(cluster.sent.of("snapshotChunk") > 0);
+});
 
 test("the disk follows a state that has shrunk, without further writes", async () => {
   const cluster = await TestCluster.started(1, { snapshotEveryBytes: 100_000, historyMaxBytes: 0 });

@@ -6,9 +6,11 @@
 import { assert } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import { crc32c } from "../../base/crc32c.js";
+import { rulesOf } from "../../base/levels.js";
+import { crc32 } from "../../base/native.js";
 import type { KvStore, ReadView, Restore } from "../../kv/kv-store.js";
 import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
-import { bytesFrom, configurationAt, snapshotBase } from "../../paxos/replica.js";
+import { bytesFrom, configurationAt, currentLevel, snapshotBase } from "../../paxos/replica.js";
 import { type Micros, type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { Durable } from "../../paxos/terms/record.js";
@@ -240,7 +242,8 @@ export class Snapshots {
   private async sendChunk({ to, header, index, chunk }: Extract<SnapshotEffect, { kind: "sendChunk" }>): Promise<void> {
     const bytes = await this.options.storage.snapshots.readChunk(index, chunk).catch((error: unknown) => this.onUnreadable(index, error));
     if (bytes !== null && !this.stopped) {
-      this.options.network.send([to], header, { kind: "snapshotChunk", index, chunk, bytes, crc: crc32c(bytes) });
+      const checksum = rulesOf(currentLevel(this.options.driver.replica)).sendsCrc32 ? crc32 : crc32c;
+      this.options.network.send([to], header, { kind: "snapshotChunk", index, chunk, bytes, crc: checksum(bytes) });
     }
   }
 
