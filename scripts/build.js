@@ -35,6 +35,24 @@ const FEW_FILES_AT_START = {
   },
 };
 
+/**
+ * An `import` of one of Node's modules reads all its exports, and some of those load more: `node:fs` its streams, `node:http` all of
+ * `fetch`. This plugin gives each importer a module of its own that reads only the exports which it uses.
+ */
+const ONLY_USED_BUILTINS = {
+  name: "only-used-builtins",
+  setup(plugin) {
+    plugin.onResolve({ filter: /^node:/ }, ({ kind, path, importer }) =>
+      kind === "import-statement" ? { path, namespace: "builtin", suffix: `?${relative(root, importer)}` } : undefined,
+    );
+    plugin.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => {
+      const builtin = `process.getBuiltinModule("${path}")`;
+      const names = Object.keys(process.getBuiltinModule(path));
+      return { contents: names.map((name) => `export const ${name} = /* @__PURE__ */ (() => ${builtin}.${name})();`).join("\n") };
+    });
+  },
+};
+
 /** Makes dist/synod: the program behind `bin/synod` with one file for each command, the two modules, and the files that they share. */
 export async function buildCommand() {
   await bundle({ main: "src/cli/main.ts", "bcrypt-worker": "src/api/auth/bcrypt-worker.ts", ...MODULES }, "dist/synod");
@@ -57,7 +75,7 @@ async function bundle(entryPoints, outdir) {
     splitting: true,
     metafile: true,
     alias: { yaml: "./node_modules/yaml/browser/index.js" }, // its ES module: the build for Node calls `require`
-    plugins: [FEW_FILES_AT_START],
+    plugins: [FEW_FILES_AT_START, ONLY_USED_BUILTINS],
   });
   restoreConstants(outdir);
   writeFileSync(join(root, outdir, "LICENSES.txt"), licencesOf(metafile));

@@ -3,7 +3,7 @@
  * sends many passwords delays mostly itself.
  */
 import { once } from "node:events";
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import type { BcryptJob } from "./bcrypt-worker.js";
 
 /** An idle thread ends after this, and gives back its 10 MB. */
@@ -54,6 +54,7 @@ export class BcryptThread {
   }
 
   private async bcrypt(job: BcryptJob): Promise<string> {
+    const { Worker } = process.getBuiltinModule("node:worker_threads"); // on demand: it would delay each start
     // The flags of a program that embeds the server are not for this thread.
     this.worker ??= new Worker(new URL("./bcrypt-worker.js", import.meta.url), { execArgv: [], env: {} });
     const { worker } = this;
