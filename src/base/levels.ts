@@ -24,6 +24,8 @@ export type LevelRules = {
   readonly refusesLongReplies: boolean;
   /** Whether a snapshot chunk travels with zlib's CRC-32, which Node computes faster. Otherwise it has a CRC-32C. */
   readonly sendsCrc32: boolean;
+  /** Whether etcd's call Snapshot answers in etcd's format. Otherwise it answers in Synod's. */
+  readonly hasEtcdSnapshots: boolean;
 };
 
 /** The level of a configuration that names none. */
@@ -44,6 +46,7 @@ const LEVELS: readonly LevelRules[] = [
     hasUsers: false,
     refusesLongReplies: true,
     sendsCrc32: false,
+    hasEtcdSnapshots: false,
   },
   {
     release: "0.2.0",
@@ -55,6 +58,7 @@ const LEVELS: readonly LevelRules[] = [
     hasUsers: true,
     refusesLongReplies: false,
     sendsCrc32: true,
+    hasEtcdSnapshots: true,
   },
 ];
 

@@ -33,7 +33,7 @@ export function backupService(
         return;
       }
       const deadline = server.nowMicros() + Math.min(Number(request.waitMs) || waitMs, REQUEST_MS_MAX) * MICROS_A_MILLI;
-      backups.begin(stream, { who, deadline, mayBeStale: false, messagesOf: partsOf, ofFailure: ofStoreError });
+      backups.begin(stream, { who, deadline, mayBeStale: false, open: () => backups.open(partsOf), ofFailure: ofStoreError });
     });
   };
   return [streaming(Admin.method.backup, { access: "operator" }, backup)];

@@ -28,6 +28,8 @@ export type BackupServer = Pick<Server, "read" | "readStale"> & { readonly store
 /** Each step is one slice of work, and yields a message if one is ready. */
 export type Messages = Generator<Uint8Array | undefined, void>;
 
+export type OpenBackup = { readonly view: Pick<Backup, "revision" | "close">; readonly messages: Messages };
+
 /** One client's request, and how its API answers. */
 export type BackupOrder = {
   readonly who: Pick<Who, "check" | "record">;
@@ -35,12 +37,13 @@ export type BackupOrder = {
   readonly deadline: Micros;
   /** Whether the backup may lack acknowledged writes. It then needs no quorum. */
   readonly mayBeStale: boolean;
-  readonly messagesOf: (backup: BackupSource) => Messages;
+  /** Takes a view of the state, which is between two batches. */
+  readonly open: () => OpenBackup;
   readonly ofFailure: (error: StoreError) => ApiError & { readonly trailers?: Metadata };
 };
 
 /** The chunks of a backup, each in a message. */
-export function* chunksOf(backup: BackupSource, messageOf: (chunk: Uint8Array) => Uint8Array): Messages {
+export function* chunksOf<T>(backup: BackupSource, messageOf: (chunk: Uint8Array) => T): Generator<T | undefined, void> {
   while (!backup.done) {
     const chunk = backup.next(SLICE_UNITS);
     yield chunk && messageOf(chunk);
@@ -59,6 +62,12 @@ export class BackupStreams {
     this.stallMs = stallMs;
   }
 
+  /** The state in Synod's format. */
+  open(messagesOf: (backup: BackupSource) => Messages): OpenBackup {
+    const view = this.server.openBackup();
+    return { view, messages: messagesOf(view) };
+  }
+
   /** Sends a backup on `stream` and ends it. */
   begin(stream: ServerStream, order: BackupOrder): void {
     if (this.newest?.isGone() === false) {
@@ -75,7 +84,7 @@ class BackupCall implements ReadWaiter {
   private readonly streams: BackupStreams;
   private readonly stream: ServerStream;
   private readonly order: BackupOrder;
-  private open: { readonly backup: BackupSource; readonly messages: Messages } | undefined;
+  private open: OpenBackup | undefined;
   /** A message that the stream would not take yet. */
   private held: Uint8Array | undefined;
   private timer: NodeJS.Timeout | undefined;
@@ -121,9 +130,8 @@ class BackupCall implements ReadWaiter {
     } else if (server.store.busy) {
       this.read(); // in the middle of a large batch there is no state to copy
     } else {
-      const backup = server.openBackup();
-      this.order.who.record("ok", { revision: backup.revision });
-      this.open = { backup, messages: this.order.messagesOf(backup) };
+      this.open = this.order.open();
+      this.order.who.record("ok", { revision: this.open.view.revision });
       this.step();
     }
     return 0; // the rest leaves in slices of its own
@@ -161,7 +169,7 @@ class BackupCall implements ReadWaiter {
   private finish(): void {
     this.ended = true;
     clearTimeout(this.timer);
-    this.open?.backup.close();
+    this.open?.view.close();
     this.open = undefined;
     this.held = undefined;
   }

@@ -3,11 +3,11 @@ import { resolve } from "node:path";
 import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
 import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
 import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
+import { progressLine } from "../../../packages/client/src/ctl/output/progress.js";
 import type { BackupFacts } from "../../main/last-resort.js";
 import { clientAddressBeside } from "../../operator/join-command.js";
 import { AdminClient } from "../admin-client.js";
 import { operatorOptions } from "../client-options.js";
-import { progressLine } from "../progress.js";
 import { storageError } from "../storage-error.js";
 import { target } from "./recover.js";
 

@@ -1,12 +1,18 @@
 /**
- * Snapshot of etcd's Maintenance service. Its blobs add up to a backup file that `synod restore` reads, followed by the SHA-256 that
- * etcd's clients expect. The file is not in etcd's format.
+ * Snapshot of etcd's Maintenance service. Its blobs add up to a file and its SHA-256. From level 10 on the file has etcd's format.
+ * Before that it has Synod's, which the release that the cluster may be rolled back to can restore.
  */
 
 import { createHash } from "node:crypto";
+import { EMPTY_BYTES } from "../../../base/bytes.js";
+import { rulesOf } from "../../../base/levels.js";
+import { exportStore } from "../../../etcd-file/export.js";
 import { Maintenance, SnapshotResponseSchema } from "../../../gen/etcd/rpc_pb.js";
+import type { HistoryImage } from "../../../kv/kv-store.js";
+import { SNAPSHOT_CHUNK_BYTES } from "../../../kv/limits.js";
+import type { Revision } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
-import { type BackupSource, type BackupStreams, chunksOf, type Messages } from "../../backup/backup-streams.js";
+import { type BackupSource, type BackupStreams, chunksOf, type Messages, type OpenBackup } from "../../backup/backup-streams.js";
 import { deadlines } from "../../calls.js";
 import { encode } from "../../messages.js";
 import { type Rpc, streaming } from "../../rpc.js";
@@ -17,6 +23,8 @@ import { ETCD_VERSION } from "./maintenance-service.js";
 
 /** etcd's clients refuse a file unless its size without the checksum is a multiple of this. */
 const SECTOR_BYTES = 512;
+/** While the file is measured, an empty blob after this many slices tells the client that the server is alive. */
+const SILENT_STEPS_MAX = 64;
 
 type SnapshotBackend = Pick<Server, "identity" | "replicaStatus" | "store">;
 
@@ -26,6 +34,13 @@ export function snapshotService(
 ): readonly Rpc[] {
   const { server, config, backups } = options;
   const deadlineOf = deadlines(server, config.requestTimeoutMs);
+  const open = (): OpenBackup => {
+    if (!rulesOf(server.replicaStatus().level).hasEtcdSnapshots) {
+      return backups.open((backup) => responsesOf(inSynodFormat(backup), backup.revision, server));
+    }
+    const view = server.store.openHistoryImage();
+    return { view, messages: responsesOf(inEtcdFormat(view), view.revision, server) };
+  };
   const snapshot = serverStream((_message, stream, who) => {
     const { coordinator, decided } = server.replicaStatus();
     // A server that has just joined, or still replays its log, would send a valid file that lacks the data.
@@ -34,25 +49,54 @@ export function snapshotService(
       who,
       deadline: deadlineOf(stream, 0),
       mayBeStale: coordinator === null && hasState,
-      messagesOf: (backup) => responsesOf(backup, server),
+      open,
       ofFailure: ofStoreError,
     });
   });
   return [streaming(Maintenance.method.snapshot, { access: "admin", http: "/v3/maintenance/snapshot" }, snapshot)];
 }
 
-function* responsesOf(backup: BackupSource, server: SnapshotBackend): Messages {
-  const fields = { header: headerOf(server, backup.revision), version: ETCD_VERSION };
+/** `bytesLeft` is what follows of the file; undefined if that is not known yet. */
+type Blob = { readonly bytes: Uint8Array; readonly bytesLeft?: number };
+/** Each step is one slice of work. */
+type Blobs = Generator<Blob | undefined, void>;
+
+function* responsesOf(blobs: Blobs, revision: Revision, server: SnapshotBackend): Messages {
+  const fields = { header: headerOf(server, revision), version: ETCD_VERSION };
   const checksum = createHash("sha256");
-  let bytesLeft = server.store.stats().dataBytes;
-  const part = (blob: Uint8Array, isLast = false): Uint8Array => {
-    checksum.update(blob);
-    // The size is an estimate. It must not reach 0 early, because some clients stop reading there.
-    bytesLeft = isLast ? 0 : Math.max(1, bytesLeft - blob.length);
-    return encode(SnapshotResponseSchema, { ...fields, blob, remainingBytes: BigInt(bytesLeft) });
-  };
-  yield part(backup.fileHead());
-  yield* chunksOf(backup, part);
-  yield part(backup.fileEnd(SECTOR_BYTES), true);
+  let left = server.store.stats().dataBytes;
+  for (const blob of blobs) {
+    if (blob !== undefined) {
+      checksum.update(blob.bytes);
+      // An estimate must not reach 0, because some clients stop reading there.
+      left = blob.bytesLeft ?? Math.max(1, left - blob.bytes.length);
+    }
+    yield blob && encode(SnapshotResponseSchema, { ...fields, blob: blob.bytes, remainingBytes: BigInt(left) });
+  }
   yield encode(SnapshotResponseSchema, { ...fields, blob: checksum.digest() });
+}
+
+function* inSynodFormat(backup: BackupSource): Blobs {
+  yield { bytes: backup.fileHead() };
+  yield* chunksOf(backup, (bytes) => ({ bytes }));
+  yield { bytes: backup.fileEnd(SECTOR_BYTES), bytesLeft: 0 };
+}
+
+function* inEtcdFormat(image: HistoryImage): Blobs {
+  const measuring = exportStore(image);
+  let step = measuring.next();
+  for (let steps = 1; step.done !== true; steps++, step = measuring.next()) {
+    yield steps % SILENT_STEPS_MAX === 0 ? { bytes: EMPTY_BYTES } : undefined;
+  }
+  let bytesLeft = step.value.bytes;
+  for (const piece of step.value.pieces) {
+    if (piece.length === 0) {
+      yield;
+    }
+    for (let from = 0; from < piece.length; from += SNAPSHOT_CHUNK_BYTES) {
+      const bytes = piece.subarray(from, from + SNAPSHOT_CHUNK_BYTES);
+      bytesLeft -= bytes.length;
+      yield { bytes, bytesLeft };
+    }
+  }
 }

@@ -5,6 +5,7 @@ import type { Group } from "../frame/command.js";
 import { CliError, EXIT, reasonOf } from "../frame/errors.js";
 import { type Job, storeCommand } from "../job.js";
 import { print } from "../output/print.js";
+import { progressLine } from "../output/progress.js";
 import { missing } from "./cluster.js";
 import { Upkeep } from "./wire.js";
 
@@ -43,9 +44,13 @@ export const snapshot: Group = {
 async function* verifiedBlobs({ caller }: Job): AsyncGenerator<Uint8Array> {
   const checksum = process.getBuiltinModule("node:crypto").createHash("sha256");
   let last: Uint8Array = new Uint8Array();
-  for await (const { blob } of streamFromAny(caller, Upkeep.snapshot, {}, { silenceMs: caller.settings.timeoutMs })) {
+  const onProgress = progressLine("Saving");
+  let bytes = 0;
+  for await (const { blob, remainingBytes } of streamFromAny(caller, Upkeep.snapshot, {}, { silenceMs: caller.settings.timeoutMs })) {
     checksum.update(last);
     last = blob;
+    bytes += blob.length;
+    onProgress(bytes, bytes + remainingBytes);
     yield blob;
   }
   if (!checksum.digest().equals(last)) {
