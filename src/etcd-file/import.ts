@@ -109,13 +109,14 @@ async function loadHistory(
     for (const { key, value } of entries) {
       const stamp = readStamp(key);
       const pair = checkSize(readVersion({ ...stamp, revision: checkRevision(stamp.revision) }, value));
-      const due = stamp.position > 0 ? last.revision : Math.max(last.revision, mark, EMPTY_REVISION) + 1;
-      const isNext = stamp.revision === due && (stamp.position === 0 || stamp.position === last.position + 1);
+      const next = Math.max(last.revision, mark, EMPTY_REVISION) + 1;
+      const follows =
+        stamp.position === 0 ? stamp.revision === next : stamp.revision === last.revision && stamp.position === last.position + 1;
       if (stamp.revision === 0) {
         throw new MalformedBytes("a write has revision 0");
       }
       if (pair.key.length > 0) {
-        missingRevision ??= isNext || stamp.revision <= mark ? undefined : Math.max(due, mark + 1);
+        missingRevision ??= follows || stamp.revision <= mark ? undefined : Math.min(stamp.revision, next);
         load.addVersion(pair);
       }
       last = stamp;

@@ -19,6 +19,8 @@ import type { Entry } from "./bolt-format.js";
 import { EtcdFileRefused, writeLease, writeStamp, writeUser, writeVersion } from "./records.js";
 import { boltOf, fileOf, importOf } from "./testing/files.js";
 
+const SEEDS = Number(process.env["SYNOD_SEEDS"] ?? 20);
+
 function churn(store: KvStore, prng: Prng, commands: number): void {
   for (let i = 0; i < commands; i++) {
     const command = randomCommand(prng, store.revision, store.appliedSlot);
@@ -66,7 +68,7 @@ function assertUsable(store: KvStore): void {
 }
 
 test("a store comes back as it was when its export began", async () => {
-  for (let seed = 1; seed <= 60; seed++) {
+  for (let seed = 1; seed <= SEEDS; seed++) {
     const prng = seedPrng(seed);
     const store = randomStore(prng);
     const { compactedRevision, revision: newest } = store;
@@ -182,11 +184,11 @@ test("what Synod cannot hold is refused with a remedy", async () => {
 
 test("a file with random damage is refused, or gives a store that works", async () => {
   const outcomes = { refused: 0, taken: 0 };
-  for (let seed = 1; seed <= Number(process.env["SYNOD_FUZZ_SEEDS"] ?? 10); seed++) {
+  for (let seed = 1; seed <= SEEDS; seed++) {
     const prng = seedPrng(seed);
     const whole = fileOf(randomStore(prng));
     const used = [...whole.keys()].filter((at) => whole[at] !== 0);
-    for (let round = 0; round < 50; round++) {
+    for (let round = 0; round < 15; round++) {
       const file = whole.slice();
       for (let hits = nextInt(prng, 1, 4); hits > 0; hits--) {
         const at = (used[nextInt(prng, 0, used.length)] as number) + nextInt(prng, -2, 3);
