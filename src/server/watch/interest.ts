@@ -44,7 +44,7 @@ const ARGUMENTS_MAX = 4096;
 function textOf(bytes: Uint8Array): string {
   let text = "";
   for (let from = 0; from < bytes.length; from += ARGUMENTS_MAX) {
-    text += String.fromCharCode(...bytes.subarray(from, from + ARGUMENTS_MAX));
+    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(from, from + ARGUMENTS_MAX)); // a spread would iterate, far slower
   }
   return text;
 }
