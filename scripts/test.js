@@ -9,9 +9,10 @@
  * Prints one line for each file as it ends, then the failures and the skipped tests, and last the totals.
  * With --record it notes the long files' times in test/seconds.json, for the order of later runs.
  */
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { SourceMap } from "node:module";
 import { availableParallelism, cpus } from "node:os";
-import { dirname, join, relative } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { run } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -48,12 +49,30 @@ function testFiles() {
     .sort((a, b) => secondsOf(b) - secondsOf(a));
 }
 
-/** The source path of a test. The runner reports either that or the built file. */
+/** The source path of a test. */
 function sourceOf(path) {
   return relative(root, path)
     .replace(/^dist./, "")
     .replace(/^console-logic/, "console")
     .replace(/\.js$/, ".ts");
+}
+
+/** `file:line` in the sources for a place in a built file, or undefined. Lines and columns count from 1. */
+function placeInSource(built, line, column) {
+  const path = built.startsWith("file:") ? fileURLToPath(built) : built;
+  if (line === undefined || !existsSync(`${path}.map`)) {
+    return undefined;
+  }
+  const { originalSource, originalLine } = new SourceMap(JSON.parse(readFileSync(`${path}.map`, "utf8"))).findEntry(line - 1, column - 1);
+  return originalSource && `${relative(root, resolve(dirname(path), originalSource))}:${originalLine + 1}`;
+}
+
+/** Lets the stacks in `text` name the sources. Node's --enable-source-maps would make every test file read all of its maps at its start. */
+function withSources(text) {
+  return text.replace(
+    /(file:\/\/\/\S+\.js):(\d+):(\d+)/g,
+    (all, url, line, column) => placeInSource(url, Number(line), Number(column)) ?? all,
+  );
 }
 
 /** Runs one file, adds its tests to `result`, and prints its line. */
@@ -70,13 +89,14 @@ async function runFile(path, result) {
     } else if (type === "test:fail" && data.details.error.failureType !== "subtestsFailed") {
       const { error } = data.details;
       hasFailed = true;
-      result.failed.push(`FAILED ${sourceOf(data.file ?? path)}:${data.line}: ${data.name}\n${inspect(error.cause ?? error)}\n`);
+      const place = placeInSource(data.file ?? path, data.line, data.column) ?? file;
+      result.failed.push(`FAILED ${place}: ${data.name}\n${withSources(inspect(error.cause ?? error))}\n`);
     } else if (type === "test:stdout" || type === "test:stderr" || type === "test:diagnostic") {
       output += `${data.message.trimEnd()}\n`;
     }
   }
   if (hasFailed) {
-    result.printed.push(`Printed by ${file}:\n${output}`);
+    result.printed.push(`Printed by ${file}:\n${withSources(output)}`);
   }
   seconds[file] = (performance.now() - startedAt) / 1000;
   console.log(`${hasFailed ? "FAILED" : "ok    "} ${seconds[file].toFixed(1).padStart(6)} s  ${file}`);
@@ -112,7 +132,6 @@ async function runFiles(files) {
   return result;
 }
 
-process.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ""} --enable-source-maps`; // stacks name the sources
 // Node reads these certificates at every start, which can quadruple its cost. Only test/package/npm.ts needs them.
 process.env.TEST_EXTRA_CA_CERTS = process.env.NODE_EXTRA_CA_CERTS ?? "";
 delete process.env.NODE_EXTRA_CA_CERTS;

@@ -2,6 +2,7 @@
 import { request as byHttp, type IncomingMessage } from "node:http";
 import { request as byHttps } from "node:https";
 import { createInterface } from "node:readline";
+import { createSecureContext, type SecureContext } from "node:tls";
 import {
   create,
   type DescMessage,
@@ -34,11 +35,15 @@ type Method<In extends DescMessage, Out extends DescMessage> = DescMethod & { re
 export class Visitor {
   readonly credentials: Credentials;
   private readonly address: string;
+  /** Made once, because reading the keys costs more than a call. */
+  private readonly tls: { readonly secureContext: SecureContext } | undefined;
   private dialled: Channel | undefined;
 
   constructor(address: string, credentials: Credentials = {}) {
     this.address = address;
     this.credentials = credentials;
+    const { security } = credentials;
+    this.tls = security?.kind === "certificate" ? { secureContext: createSecureContext({ ca: security.ca, ...security.own }) } : undefined;
   }
 
   get channel(): Channel {
@@ -127,9 +132,9 @@ export class Visitor {
   }
 
   private options() {
-    const { security, origin } = this.credentials;
+    const { origin } = this.credentials;
     return {
-      tls: security?.kind === "certificate" ? { ca: security.ca, ...security.own } : undefined,
+      tls: this.tls,
       headers: origin === undefined ? {} : { origin },
     };
   }

@@ -7,7 +7,7 @@ import { TestClock } from "../../../sim/testing/test-clock.js";
 import type { TestDisk } from "../../../sim/testing/test-disk.js";
 import { toHex } from "../../base/bytes.js";
 import { hashBytes } from "../../base/hash64.js";
-import { nextInt, type Prng, seedPrng } from "../../base/prng.js";
+import { nextInt, nextU32, type Prng, seedPrng } from "../../base/prng.js";
 import { ballot } from "../../paxos/terms/ballot.js";
 import { commandsBatch } from "../../paxos/terms/batch.js";
 import { type Configuration, genesisConfiguration } from "../../paxos/terms/configuration.js";
@@ -77,7 +77,11 @@ export const IDENTITY: WalRecord = {
 };
 
 export function payload(prng: Prng, bytes: number): Uint8Array {
-  return Uint8Array.from({ length: bytes }, () => nextInt(prng, 0, 256));
+  const drawn = new Uint8Array(bytes);
+  for (let at = 0; at < bytes; at++) {
+    drawn[at] = nextU32(prng) >>> 24;
+  }
+  return drawn;
 }
 
 export function accept(at: number, round: number, bytes: Uint8Array): WalRecord {

@@ -1,6 +1,6 @@
 /**
  * The demonstrations, whole: what is told under each rule is recorded in testdata/ and compared byte for byte, and what it must show is
- * asserted apart from its words. To record again: `node dist/sim/demos/demos.test.js --rewrite`, then read the difference.
+ * asserted apart from its words. To record again: `node dist/sim/demos/demos.slow.test.js --rewrite`, then read the difference.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
