@@ -30,3 +30,19 @@ test("a renewal counts only if a later read is answered in the same term", async
   await Promise.race([once(server, "lease-renewed"), once(server, "lease-lost")]);
   deepEqual(seen, ["lease-late", "lease-renewed"]);
 });
+
+test("a lease is lost when the machine wakes after its time, though the monotonic clock stood still", async (context) => {
+  const server = createServer((_, response) => {
+    const message = encode(Lease.grant.response, { header: {}, id: 1n, ttl: 600 });
+    response.writeHead(200, { "content-type": "application/grpc" }).addTrailers({ "grpc-status": "0" });
+    response.end(Buffer.concat([messagePrefix(message.length), message]));
+  }).listen(0, "127.0.0.1");
+  context.after(() => server.close());
+  await once(server, "listening");
+  await using db = connect(`127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const lease = await db.lease();
+  const wasAborted = lease.signal.aborted;
+  const woken = Date.now() + 600_000;
+  context.mock.method(Date, "now", () => woken);
+  deepEqual([wasAborted, lease.signal.aborted], [false, true]);
+});

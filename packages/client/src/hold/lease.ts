@@ -17,20 +17,25 @@ const TRUSTED_SHARE = 0.9;
 const RENEW_AFTER_SHARE = 1 / 3;
 
 /** A grant or renewal that was answered. */
-type Renewal = { readonly sentAt: number; readonly ttlMs: number };
+type Renewal = Moment & { readonly ttlMs: number };
+
+/** A time of sending by both clocks. That of `performance.now` stands still while the machine is suspended. */
+type Moment = { readonly sentAt: number; readonly sentAtWall: number };
+
+const now = (): Moment => ({ sentAt: performance.now(), sentAtWall: Date.now() });
 
 /** Grants a lease and keeps it alive. `readableKey` is a key that the user may read, if the store has users. */
 export async function grantLease(core: Core, readableKey: Uint8Array, options: HoldOptions & CallOptions): Promise<HeldLease> {
   const ttl = checkWhole("ttlSeconds", options.ttlSeconds, 1) ?? DEFAULT_TTL_SECONDS;
   const bounded = { ...options, ...boundsOf(options) };
   for (let isFirst = true; ; isFirst = false) {
-    const sentAt = performance.now();
+    const sent = now();
     // A grant that arrives twice only leaves an empty lease, which ends by itself.
     const granted = await core.caller.read(Lease.grant, { ttl }, bounded);
     const ttlMs = granted.ttl * 1000;
     // After a slow failover too little is left of the first lease.
-    if (!isFirst || performance.now() - sentAt < ttlMs / 2) {
-      return new HeldLease(core, { id: granted.id, readableKey }, { sentAt, ttlMs });
+    if (!isFirst || performance.now() - sent.sentAt < ttlMs / 2) {
+      return new HeldLease(core, { id: granted.id, readableKey }, { ...sent, ttlMs });
     }
   }
 }
@@ -44,6 +49,8 @@ export class HeldLease {
   private readonly controller: AbortController;
   /** On the clock of `performance.now`. */
   private trustedUntil = 0;
+  /** The same on the wall clock. If that is set ahead, the lease is lost early, which is safe. */
+  private trustedUntilWall = 0;
   private expiry: NodeJS.Timeout | undefined;
   private revoked: Promise<void> | undefined;
 
@@ -59,7 +66,7 @@ export class HeldLease {
 
   /** See `Held.signal`. Reading it looks at the clock, because no timer fires while the event loop is blocked. */
   get signal(): AbortSignal {
-    if (performance.now() >= this.trustedUntil) {
+    if (performance.now() >= this.trustedUntil || Date.now() >= this.trustedUntilWall) {
       this.lose("it could not be renewed in time");
     }
     return this.controller.signal;
@@ -110,7 +117,8 @@ export class HeldLease {
     this.core.leases.delete(this);
   }
 
-  private extend({ sentAt, ttlMs }: Renewal): void {
+  private extend({ sentAt, sentAtWall, ttlMs }: Renewal): void {
+    this.trustedUntilWall = sentAtWall + ttlMs * TRUSTED_SHARE;
     this.trustedUntil = Math.max(this.trustedUntil, sentAt + ttlMs * TRUSTED_SHARE);
     this.watchClock();
   }
@@ -149,9 +157,9 @@ export class HeldLease {
   private async renew(grantedMs: number): Promise<Renewal | undefined> {
     const { caller } = this.core;
     const options = { timeoutMs: Math.min(caller.settings.timeoutMs, grantedMs / 2), signal: this.signal, isBackground: true };
-    const sentAt = performance.now();
+    const sent = now();
     const { ttl, header } = await caller.read(Lease.keepAlive, { id: this.id }, options);
-    const renewal = { sentAt, ttlMs: Math.max(0, ttl) * 1000 };
+    const renewal = { ...sent, ttlMs: Math.max(0, ttl) * 1000 };
     try {
       const later = ttl > 0 ? await caller.read(KV.range, { key: this.readableKey, countOnly: true }, options) : { header };
       return later.header.raftTerm === header.raftTerm ? renewal : undefined;
