@@ -13,6 +13,9 @@ import { headerOf, memberIdOf } from "../header.js";
 /** The version of etcd whose API this is. Clients parse it to decide which calls they may use: 3.7 has RangeStream. */
 export const ETCD_VERSION = "3.7.0";
 
+/** The id of a server before its cluster has formed. Tools take a server for the leader if the two ids are equal, and no leader is 0. */
+const NO_MEMBER_YET = 2n ** 64n - 1n;
+
 type MaintenanceBackend = Pick<Server, "status" | "identity" | "nowMicros">;
 type Alarm = { readonly memberID: bigint; readonly alarm: AlarmType };
 
@@ -21,7 +24,8 @@ export function maintenanceService(options: CallOptions & { readonly server: Mai
   const { method } = Maintenance;
   const status = cold(method.status, { access: "reader", http: "/v3/maintenance/status" }, () => {
     const now = server.status();
-    return { header: headerOf(server, now.store.revision), ...statusFields(now) };
+    const header = headerOf(server, now.store.revision);
+    return { header: { ...header, memberId: header.memberId || NO_MEMBER_YET }, ...statusFields(now) };
   });
   const alarm = cold(method.alarm, { access: "writer", http: "/v3/maintenance/alarm" }, ({ action }, { who }) => {
     const refused = action === Action.GET ? undefined : who.check(checkRoot);
