@@ -21,8 +21,8 @@ export const SEGMENT_TEMP = SNAPSHOT_WRITE_TEMP;
 const FORMAT_LINES = /^synod data directory\nformat (\d{1,9})\n$/;
 const SEGMENT_NAME = /^wal-(\d{8,12})\.log$/;
 const SNAPSHOT_NAME = /^snapshot-(\d{16})\.snap$/;
-/** Made by the lock, or by the system at the root of a disk. */
-const IGNORED_NAME = /^(lock\..*|lost\+found)$/;
+/** Made by the lock, by the system at the root of a disk, by k3s and RKE2 before they start etcd, or as a log file for people. */
+const IGNORED_NAME = /^(lock\..*|lost\+found|config|name|(?!wal-).*\.log)$/;
 const FORMAT_BYTES_MAX = 4096;
 const NAMES_SHOWN = 5;
 
@@ -123,7 +123,7 @@ export function writeAt(file: File, position: number, bytes: Uint8Array): Promis
   });
 }
 
-/** The names in a directory, except lock files and lost+found. */
+/** The names in a directory, except those that are no sign of other data. */
 export async function listContent(fileSystem: FileSystem, directory: string): Promise<readonly string[]> {
   try {
     return (await fileSystem.list(directory)).filter((name) => !IGNORED_NAME.test(name));
