@@ -105,7 +105,7 @@ test("OpenStack's bare numbers, and what is refused, with etcd's texts", async (
       const { status, headers, text } = await askHttp(address, path, "", { method });
       return [status, headers["content-type"], text];
     };
-    deepEqual(await plain("/v3beta/kv/range", "POST"), [404, "text/plain; charset=utf-8", "Not Found"]);
+    deepEqual(await plain("/v4/kv/range", "POST"), [404, "text/plain; charset=utf-8", "Not Found"]);
     deepEqual(await plain("/v3/kv/range", "GET"), [405, "text/plain; charset=utf-8", "Method Not Allowed"]);
   });
 });
