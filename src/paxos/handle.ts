@@ -14,6 +14,7 @@ import { tickAutopilot } from "./membership/autopilot.js";
 import { onChangeRequest, pumpChanges } from "./membership/change-requests.js";
 import { greet, HELLO_MS, sayHello, tryFound } from "./membership/founding.js";
 import { askToJoin } from "./membership/joining.js";
+import { tickMoving } from "./membership/moving.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
 import { persistDecided } from "./membership/settling.js";
 import { forgetStrangers } from "./membership/strangers.js";
@@ -97,11 +98,11 @@ function onStart(state: ReplicaState, out: Outbox, durable: ReplicaState["durabl
   state.highestRound = promised.round;
   state.nextPingAt = state.now;
   state.nextHelloAt = state.now + micros(HELLO_MS);
+  recoverLog(state, out); // a restored founder has one before it has an identity
   if (!hasIdentity(state)) {
     tryFound(state, out);
     return;
   }
-  recoverLog(state, out);
   assert(state.decided >= durableDecided(durable), "a restart knows at least what was durably decided");
   noteConfiguration(state, out);
   takeLeave(state, out, NEVER);
@@ -135,6 +136,7 @@ function onTick(state: ReplicaState, out: Outbox): void {
   tickResend(state, out);
   tickElection(state, out);
   tickCoordinator(state, out);
+  tickMoving(state, out);
   tickAutopilot(state, out);
   tickReads(state, out);
   tickCatchUp(state, out);

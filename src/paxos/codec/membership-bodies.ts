@@ -18,10 +18,16 @@ import {
 } from "./message-fields.js";
 
 /** The number of each kind of change on the wire. Only add. */
-const CHANGE_KIND = { join: 1, promote: 2, remove: 3, suspend: 4, moveTieBreak: 5, reserve: 6, raiseLevel: 7 } as const satisfies Record<
-  MembershipChange["kind"],
-  number
->;
+const CHANGE_KIND = {
+  join: 1,
+  promote: 2,
+  remove: 3,
+  suspend: 4,
+  moveTieBreak: 5,
+  reserve: 6,
+  raiseLevel: 7,
+  move: 8,
+} as const satisfies Record<MembershipChange["kind"], number>;
 
 /** Longest sentence of a refusal, in characters. */
 export const REFUSAL_TEXT_MAX = 2000;
@@ -59,6 +65,9 @@ export function writeChange(writer: ByteWriter, { life, id, change }: Change): v
     case "moveTieBreak":
       writer.varint(change.replica);
       return;
+    case "move":
+      writer.varint(change.replica).text(change.address);
+      return;
     case "raiseLevel":
       writer.varint(change.level);
       return;
@@ -88,6 +97,8 @@ function readMembershipChange(reader: ByteReader): MembershipChange {
       return { kind: "suspend", replica: readReplicaId(reader) };
     case CHANGE_KIND.moveTieBreak:
       return { kind: "moveTieBreak", replica: readReplicaId(reader) };
+    case CHANGE_KIND.move:
+      return { kind: "move", replica: readReplicaId(reader), address: readAddress(reader) };
     case CHANGE_KIND.raiseLevel:
       return { kind: "raiseLevel", level: readLevel(reader) };
     default:

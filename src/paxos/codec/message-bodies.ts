@@ -73,7 +73,10 @@ export function writeHello(writer: ByteWriter, hello: Hello): void {
   }
   writer.varint(hello.decided).varint(hello.highestRound);
   if (hello.peerVersion >= ORIGIN_LEVEL) {
-    writer.bytes(hello.origin ?? EMPTY_BYTES);
+    writer.bytes(hello.origin ?? EMPTY_BYTES).boolean(hello.restored !== undefined);
+    if (hello.restored !== undefined) {
+      writeHash(writer, hello.restored);
+    }
   }
 }
 
@@ -91,7 +94,8 @@ export function readHello(reader: ByteReader, peerVersion: number): Hello {
   const highestRound = reader.varint();
   const given = peerVersion >= ORIGIN_LEVEL ? readOrigin(reader) : EMPTY_BYTES;
   const origin = given.length > 0 ? { origin: given } : {};
-  return { kind: "hello", peerVersion, diskId, boot, beginning, address, label, list, decided, highestRound, ...origin };
+  const restored = peerVersion >= ORIGIN_LEVEL && reader.boolean() ? { restored: readHash(reader) } : {};
+  return { kind: "hello", peerVersion, diskId, boot, beginning, address, label, list, decided, highestRound, ...origin, ...restored };
 }
 
 export function writeReminder(writer: ByteWriter, { diskId, boot, start, held, promised }: Reminder): void {

@@ -43,7 +43,7 @@ export type History = {
   readonly proposals: Map<string, Hash64>;
   readonly ballots: Map<string, BallotUse>;
   readonly uses: Map<string, ProposalUse>;
-  /** The disk and address that each ReplicaId was given to. */
+  /** The disk that each ReplicaId was given to. */
   readonly members: Map<ReplicaId, string>;
   /** The highest slot that the disk of each replica ever held as decided. */
   readonly durable: Map<ReplicaId, Slot>;
@@ -95,6 +95,15 @@ export function historyAfterRecovery(before: History, decided: readonly Batch[])
     addDecided(history, batch);
   }
   return history;
+}
+
+/** Restored founders begin with two entries that nobody voted for: `restored` stands for their snapshots, and Genesis follows. */
+export function noteRestoredFounding(history: History, restored: Batch, genesis: Batch): void {
+  if (history.decided.length === 0 && genesis.kind === "configuration") {
+    addDecided(history, restored);
+    addDecided(history, genesis);
+    takeEffect(history, history.decided.length + 1, genesis.configuration);
+  }
 }
 
 /** The last slot that any replica ever decided. */

@@ -29,7 +29,7 @@ export function isSameConfiguration(a: Configuration, b: Configuration): boolean
   return a === b || textOf(a) === textOf(b);
 }
 
-/** Checks `after` as the successor of `before`; null if it is valid. `disks`: the disk and address of every id ever given. */
+/** Checks `after` as the successor of `before`; null if it is valid. `disks`: the disk of every id ever given. */
 export function configurationFault(before: Configuration, after: Configuration, disks: ReadonlyMap<ReplicaId, string>): Fault | null {
   const steps = [
     ...before.voters.filter((voter) => !after.voters.includes(voter)),
@@ -65,7 +65,7 @@ function shapeFault({ epoch, voters, tieBreak, roster }: Configuration): Fault |
   return isSound ? null : { invariant: 13, text: `in epoch ${epoch} ${voters.join(", ")} vote, ties are broken by ${tieBreak}` };
 }
 
-/** An id is given once, to one disk at one address, for which it may have been reserved. A removed id never returns. */
+/** An id is given once, to one disk; before that it may have been reserved. A removed id never returns. */
 function rosterFault(before: Configuration, after: Configuration, disks: ReadonlyMap<ReplicaId, string>): Fault | null {
   const known = new Set(before.roster.map(({ replica }) => replica));
   for (const entry of after.roster) {
@@ -83,9 +83,9 @@ function rosterFault(before: Configuration, after: Configuration, disks: Readonl
   return after.nextReplicaId < before.nextReplicaId ? { invariant: 33, text: `ids are given again from ${after.nextReplicaId}` } : null;
 }
 
-/** The disk and the address of a member. */
-export function diskOf({ diskId, address }: RosterEntry): string {
-  return `disk ${diskId} at ${address}`;
+/** The disk of a member. */
+export function diskOf({ diskId }: RosterEntry): string {
+  return `disk ${diskId}`;
 }
 
 /** Settled means that a quorum of the new voters has the entry in its durable decided prefix (29). `durable`: that slot, by replica. */

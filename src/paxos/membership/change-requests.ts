@@ -7,11 +7,11 @@
 import { REFUSAL_TEXT_MAX } from "../codec/membership-bodies.js";
 import { followedCoordinator } from "../liveness/grant.js";
 import { currentConfiguration } from "../safety/log.js";
-import { currentLevel, hasIdentity, lifeOf, peerOf } from "../safety/peers.js";
+import { currentLevel, hasIdentity, hasQuorum, lifeOf, peerOf } from "../safety/peers.js";
 import { propose } from "../safety/proposer.js";
 import { isHeard, isUnresponsive } from "../safety/suspicion.js";
 import { configurationBatch } from "../terms/batch.js";
-import { type Configuration, rosterEntry } from "../terms/configuration.js";
+import { type Configuration, MOVE_LEVEL, rosterEntry } from "../terms/configuration.js";
 import { address, type ReplicaId, SLOT_ZERO, type Slot } from "../terms/ids.js";
 import type { Change, ChangeReply, Join, MembershipChange } from "../terms/message.js";
 import { isNamed, notice, type Outbox, send } from "../terms/outbox.js";
@@ -53,18 +53,21 @@ export function onChangeRequest(
     out.push({ kind: "changeDone", id, slot: SLOT_ZERO, refusal: null, isOpen: false }); // the level never falls
     return;
   }
-  if (requests.length >= CHANGES_WAITING_MAX) {
-    out.push({
-      kind: "changeDone",
-      id,
-      slot: SLOT_ZERO,
-      refusal: `${requests.length} changes wait already, which is the limit: try again later.`,
-      isOpen: false,
-    });
+  const refusal = refusalAtDoor(state, change);
+  if (refusal !== null) {
+    out.push({ kind: "changeDone", id, slot: SLOT_ZERO, refusal, isOpen: false });
     return;
   }
   requests.push({ from: null, id, change, deadline: deadline - state.stalled, askedAt: NEVER, askedOf: null });
   pumpChanges(state, out);
+}
+
+function refusalAtDoor(state: ReplicaState, change: MembershipChange): string | null {
+  const { length } = state.membership.requests;
+  if (change.kind === "move" && currentLevel(state) < MOVE_LEVEL) {
+    return "A member can change its address only after `synod upgrade finish`.";
+  }
+  return length >= CHANGES_WAITING_MAX ? `${length} changes wait already, which is the limit: try again later.` : null;
 }
 
 /** Queues another server's request. If we are not the coordinator it is dropped, and the sender retries. */
@@ -253,6 +256,14 @@ function take(state: ReplicaState, out: Outbox, request: ChangeRequest): void {
 function objection(state: ReplicaState, change: MembershipChange, next: Configuration): string | null {
   if (change.kind === "raiseLevel") {
     return objectionToLevel(state, change.level);
+  }
+  if (change.kind === "move") {
+    // Until it runs at its new address, nobody counts the member. If the address is a mistake, the others must be able to correct it.
+    const stays = (voter: ReplicaId): boolean =>
+      voter !== change.replica && (voter === state.durable.replica || !isUnresponsive(state, voter));
+    return next.roster.length === 1 || hasQuorum(state, stays)
+      ? null
+      : `Without replica ${change.replica}, no quorum answers while it moves. Start the other voters, or add one.`;
   }
   if (change.kind === "promote") {
     const lag = promotionLag(state, change.replica);

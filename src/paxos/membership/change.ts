@@ -44,6 +44,8 @@ export function applyChange(
       return isVoter(current, change.replica) ? withoutVote(current, change.replica, by) : DONE;
     case "moveTieBreak":
       return moveTieBreak(current, change.replica);
+    case "move":
+      return move(current, change, by);
     case "raiseLevel":
       return change.level <= levelOf(current) ? DONE : next(atLevel(current, change.level), current, by);
   }
@@ -140,6 +142,20 @@ function moveTieBreak(current: Configuration, replica: ReplicaId): ChangeResult 
     return { kind: "refused", text: `Replica ${replica} is not a voter: only a voter can break ties.` };
   }
   return current.tieBreak === replica ? DONE : next(current, { voters: current.voters, roster: current.roster }, replica);
+}
+
+function move(current: Configuration, { replica, address }: Pick<RosterEntry, "replica" | "address">, by: ReplicaId): ChangeResult {
+  const entry = rosterEntry(current, replica);
+  if (entry === undefined) {
+    return refuseUnknown(current, replica);
+  }
+  if (entry.address === address) {
+    return DONE;
+  }
+  if (current.roster.some((other) => other.address === address)) {
+    return { kind: "refused", text: `Another member is at ${address}: remove it first.` };
+  }
+  return next(current, { voters: current.voters, roster: current.roster.map((one) => (one === entry ? { ...one, address } : one)) }, by);
 }
 
 function refuseUnknown(current: Configuration, replica: ReplicaId): ChangeResult {

@@ -1,7 +1,7 @@
 /**
  * Hello, and the founding of a cluster (PROTOCOL §4.8). The server with the lowest listed address founds it, once every listed server has
- * sent a Hello as a new server with the same list. A new server takes an identity once, and only from a Genesis that lists its disk. An
- * empty disk at a known address must never vote under the identity that was lost.
+ * sent a Hello as a new server with the same list and the same data. A new server takes an identity once, and only from a Genesis that
+ * lists its disk. An empty disk at a known address must never vote under the identity that was lost.
  */
 import { assert } from "../../base/assert.js";
 import { nextU32 } from "../../base/prng.js";
@@ -9,7 +9,7 @@ import { scheduleFirstNomination } from "../liveness/election.js";
 import { voidGrantOfGone } from "../liveness/grant.js";
 import { askEverythingAgain, hastenResend } from "../liveness/resend.js";
 import { hasForgotten, isContinued, isFormerLife, noteDisk, remind } from "../safety/disk-memory.js";
-import { currentConfiguration, resetLog } from "../safety/log.js";
+import { currentConfiguration, recoverLog } from "../safety/log.js";
 import { allPeers, currentLevel, hasIdentity, isCounted, sameCluster } from "../safety/peers.js";
 import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, ORIGIN_LEVEL, rosterEntry } from "../terms/configuration.js";
 import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.js";
@@ -20,6 +20,7 @@ import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { listDifference, peerWarnings, sorted } from "../views/explain.js";
 import { withLabels } from "./labels.js";
 import { noteConfiguration } from "./reconfiguration.js";
+import { AFTER_SNAPSHOT, fingerprintOf, genesisRecords } from "./restored.js";
 import { buildOf, isTooOld, tooOldText } from "./upgrade.js";
 import { answerNewServer } from "./welcome.js";
 
@@ -45,10 +46,14 @@ function ownHello(state: ReplicaState): Hello {
 }
 
 /**
- * A founder's origin raises the version of its Hello, so no build that would ignore it founds with this server. The exception is
- * a cluster of such builds that exists already: this server has lost its disk, and must be heard to join.
+ * A founder's origin or snapshot raises the version of its Hello, so no build that would ignore it founds with this server. The exception
+ * is a cluster of such builds that exists already: this server has lost its disk, and must be heard to join.
  */
-function originPart(state: ReplicaState): Partial<Pick<Hello, "peerVersion" | "origin">> {
+function originPart(state: ReplicaState): Partial<Pick<Hello, "peerVersion" | "origin" | "restored">> {
+  const restored = fingerprintOf(state.durable);
+  if (restored !== undefined) {
+    return { peerVersion: ORIGIN_LEVEL, restored };
+  }
   const { origin, join } = state.options;
   const isOldMember = ({ replica, hello }: Peer): boolean =>
     replica !== UNASSIGNED && hello !== null && buildOf(hello).levelMax < ORIGIN_LEVEL;
@@ -154,13 +159,17 @@ function explainPeer(state: ReplicaState, out: Outbox, peer: Peer): void {
   }
 }
 
-/** Founds the cluster if this is the lowest address and all listed servers are new servers with the same list that said hello in this life. */
+/**
+ * Founds the cluster if this is the lowest address, and all listed servers said hello in this life: as new servers with the same list,
+ * each on a disk of its own, all empty or all restored to the same state.
+ */
 export function tryFound(state: ReplicaState, out: Outbox): void {
   const list = sorted(state.options.list);
   if (hasIdentity(state) || list[0] !== state.options.address || state.options.join.length > 0 || state.founding.joining !== null) {
     return;
   }
   const members: { address: Address; diskId: DiskId }[] = [];
+  const restored = fingerprintOf(state.durable);
   let level = state.options.build.levelMax;
   let origin: Uint8Array | undefined;
   for (const listed of list) {
@@ -168,6 +177,9 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
     const isNew = listed === state.options.address || state.peers.get(listed)?.replica === UNASSIGNED;
     if (hello == null || !isNew || listDifference(state, hello) !== null) {
       return;
+    }
+    if (hello.restored !== restored || members.some(({ diskId }) => diskId === hello.diskId)) {
+      return; // `peerWarnings` names the difference
     }
     members.push({ address: listed, diskId: hello.diskId });
     level = Math.min(level, buildOf(hello).levelMax);
@@ -178,7 +190,8 @@ export function tryFound(state: ReplicaState, out: Outbox): void {
   }
   const drawn = (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) | 1n;
   const lineage = { number: 1, random: (BigInt(nextU32(state.prng)) << 32n) | BigInt(nextU32(state.prng)) };
-  const configuration = { ...atLevel(withLabels(state, genesisConfiguration(members)), level), ...(origin && { origin }) };
+  const first = atLevel(withLabels(state, genesisConfiguration(members)), level);
+  const configuration = { ...first, ...(origin && { origin }), ...(restored && AFTER_SNAPSHOT) };
   giveGenesis(state, out, { clusterId: clusterId(drawn), lineage, configuration });
   notice(state, out, "info", "founded", `Founding a cluster of ${members.length}: ${list.join(", ")}.`);
 }
@@ -193,16 +206,15 @@ export function takeIdentity(
   assert(!hasIdentity(state), "a new server takes one identity in its life");
   assertListed(state, configuration, replica);
   const to = allPeers(state);
+  const entries = genesisRecords(state.durable, configuration);
+  const isFounder = configuration.epoch === FOUNDING_EPOCH || entries.length > 0;
   state.founding.identityLsn = persist(
     state,
     out,
-    [{ kind: "identity", clusterId: cluster, lineage, replica, configuration }],
-    [
-      { to, message: ownHello(state) },
-      ...(configuration.epoch === FOUNDING_EPOCH ? [{ to, message: { kind: "genesisAck", clusterId: cluster } as const }] : []),
-    ],
+    [{ kind: "identity", clusterId: cluster, lineage, replica, configuration }, ...entries],
+    [{ to, message: ownHello(state) }, ...(isFounder ? [{ to, message: { kind: "genesisAck", clusterId: cluster } as const }] : [])],
   );
-  resetLog(state);
+  recoverLog(state, out);
   noteConfiguration(state, out);
   for (const peer of state.peers.values()) {
     // Hellos that arrived before we had an identity can only now be checked against it.
@@ -233,7 +245,8 @@ export function onGenesis(state: ReplicaState, out: Outbox, peer: Peer, genesis:
 /** Takes the identity that the first configuration gives to our disk, if it gives one. */
 function giveGenesis(state: ReplicaState, out: Outbox, genesis: Pick<Genesis, "clusterId" | "lineage" | "configuration">): void {
   const own = genesis.configuration.roster.find((entry) => entry.address === state.options.address);
-  if (own !== undefined && own.diskId === state.durable.diskId) {
+  const fitsLog = fingerprintOf(state.durable) === undefined || genesis.configuration.epoch === AFTER_SNAPSHOT.epoch;
+  if (own !== undefined && own.diskId === state.durable.diskId && fitsLog) {
     takeIdentity(state, out, { ...genesis, replica: own.replica });
   }
 }

@@ -15,6 +15,7 @@ import type { Peer, ReplicaState } from "../terms/state.js";
 import { joiningText } from "../views/explain.js";
 import { queueJoin } from "./change-requests.js";
 import { takeIdentity } from "./founding.js";
+import { fingerprintOf } from "./restored.js";
 import { answerNewServer } from "./welcome.js";
 
 /** A member reports that a cluster exists. If its configuration lists our disk, we take our identity from it. */
@@ -22,7 +23,7 @@ export function onJoinReply(state: ReplicaState, out: Outbox, peer: Peer, reply:
   if (hasIdentity(state)) {
     return;
   }
-  if (reply.configuration !== null) {
+  if (reply.configuration !== null && fingerprintOf(state.durable) === undefined) {
     const own = ownEntry(state, reply.configuration);
     if (own !== undefined) {
       takeIdentity(state, out, { ...reply, configuration: reply.configuration, replica: own.replica });
@@ -49,9 +50,9 @@ function ownEntry(state: ReplicaState, configuration: Configuration): Configurat
   return own?.address === state.options.address ? own : undefined;
 }
 
-/** Sends the new server's Join. It is repeated with each Hello until it is answered. */
+/** Sends the new server's Join. It is repeated with each Hello until it is answered. A restored disk sends none: it would lose its data. */
 export function askToJoin(state: ReplicaState, out: Outbox, to: readonly Address[]): void {
-  if (!hasIdentity(state) && state.founding.joining !== null) {
+  if (!hasIdentity(state) && state.founding.joining !== null && fingerprintOf(state.durable) === undefined) {
     const { address, electable } = state.options;
     send(state, out, to, { kind: "join", address, diskId: state.durable.diskId, electable: electable && state.options.join.length > 0 });
   }

@@ -14,7 +14,7 @@ import { micros, newPeer, type Peer, type ReplicaState } from "../terms/state.js
 /** The roster may name servers that the configured list does not: they are peers as well. */
 export function admitRosterPeers(state: ReplicaState, out: Outbox): void {
   for (const entry of state.configurations.at(-1)?.configuration.roster ?? []) {
-    if (entry.address !== state.options.address && !state.peers.has(entry.address)) {
+    if (entry.replica !== state.durable.replica && entry.address !== state.options.address && !state.peers.has(entry.address)) {
       addPeer(state, out, entry.address);
     }
   }

@@ -2,20 +2,21 @@
 
 import { currentConfiguration } from "../safety/log.js";
 import { hasIdentity } from "../safety/peers.js";
-import { FOUNDING_EPOCH } from "../terms/configuration.js";
+import { type Configuration, FOUNDING_EPOCH } from "../terms/configuration.js";
 import { SLOT_ZERO, UNASSIGNED } from "../terms/ids.js";
 import type { Hello } from "../terms/message.js";
 import { type Outbox, send } from "../terms/outbox.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
+import { AFTER_SNAPSHOT } from "./restored.js";
 
 /**
  * Sends the first configuration to a new server that it lists.
  * Returns false if we no longer hold that configuration, if it lists another disk, or if the peer's disk was rolled back.
  */
 export function sendGenesis(state: ReplicaState, out: Outbox, peer: Peer): boolean {
-  const { durable } = state;
-  const { clusterId: cluster, lineage, trimmedConfiguration: configuration } = durable;
-  if (peer.foreign || durable.trimmed !== SLOT_ZERO || configuration?.epoch !== FOUNDING_EPOCH) {
+  const { clusterId: cluster, lineage } = state.durable;
+  const configuration = genesisFor(state, peer);
+  if (peer.foreign || configuration === null) {
     return false;
   }
   if (!configuration.roster.some((entry) => entry.address === peer.address && entry.diskId === peer.hello?.diskId)) {
@@ -23,6 +24,16 @@ export function sendGenesis(state: ReplicaState, out: Outbox, peer: Peer): boole
   }
   send(state, out, [peer.address], { kind: "genesis", clusterId: cluster, lineage, configuration });
   return true;
+}
+
+/** All founders hold Genesis before the first ballot. A restored disk that asks for it later is a copy from before the founding. */
+function genesisFor(state: ReplicaState, { hello }: Peer): Configuration | null {
+  const { trimmed, trimmedConfiguration } = state.durable;
+  if (hello?.restored === undefined) {
+    return trimmed === SLOT_ZERO && trimmedConfiguration?.epoch === FOUNDING_EPOCH ? trimmedConfiguration : null;
+  }
+  const current = currentConfiguration(state);
+  return state.highestRound === 0 && current.epoch === AFTER_SNAPSHOT.epoch ? current : null;
 }
 
 /** Repeats Genesis until every listed replica holds it. The founder's own copy is synced first. */

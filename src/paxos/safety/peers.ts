@@ -85,9 +85,15 @@ export function lifeOf({ durable }: ReplicaState): number {
   return durable.replica * BOOTS_END + durable.boot;
 }
 
-/** Whether this replica votes on the next slot. */
+/** Whether this replica votes on the next slot. The others count it only at its listed address, so it counts itself only there too. */
 export function votes(state: ReplicaState): boolean {
-  return hasIdentity(state) && isVoter(currentConfiguration(state), state.durable.replica);
+  if (!hasIdentity(state)) {
+    return false;
+  }
+  const configuration = currentConfiguration(state);
+  const { replica } = state.durable;
+  const isInPlace = configuration.roster.length === 1 || rosterEntry(configuration, replica)?.address === state.options.address;
+  return isInPlace && isVoter(configuration, replica);
 }
 
 /**

@@ -47,7 +47,7 @@ export type DiskMemory = Omit<Beginning, "startBefore"> & { readonly diskId: Dis
 /** First on every connection, and again when the sender gets an identity. */
 export type Hello = {
   readonly kind: "hello";
-  /** The level of the sender's cluster; from a new server the lowest, or the lowest that its `origin` needs. */
+  /** The level of the sender's cluster; from a new server the lowest, or the lowest that its `origin` or `restored` needs. */
   readonly peerVersion: number;
   /** It travels in the headers of the stream, because a Hello of level 9 cannot grow. Absent from a server of that level's release. */
   readonly build?: Build;
@@ -64,6 +64,8 @@ export type Hello = {
   readonly highestRound: number;
   /** From a new server that wants its cluster to begin with this state. */
   readonly origin?: Uint8Array;
+  /** From a new server whose disk was restored from a snapshot: the fingerprint of that state. */
+  readonly restored?: Hash64;
 };
 
 /** The coordinator of `ballot` announces that all slots up to `decided` are decided, and hash to `chain`. */
@@ -348,5 +350,7 @@ export type MembershipChange =
   /** A voter becomes an observer and stays electable. The autopilot does this to a silent or unfit voter. */
   | { readonly kind: "suspend"; readonly replica: ReplicaId }
   | { readonly kind: "moveTieBreak"; readonly replica: ReplicaId }
+  /** A member keeps its id, disk and vote, and counts only at `address` from now on. */
+  | { readonly kind: "move"; readonly replica: ReplicaId; readonly address: Address }
   /** Ends an upgrade: all members pin their disks, and the cluster goes on at `level`. */
   | { readonly kind: "raiseLevel"; readonly level: number };

@@ -84,7 +84,10 @@ export function randomConfiguration(prng: Prng): Configuration {
 
 function randomChange(prng: Prng): MembershipChange {
   const replica = replicaId(nextInt(prng, 0, 9));
-  const kind = pick(prng, ["reserve", "join", "promote", "remove", "suspend", "moveTieBreak", "raiseLevel"] as const);
+  const kind = pick(prng, ["reserve", "join", "promote", "remove", "suspend", "moveTieBreak", "move", "raiseLevel"] as const);
+  if (kind === "move") {
+    return { kind, replica: replicaId(nextInt(prng, 1, 9)), address: randomAddress(prng) };
+  }
   if (kind === "raiseLevel") {
     return { kind, level: LEVEL_MAX };
   }
@@ -169,6 +172,7 @@ function randomLiveness(prng: Prng, kind: "hello" | "ping" | "pong"): Message {
         decided: randomSlot(prng),
         highestRound: randomNumber(prng),
         ...(hears.length === 0 && { origin: Uint8Array.of(1, 2, 3) }),
+        ...(hears.length === 1 && { restored: randomHash(prng) }),
       };
     case "ping":
       return {

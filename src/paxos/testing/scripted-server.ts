@@ -24,7 +24,9 @@ import {
   entriesOf,
   type History,
   historyAfterRecovery,
+  noteRestoredFounding,
 } from "../invariants/cluster.js";
+import { foundersConfiguration } from "../membership/restored.js";
 import { settlingSlot } from "../membership/settling.js";
 import { createReplica, type ReplicaOptions, type ReplicaState, snapshotBase, step } from "../replica.js";
 import { currentConfiguration } from "../safety/log.js";
@@ -75,6 +77,8 @@ export class ScriptedServer {
   private historyOfOthers: History | null = null;
   /** Names each start, whatever its disk says of those before. */
   private starts = 0;
+  /** Stands for the snapshot that the disk was restored from. */
+  private restored: Batch | null = null;
 
   constructor(parts: { options: ReplicaOptions; disk: DiskId; hooks: ScriptedHooks; history: History }) {
     this.options = parts.options;
@@ -110,6 +114,15 @@ export class ScriptedServer {
     decided.forEach((batch, i) => {
       applyRecord(this.disk.durable, { kind: "learn", slot: slot(i + 1), batch });
     });
+  }
+
+  /** Makes the empty disk that of a restored founder, with the state after `batch` in slot 1. */
+  restore(batch: Batch): void {
+    const { durable } = this.disk;
+    const configuration = foundersConfiguration(this.options.list, this.address, durable.diskId);
+    const base = { index: slot(1), chain: chainHash(ZERO_HASH, batch.digest), configuration };
+    applyRecord(durable, { kind: "snapshotInstalled", meta: this.writeSnapshot(base, batch.digest) });
+    this.restored = batch;
   }
 
   /** A copy of the synced state. */
@@ -266,14 +279,18 @@ export class ScriptedServer {
     if (state === null || index !== state.decided || index <= (state.durable.snapshot?.index ?? 0)) {
       return null;
     }
+    return this.writeSnapshot({ index, ...snapshotBase(state, index) }, hash);
+  }
+
+  private writeSnapshot(base: Pick<SnapshotMeta, "index" | "chain" | "configuration">, hash: Hash64): SnapshotMeta {
+    const { index } = base;
     const bytes = new ByteWriter().u64(index);
     writeHash(bytes, hash);
     const content = bytes.raw(new Uint8Array(4)).finish();
     const chunks = chunksOf(content);
     const meta: SnapshotMeta = {
-      index,
+      ...base,
       stateHash: hash,
-      ...snapshotBase(state, index),
       chunks: chunks.size,
       bytes: content.length,
       hash: hashBytes(content),
@@ -285,6 +302,9 @@ export class ScriptedServer {
   private checkEffects(promisedBefore: Ballot, effects: readonly Effect[]): void {
     for (const effect of effects) {
       if (effect.kind === "apply") {
+        if (this.restored !== null) {
+          noteRestoredFounding(this.history, this.restored, effect.batch);
+        }
         checkApply(this.history, effect.slot, effect.batch);
       } else if (effect.kind === "refused") {
         checkRefused(this.history, effect.batch);

@@ -63,10 +63,13 @@ export function textBatch(words: Words): Batch {
   return commandsBatch(utf8Encode(present(words.texts[0], "a text in quotes is given")));
 }
 
-/** `reserve n4`, `reserve n4 observer`, `promote n4`, `remove n3` or `moveTieBreak n2`. Only `reserve` names an address, not an id. */
-export function changeOf([kind = "", name = "", role]: readonly string[]): MembershipChange {
+/** `reserve n4`, `reserve n4 observer`, `promote n4`, `remove n3`, `moveTieBreak n2`, `move n3 n4`. `reserve` and the end of `move` name addresses. */
+export function changeOf([kind = "", name = "", role = ""]: readonly string[]): MembershipChange {
   if (kind === "reserve") {
     return { kind, address: addressOf(name), electable: role !== "observer" };
+  }
+  if (kind === "move") {
+    return { kind, replica: replicaId(Number(name.slice(1))), address: addressOf(role) };
   }
   if (kind === "raiseLevel") {
     return { kind, level: Number(name) };

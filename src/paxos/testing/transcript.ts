@@ -137,6 +137,14 @@ class Runner {
           server.options = { ...server.options, origin: Uint8Array.of(1) };
         }
         return true;
+      case "restored":
+        for (const name of names) {
+          this.cluster.server(name).restore(textBatch(words));
+        }
+        return true;
+      case "carry":
+        this.cluster.server(names[1] ?? "").disk = this.cluster.server(names[0] ?? "").copyDisk();
+        return true;
       case "other-cluster":
         this.foundElsewhere(names);
         return true;

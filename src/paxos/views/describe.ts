@@ -143,7 +143,7 @@ export function describeEffect(effect: Effect, naming: Naming): string {
 export function describeMessage(message: Message, naming: Naming): string {
   switch (message.kind) {
     case "hello":
-      return `hello boot=${message.boot} decided=${message.decided} list=[${describeAddresses(message.list, naming)}]`;
+      return `hello boot=${message.boot} decided=${message.decided} list=[${describeAddresses(message.list, naming)}]${message.restored === undefined ? "" : " restored"}`;
     case "ping":
       return describePing(message, naming);
     case "pong":
@@ -312,6 +312,9 @@ export function describeConfiguration(configuration: Configuration, naming: Nami
 
 /** `promote n4`. */
 export function describeChange(change: MembershipChange, naming: Naming): string {
+  if (change.kind === "move") {
+    return `move ${naming.replica(change.replica)} to ${naming.address(change.address)}`;
+  }
   if (change.kind === "raiseLevel") {
     return `raiseLevel ${change.level}`;
   }

@@ -3,6 +3,7 @@
  */
 
 import { rulesOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
+import { fingerprintOf } from "../membership/restored.js";
 import { currentConfiguration } from "../safety/log.js";
 import { allPeers, hasIdentity } from "../safety/peers.js";
 import { ROUND_ELECTED_MAX } from "../terms/ballot.js";
@@ -32,16 +33,34 @@ export function listDifference(state: ReplicaState, hello: Hello): string | null
   return parts.length === 0 ? null : parts.join(" and ");
 }
 
-/** The sentence about a list that differs. */
-export function differenceText(peer: Peer, difference: string): string {
-  return `The list of replicas of ${peer.address} differs from this server's: ${difference}.`;
+/** Why this new server cannot found a cluster with a peer's disk, and what to do; null if it can, or if one of them is a member. */
+function diskDifference(state: ReplicaState, { address, replica, hello }: Peer): string | null {
+  if (hello === null || replica !== UNASSIGNED || hasIdentity(state)) {
+    return null;
+  }
+  if (hello.diskId === state.durable.diskId) {
+    return `${address} runs on a copy of this server's data directory. Remove the copy; to restore a snapshot, run the command on each server.`;
+  }
+  const own = fingerprintOf(state.durable);
+  const held = (fingerprint: string | undefined): string => (fingerprint === undefined ? "no data" : `the snapshot ${fingerprint}`);
+  return own === hello.restored
+    ? null
+    : `${address} has ${held(hello.restored)}, but this server has ${held(own)}, so they found no cluster. Stop the one that is wrong, ` +
+        "remove its data directory, and run `synod snapshot restore` there with the same file and --bump-revision as on the others.";
+}
+
+/** How a peer's list and disk differ from ours, in sentences. */
+export function differencesOf(state: ReplicaState, peer: Peer): string[] {
+  const list = peer.hello === null ? null : listDifference(state, peer.hello);
+  const texts = [list && `The list of replicas of ${peer.address} differs from this server's: ${list}.`, diskDifference(state, peer)];
+  return texts.filter((text) => text !== null);
 }
 
 /** The servers that this new server still waits for before the cluster can be founded. */
 export function awaitedForFounding(state: ReplicaState): Address[] {
   return allPeers(state).filter((listed) => {
     const peer = state.peers.get(listed);
-    return peer?.hello == null || (!hasIdentity(state) && peer.replica === UNASSIGNED && listDifference(state, peer.hello) !== null);
+    return peer?.hello == null || (!hasIdentity(state) && peer.replica === UNASSIGNED && differencesOf(state, peer).length > 0);
   });
 }
 
@@ -74,13 +93,11 @@ export function peerWarnings(state: ReplicaState, peer: Peer): string[] {
       `${address} is too old to found a cluster with a root password: start it with ${rulesOf(ORIGIN_LEVEL).release} or later.`,
     );
   }
-  const difference = listDifference(state, hello);
-  if (difference !== null) {
-    warnings.push(differenceText(peer, difference));
-  }
+  warnings.push(...differencesOf(state, peer));
   const entry = hasIdentity(state) ? currentConfiguration(state).roster.find((listed) => listed.address === address) : undefined;
   if (hasIdentity(state) && peer.replica === UNASSIGNED && entry?.diskId !== null && entry?.diskId !== hello.diskId) {
-    const what = entry === undefined ? "is not a member of this cluster" : "has an empty disk in place of the one the cluster knows";
+    const disk = hello.restored === undefined ? "an empty disk in place of the one" : "a restored snapshot in place of the disk";
+    const what = entry === undefined ? "is not a member of this cluster" : `has ${disk} the cluster knows`;
     warnings.push(`${address} ${what}: it does not vote.`);
   }
   return warnings;
@@ -91,6 +108,12 @@ export function joiningText(state: ReplicaState): string | null {
   const { joining } = state.founding;
   if (joining === null || hasIdentity(state)) {
     return null;
+  }
+  if (fingerprintOf(state.durable) !== undefined) {
+    return (
+      `This server has a restored snapshot, but ${joining.via} is a member of a cluster already. To go back to the snapshot, stop every ` +
+      "member and restore it there too. To join that cluster instead, start this server with an empty data directory."
+    );
   }
   const how = `It has asked ${joining.via} to let it join under a new ReplicaId, and waits until the voters have decided that.`;
   return joining.listed

@@ -20,16 +20,7 @@ import type { Label } from "../terms/label.js";
 import type { DiskState } from "../terms/message.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { diskOf, disksSentence } from "./disks.js";
-import {
-  awaitedForFounding,
-  differenceText,
-  forgedRoundText,
-  joiningText,
-  listDifference,
-  peerWarnings,
-  removalText,
-  turnedAwayText,
-} from "./explain.js";
+import { awaitedForFounding, differencesOf, forgedRoundText, joiningText, peerWarnings, removalText, turnedAwayText } from "./explain.js";
 import { quorumDisks, riskSentence } from "./risk.js";
 
 /** A server that this one knows: a member of the roster, or a non-member (`kind` other). An unknown label is empty. */
@@ -257,18 +248,6 @@ function foundingSentence(state: ReplicaState, awaited: readonly Address[]): str
     : "The cluster is being founded.";
 }
 
-/** Why servers that did say hello are waited for all the same: their lists differ from ours. */
-function differencesOfLists(state: ReplicaState): string[] {
-  const sentences: string[] = [];
-  for (const peer of state.peers.values()) {
-    const difference = peer.hello === null || hasIdentity(state) ? null : listDifference(state, peer.hello);
-    if (difference !== null) {
-      sentences.push(differenceText(peer, difference));
-    }
-  }
-  return sentences;
-}
-
 /** Why nothing can be decided now, and what is needed; null when nothing stands in the way. */
 export function blockedSentence(state: ReplicaState): string | null {
   const joining = joiningText(state);
@@ -283,7 +262,8 @@ export function blockedSentence(state: ReplicaState): string | null {
   }
   const awaited = hasIdentity(state) ? unacknowledged(state) : awaitedForFounding(state);
   if (!hasIdentity(state) || awaited.length > 0) {
-    return [foundingSentence(state, awaited), ...differencesOfLists(state)].join(" ");
+    const differences = hasIdentity(state) ? [] : [...state.peers.values()].flatMap((peer) => differencesOf(state, peer));
+    return [foundingSentence(state, awaited), ...differences].join(" ");
   }
   if (isRemoved(state)) {
     return removalText(state);

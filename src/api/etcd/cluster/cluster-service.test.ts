@@ -115,7 +115,7 @@ test("peer URLs are checked, and a member cannot move; without the autopilot a n
   }
   equal(await outcome(memberAdd, { peerURLs: ["https://localhost:9001"] }), "9 etcdserver: Peer URLs already exists");
   equal(await outcome(memberUpdate, { ID: idOf(1), peerURLs: ["https://localhost:9001"] }), "ok");
-  ok((await outcome(memberUpdate, { ID: idOf(1), peerURLs: ["http://a:1"] })).includes("To move it, add a member at the new URL"));
+  equal(await outcome(memberUpdate, { ID: idOf(0), peerURLs: ["https://localhost:9001"] }), "9 etcdserver: Peer URLs already exists");
   cluster.kill(other);
   equal(await outcome(memberRemove, { ID: idOf(other) }), "ok");
   const url = `http://${cluster.addresses[other]}`;

@@ -1,3 +1,4 @@
+import { isSameAddress } from "../../../base/address.js";
 import { Cluster, Maintenance, type MemberAddRequest, type MemberUpdateRequest } from "../../../gen/etcd/rpc_pb.js";
 import type { Address } from "../../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../../paxos/terms/message.js";
@@ -85,11 +86,15 @@ async function remove(call: Call, id: bigint) {
   return listing(call);
 }
 
-/** A ReplicaId keeps its address for ever. Tools also send an update to change only the scheme, or nothing, and that succeeds. */
+/** Tools also send an update to change only the scheme, or nothing, and that succeeds at every level. */
 async function update(call: Call, { ID, peerURLs }: MemberUpdateRequest) {
   const address = paxosAddressOf(peerURLs);
-  if ((await find(call, ID)).address !== address) {
-    throw refused(memberAt(call, address) === undefined ? "fixed-address" : "urls-exist");
+  const member = await find(call, ID);
+  if (!isSameAddress(member.address, address)) {
+    if (memberAt(call, address) !== undefined) {
+      throw refused("urls-exist");
+    }
+    await change(call, { kind: "move", replica: member.replica, address }, "unhealthy");
   }
   return listing(call);
 }
@@ -146,7 +151,7 @@ async function find({ server, client }: Call, id: bigint): Promise<Member> {
 }
 
 function memberAt({ server }: Call, address: Address): Member | undefined {
-  return membersOf(server).find((member) => member.address === address);
+  return membersOf(server).find((member) => isSameAddress(member.address, address));
 }
 
 function listing({ server, config, client }: Call) {

@@ -16,11 +16,6 @@ const REFUSALS = {
   "not-in-sync": [FAILED_PRECONDITION, "etcdserver: can only promote a learner member which is in sync with leader"],
   "not-leader": [FAILED_PRECONDITION, "etcdserver: not leader"],
   "bad-transferee": [FAILED_PRECONDITION, "etcdserver: bad leader transferee"],
-  // etcd has no such refusal.
-  "fixed-address": [
-    FAILED_PRECONDITION,
-    "A member of Synod keeps the host and port of its peer URL. To move it, add a member at the new URL, start that with an empty data directory, and remove this one.",
-  ],
 } as const;
 
 /** The name of a refusal. */

@@ -1,0 +1,35 @@
+/** A member whose address in the roster is not the one that it runs at (PROTOCOL §4.7). */
+import { currentConfiguration } from "../safety/log.js";
+import { currentLevel } from "../safety/peers.js";
+import { propose } from "../safety/proposer.js";
+import { configurationBatch } from "../terms/batch.js";
+import { MOVE_LEVEL, rosterEntry } from "../terms/configuration.js";
+import { notice, type Outbox } from "../terms/outbox.js";
+import { NEVER, type ReplicaState } from "../terms/state.js";
+import { applyChange } from "./change.js";
+import { mayChange } from "./fitness.js";
+import { withLabels } from "./labels.js";
+
+/**
+ * The only member of a cluster records the address that it was started at. It does so before any other change, so that an operator's
+ * move is not undone while the server still runs at its old address. Any other member says why it does not vote.
+ */
+export function tickMoving(state: ReplicaState, out: Outbox): void {
+  const configuration = currentConfiguration(state);
+  const { replica } = state.durable;
+  const { address } = state.options;
+  const listed = rosterEntry(configuration, replica)?.address ?? address;
+  if (listed === address) {
+    return;
+  }
+  if (configuration.roster.length > 1) {
+    const text = `This server runs at ${address}, but the members know it at ${listed}, so it does not vote.`;
+    notice(state, out, "warn", "moved", `${text} Start it at ${listed}, or give it this address with \`etcdctl member update\`.`);
+  } else if (state.membership.changedAt === NEVER && currentLevel(state) >= MOVE_LEVEL && mayChange(state)) {
+    const result = applyChange(configuration, { kind: "move", replica, address }, replica);
+    if (result.kind === "next") {
+      notice(state, out, "info", "moved", `This server, the only member, has moved from ${listed} to ${address}.`);
+      propose(state, out, configurationBatch(withLabels(state, result.configuration)));
+    }
+  }
+}
