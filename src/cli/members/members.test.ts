@@ -5,8 +5,10 @@ import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { status } from "@grpc/grpc-js";
 import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
 import { FakeFailure, startFakeServer } from "../../../packages/client/src/testing/fake-server.js";
+import { memberIdOf } from "../../api/etcd/header.js";
 import { type MemberSchema, StatusResponseSchema } from "../../gen/admin_pb.js";
 import { joinCommand } from "../../operator/join-command.js";
+import { clusterId, replicaId } from "../../paxos/terms/ids.js";
 import { renderChange, renderMembers } from "../views/members.js";
 import { arrive, newAddress } from "./arrive.js";
 import { findMember, idOf, isNobody } from "./names.js";
@@ -63,6 +65,18 @@ function refusal(run: () => unknown): string {
   }
   return assert.fail("it was taken");
 }
+
+test("a member is named by its id in etcd's API, as etcdctl prints it", () => {
+  const view = viewOf(MEMBERS, { clusterId: "f82d0ba2d04a1a79" });
+  const id = memberIdOf(clusterId(0xf82d0ba2d04a1a79n), replicaId(2));
+  for (const name of [id.toString(16), id.toString(16).toUpperCase(), `${id}`]) {
+    assert.equal(idOf(view, name, 1n), 2, name);
+  }
+  assert.match(
+    refusal(() => idOf(view, (id + 1n).toString(16), 1n)),
+    /is not a member/,
+  );
+});
 
 test("a member is named by its id, either address, or self", () => {
   const view = viewOf(MEMBERS);

@@ -1,12 +1,14 @@
 /**
- * Resolves the name of a member: its ReplicaId, its Paxos address, its client address, its setting `name`, or `self` for the server that
- * is asked. It must never guess between two members.
+ * Resolves the name of a member: its ReplicaId, its id in etcd's API, its Paxos address, its client address, its setting `name`, or `self`
+ * for the server that is asked. It must never guess between two members.
  */
 
 import { badInput, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { memberIdOf } from "../../api/etcd/header.js";
 import { parseAddress } from "../../base/address.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { describeMember, membersOf } from "../../operator/members.js";
+import { clusterId as clusterIdOf, replicaId as replicaIdOf } from "../../paxos/terms/ids.js";
 
 const REPLICA_ID = /^[0-9]{1,15}$/;
 
@@ -15,6 +17,10 @@ export function findMember(view: StatusResponse, name: string, self: bigint): Me
   const members = membersOf(view);
   if (name === "self") {
     return members.find(({ replicaId }) => replicaId === self);
+  }
+  const byEtcdId = members.find((member) => etcdIdsOf(view, member).includes(name.toLowerCase().replace(/^0+/, "")));
+  if (byEtcdId !== undefined) {
+    return byEtcdId;
   }
   if (REPLICA_ID.test(name)) {
     return members.find(({ replicaId }) => replicaId === BigInt(name));
@@ -25,7 +31,7 @@ export function findMember(view: StatusResponse, name: string, self: bigint): Me
     const list = members.map(describeMember).join(", ");
     throw new CliError(`'${name}' is not a member; the members are ${list}`, {
       exitCode: EXIT.invalidInput,
-      hint: "synod member list; its short ids differ from etcdctl's. A removed member can be named by its id alone",
+      hint: "synod member list; a removed member can be named by its id alone, as that list showed it",
     });
   }
   if (second !== undefined && second.paxosAddress !== first.paxosAddress) {
@@ -67,6 +73,12 @@ export function idOf(view: StatusResponse, name: string, self: bigint): number {
     });
   }
   return Number(id);
+}
+
+/** As etcdctl prints it: hexadecimal in tables, decimal in JSON. */
+function etcdIdsOf({ clusterId }: StatusResponse, member: Member): readonly string[] {
+  const id = memberIdOf(clusterIdOf(BigInt(`0x0${clusterId}`)), replicaIdOf(Number(member.replicaId)));
+  return [id.toString(16), id.toString(10)];
 }
 
 function canonicalOf(name: string): string {
