@@ -73,7 +73,7 @@ The exit status is 5 if the cluster is not healthy.
 
 const MEMBER_HELP = `
 A member is named by its id, its name, or its address for servers (my_paxos) or clients (my_addr).
-The ids are those of 'synod member list', not the long ones of etcdctl.
+The id is the short one of 'synod member list', or the long one of etcdctl.
 The name 'self' means the server that this command connects to.
 The command returns when all live voters have the change on disk.
 
@@ -277,6 +277,34 @@ const restore: Command = {
   run: async ({ args: [file = ""], flags }) => (await tools()).runRestore(file, flags),
 };
 
+const snapshotRestore: Command = {
+  name: "restore",
+  summary: "make a member's data directory from a snapshot of etcd or a backup of Synod",
+  args: { "<file>": "the snapshot or backup, or member/snap/db of a stopped etcd" },
+  flags: {
+    "--data-dir <dir>": "the new data directory (default NAME.etcd)",
+    "--name <name>": "this member's name in --initial-cluster (default 'default')",
+    "--initial-cluster <name=url,...>": "all members of the new cluster (default: those that the server is started with)",
+    "--initial-advertise-peer-urls <urls>": "this member's URL in that list (default http://localhost:2380)",
+    "--bump-revision <n>": "move the revision forward by n, so that no revision is given out twice",
+    "--mark-compacted": "end all watches of older revisions; goes with --bump-revision",
+    "--skip-hash-check": "accept a file of etcd whose checksum is wrong",
+    "--initial-cluster-token <token>": "no effect: each restored cluster has an id of its own",
+    "--wal-dir <dir>": "no effect: the log is in the data directory",
+    "--initial-memory-map-size <bytes>": "",
+    ...Object.fromEntries(Object.keys(CONNECTION_FLAGS).map((flag) => [flag, ""])), // scripts pass them to every command of etcdctl
+  },
+  notes: "Run it on each member, with the same file. Keys, history, leases and users are kept. See docs/RECOVERY.md.",
+  run: async ({ args: [file = ""], flags }) => (await tools()).runSnapshotRestore(file, flags),
+};
+
+/** Only this program knows the files of a server. */
+function withRestore(command: Command | Group): Command | Group {
+  return command.name === "snapshot" && "commands" in command
+    ? { ...command, commands: command.commands.map((one) => (one.name === "restore" ? snapshotRestore : one)) }
+    : command;
+}
+
 const recover: Command = {
   name: "recover",
   summary: "rebuild a cluster after most of its disks are permanently lost",
@@ -330,7 +358,19 @@ export const SYNOD: Program = {
     "A cluster on this machine": [up, down],
     "Use a store": [client, ...COMMANDS.use],
     "Browse and edit": COMMANDS.browse,
-    "Operate servers": [status, webConsole, server, config, member, handover, upgrade, backup, restore, recover, ...COMMANDS.operate],
+    "Operate servers": [
+      status,
+      webConsole,
+      server,
+      config,
+      member,
+      handover,
+      upgrade,
+      backup,
+      restore,
+      recover,
+      ...COMMANDS.operate.map(withRestore),
+    ],
     Test: [...COMMANDS.test, checkHistory, sim],
     "Set up": [certs, ...COMMANDS.setUp],
   },

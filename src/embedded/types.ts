@@ -54,6 +54,7 @@ export type ClusterOptions = {
   readonly jwtMethod?: "none" | `${"RS" | "PS" | "ES" | "HS"}${256 | 384 | 512}` | "EdDSA";
   readonly jwtKey?: string;
   readonly jwtPublicKey?: string;
+  readonly forceNewCluster?: boolean;
   readonly certUsers?: boolean;
   readonly openMemberList?: boolean;
   readonly adminFrom?: "loopback" | "certificate" | "anywhere";

@@ -21,7 +21,7 @@ import { GrpcServer } from "../grpc/server.js";
 import type { GrpcServices } from "../grpc/service.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { Store } from "../kv/store.js";
-import { address, NO_CLUSTER } from "../paxos/terms/ids.js";
+import { address } from "../paxos/terms/ids.js";
 import { durableDecided } from "../paxos/terms/record.js";
 import type { ServerConfig } from "../server/config.js";
 import { EXIT_STATUS } from "../server/lifecycle/exit-status.js";
@@ -33,7 +33,7 @@ import { loadStore } from "../server/upkeep/load-store.js";
 import { replayStored } from "../server/upkeep/replay.js";
 import type { Storage } from "../storage/storage.js";
 import { type Credentials, exposureOf, type Ports } from "./credentials.js";
-import { checkDirectory, type Disk } from "./disk.js";
+import { checkDirectory, type Disk, withFounders } from "./disk.js";
 import { WEB_FOLDER } from "./package.js";
 import type { Supervisor } from "./supervisor.js";
 import { openUserParts, type UserParts } from "./user-parts.js";
@@ -82,7 +82,8 @@ export type RunningServer = {
 };
 
 /** Starts the server and resolves once both ports listen. Closes the disk before it rejects. */
-export async function assemble(parts: Parts): Promise<RunningServer> {
+export async function assemble(given: Parts): Promise<RunningServer> {
+  const parts = { ...given, config: withFounders(given.config, given.disk) };
   const { config, log, disk, credentials, supervisor } = parts;
   const { store, userParts } = await recover(parts);
   let ended: (ending: Ending) => void = () => {};
@@ -288,7 +289,7 @@ async function recover({ config, disk, log }: Parts): Promise<{ readonly store: 
   const { snapshot } = storage.durable;
   try {
     checkDirectory(disk, config);
-    const userParts = await openUserParts(config, log, storage.durable.clusterId === NO_CLUSTER);
+    const userParts = await openUserParts(config, log, disk.owner === null);
     logStart(config, storage, log);
     const store = snapshot === null ? Store.empty() : await loadStore(storage.snapshots, snapshot, Store.restore());
     await replayStored(store, storage, config.dataDir);

@@ -11,6 +11,7 @@ import { BackupBroken, type BackupParts, type OpenedBackup, openBackup, restoreB
 import type { OpenOptions } from "../offline/etcd-snapshot.js";
 import { prepareRecovery, type Recovery, type Tools } from "../offline/forced-recovery.js";
 import { recoveryReport } from "../offline/recovery-report.js";
+import { type FounderOptions, type RestoredFounder, restoreFounder } from "../offline/restored-founder.js";
 import type { RevisionSkip } from "../offline/revision-skip.js";
 import { readConfiguration } from "../paxos/terms/configuration.js";
 import { address as addressOf, formatClusterId, slot as slotOf } from "../paxos/terms/ids.js";
@@ -109,6 +110,14 @@ export async function restore(
   const memoryBytesMax = machineMemoryBytes();
   const restored = await restoreBackup({ ...tools(), memoryBytesMax, ...options, path, to, address: addressOf(address) });
   return { ...factsOf(restored), clusterId: formatClusterId(restored.clusterId), skip: restored.skip };
+}
+
+/** Makes the data directory of one founder of a new cluster. Rejects with a StorageFailure. */
+export function restoreAsFounder(
+  options: Omit<FounderOptions, keyof Tools | "address" | "founders"> & { readonly address: string; readonly founders: readonly string[] },
+): Promise<RestoredFounder> {
+  const members = { address: addressOf(options.address), founders: options.founders.map(addressOf) };
+  return restoreFounder({ ...tools(), memoryBytesMax: machineMemoryBytes(), ...options, ...members });
 }
 
 export function factsOf({ kind, store, hash, meta, bytes, warnings }: OpenedBackup): BackupFacts {

@@ -33,6 +33,8 @@ export type RecoveryOptions = Tools & {
   readonly to: string;
   /** The Paxos address of the server that will run on it. */
   readonly address: Address;
+  /** Whether the other members leave the roster, as with etcd's --force-new-cluster. By default they stay as observers. */
+  readonly isAlone?: boolean;
 };
 
 /** The directories cannot be merged; the message says why, for people. */
@@ -147,7 +149,8 @@ function carryOut(
   const { clusterId, lineage } = merged.survivor.durable;
   return createDirectory({ ...options, directory: options.to }, async (disk) => {
     const base = merged.base?.snapshot ?? null;
-    const configuration = onlyVoter(merged.configuration, options.address, disk.diskId);
+    const before = options.isAlone === true ? { ...merged.configuration, roster: [] } : merged.configuration;
+    const configuration = onlyVoter(before, options.address, disk.diskId);
     const snapshot = base === null || source === undefined ? null : await copySnapshot(disk, base, source.chunks(base));
     return recordsOfNewLife({
       clusterId,

@@ -12,7 +12,7 @@ const ORIGIN_MS = 1_735_689_600_000;
 /** More than a cluster writes in the long run, so that none overtakes the clock. Revisions stay safe integers for a thousand years. */
 const REVISIONS_A_MILLI = 250;
 /** A later time is a mistake, and would leave too few safe integers. */
-const CLOCK_REVISION_MAX = 2 ** 52;
+export const CLOCK_REVISION_MAX = 2 ** 52;
 
 /** The step where the clock is wrong. */
 export const REVISIONS_SKIPPED = 1_000_000_000;

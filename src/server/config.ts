@@ -86,6 +86,7 @@ export const SETTING_TABLE = {
   ),
   join: text("addresses", "127.0.0.1:9000", "to join a running cluster: my_paxos of some of its servers (needs an empty data_dir)"),
   electable: choice(["true", "false"], "true", "if false, a new server is a learner until you run: synod member promote"),
+  forceNewCluster: choice(["true", "false"], "false", "after the quorum is lost for good: make this server the only member; acts once"),
   name: text("name", "node1", "name of this server in lists of members; default: my_paxos"),
   clientListen: text("addresses", "127.0.0.1:8000", "addresses or unix://PATH to listen on for clients; my_addr is then only advertised"),
   paxosListen: text("addresses", "127.0.0.1:9000", "addresses to listen on for servers; my_paxos is then only advertised"),

@@ -11,6 +11,7 @@ export { runDown } from "./down.js";
 export * from "./member.js";
 export { runRecover } from "./recover.js";
 export { runSim } from "./sim.js";
+export { runSnapshotRestore } from "./snapshot-restore.js";
 export { runStatus } from "./status.js";
 export { runUp } from "./up.js";
 export { runUpgradeFinish } from "./upgrade.js";

@@ -61,6 +61,7 @@ test("defaults", () => {
     jwtPublicKey: null,
     certUsers: "true",
     openMemberList: "false",
+    forceNewCluster: "false",
     adminFrom: "loopback",
     auditLog: null,
     auditWrites: "false",

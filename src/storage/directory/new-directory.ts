@@ -46,7 +46,7 @@ export type NewDisk = {
 
 /**
  * Fills a missing or empty `directory` with a log of the records that `fill` returns, the boot record first.
- * Rejects with a StorageFailure; servers and this function then refuse the remains.
+ * Rejects with a StorageFailure, and leaves the directory empty. If it cannot, servers and this function refuse the remains.
  */
 export async function createDirectory(options: NewDirectoryOptions, fill: (disk: NewDisk) => Promise<readonly WalRecord[]>): Promise<void> {
   const { fileSystem, directory } = options;
@@ -55,12 +55,27 @@ export async function createDirectory(options: NewDirectoryOptions, fill: (disk:
   try {
     try {
       await refuseOccupied(fileSystem, directory);
-      await make(options, fill);
+      await make(options, fill).catch(async (error: unknown) => {
+        await removeUnfinished(fileSystem, directory).catch(() => "the first error says more");
+        throw error;
+      });
     } finally {
       await lock.release();
     }
   } catch (error) {
     throw failureOf(error, directory, "make the data directory");
+  }
+}
+
+/** The mark goes last, so that whatever is left is refused. */
+async function removeUnfinished(fileSystem: FileSystem, directory: string): Promise<void> {
+  const names = await listContent(fileSystem, directory);
+  if (names.includes(UNFINISHED_FILE)) {
+    for (const name of names.filter((one) => one !== UNFINISHED_FILE)) {
+      await fileSystem.remove(pathIn(directory, name));
+    }
+    await fileSystem.syncDirectory(directory);
+    await fileSystem.remove(pathIn(directory, UNFINISHED_FILE));
   }
 }
 

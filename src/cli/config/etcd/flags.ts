@@ -104,7 +104,7 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
     warned("Synod never compares a calling peer's address with its certificate; --peer-cert-allowed-cn limits the peers", is("true")),
   ],
   ["enable-log-rotation? log-rotation-config-json", warned("Synod does not rotate its log file; logrotate may move it at any time")],
-  ["force-new-cluster?", refused("Synod never rewrites the members of a data directory", "synod recover --help")],
+  ["force-new-cluster?", mapped("force_new_cluster")],
   [
     "discovery discovery-token discovery-endpoints",
     refused("Synod has no discovery service", `${MEMBER_LIST}; \`etcdctl member list\` shows them`),

@@ -111,7 +111,6 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   "--auth-token jwt,sign-method=HS256,pub-key=k": /jwt_key is not set/,
   "--auth-token jwt,sign-method=RS1,pub-key=k": /^jwt_method \(--auth-token sign-method\) is 'RS1'/,
   "--name a --audit-writes true": /audit_log is not set/,
-  "--force-new-cluster": /synod recover/,
   "--listen-peer-urls unix://a:1": /begins with unix:\/\/, which is not part of an address here/,
   "--listen-peer-urls ,": /not an http or https URL/,
   "--listen-peer-urls http://a": /^'http:\/\/a' \(--listen-peer-urls\) has no port/,

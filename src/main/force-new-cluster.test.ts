@@ -1,0 +1,39 @@
+/** Stops the exchange of files after each rename, as a crash would, and checks that the next start completes it. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { NodeFileSystem } from "../adapters/node-file-system.js";
+import { finishForcing } from "./force-new-cluster.js";
+
+const NAMES = ["synod-format", "wal-00000001.log"];
+/** Two files out, the next phase, two files and the folder of the old ones in. */
+const RENAMES = 6;
+
+class Crashing extends NodeFileSystem {
+  left = 0;
+
+  override async rename(from: string, to: string): Promise<void> {
+    await super.rename(from, to);
+    assert.ok(--this.left > 0, "crash");
+  }
+}
+
+test("wherever the exchange is interrupted, the next start has the new files, and keeps the old ones", async (t) => {
+  for (let renames = 1; renames <= RENAMES; renames++) {
+    const directory = mkdtempSync(join(tmpdir(), "synod-test-"));
+    t.after(() => rmSync(directory, { recursive: true }));
+    mkdirSync(join(directory, "forced.built", "before-force"), { recursive: true });
+    for (const name of NAMES) {
+      writeFileSync(join(directory, name), "old");
+      writeFileSync(join(directory, "forced.built", name), "new");
+    }
+    await assert.rejects(finishForcing(Object.assign(new Crashing(), { left: renames }), directory), /crash/);
+    await finishForcing(new NodeFileSystem(), directory);
+    const [aside = "", ...names] = readdirSync(directory).sort();
+    assert.deepEqual(names, NAMES);
+    const texts = [".", aside].flatMap((folder) => NAMES.map((name) => readFileSync(join(directory, folder, name), "utf8")));
+    assert.deepEqual(texts, ["new", "new", "old", "old"]);
+  }
+});

@@ -1,0 +1,95 @@
+/**
+ * `force_new_cluster`: a forced recovery of the data directory, in place. It must never act twice for one request: the setting is often
+ * left in a manifest, and would then split the cluster that has grown again. The old files are kept.
+ */
+import { mkdir, rm } from "node:fs/promises";
+import { NodeClock } from "../adapters/node-clock.js";
+import { NodeRandom } from "../adapters/node-random.js";
+import { address } from "../paxos/terms/ids.js";
+import type { FileSystem } from "../ports/file.js";
+import { listContent, removeIfThere } from "../storage/directory/layout.js";
+import { StorageFailure } from "../storage/storage-failure.js";
+
+/** Exists while every start since the last one without the setting has had it. */
+export const USED_FILE = "force-new-cluster.used";
+
+/** The folder of the new files is renamed after each phase, so that a start after a crash knows how to go on. */
+const BUILDING = "forced.building";
+const BUILT = "forced.built";
+const CLEARED = "forced.cleared";
+const OLD = "before-force";
+
+/** Replaces the directory's files by those of a cluster of one at `owner`. Resolves to the report for the log. */
+export async function forceNewCluster(fileSystem: FileSystem, directory: string, owner: string): Promise<string> {
+  const { prepareRecovery, RecoveryRefused } = await import("../offline/forced-recovery.js");
+  const to = `${directory}/${BUILDING}`;
+  await rm(to, { recursive: true, force: true });
+  const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom() };
+  const recovery = await prepareRecovery({ ...tools, from: [directory], to, address: address(owner), isAlone: true }).catch((error) => {
+    const remedy = "Nothing was changed. Force the new cluster on another member, or restore a backup.";
+    throw error instanceof RecoveryRefused
+      ? new StorageFailure("foreign", error.message, { path: directory, remedy, cause: error })
+      : error;
+  });
+  try {
+    await recovery.carryOut();
+    await mkdir(`${to}/${OLD}`);
+    await advance(fileSystem, directory, BUILDING, BUILT);
+  } finally {
+    await recovery.release();
+  }
+  await finishForcing(fileSystem, directory);
+  const { merged, skip, warnings } = recovery;
+  return [
+    `A new cluster was forced: this server is its only member, with everything up to slot ${merged.last}.`,
+    merged.absentQuorum ? "Writes that only the other members held are lost." : [],
+    `Revisions have moved forward by ${skip.by}.`,
+    skip.warning ?? [],
+    warnings,
+    `The old files are in ${directory}/${OLD}-*. Stop the other servers, and add them again with empty data directories.`,
+  ]
+    .flat()
+    .join(" ");
+}
+
+/** Moves the old files aside and the new ones in, if that is due. Every step may be repeated. */
+export async function finishForcing(fileSystem: FileSystem, directory: string): Promise<void> {
+  const has = async (name: string): Promise<boolean> =>
+    (await fileSystem.list(directory).catch((): readonly string[] => [])).includes(name);
+  if (!(await has(BUILT)) && !(await has(CLEARED))) {
+    return;
+  }
+  const lock = await fileSystem.lock(directory);
+  try {
+    if (await has(BUILT)) {
+      for (const name of await listContent(fileSystem, directory)) {
+        if (name !== BUILT && !name.startsWith(OLD)) {
+          await fileSystem.rename(`${directory}/${name}`, `${directory}/${BUILT}/${OLD}/${name}`);
+        }
+      }
+      await fileSystem.syncDirectory(`${directory}/${BUILT}/${OLD}`);
+      await advance(fileSystem, directory, BUILT, CLEARED);
+    }
+    for (const name of await listContent(fileSystem, `${directory}/${CLEARED}`)) {
+      await fileSystem.rename(`${directory}/${CLEARED}/${name}`, `${directory}/${name === OLD ? `${OLD}-${Date.now()}` : name}`);
+    }
+    await fileSystem.syncDirectory(directory);
+    await rm(`${directory}/${CLEARED}`, { recursive: true });
+  } finally {
+    await lock.release();
+  }
+}
+
+async function advance(fileSystem: FileSystem, directory: string, from: string, to: string): Promise<void> {
+  await fileSystem.syncDirectory(`${directory}/${from}`);
+  await fileSystem.syncDirectory(directory);
+  await fileSystem.rename(`${directory}/${from}`, `${directory}/${to}`);
+  await fileSystem.syncDirectory(directory);
+}
+
+/** Makes or removes USED_FILE, durably. */
+export async function markUsed(fileSystem: FileSystem, directory: string, isUsed: boolean): Promise<void> {
+  const path = `${directory}/${USED_FILE}`;
+  await (isUsed ? (await fileSystem.open(path, { mode: "create", durable: false })).close() : removeIfThere(fileSystem, path));
+  await fileSystem.syncDirectory(directory);
+}

@@ -1,0 +1,70 @@
+/**
+ * Restores a snapshot as the disk of one founder of a new cluster (PROTOCOL §4.8). The state must depend only on the file and the bump,
+ * never on this machine: the founders compare its fingerprint.
+ */
+import { ByteWriter } from "../base/bytes.js";
+import { chainHash, type Hash64, hashBytes } from "../base/hash64.js";
+import type { KvStore } from "../kv/kv-store.js";
+import { foundersConfiguration } from "../paxos/membership/restored.js";
+import { NOOP_BATCH } from "../paxos/terms/batch.js";
+import { type Address, slot } from "../paxos/terms/ids.js";
+import { takeOrigin } from "../server/upkeep/origin.js";
+import { applyEntries } from "../server/upkeep/replay.js";
+import { createDirectory, refuseOccupied } from "../storage/directory/new-directory.js";
+import { StorageFailure } from "../storage/storage-failure.js";
+import { openBackup } from "./backup-file.js";
+import type { OpenOptions } from "./etcd-snapshot.js";
+import { copySnapshot, type Tools } from "./forced-recovery.js";
+import { CLOCK_REVISION_MAX, skipRevisions } from "./revision-skip.js";
+import { chunksOfStore } from "./state.js";
+
+export type FounderOptions = Tools &
+  OpenOptions & {
+    readonly path: string;
+    readonly to: string;
+    readonly address: Address;
+    /** All founders, this one included. */
+    readonly founders: readonly Address[];
+    /** How far to move the revision, which also compacts the history; 0 keeps both. */
+    readonly bump: number;
+    /** Called as the snapshot is written. `bytesInAll` is an estimate until the last call. */
+    readonly onWritten?: (bytes: number, bytesInAll: number) => void;
+  };
+
+export type RestoredFounder = { readonly store: KvStore; readonly fingerprint: Hash64; readonly warnings: readonly string[] };
+
+/** Creates the data directory `to`. Rejects with a StorageFailure. */
+export async function restoreFounder(options: FounderOptions): Promise<RestoredFounder> {
+  const { fileSystem, path, to, bump } = options;
+  await refuseOccupied(fileSystem, to);
+  const { store, meta, level, warnings } = await openBackup(fileSystem, path, options);
+  if (bump > 0 && store.revision + bump > CLOCK_REVISION_MAX) {
+    const remedy = `Bump it by at most ${Math.max(0, CLOCK_REVISION_MAX - store.revision)}.`;
+    throw new StorageFailure("foreign", `its revision ${store.revision} cannot move forward by ${bump}`, { path, remedy });
+  }
+  takeOrigin(store, { trimmedConfiguration: meta?.configuration ?? null });
+  // Also without a bump, so that even an empty store has a slot for its snapshot.
+  applyEntries(store, [bump > 0 ? skipRevisions({ by: bump, warning: null }) : NOOP_BATCH], [level]);
+  const stateHash = store.stateHash();
+  const fingerprint = chainHash(stateHash, hashBytes(new ByteWriter().u64(store.appliedSlot).u64(store.revision).finish()));
+  await createDirectory({ ...options, directory: to }, async ({ diskId, createSnapshot }) => {
+    const configuration = foundersConfiguration(options.founders, options.address, diskId);
+    const base = { index: slot(store.appliedSlot), chain: fingerprint, stateHash, configuration };
+    return [
+      { kind: "boot", diskId, boot: 1, start: 0 },
+      { kind: "snapshotInstalled", meta: await copySnapshot({ diskId, createSnapshot }, base, reported(store, options)) },
+    ];
+  });
+  return { store, fingerprint, warnings };
+}
+
+async function* reported(store: KvStore, { onWritten }: FounderOptions): AsyncIterable<Uint8Array> {
+  const { dataBytes } = store.stats();
+  let bytes = 0;
+  for await (const chunk of chunksOfStore(store)) {
+    bytes += chunk.length;
+    onWritten?.(bytes, Math.max(dataBytes, bytes + 1));
+    yield chunk;
+  }
+  onWritten?.(bytes, bytes);
+}
