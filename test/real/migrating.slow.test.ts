@@ -1,19 +1,24 @@
-/** Runs the commands of docs/MIGRATING.md, as they stand there, on a real etcd and a real Synod. Each test also provokes a trap of the page. */
+/** Runs the commands of docs/MIGRATING.md, as they stand there, on a real etcd and a real Synod. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { test } from "node:test";
-import { bytes, type Client, connect } from "../../packages/client/src/index.js";
+import { after, test } from "node:test";
+import { connect } from "../../packages/client/src/index.js";
 import { Running } from "../ctl/user.js";
 import { LACKS_ETCDCTL } from "../etcd/etcdctl.js";
-import { LACKS_ETCD } from "../support/etcd.js";
+import { etcdFlags, LACKS_ETCD } from "../support/etcd.js";
 import { freePorts, ROOT, runProgram, spawnProgram } from "../support/processes.js";
 import { withBoth } from "../support/stores.js";
 import { PATIENCE_MS, until } from "../support/wait.js";
 
 const PAGE = readFileSync(join(ROOT, "docs", "MIGRATING.md"), "utf8");
+const skip = LACKS_ETCD || LACKS_ETCDCTL;
 /** One more than fits in a transaction. */
 const MANY_KEYS = 129;
+
+const cwd = mkdtempSync(join(tmpdir(), "synod-test-"));
+after(() => rmSync(cwd, { recursive: true, force: true }));
 
 /** The first code block below the heading that begins with `heading`. */
 function commandsOf(heading: string): string {
@@ -22,109 +27,78 @@ function commandsOf(heading: string): string {
   return commands;
 }
 
-/** An operator's shell with OLD and NEW set, and clients of both clusters. */
-class Move {
-  readonly from: Client;
-  readonly to: Client;
-  private readonly shell: { readonly cwd: string; readonly env: Readonly<Record<string, string>> };
-
-  constructor(cwd: string, OLD: string, NEW: string) {
-    const PATH = join(ROOT, "bin") + delimiter + process.env["PATH"];
-    this.shell = { cwd, env: { OLD, NEW, PATH, ETCDCTL_COMMAND_TIMEOUT: "30s", ETCDCTL_DIAL_TIMEOUT: "30s" } };
-    this.from = connect([OLD], { timeoutMs: PATIENCE_MS });
-    this.to = connect([NEW], { timeoutMs: PATIENCE_MS });
-  }
-
-  /** Runs commands to their end, checks their exit status, and returns their output. */
-  async run(commands: string, expected: "succeeds" | "fails" = "succeeds"): Promise<string> {
-    const { status, stdout, stderr } = await runProgram("sh", ["-ec", commands], this.shell);
-    assert.equal(status === 0 ? "succeeds" : "fails", expected, `${commands}\n${stdout}${stderr}`);
-    return stdout + stderr;
-  }
-
-  /** Starts commands of which the last one keeps running. It replaces the shell, so that signals reach it. */
-  start(commands: string): Running {
-    return new Running(spawnProgram("sh", ["-ec", commands.replaceAll("\\\n", "").replace(/.*$/, "exec $&")], this.shell));
-  }
-
-  /** Empties both clusters. Then the old one gets a key with two versions, and a lock whose holder has crashed. */
-  async prepare(): Promise<void> {
-    await Promise.all([this.from, this.to].map((db) => until("an answer", () => db.revision()).then(() => db.deleteRange({ prefix: "" }))));
-    await this.from.put("city", "Rome");
-    await this.from.put("city", "Paris");
-    await this.run(`etcdctl --endpoints=$OLD put lock/1 held --lease $(etcdctl --endpoints=$OLD lease grant 600 | cut -d ' ' -f 2)`);
-  }
-
-  async awaitCopy(key: string): Promise<void> {
-    await until(`the copy of ${key}`, async () => (await this.to.entry(key)) ?? null);
-  }
-
-  /** Steps 2 to 4. Returns the keys of the new cluster. */
-  async cutOver(mirror: Running): Promise<readonly string[]> {
-    await this.run(commandsOf("2."));
-    await this.run(commandsOf("3."));
-    await mirror.status("SIGTERM");
-    assert.match(await this.run(commandsOf("4.")), /^identical$/m);
-    return [...(await this.to.as(bytes).getAll()).keys()];
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([this.from.close(), this.to.close()]);
-  }
-}
-
-async function moveRunningCluster(move: Move): Promise<void> {
-  await move.prepare();
-  await move.run(String.raw`printf '\377\000' | etcdctl --endpoints=$OLD put binary`);
-  using mirror = move.start(commandsOf("1."));
-  await move.awaitCopy("lock/1");
-  assert.match(await move.run("etcdctl --endpoints=$NEW get lock/1 -w fields"), /"Lease" : 0\n/);
-  await move.from.put("later", "1");
-  assert.deepEqual(await move.cutOver(mirror), ["binary", "city", "later"]);
-  assert.deepEqual([(await move.from.entry("city"))?.version, (await move.to.entry("city"))?.version], [2, 1]);
-  await move.run(String.raw`printf '\376\000' | etcdctl --endpoints=$NEW put binary`);
-  assert.match(await move.run(commandsOf("4."), "fails"), /^> +"binary"/m);
-}
-
-async function recoverFromLargeRevision(move: Move): Promise<void> {
-  const changeManyKeys = async (): Promise<void> => {
-    await Promise.all(Array.from({ length: MANY_KEYS }, (_, at) => move.from.put(`many/${at}`, "1")));
-    await move.from.deleteRange({ prefix: "many/" });
+/** An operator's shell with these variables. */
+function shellWith(variables: Readonly<Record<string, string>>) {
+  const PATH = join(ROOT, "bin") + delimiter + process.env["PATH"];
+  const options = { cwd, env: { PATH, ETCDCTL_COMMAND_TIMEOUT: "30s", ETCDCTL_DIAL_TIMEOUT: "30s", ...variables } };
+  return {
+    /** Runs commands to their end, checks their exit status, and returns their output. */
+    async run(commands: string, expected: "succeeds" | "fails" = "succeeds"): Promise<string> {
+      const { status, stdout, stderr } = await runProgram("sh", ["-ec", commands], options);
+      assert.equal(status === 0 ? "succeeds" : "fails", expected, `${commands}\n${stdout}${stderr}`);
+      return stdout + stderr;
+    },
+    /** Starts a command that keeps running. It replaces the shell, so that signals reach it. */
+    start: (command: string) => new Running(spawnProgram("sh", ["-ec", `exec ${command}`], options)),
   };
-  await move.prepare();
-  using failing = move.start(commandsOf("1."));
-  await move.awaitCopy("city");
-  await changeManyKeys();
-  await failing.prints(/too many operations in txn request/);
-  await move.from.put("meanwhile", "1");
-  using mirror = move.start(commandsOf("If the mirror fails"));
-  await move.awaitCopy("meanwhile");
-  assert.equal(await move.to.count({ prefix: "many/" }), 0);
-  await changeManyKeys();
-  assert.deepEqual(await move.cutOver(mirror), ["city", "meanwhile"]);
 }
 
-async function moveFromSnapshot(live: Move, folder: string, synod: string): Promise<void> {
-  await live.prepare();
-  await live.run("etcdctl --endpoints=$OLD snapshot save snapshot.db");
-  const refusal = await live.run("synod restore snapshot.db --to restored --address 127.0.0.1:9000", "fails");
-  assert.match(refusal, /this is a snapshot of etcd.*\n.*temporary etcd.*make-mirror/);
-  const [client = 0, peer = 0] = await freePorts(2);
-  using etcd = live.start(commandsOf("Move from a snapshot").replace(/12379|12380/g, (port) => `${port === "12379" ? client : peer}`));
-  await using move = new Move(folder, `127.0.0.1:${client}`, synod);
-  assert.equal(await until("the temporary etcd", () => move.from.get("lock/1")), "held");
-  using mirror = move.start(commandsOf("1."));
-  assert.deepEqual(await move.cutOver(mirror), ["city"]);
-  await etcd.status("SIGKILL");
-}
+test("the runbook moves keys, history, leases and users to Synod, and back", { skip }, async () => {
+  const [clientAddress = "", peerAddress = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const FLAGS = etcdFlags({ index: 0, dataDir: "data", clientAddress, peerAddress, advertised: [peerAddress] }, ["--bcrypt-cost=4"]).join(
+    " ",
+  );
+  const member = { NAME: "member0", DATA_DIR: "data", PEER_URL: `http://${peerAddress}`, CLUSTER: `member0=http://${peerAddress}` };
+  const open = shellWith({ FLAGS, ETCDCTL_ENDPOINTS: clientAddress, ...member });
+  const { run, start } = shellWith({ FLAGS, ETCDCTL_ENDPOINTS: clientAddress, ETCDCTL_USER: "root:secret", ...member });
+  const verify = async (): Promise<void> => {
+    await until("an answer", () => run("etcdctl get city"));
+    assert.match(await run(commandsOf("4.")), /^identical$/m);
+    assert.equal(await run("etcdctl get city --rev=2"), "city\nRome\n");
+    assert.match(await run("etcdctl lease timetolive --keys $(etcdctl lease list | tail -n 1)"), /TTL\(600s\).*\[lock\]/);
+    assert.match(await open.run("etcdctl get city", "fails"), /user name is empty/);
+  };
 
-test("the commands of docs/MIGRATING.md", { skip: LACKS_ETCD || LACKS_ETCDCTL }, async (t) => {
-  await withBoth(async ([synod, etcd], folder) => {
-    await using moveIn = new Move(folder, etcd, synod);
-    await using moveOut = new Move(folder, synod, etcd);
-    await t.test("move from etcd to Synod", () => moveRunningCluster(moveIn));
-    await t.test("move from Synod to etcd", () => moveRunningCluster(moveOut));
-    await t.test("finish a move that etcdctl gave up", () => recoverFromLargeRevision(moveIn));
-    await t.test("move from a snapshot of etcd", () => moveFromSnapshot(moveIn, folder, synod));
-  });
+  using first = start("etcd $FLAGS");
+  await until("etcd", () => open.run("etcdctl get city"));
+  await open.run(String.raw`etcdctl put city Rome; etcdctl put city Paris; printf '\377\000' | etcdctl put binary
+    etcdctl put lock held --lease $(etcdctl lease grant 600 | cut -d ' ' -f 2)
+    etcdctl user add root:secret; etcdctl auth enable`);
+  await run(commandsOf("1."));
+  await run(commandsOf("2."));
+  await first.status("SIGTERM");
+  assert.match(await run("synod server $FLAGS", "fails"), /holds the data of etcd.*synod snapshot restore/s);
+  await run(commandsOf("3."));
+  using synod = start("synod server $FLAGS");
+  await verify();
+
+  await run("etcdctl put city Oslo");
+  await run(commandsOf("2."));
+  await synod.status("SIGTERM");
+  await run(`command -v etcdutl || etcdutl() { etcdctl "$@"; }\n${commandsOf("5.")}`);
+  using second = start("etcd $FLAGS");
+  await verify();
+  assert.equal(await run("etcdctl get city"), "city\nOslo\n");
+  await run("sed -i s/Oslo/Oslu/ before");
+  assert.doesNotMatch(await run(commandsOf("4."), "fails"), /identical/);
+  await second.status("SIGKILL");
 });
+
+test("the mirror copies keys without their leases, and large revisions", { skip }, () =>
+  withBoth(async ([NEW, OLD]) => {
+    const { run, start } = shellWith({ OLD, NEW });
+    await using from = connect([OLD], { timeoutMs: PATIENCE_MS });
+    await using to = connect([NEW], { timeoutMs: PATIENCE_MS });
+    const arrival = (key: string) => until(`the copy of ${key}`, async () => (await to.entry(key)) ?? null);
+    await run("etcdctl --endpoints=$OLD put lock held --lease $(etcdctl --endpoints=$OLD lease grant 600 | cut -d ' ' -f 2)");
+    using mirror = start(commandsOf("Copy keys"));
+    await arrival("lock");
+    assert.match(await run("etcdctl --endpoints=$NEW get lock -w fields"), /"Lease" : 0\n/);
+    await Promise.all(Array.from({ length: MANY_KEYS }, (_, at) => from.put(`many/${at}`, "1")));
+    await from.deleteRange({ prefix: "many/" });
+    await from.put("last", "1");
+    await arrival("last");
+    assert.equal(await to.count({ prefix: "many/" }), 0);
+    await mirror.status("SIGTERM");
+  }),
+);

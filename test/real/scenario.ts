@@ -122,7 +122,8 @@ function readFlags(name: string, takesUsers: boolean): Flags {
   return store === "synod" || store === "etcd" ? { store, ...rest } : fail(`--store ${store}: give synod or etcd`);
 }
 
-function showLogs(folder: string): void {
+/** Prints the end of each `*.log` in `folder`. */
+export function showLogs(folder: string): void {
   for (const name of readdirSync(folder).filter((file) => file.endsWith(".log"))) {
     const lines = readFileSync(join(folder, name), "utf8").trimEnd().split("\n");
     console.error([`The end of ${name}:`, ...lines.slice(-LOG_LINES_SHOWN)].join("\n    "));

@@ -85,12 +85,13 @@ export class ApiServer {
     return bytes;
   }
 
-  /** Watches a kind of object from now on, and never reconnects. The returned list grows by lines such as `ADDED name`. */
-  async watch(kind: string): Promise<readonly string[]> {
-    const { resourceVersion } = (await this.call("GET", `${kind}?limit=1`)).metadata;
+  /** Watches a kind of object after `since`, or from now on, and never reconnects. The returned list grows by lines such as `ADDED name`. */
+  async watch(kind: string, since?: string): Promise<readonly string[]> {
+    const resourceVersion = since ?? (await this.call("GET", `${kind}?limit=1`)).metadata.resourceVersion;
     const input = await openHttp(...this.request("GET", `${kind}?watch=1&resourceVersion=${resourceVersion}`));
     const events: string[] = [];
-    createInterface({ input }).on("line", (line) => {
+    const lines = createInterface({ input }).on("error", () => events.push("ERROR the connection broke"));
+    lines.on("line", (line) => {
       const { type, object } = JSON.parse(line) as { type: string; object: Resource };
       events.push(`${type} ${type === "ERROR" ? line : object.metadata.name}`);
     });
