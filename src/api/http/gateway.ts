@@ -35,7 +35,7 @@ import { unservedCall } from "./routes.js";
 import { allowPage, Site, type SiteOptions, sendPreflight } from "./site.js";
 import { secretBehind } from "./token.js";
 import { WebFiles } from "./web-files.js";
-import { authorizationOf, WebSockets, withoutUpgrade } from "./web-socket.js";
+import { authorizationOf, lackOfWebSockets, WebSockets, withoutUpgrade } from "./web-socket.js";
 
 /** A request must be complete within this time. Milliseconds. */
 const REQUEST_MS_MAX = 60_000;
@@ -196,6 +196,11 @@ export class Gateway {
           failure(GRPC_STATUS.NOT_FOUND, "Only watches and keep-alives take a WebSocket. Send other requests by POST."),
         );
       } else {
+        const lack = lackOfWebSockets();
+        if (lack !== undefined) {
+          refuseUpgrade(incoming, failure(GRPC_STATUS.UNAVAILABLE, lack));
+          return;
+        }
         const options = { caller, metadata: metadataOf(withToken), queueBytesMax: this.limits.streamQueueBytesMax };
         const isWaiting = (): boolean => method !== Watch.method.watch || this.server.watches.has(caller);
         this.webSockets.begin(incoming, head, { method, handler, connection, isWaiting, options });

@@ -1,6 +1,7 @@
 /** Watches by WebSocket, with a client that others wrote; and what becomes of requests for other protocols. Over real sockets. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { once } from "node:events";
+import { Module } from "node:module";
 import { createConnection } from "node:net";
 import { type TestContext, test } from "node:test";
 import { fromBinary } from "@bufbuild/protobuf";
@@ -35,6 +36,17 @@ async function watch(t: TestContext, serving: Serving): Promise<{ readonly clien
   equal(await fateOf(client), "open");
   return { client, stream: present(serving.watches.pop(), "the call begins with the connection") };
 }
+
+// The first test: a library that has loaded once stays.
+test("while an upgrade has removed the library, a WebSocket is refused and the server goes on", async (t) => {
+  const serving = await serve(t);
+  const removed = t.mock.method(Module.prototype, "require", () => {
+    throw new Error("Cannot find module 'ws'");
+  });
+  equal(await fateOf(dial(t, serving.port)), 503);
+  removed.mock.restore();
+  await watch(t, serving);
+});
 
 test("each message is a request, and each answer a message", async (t) => {
   const { client, stream } = await watch(t, await serve(t));

@@ -24,8 +24,23 @@ export type WebSocketCall = {
   readonly options: Omit<StreamCallOptions, "output" | "connection">;
 };
 
+let library: typeof import("ws") | undefined;
+
 /** Loaded on demand: most servers never see a WebSocket, and the library would delay each start. */
-const ws = (): typeof import("ws") => createRequire(import.meta.url)("ws");
+function ws(): typeof import("ws") {
+  library ??= createRequire(import.meta.url)("ws") as typeof import("ws");
+  return library;
+}
+
+/** Why the library cannot be loaded, if so. An upgrade may have moved or removed the package under the running server. */
+export function lackOfWebSockets(): string | undefined {
+  try {
+    ws();
+    return undefined;
+  } catch {
+    return "This server cannot load the package ws, which WebSockets need. If Synod was installed anew, restart the server.";
+  }
+}
 
 export class WebSockets {
   private readonly messageBytesMax: number;
