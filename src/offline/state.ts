@@ -5,17 +5,11 @@ import type { KvStore } from "../kv/kv-store.js";
 import { Store } from "../kv/store.js";
 import type { Batch } from "../paxos/terms/batch.js";
 import { readForward } from "../server/requests/forwards.js";
+import { loadChunks } from "../server/upkeep/load-store.js";
 
 /** The state that the chunks of a snapshot hold. Throws a SnapshotFailure if they are not one. */
-export async function stateOf(chunks: AsyncIterable<Uint8Array>): Promise<KvStore> {
-  const restore = Store.restore();
-  for await (const chunk of chunks) {
-    restore.write(chunk);
-    while (!restore.step(Number.MAX_SAFE_INTEGER)) {
-      // A slice of this size ends only with the chunk.
-    }
-  }
-  return restore.finish();
+export function stateOf(chunks: AsyncIterable<Uint8Array>): Promise<KvStore> {
+  return loadChunks(chunks, Store.restore());
 }
 
 /** The chunks of a snapshot of `store`. Each is valid until the next. */

@@ -9,7 +9,12 @@ import type { SnapshotStore } from "../../ports/snapshot-store.js";
 /** Fills `restore` with all chunks of the snapshot. Throws what the storage or the state machine finds wrong. */
 export async function loadStore(snapshots: SnapshotStore, meta: SnapshotMeta, restore: Restore): Promise<KvStore> {
   const pages = meta.bytes > LARGE_PAGE_BYTES ? new ReadPages() : undefined;
-  const chunks = snapshots.chunks(meta.index, pages?.roomFor)[Symbol.asyncIterator]();
+  return await loadChunks(snapshots.chunks(meta.index, pages?.roomFor), restore, pages);
+}
+
+/** The same from any source. It is read one chunk ahead, so a chunk must stay valid while the next is made. */
+export async function loadChunks(source: AsyncIterable<Uint8Array>, restore: Restore, pages?: ReadPages): Promise<KvStore> {
+  const chunks = source[Symbol.asyncIterator]();
   try {
     let next = await chunks.next();
     while (next.done !== true) {
