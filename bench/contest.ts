@@ -191,6 +191,9 @@ export class Contest {
       if (after.servers[0]?.pid !== coordinator?.pid) {
         throw new Error("the coordinator changed during the turn");
       }
+      if (outcome.calls === 0) {
+        throw new Error("no call was answered during the turn");
+      }
       if (after.revision - before.revision !== outcome.puts) {
         throw new Error(`${outcome.puts} puts were acknowledged, and the revision rose by ${after.revision - before.revision}`);
       }
