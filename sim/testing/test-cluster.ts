@@ -35,6 +35,8 @@ export class TestCluster {
   readonly exits: string[] = [];
   /** The number of messages sent, by kind. */
   readonly sent = new Tally();
+  /** The number of events that the replicas were stepped with, by kind. */
+  readonly events = new Tally();
   /** Servers whose state the test falsifies, so that the invariants do not apply to them. */
   readonly unchecked = new Set<number>();
   /** Chooses messages to lose. */
@@ -46,6 +48,7 @@ export class TestCluster {
   constructor(servers: number, config: Partial<ServerConfig> = {}) {
     const observer: Observer = {
       sent: (_at, _server, _to, _header, { kind }) => this.sent.add(kind),
+      stepped: (_at, _server, { kind }) => this.events.add(kind),
       ended: (_at, _server, how) => how === "loses power" || this.exits.push(how),
     };
     const world = { engine: this.engine, tally: new Tally() };

@@ -32,6 +32,7 @@ import { type Facts, NOT_DUE, type ReplicaState } from "./terms/state.js";
 export { isKnownPeer } from "./admission.js";
 export { CHECKPOINT_SLOTS } from "./liveness/checkpoint.js";
 export { owesInform } from "./liveness/office.js";
+export { isAtRest } from "./liveness/rest.js";
 export { nextTieBreak } from "./membership/change-requests.js";
 export { bytesFrom, configurationAt, snapshotBase } from "./safety/log.js";
 export { currentLevel, hasIdentity } from "./safety/peers.js";
@@ -142,7 +143,8 @@ function requestWake(state: ReplicaState, out: Outbox): void {
   let due = Math.min(resendDue(state), state.coordinator?.informDue ?? NOT_DUE, state.election.preVote?.deadline ?? NOT_DUE);
   if (hasIdentity(state) && state.coordinator === null && state.candidate === null) {
     const nomination = nominationDue(state);
-    if (nomination > state.now) {
+    // A later one is asked for at the tick of our next Ping. By then the coordinator has usually put it off again.
+    if (nomination > state.now && nomination <= state.nextPingAt) {
       due = Math.min(due, nomination);
     }
   }

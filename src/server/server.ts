@@ -153,6 +153,7 @@ export class Server {
       wal: this.work.timed(storage.wal),
       onEffect: (effect) => this.onEffect(effect),
       onTurnEnd: (mayCut) => this.onTurnEnd(mayCut),
+      onStirred: () => this.pulse.stir(),
     });
     const loop = { ...options, life: this.life, driver: this.driver, meter: this.meter, recorder: this.recorder };
     const caps = { bytes: Math.min(config.batchMaxBytes, commandBytesMax(rulesOf(LEVEL_MIN))), commands: config.batchMaxCommands };
@@ -198,7 +199,13 @@ export class Server {
     this.disk = new DiskWatch(parts);
     this.quota = new QuotaWatch(parts);
     this.departure = new Departure({ ...parts, changes: this.changes, endWatches: (why) => this.endWatches(why) });
-    this.pulse = new Pulse({ ...parts, pingMs: config.pingMs, onTick: () => this.onTick() });
+    this.pulse = new Pulse({
+      ...parts,
+      pingMs: config.pingMs,
+      onTick: () => this.onTick(),
+      hasChores: () => this.writes.hasWork || this.leases.hasWork || this.memory.isFilling,
+      hasRequests: () => this.writes.waiting + this.reads.count > 0,
+    });
   }
 
   /** Begins: recovers what the log holds, and speaks to the others. Resolves when the network listens. */
@@ -493,7 +500,7 @@ export class Server {
   // --- time, and the end --------------------------------------------------------------------------------------------
   // stop: in good order. end: at once. fatal: after a bug or a broken disk. halt: removed from the cluster. close: the last step of each.
 
-  /** A few times in each pingMs. */
+  /** See loop/pulse.ts for how often. */
   private onTick(): void {
     const now = this.nowMicros();
     const missing = (): string => whatIsMissing(this.replicaStatus());

@@ -6,23 +6,23 @@ import { present } from "../../base/assert.js";
 import { settlingSlot } from "../membership/settling.js";
 import { informPart } from "../safety/log.js";
 import { shrinkDelays } from "../safety/patience.js";
-import { allPeers, isCounted, otherVoters } from "../safety/peers.js";
+import { isCounted, otherVoters } from "../safety/peers.js";
 import { isHeard } from "../safety/suspicion.js";
-import type { Pong } from "../terms/message.js";
+import { type Address, type Micros, SLOT_ZERO } from "../terms/ids.js";
+import type { Ping, Pong } from "../terms/message.js";
 import { type Outbox, send } from "../terms/outbox.js";
-import { micros, NOT_DUE, type ReplicaState } from "../terms/state.js";
-import { renewGrant } from "./grant.js";
+import { micros, NOT_DUE, type Peer, type ReplicaState } from "../terms/state.js";
+import { currentGrant, renewGrant } from "./grant.js";
 import { askForChains } from "./log-comparison.js";
 
 /** This many Pings are remembered however old, a minute's worth: a very late Pong is how we learn that our timeouts are too short. */
 const PINGS_KEPT = 600;
+/** While all is well, a follower pings once in this many intervals. */
+const FOLLOWER_INTERVALS = 3;
 
 /** Sends one Ping to everybody, now; returns its seq, which is never used again. */
 export function sendPing(state: ReplicaState, out: Outbox, preVote: boolean): number {
-  const seq = ++state.pingSeq;
-  state.pingsSent.set(seq, state.now);
-  forgetOldPings(state);
-  state.nextPingAt = state.now + micros(state.options.pingMs);
+  state.nextPingAt = state.now + pingInterval(state);
   const { coordinator, rhythm } = state;
   if (state.now - rhythm.at >= micros(state.options.pingMs)) {
     state.rhythm = { at: state.now, decided: state.decided, decidedBefore: rhythm.decided };
@@ -32,15 +32,53 @@ export function sendPing(state: ReplicaState, out: Outbox, preVote: boolean): nu
     renewGrant(state, coordinator.ballot);
     coordinator.informDue = NOT_DUE;
   }
+  return ping(state, out, [...state.peers.values()], { preVote, compare: askForChains(state, preVote) });
+}
+
+/** Sends a Ping for a read to some peers. It does not take the place of the next one to everybody. */
+export function pingSome(state: ReplicaState, out: Outbox, peers: readonly Peer[]): number {
+  return ping(state, out, peers, { preVote: false, compare: SLOT_ZERO });
+}
+
+/** Whether the peer has answered our last Ping. */
+export function hasAnswered(peer: Peer): boolean {
+  return peer.pongSeq >= peer.pingSeq;
+}
+
+/** Failover rests on the coordinator's Pings alone. So a follower pings rarely, as long as every peer answers promptly. */
+function pingInterval(state: ReplicaState): Micros {
+  const { pingMs, suspectMs } = state.options;
+  const usual = micros(pingMs);
+  if (state.coordinator !== null || currentGrant(state) === null) {
+    return usual;
+  }
+  for (const peer of state.peers.values()) {
+    if (!hasAnswered(peer) || peer.delay >= usual) {
+      return usual;
+    }
+  }
+  return Math.max(usual, Math.min(FOLLOWER_INTERVALS * usual, micros(suspectMs) / 2));
+}
+
+function ping(state: ReplicaState, out: Outbox, peers: readonly Peer[], { preVote, compare }: Pick<Ping, "preVote" | "compare">): number {
+  const { coordinator } = state;
+  const seq = ++state.pingSeq;
+  state.pingsSent.set(seq, state.now);
+  forgetOldPings(state);
+  const to: Address[] = [];
+  for (const peer of peers) {
+    peer.pingSeq = seq;
+    to.push(peer.address);
+  }
   const wantGrant = coordinator !== null && coordinator.handover === null;
-  send(state, out, allPeers(state), {
+  send(state, out, to, {
     kind: "ping",
     seq,
     coordinator: coordinator === null ? null : { inform: informPart(state), wantGrant, hardMs: 0, settling: settlingSlot(state) },
     preVote,
     decided: state.decided,
     checkpoint: state.checkpoint,
-    compare: askForChains(state, preVote),
+    compare,
     hears: heardReplicas(state),
   });
   return seq;

@@ -13,7 +13,7 @@ import type { Accepted } from "../terms/message.js";
 import { type Outbox, persist, send } from "../terms/outbox.js";
 import { micros, NOT_DUE, type Peer, type Proposal, type ReplicaState } from "../terms/state.js";
 
-const RESEND_MS_MIN = 20;
+export const RESEND_MS_MIN = 20;
 const RESEND_MS_MAX = 1000;
 const RESEND_ROUND_TRIPS = 4;
 const FAILING_MS_MIN = 2;
@@ -174,14 +174,14 @@ function askAgain(state: ReplicaState, out: Outbox, peer: Peer, isDue: (slot: Sl
   }
 }
 
-/** When the next resend is due. */
+/** When a timer must run for the next resend. A Propose is almost always answered, so its resend is left to the ticks. */
 export function resendDue(state: ReplicaState): Micros {
   let due = NOT_DUE;
   if (state.candidate !== null || state.coordinator !== null) {
     for (const voter of currentConfiguration(state).voters) {
       const peer = voter === state.durable.replica ? undefined : peerOf(state, voter);
       if (peer !== undefined) {
-        due = Math.min(due, peer.resendAt, peer.failingAt);
+        due = Math.min(due, state.candidate === null ? NOT_DUE : peer.resendAt, peer.failingAt);
       }
     }
   }

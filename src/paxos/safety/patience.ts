@@ -15,12 +15,13 @@ const BYTES_A_MICRO = 20;
 const TRANSFERS = 10;
 
 /**
- * Advances the replica's clock to the machine's time `now`. Ticks come several times in a Ping interval, so a longer gap between two events
- * is a stall of this process. The messages of that time wait unread, and the gap says nothing about their senders.
+ * Advances the replica's clock to the machine's time `now`. A tick comes for each of our Pings at the least, so a longer gap between two
+ * events is a stall of this process. The messages of that time wait unread, and the gap says nothing about their senders.
  */
 export function advanceClock(state: ReplicaState, now: Micros): void {
   const passed = now - state.stalled - state.now;
-  state.stalled += state.started ? Math.max(0, passed - micros(state.options.pingMs)) : 0;
+  const asleep = Math.max(micros(state.options.pingMs), state.nextPingAt - state.now);
+  state.stalled += state.started ? Math.max(0, passed - asleep) : 0;
   state.now = now - state.stalled;
 }
 

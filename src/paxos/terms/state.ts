@@ -49,7 +49,7 @@ export type ReplicaOptions = {
   readonly origin?: Uint8Array | undefined;
   /** Seeds the replica's generator; from true randomness outside tests. */
   readonly seed: number;
-  /** h: interval of the all-to-all Ping. Default 100. */
+  /** h: interval of Pings. Default 100. */
   readonly pingMs: number;
   /** L: how long a grant lasts. Default 600. */
   readonly grantMs: number;
@@ -128,7 +128,8 @@ export type Peer = {
   failingWait: Micros;
   /** Since when it has left our Proposes unanswered, even if they were decided without it; null if it has answered. */
   owesSince: Micros | null;
-  /** Our newest Ping that it answered. */
+  /** Our newest Ping to it, and the newest that it answered. */
+  pingSeq: number;
   pongSeq: number;
   /** The replicas that it hears, as reported in that Pong. */
   hears: readonly ReplicaId[];
@@ -417,6 +418,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     failingAt: NOT_DUE,
     failingWait: 0,
     owesSince: null,
+    pingSeq: 0,
     pongSeq: 0,
     isEager: false,
     hears: [],

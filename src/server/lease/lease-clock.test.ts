@@ -87,7 +87,7 @@ test("an overdue lease is renewed until its End is proposed, and not after", () 
   ok(world.ends.renew(lease), "a new take-over has made the Ends void");
 });
 
-test("a stall counts as one pingMs, however long it was", () => {
+test("a stall counts as two pingMs, however long it was", () => {
   const world = new World();
   const lease = world.grant(1, 2);
   world.run(1000);
@@ -98,7 +98,7 @@ test("a stall counts as one pingMs, however long it was", () => {
     deepEqual(world.ends.takeOverdue(), []);
   }
   const resumed = world.now;
-  isOnTime(world.run(5000), { 1: resumed + 2000 + 50 + END_LATE_MS - 1000 - 5 * PING_MS });
+  isOnTime(world.run(5000), { 1: resumed + 2000 + 50 + END_LATE_MS - 1000 - 5 * 2 * PING_MS });
 });
 
 test("each coordinator begins anew, with leases of before and those granted while it takes them up", () => {

@@ -1,6 +1,6 @@
 /**
- * The coordinator's in-memory record of when leases expire (PROTOCOL §5.3). Its "lease time" advances by at most pingMs per tick, because
- * after a stall renewals may be waiting in the sockets (rule L4). It never ends a lease: only the log does.
+ * The coordinator's in-memory record of when leases expire (PROTOCOL §5.3). Its "lease time" advances by at most two pingMs per tick,
+ * because after a stall renewals may be waiting in the sockets (rule L4). It never ends a lease: only the log does.
  *
  * Leases sit in the buckets of a timing wheel, and each is examined when its bucket is due or after one full turn.
  * A renewal therefore only notes the new expiry, a million leases need no scan, and all work is bounded.
@@ -59,7 +59,7 @@ export class LeaseClock implements LeaseListener {
   constructor(leases: Leases, clock: LeaseClock["clock"], pingMs: number) {
     this.leases = leases;
     this.clock = clock;
-    this.stepMicros = pingMs * MICROS_A_MILLI;
+    this.stepMicros = 2 * pingMs * MICROS_A_MILLI; // ticks at rest are a little more than pingMs apart
     this.tickedAt = clock.nowMicros();
     this.image = leases.openImage();
     leases.listener = this;
@@ -71,6 +71,11 @@ export class LeaseClock implements LeaseListener {
     if (this.leases.listener === this) {
       this.leases.listener = undefined;
     }
+  }
+
+  /** Whether the last tick has left work for the next one. */
+  get hasWork(): boolean {
+    return this.image !== undefined || this.overdue.size > 0 || this.nextBucket * BUCKET_MICROS <= this.time;
   }
 
   /** Time goes on; leases whose time is over become overdue. */

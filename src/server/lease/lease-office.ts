@@ -183,6 +183,11 @@ export class LeaseOffice {
     }
   }
 
+  get hasWork(): boolean {
+    const { office } = this;
+    return office !== null && office.store.leases.size > 0 && (!office.isInForce || office.ends.hasWork);
+  }
+
   tick(now: Micros): void {
     const { office } = this;
     if (office === null) {

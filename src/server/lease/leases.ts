@@ -105,6 +105,11 @@ export class Leases {
     this.office.onApplied();
   }
 
+  /** Whether leases wait for the next tick to be taken up or ended. */
+  get hasWork(): boolean {
+    return this.office.hasWork;
+  }
+
   tick(now: Micros, reason: () => string): void {
     this.office.tick(now);
     this.calls.tick(now, reason);

@@ -34,6 +34,8 @@ export type ReplicaDriverOptions = {
   readonly onEffect: (effect: ServerEffect) => void;
   /** The turn of the event loop ends: cut batches, begin reads. `mayCut`: see the getter. True: another turn must follow. */
   readonly onTurnEnd: (mayCut: boolean) => boolean;
+  /** Steps or a turn are over, and may have left work that needs ticks. */
+  readonly onStirred: () => void;
 };
 
 export class ReplicaDriver {
@@ -92,6 +94,9 @@ export class ReplicaDriver {
     } finally {
       this.stepping = false;
     }
+    if (!this.turnScheduled && !this.inTurn) {
+      this.options.onStirred();
+    }
   }
 
   /** Makes sure that this turn of the event loop ends with `onTurnEnd` and a commit. */
@@ -135,6 +140,8 @@ export class ReplicaDriver {
     }
     if (this.turnWanted) {
       this.wantTurn();
+    } else {
+      this.options.onStirred();
     }
   }
 

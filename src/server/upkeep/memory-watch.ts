@@ -19,6 +19,8 @@ import { dataBytesWithin, leasesWithin, pageBytesFor, storeBytesWithin } from ".
 import { StoreError } from "../requests/store-error.js";
 
 const CHECK_INTERVAL_MS = 1000;
+/** Decided bytes that bring the next tick forward. */
+const FILLING_BYTES = 256 * 1024;
 /** How long writes wait for memory to be freed. After that puts are refused, so that all else goes on. */
 export const WAIT_MS_MAX = 3000;
 /** Each write leaves several copies of itself as garbage, and V8 lets 100 MiB of that gather. A small server collects it more often. */
@@ -45,6 +47,8 @@ export class MemoryWatch {
   holdsWrites = false;
   /** The bytes that were decided at the last collection of garbage. */
   private collectedAt = 0;
+  /** The same at the last tick. */
+  private tickedAt = 0;
   /** The server that has only `bytes`. */
   private who = "this server";
   /** The memory that the store must fit into. */
@@ -98,8 +102,14 @@ export class MemoryWatch {
     return fits ? null : `${this.holds(`${formatBytes(this.dataBytesMax)} of data`)} Delete keys, or ${REMEDY}.`;
   }
 
+  /** Whether so much was decided since the last tick that the next one should come soon. */
+  get isFilling(): boolean {
+    return this.holdsWrites || this.options.driver.replica.decidedBytes - this.tickedAt >= FILLING_BYTES;
+  }
+
   tick(now: Micros): void {
     const { config, driver, log, applier } = this.options;
+    this.tickedAt = driver.replica.decidedBytes;
     const { memoryBytes, dataBytes } = applier.store.stats();
     const isClogged =
       applier.store.hasCompacted && memoryBytes > pageBytesFor(Math.max(dataBytes, storeBytesWithin(config.maxMemoryBytes)));

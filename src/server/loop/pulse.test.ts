@@ -1,0 +1,44 @@
+/** How often the servers of a cluster in virtual time wake and speak: rarely at rest, and soon enough when something happens. */
+import { equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { TestCluster } from "../../../sim/testing/test-cluster.js";
+
+async function atRest() {
+  const cluster = await TestCluster.started(3, { quorum: "majority" });
+  const coordinator = cluster.coordinator();
+  await cluster.outcomeOf(cluster.put(coordinator, "key", "value"));
+  await cluster.run(2000);
+  return { cluster, coordinator };
+}
+
+test("an idle server ticks once for each of its Pings, and its clock keeps up", async () => {
+  const { cluster } = await atRest();
+  const stalled = () => [0, 1, 2].reduce((sum, i) => sum + cluster.server(i).replicaState.stalled, 0);
+  const before = { ticks: cluster.events.of("tick"), pings: cluster.sent.of("ping"), stalled: stalled() };
+  await cluster.run(3000);
+  const ticks = cluster.events.of("tick") - before.ticks;
+  ok(ticks >= 48 && ticks <= 51, `${ticks} ticks: 30 of the coordinator, and 10 of each follower`);
+  equal(cluster.sent.of("ping") - before.pings, ticks);
+  ok(stalled() - before.stalled < 90_000);
+});
+
+test("a lone write sets no timer but that of its Inform", async () => {
+  const { cluster, coordinator } = await atRest();
+  const before = cluster.events.of("tick");
+  for (let i = 0; i < 60; i++) {
+    cluster.put(coordinator, "key", "value");
+    await cluster.run(50);
+  }
+  const ticks = cluster.events.of("tick") - before;
+  ok(ticks <= 50 + 60 + 15, `${ticks} ticks`);
+});
+
+test("followers at rest replace a silent coordinator within a grant and the longest wait", async () => {
+  for (const phase of [0, 100, 200]) {
+    const { cluster, coordinator } = await atRest();
+    await cluster.run(phase);
+    cluster.lose = (from) => from === cluster.addresses[coordinator];
+    await cluster.run(600 + 350 + 30);
+    ok([0, 1, 2].some((i) => i !== coordinator && cluster.server(i).replicaState.coordinator !== null));
+  }
+});
