@@ -24,6 +24,9 @@ export function isNew(value: unknown): boolean {
   if (!(value instanceof Object) || value instanceof Uint8Array) {
     return false;
   }
+  if ("kind" in value && value.kind === "supportedRead") {
+    return true;
+  }
   return Object.entries(value).some(([name, field]) => (name === "level" || name === "peerVersion" ? field > OLD_BUILD : isNew(field)));
 }
 

@@ -26,6 +26,8 @@ export type LevelRules = {
   readonly sendsCrc32: boolean;
   /** Whether etcd's call Snapshot answers in etcd's format. Otherwise it answers in Synod's. */
   readonly hasEtcdSnapshots: boolean;
+  /** Whether a voter's request for a read may count as its support of the coordinator. */
+  readonly hasSupportedReads: boolean;
 };
 
 /** The level of a configuration that names none. */
@@ -47,6 +49,7 @@ const LEVELS: readonly LevelRules[] = [
     refusesLongReplies: true,
     sendsCrc32: false,
     hasEtcdSnapshots: false,
+    hasSupportedReads: false,
   },
   {
     release: "0.2.0",
@@ -59,6 +62,7 @@ const LEVELS: readonly LevelRules[] = [
     refusesLongReplies: false,
     sendsCrc32: true,
     hasEtcdSnapshots: true,
+    hasSupportedReads: true,
   },
 ];
 

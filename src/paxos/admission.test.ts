@@ -44,6 +44,7 @@ const KINDS: Readonly<Record<Message["kind"], boolean>> = {
   changeReply: false,
   reminder: true,
   readIndex: false,
+  supportedRead: false,
   readIndexReply: false,
   forward: false,
   forwardReply: false,

@@ -42,6 +42,7 @@ const SENDERS: Readonly<Record<Message["kind"], Sender>> = {
   leaseAsk: "kin",
   leaseAnswer: "kin",
   readIndex: "kin",
+  supportedRead: "kin",
   readIndexReply: "kin",
   prepare: "member",
   promise: "member",

@@ -86,9 +86,10 @@ function dispatch(state: ReplicaState, out: Outbox, { peer, header, message }: {
     case "snapshotChunk":
       return onSnapshotChunk(state, out, message);
     case "readIndex":
+    case "supportedRead":
       return onReadIndex(state, out, peer, message);
     case "readIndexReply":
-      return onReadIndexReply(state, out, message);
+      return onReadIndexReply(state, out, peer, message);
     case "handover":
       return onHandover(state, out, message);
     case "genesis":

@@ -9,8 +9,8 @@ import { catchUpAsCandidate } from "./liveness/catch-up.js";
 import { expectPromises, nominationDue, scheduleRetry } from "./liveness/election.js";
 import { followedCoordinator } from "./liveness/grant.js";
 import { passBallotOn } from "./liveness/handover.js";
-import { followProposals, leaveOffice, takeOffice } from "./liveness/office.js";
-import { redispatchReads, releaseReads } from "./liveness/read-index.js";
+import { followProposals, leaveOffice, owesInform, takeOffice } from "./liveness/office.js";
+import { redispatchReads, releaseReads, roundDue } from "./liveness/read-index.js";
 import { resendDue } from "./liveness/resend.js";
 import { restartWatching } from "./membership/autopilot.js";
 import { returnChanges } from "./membership/change-requests.js";
@@ -140,7 +140,9 @@ function announceCoordination(state: ReplicaState, out: Outbox): void {
 
 /** Requests a tick for the earliest deadline, unless an earlier tick is already requested. */
 function requestWake(state: ReplicaState, out: Outbox): void {
-  let due = Math.min(resendDue(state), state.coordinator?.informDue ?? NOT_DUE, state.election.preVote?.deadline ?? NOT_DUE);
+  // An Inform that watchers wait for leaves at the end of this turn, and needs no timer.
+  const informDue = state.coordinator === null || owesInform(state) ? NOT_DUE : state.coordinator.informDue;
+  let due = Math.min(resendDue(state), roundDue(state), informDue, state.election.preVote?.deadline ?? NOT_DUE);
   if (hasIdentity(state) && state.coordinator === null && state.candidate === null) {
     const nomination = nominationDue(state);
     // A later one is asked for at the tick of our next Ping. By then the coordinator has usually put it off again.

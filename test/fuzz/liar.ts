@@ -44,6 +44,7 @@ const ANSWERS: Partial<Record<Message["kind"], Message["kind"]>> = {
   snapshotRequest: "snapshotChunk",
   forward: "forwardReply",
   readIndex: "readIndexReply",
+  supportedRead: "readIndexReply",
   change: "changeReply",
 };
 /** Questions are open for a short time: the newest are answered. */

@@ -86,6 +86,7 @@ export const MESSAGE_KIND = {
   leaseAnswer: 30,
   pin: 31,
   pinAck: 32,
+  supportedRead: 33,
 } as const satisfies Record<Message["kind"], number>;
 
 /** Largest snapshot chunk, in bytes. */
@@ -275,6 +276,10 @@ function writeOther(writer: ByteWriter, message: OtherMessage): void {
     case "readIndex":
       writer.varint(message.life).varint(message.id);
       return;
+    case "supportedRead":
+      writer.varint(message.life).varint(message.id);
+      writeBallot(writer, message.ballot);
+      return;
     case "readIndexReply":
       writer.varint(message.life).varint(message.id);
       writeBallot(writer, message.ballot);
@@ -375,6 +380,8 @@ function readOther(reader: ByteReader, kind: number): Message {
       return { kind: "leaseAnswer", payload: readBoundedBytes(reader, FORWARD_BYTES_MAX, "answers about leases") };
     case MESSAGE_KIND.readIndex:
       return { kind: "readIndex", life: reader.varint(), id: reader.varint() };
+    case MESSAGE_KIND.supportedRead:
+      return { kind: "supportedRead", life: reader.varint(), id: reader.varint(), ballot: readBallot(reader) };
     case MESSAGE_KIND.readIndexReply:
       return {
         kind: "readIndexReply",

@@ -4,13 +4,15 @@
  * coordinator for it. A read must never join a round that started before the read arrived.
  */
 import { assert } from "../../base/assert.js";
-import { hasQuorum, lifeOf, otherVoters } from "../safety/peers.js";
-import type { Slot } from "../terms/ids.js";
-import type { Pong, ReadIndex, ReadIndexReply } from "../terms/message.js";
+import { rulesOf } from "../../base/levels.js";
+import { currentLevel, hasQuorum, isCounted, lifeOf, otherVoters, quorumWithMe } from "../safety/peers.js";
+import { compareBallots, equalBallots } from "../terms/ballot.js";
+import type { Address, Micros, Slot } from "../terms/ids.js";
+import type { Pong, ReadIndex, ReadIndexReply, SupportedRead } from "../terms/message.js";
 import { type Outbox, send } from "../terms/outbox.js";
-import { micros, type Peer, type ReadRequest, type ReadRound, type ReplicaState } from "../terms/state.js";
+import { type Coordinator, micros, NOT_DUE, type Peer, type ReadRequest, type ReadRound, type ReplicaState } from "../terms/state.js";
 import { followedCoordinator } from "./grant.js";
-import { sendPing } from "./ping.js";
+import { hasAnswered, pingSome, sendInform, sendPing } from "./ping.js";
 
 /** Rounds whose late Pongs may still answer their reads. */
 const ROUNDS_MAX = 8;
@@ -20,15 +22,17 @@ export const READS_MAX = 100_000;
 const ASK_AGAIN_MS = 100;
 /** A round without its quorum stops holding up the next after max(this, 4 round trips), ms. */
 const ROUND_MS_MIN = 20;
+/** The same for a round that asks a bare quorum, ms. It asks only voters whose round trips take half of this at most. */
+const BARE_ROUND_MS = 5;
 
 /** A read of this server. */
 export function onRead(state: ReplicaState, out: Outbox, id: number): void {
   assert(!state.reads.local.has(id), "a read id is used once");
   state.reads.local.set(id, { index: null, askedAt: state.now, askedOf: null });
-  dispatch(state, out, id);
+  askFor(state, out, id);
 }
 
-function dispatch(state: ReplicaState, out: Outbox, id: number): void {
+function askFor(state: ReplicaState, out: Outbox, id: number): void {
   if (state.coordinator !== null) {
     enqueue(state, { life: lifeOf(state), id, from: null, done: false });
     pumpReads(state, out);
@@ -39,7 +43,10 @@ function dispatch(state: ReplicaState, out: Outbox, id: number): void {
   if (coordinator !== null && read !== undefined) {
     read.askedAt = state.now;
     read.askedOf = coordinator.address;
-    send(state, out, [coordinator.address], { kind: "readIndex", life: lifeOf(state), id });
+    const { address, ballot } = coordinator;
+    const life = lifeOf(state);
+    const supports = rulesOf(currentLevel(state)).hasSupportedReads && compareBallots(state.durable.promised, ballot) <= 0;
+    send(state, out, [address], supports ? { kind: "supportedRead", life, id, ballot } : { kind: "readIndex", life, id });
   }
 }
 
@@ -49,16 +56,43 @@ function enqueue(state: ReplicaState, request: ReadRequest): void {
   }
 }
 
-/** Queues a peer's read. If we are not the coordinator it is dropped, and the peer asks again. */
-export function onReadIndex(state: ReplicaState, out: Outbox, peer: Peer, { life, id }: ReadIndex): void {
-  if (state.coordinator !== null) {
+/**
+ * Queues a peer's read. It needs no round if its sender supports our ballot, and the two of us are a quorum.
+ * If we are not the coordinator it is dropped, and the peer asks again.
+ */
+export function onReadIndex(state: ReplicaState, out: Outbox, peer: Peer, read: ReadIndex | SupportedRead): void {
+  const { coordinator } = state;
+  if (coordinator === null) {
+    return;
+  }
+  const { life, id } = read;
+  const isSupported = read.kind === "supportedRead" && equalBallots(read.ballot, coordinator.ballot);
+  if (isSupported && servesReads(state, coordinator) && quorumWithMe(state, (other) => other === peer)) {
+    reply(state, out, peer.address, { kind: "readIndexReply", life, id, ballot: coordinator.ballot, index: state.decided });
+  } else {
     enqueue(state, { life, id, from: peer.address, done: false });
     pumpReads(state, out);
   }
 }
 
+/** Reads wait until the slots found in phase 1 are decided, and during a handover. */
+function servesReads(state: ReplicaState, coordinator: Coordinator): boolean {
+  return coordinator.handover === null && state.decided >= coordinator.recovered;
+}
+
+/** The asker must learn that the slot is decided before it can answer, so an Inform that is owed goes first. */
+function reply(state: ReplicaState, out: Outbox, to: Address, message: ReadIndexReply): void {
+  if (state.coordinator?.informDue !== NOT_DUE) {
+    sendInform(state, out);
+  }
+  send(state, out, [to], message);
+}
+
 /** The coordinator's answer to a read that waits for it. */
-export function onReadIndexReply(state: ReplicaState, out: Outbox, { id, index }: ReadIndexReply): void {
+export function onReadIndexReply(state: ReplicaState, out: Outbox, peer: Peer, { id, index }: ReadIndexReply): void {
+  if (index > peer.decided) {
+    peer.decided = index; // an observer gets no Inform, and would not catch up before the next Ping
+  }
   const read = state.reads.local.get(id);
   if (read !== undefined && read.index === null) {
     read.index = index;
@@ -71,22 +105,19 @@ export function onReadCancel(state: ReplicaState, id: number): void {
   state.reads.local.delete(id);
 }
 
-/** Starts a round for the queued reads, unless one is running or the slots found in phase 1 are not all decided yet. */
+/** Starts a round for the queued reads, unless one is running. */
 export function pumpReads(state: ReplicaState, out: Outbox): void {
   const { coordinator, reads } = state;
-  if (coordinator === null || reads.current !== null || reads.queue.length === 0 || state.decided < coordinator.recovered) {
-    return;
-  }
-  if (coordinator.handover !== null) {
+  if (coordinator === null || reads.current !== null || reads.queue.length === 0 || !servesReads(state, coordinator)) {
     return;
   }
   const requests = reads.queue;
   reads.queue = [];
   const index = state.decided;
-  // A voter that is a quorum by itself (alone, or under `shrinking` the tie-break of two) needs to ask nobody.
-  const isAlone = hasQuorum(state, (replica) => replica === state.durable.replica);
-  const seq = isAlone ? ++state.pingSeq : sendPing(state, out, false);
-  const round: ReadRound = { seq, index, startedAt: state.now, requests, acks: new Set([state.durable.replica]) };
+  const few = bareQuorum(state);
+  const seq = few === null ? sendPing(state, out, false) : few.length === 0 ? ++state.pingSeq : pingSome(state, out, few);
+  const overdueAt = state.now + (few === null ? fullRoundTime(state) : micros(BARE_ROUND_MS));
+  const round: ReadRound = { seq, index, overdueAt, requests, acks: new Set([state.durable.replica]) };
   reads.rounds.set(seq, round);
   reads.current = seq;
   const oldest = reads.rounds.keys().next().value;
@@ -94,6 +125,35 @@ export function pumpReads(state: ReplicaState, out: Outbox): void {
     reads.rounds.delete(oldest);
   }
   concludeRound(state, out, round);
+}
+
+/**
+ * The quickest voters that make a quorum with us; none if we are one alone. Null if too few are quick and have answered our last Ping.
+ * So a voter that lets one round down is left out of the next.
+ */
+function bareQuorum(state: ReplicaState): readonly Peer[] | null {
+  const isQuick = (peer: Peer): boolean => hasAnswered(peer) && !peer.gone && 2 * peer.roundTrip <= micros(BARE_ROUND_MS);
+  const spare = otherVoters(state)
+    .filter((peer) => isQuick(peer) && isCounted(state, peer))
+    .sort((a, b) => a.roundTrip - b.roundTrip);
+  const few: Peer[] = [];
+  while (!quorumWithMe(state, (peer) => few.includes(peer))) {
+    const next = spare.shift();
+    if (next === undefined) {
+      return null;
+    }
+    few.push(next);
+  }
+  return few;
+}
+
+function fullRoundTime(state: ReplicaState): Micros {
+  return Math.max(micros(ROUND_MS_MIN), ...otherVoters(state).map((peer) => 4 * peer.roundTrip));
+}
+
+/** When the round that holds up the next one is overdue. */
+export function roundDue({ reads }: ReplicaState): Micros {
+  return reads.current === null ? NOT_DUE : (reads.rounds.get(reads.current)?.overdueAt ?? NOT_DUE);
 }
 
 /** Counts a Pong that supports our ballot: the voter had promised nothing higher when it answered. */
@@ -121,7 +181,7 @@ function concludeRound(state: ReplicaState, out: Outbox, round: ReadRound): void
     }
     request.done = true;
     if (request.from !== null) {
-      send(state, out, [request.from], {
+      reply(state, out, request.from, {
         kind: "readIndexReply",
         life: request.life,
         id: request.id,
@@ -165,7 +225,7 @@ export function redispatchReads(state: ReplicaState, out: Outbox): void {
   const queued = new Set(state.reads.queue.filter((request) => request.from === null).map((request) => request.id));
   for (const [id, { index }] of state.reads.local) {
     if (index === null && !queued.has(id)) {
-      dispatch(state, out, id);
+      askFor(state, out, id);
     }
   }
 }
@@ -174,8 +234,7 @@ export function redispatchReads(state: ReplicaState, out: Outbox): void {
 export function tickReads(state: ReplicaState, out: Outbox): void {
   const { reads } = state;
   const current = reads.current === null ? undefined : reads.rounds.get(reads.current);
-  const slowest = state.coordinator === null ? 0 : Math.max(0, ...otherVoters(state).map((peer) => peer.roundTrip));
-  if (current !== undefined && state.now - current.startedAt > Math.max(micros(ROUND_MS_MIN), 4 * slowest)) {
+  if (current !== undefined && state.now >= current.overdueAt) {
     reads.current = null;
     reads.queue = [...current.requests.filter((request) => !request.done), ...reads.queue];
   }
@@ -183,7 +242,7 @@ export function tickReads(state: ReplicaState, out: Outbox): void {
   if (state.coordinator === null) {
     for (const [id, read] of reads.local) {
       if (read.index === null && state.now - read.askedAt > micros(ASK_AGAIN_MS)) {
-        dispatch(state, out, id);
+        askFor(state, out, id);
       }
     }
   }

@@ -243,6 +243,9 @@ export type LeaseAnswer = { readonly kind: "leaseAnswer"; readonly payload: Uint
 /** Asks the coordinator for the slot that a read must wait for. Ids are unique in one life of the asker, so `life` goes with them. */
 export type ReadIndex = { readonly kind: "readIndex"; readonly life: number; readonly id: number };
 
+/** A ReadIndex that also says what a Pong would: since the read arrived, the sender has promised nothing above `ballot`. From level 10. */
+export type SupportedRead = { readonly kind: "supportedRead"; readonly life: number; readonly id: number; readonly ballot: Ballot };
+
 /** `life` and `id` are those of the question: a reply to a former life says nothing about a read of the present one. */
 export type ReadIndexReply = {
   readonly kind: "readIndexReply";
@@ -326,6 +329,7 @@ export type Notice =
   | LeaseAsk
   | LeaseAnswer
   | ReadIndex
+  | SupportedRead
   | ReadIndexReply
   | Handover
   | Genesis

@@ -264,7 +264,8 @@ export type ReadRequest = { readonly life: number; readonly id: number; readonly
 export type ReadRound = {
   readonly seq: number;
   readonly index: Slot;
-  readonly startedAt: Micros;
+  /** When it stops holding up the next round. */
+  readonly overdueAt: Micros;
   readonly requests: readonly ReadRequest[];
   readonly acks: Set<ReplicaId>;
 };

@@ -296,6 +296,8 @@ function randomOther(prng: Prng, kind: OtherKind): Message {
       return { kind, payload: randomBytes(prng, 200) };
     case "readIndex":
       return { kind, life: randomNumber(prng), id };
+    case "supportedRead":
+      return { kind, life: randomNumber(prng), id, ballot: randomBallot(prng) };
     case "readIndexReply":
       return { kind, life: randomNumber(prng), id, ballot: randomBallot(prng), index };
     case "genesis":

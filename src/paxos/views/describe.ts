@@ -219,6 +219,8 @@ function describeOtherMessage(message: OtherMessage, naming: Naming): string {
       return `${message.kind} of ${message.payload.length} bytes`;
     case "readIndex":
       return `readIndex ${message.id}`;
+    case "supportedRead":
+      return `supportedRead ${message.id} ${formatBallot(message.ballot)}`;
     case "readIndexReply":
       return `readIndexReply ${message.id} ${formatBallot(message.ballot)} index=${message.index}`;
     case "genesis":
