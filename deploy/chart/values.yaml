@@ -2,7 +2,7 @@
 image: ""
 imagePullSecrets: []
 
-# Three or five. Raise it at any time. Before you lower it, remove the members: docs/DEPLOYING.md.
+# Three or five. Before you lower it, or raise it from fewer than three, read docs/DEPLOYING.md.
 replicas: 3
 
 # All data is in memory, and the quota follows the limit: 962 MiB in 2 GiB. See docs/LIMITS.md.

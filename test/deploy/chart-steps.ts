@@ -1,6 +1,6 @@
 /** The life of a cluster under the chart, with TLS, client certificates and users. Each step does what docs/DEPLOYING.md says. */
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Client, connect } from "../../packages/client/src/index.js";
 import { runProgram, SYNOD } from "../support/processes.js";
@@ -91,8 +91,50 @@ export async function chartSteps(containers: Containers, step: Step): Promise<vo
   await step("grow to five", () => underWrites(db, "grow", () => grow(release)));
   await step("shrink to three", () => underWrites(db, "shrink", () => shrink(release, containers)));
   await step("back up three times", () => backUp(release));
+  await step("restore the newest", async () => {
+    const keys = await db.count();
+    await db.put("after the backup", "x");
+    await restore(release);
+    assert.deepEqual([await db.get("after the backup"), await db.count()], [undefined, keys]);
+    return `${keys} keys, and the password of root still holds`;
+  });
   await db.close();
   await containers.endAll();
+  await step("another release grows from one to three", () => growFromOne(new Release("synod-small", containers)));
+}
+
+async function restore(release: Release): Promise<void> {
+  const folder = release.claim("synod-backups");
+  for (const ordinal of FOUNDERS) {
+    const copy = join(release.claim(`data-synod-${ordinal}`), "backup");
+    copyFileSync(join(folder, readdirSync(folder).sort().at(-1) ?? ""), copy);
+    chmodSync(copy, 0o644); // kubectl cp gives it to the pod's user
+    const flags = ["--data-dir=restored", "--bump-revision=1000000000", "--mark-compacted"];
+    await release.exec(ordinal, "etcdutl", "snapshot", "restore", "backup", ...flags);
+  }
+  await release.set("replicas=0");
+  await Promise.all(FOUNDERS.map((ordinal) => release.stop(ordinal)));
+  await release.set("replicas=3", "settings.data_dir=/var/lib/synod/restored");
+  await release.start(...FOUNDERS);
+  await awaitVoters(release, 3);
+}
+
+async function growFromOne(release: Release): Promise<string> {
+  await release.set("image=synod", "replicas=1", "users=false");
+  await release.start(0);
+  await release.exec(0, "etcdctl", "put", "city", "Paris");
+  await release.set("replicas=3");
+  const promote = async (): Promise<void> => {
+    for (const name of ["synod-small-1", "synod-small-2"]) {
+      await until(`${name} to be promoted`, () => release.exec(0, "synod", "member", "promote", name));
+    }
+  };
+  await Promise.all([release.start(1, 2), promote()]);
+  await release.stop(0);
+  await release.start(0);
+  await awaitVoters(release, 3);
+  assert.match(await release.exec(2, "etcdctl", "get", "city"), /Paris/);
+  return "without users or TLS";
 }
 
 async function grow(release: Release): Promise<void> {
