@@ -32,6 +32,9 @@ export async function runSnapshotRestore(file: string, flags: Flags): Promise<nu
       ? `Restore the same file on each of ${founders.join(", ")}, and start them. The cluster forms once all of them run.`
       : "Start the server on it. It forms a cluster with the servers that its settings list, which need the same snapshot.";
   process.stdout.write(`Made ${to}: snapshot ${fingerprint}, revision ${store.revision}, ${store.stats().keys} keys.\n${next}\n`);
+  if (bump === 0) {
+    process.stdout.write("If the old cluster went on after this snapshot, revisions will repeat: restore with --bump-revision instead.\n");
+  }
   return EXIT.ok;
 }
 
