@@ -205,6 +205,8 @@ export class Model {
         this.quotaCountsHistory = command.countsHistory === true;
         this.refusedBytes = 0;
         return { kind: "quotaSet", revision };
+      case "setAlarm":
+        throw new Error("The model has no alarms, and no workload raises one.");
       case "auth":
         this.users.change(command.change);
         return { kind: "auth", revision, authRevision: this.users.revision, slot };

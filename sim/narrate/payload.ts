@@ -58,6 +58,8 @@ function describeCommand(command: Command): string {
       return `close session ${command.session}`;
     case "setQuota":
       return `set the quota to ${command.bytes} bytes`;
+    case "setAlarm":
+      return `${command.isRaised ? "raise" : "end"} the alarm of member ${command.member}`;
     case "skipRevisions":
       return `move the revision forward by ${command.by}`;
     case "grantLease":

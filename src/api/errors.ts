@@ -5,6 +5,9 @@ import { type AuthErrorKind, isAuthError } from "../kv/auth/errors.js";
 import { errorText, type KvError } from "../kv/error.js";
 import type { StoreError } from "../server/requests/store-error.js";
 
+/** A quota of 0 in a refusal stands for this. */
+const ALARM_RAISED = "An operator has raised the alarm NOSPACE. Nothing was written. `synod alarm disarm` ends it.";
+
 export type ApiError = { readonly status: GrpcStatus; readonly text: string };
 
 const STATUS_OF: Readonly<Record<StoreError["code"], GrpcStatus>> = {
@@ -71,7 +74,10 @@ export function ofKvError(error: KvError, isDoubtful: boolean): Refused {
     case "quota-exceeded":
       return {
         status: GRPC_STATUS.RESOURCE_EXHAUSTED,
-        text: `The store is full: keys and values may take ${error.limit} bytes, and with this write they would take ${error.size}. Nothing was written. Delete keys, or raise quota_bytes on every server.`,
+        text:
+          error.limit === 0
+            ? ALARM_RAISED
+            : `The store is full: keys and values may take ${error.limit} bytes, and with this write they would take ${error.size}. Nothing was written. Delete keys, or raise quota_bytes on every server.`,
         outcome: "not-applied",
       };
     case "key-too-large":

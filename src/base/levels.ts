@@ -20,6 +20,8 @@ export type LevelRules = {
   readonly skipsUnreadable: boolean;
   /** Whether there are users: commands that change them, and commands that name their caller. */
   readonly hasUsers: boolean;
+  /** Whether an operator can raise the alarm NOSPACE. */
+  readonly hasAlarms: boolean;
   /** Whether a command fails if its reply has more than REPLY_BYTES_MAX. Otherwise it runs, and its session keeps only that it did. */
   readonly refusesLongReplies: boolean;
   /** Whether a snapshot chunk travels with zlib's CRC-32, which Node computes faster. Otherwise it has a CRC-32C. */
@@ -46,6 +48,7 @@ const LEVELS: readonly LevelRules[] = [
     batchBytesMax: 4 * MIB,
     skipsUnreadable: true,
     hasUsers: false,
+    hasAlarms: false,
     refusesLongReplies: true,
     sendsCrc32: false,
     hasEtcdSnapshots: false,
@@ -59,6 +62,7 @@ const LEVELS: readonly LevelRules[] = [
     batchBytesMax: 68 * MIB,
     skipsUnreadable: false,
     hasUsers: true,
+    hasAlarms: true,
     refusesLongReplies: false,
     sendsCrc32: true,
     hasEtcdSnapshots: true,

@@ -170,6 +170,8 @@ export type KvStats = {
   readonly quotaCountsHistory: boolean;
   /** The quota refused a write, and no room was made for it since. */
   readonly isFull: boolean;
+  /** The members in whose names an operator has raised the alarm NOSPACE. */
+  readonly alarms: readonly bigint[];
   readonly sessions: number;
   /** Bytes this process allocated for all of it; differs between replicas. */
   readonly memoryBytes: number;

@@ -330,6 +330,9 @@ export class Store implements KvStore {
     if (!quota.countsHistory) {
       hasher.number(quota.wantedBytes);
     }
+    for (const member of quota.alarms) {
+      hasher.word(Number(BigInt.asUintN(32, member))).word(Number(BigInt.asUintN(32, member >> 32n)));
+    }
     if (!auth.isUnused) {
       hasher.word(auth.sum.high).word(auth.sum.low).number(auth.sum.count);
       hasher.word(Number(auth.isEnabled)).number(auth.revision).number(auth.nextUser);
@@ -350,6 +353,7 @@ export class Store implements KvStore {
       quotaBytes: quota.bytes,
       quotaCountsHistory: quota.countsHistory,
       isFull: quota.isFull,
+      alarms: quota.alarms,
       sessions: this.sessions.size,
       memoryBytes: mvcc.memoryBytes,
     };
@@ -402,7 +406,8 @@ export class Store implements KvStore {
     }
     const { payload, commandFrom, commandEnd } = cursor;
     const tagAt = readSignature(payload, commandFrom, commandEnd, context);
-    if ((tagAt > commandFrom || payload[tagAt] === COMMAND_TAG.auth) && !rulesOf(context.level).hasUsers) {
+    const isOfUsers = tagAt > commandFrom || payload[tagAt] === COMMAND_TAG.auth;
+    if ((isOfUsers && !rulesOf(context.level).hasUsers) || (payload[tagAt] === COMMAND_TAG.setAlarm && !rulesOf(context.level).hasAlarms)) {
       throw new MalformedBytes(`command of kind ${payload[commandFrom]} at level ${context.level}`);
     }
     if (payload[tagAt] !== COMMAND_TAG.plainPut || !this.plainPut(batch, tagAt + 1)) {

@@ -31,6 +31,8 @@ import { reflectionService } from "./reflection-service.js";
 import { etcdServices } from "./services.js";
 import { callUnary } from "./testing/store-backend.js";
 
+/** Any number, with its highest bit set. */
+const MEMBER = 2n ** 63n + 7n;
 const config = { maxRequestBytes: 1024, requestTimeoutMs: 1000 };
 
 async function statusOf(cluster: TestCluster, i: number): Promise<wire.StatusResponse> {
@@ -40,10 +42,14 @@ async function statusOf(cluster: TestCluster, i: number): Promise<wire.StatusRes
   return ended.response;
 }
 
-async function alarmsOf(cluster: TestCluster, action = wire.AlarmRequest_AlarmAction.GET): Promise<readonly wire.AlarmMember[] | number> {
+async function alarmsOf(
+  cluster: TestCluster,
+  action = wire.AlarmRequest_AlarmAction.GET,
+  alarm = wire.AlarmType.NOSPACE,
+): Promise<readonly wire.AlarmMember[] | number> {
   const { unary } = handlersOf(maintenanceService({ server: cluster.server(0), config }));
   const handler = unary.get("/etcdserverpb.Maintenance/Alarm");
-  const ended = await callUnary(handler, [wire.AlarmRequestSchema, wire.AlarmResponseSchema], { action });
+  const ended = await callUnary(handler, [wire.AlarmRequestSchema, wire.AlarmResponseSchema], { action, alarm, memberID: MEMBER });
   return "response" in ended ? ended.response.alarms : ended.status;
 }
 
@@ -120,7 +126,25 @@ test("an alarm while the store is full; it ends by itself, and never by hand", a
   equal(alarm?.alarm, wire.AlarmType.NOSPACE);
   deepEqual((await statusOf(cluster, 0)).errors, [`memberID:${alarm?.memberID} alarm:NOSPACE `]);
   deepEqual(await alarmsOf(cluster, wire.AlarmRequest_AlarmAction.DEACTIVATE), []);
-  equal(await alarmsOf(cluster, wire.AlarmRequest_AlarmAction.ACTIVATE), GRPC_STATUS.UNIMPLEMENTED);
+  equal(await alarmsOf(cluster, wire.AlarmRequest_AlarmAction.ACTIVATE, wire.AlarmType.CORRUPT), GRPC_STATUS.UNIMPLEMENTED);
+});
+
+test("an alarm that an operator raises stops the puts on every server until it is disarmed", async () => {
+  const cluster = await TestCluster.started(3);
+  const { ACTIVATE, DEACTIVATE, GET } = wire.AlarmRequest_AlarmAction;
+  const membersAfter = async (action: wire.AlarmRequest_AlarmAction) => {
+    let alarms: Awaited<ReturnType<typeof alarmsOf>> | undefined;
+    void alarmsOf(cluster, action).then((answer) => {
+      alarms = answer;
+    });
+    await cluster.until(() => alarms !== undefined);
+    return (alarms as readonly wire.AlarmMember[]).map(({ memberID }) => memberID);
+  };
+  deepEqual([await membersAfter(ACTIVATE), await membersAfter(ACTIVATE), await membersAfter(GET)], [[MEMBER], [MEMBER], [MEMBER]]);
+  equal(await cluster.outcomeOf(cluster.put(1, "k", "v")), "quota-exceeded");
+  deepEqual((await statusOf(cluster, 1)).errors, [`memberID:${MEMBER} alarm:NOSPACE `]);
+  deepEqual([await membersAfter(DEACTIVATE), await membersAfter(DEACTIVATE), await membersAfter(GET)], [[MEMBER], [], []]);
+  equal(await cluster.outcomeOf(cluster.put(1, "k", "v")), "ok");
 });
 
 /** Makes a streaming call over a socket: the messages of its answer as they come. */

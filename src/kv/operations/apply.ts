@@ -49,6 +49,9 @@ function* applyAny(context: ApplyContext, command: Command, owner: Caller): Slic
     case "setQuota":
       context.quota.set(command.bytes, command.countsHistory === true);
       return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
+    case "setAlarm":
+      context.quota.setAlarm(command.member, command.isRaised);
+      return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
     case "skipRevisions":
       auth.endAllTokens(); // the old cluster may have ended some of them since
       mvcc.visibleRevision += command.by;

@@ -47,6 +47,8 @@ export type Command =
   | { readonly kind: "closeSession"; readonly session: SessionId }
   /** `countsHistory`: only in logs before format 6. */
   | { readonly kind: "setQuota"; readonly bytes: number; readonly countsHistory?: true }
+  /** An operator raises or ends the alarm NOSPACE in the name of `member`, which may be any 64 bits. */
+  | { readonly kind: "setAlarm"; readonly member: bigint; readonly isRaised: boolean }
   /**
    * Advances the revision by `by` (1 to SKIP_REVISIONS_MAX) and compacts all history.
    * A recovery or a restore starts with this, so that no client mistakes the new state for the old one.
@@ -80,6 +82,7 @@ export const COMMAND_TAG = {
   endLease: 14,
   takeOverLeases: 15,
   setQuota: 16,
+  setAlarm: 17,
   auth: 32,
 } as const;
 
@@ -159,6 +162,9 @@ function writeCommand(writer: ByteWriter, command: Command): ByteWriter {
       break;
     case "setQuota":
       writer.varint(command.bytes);
+      break;
+    case "setAlarm":
+      writer.big64(command.member).boolean(command.isRaised);
       break;
     case "closeSession":
       writer.varint(command.session);
@@ -251,6 +257,8 @@ function readBody(tag: number, reader: ByteReader): Command {
       return { kind: "setQuota", bytes: reader.varint(), countsHistory: true };
     case COMMAND_TAG.setQuota:
       return { kind: "setQuota", bytes: reader.varint() };
+    case COMMAND_TAG.setAlarm:
+      return { kind: "setAlarm", member: reader.big64(), isRaised: reader.boolean() };
     case COMMAND_TAG.closeSession:
       return { kind: "closeSession", session: sessionId(reader.varint()) };
     case COMMAND_TAG.skipRevisions:
@@ -322,6 +330,9 @@ function checkCommand(payload: Uint8Array, from: number, end: number): void {
 export function levelOfCommand(command: Command): number {
   if (command.kind === "put" || command.kind === "deleteRange") {
     return lowestLevel(({ keyBytesMax }) => command.key.length <= keyBytesMax) ?? LEVEL_MIN;
+  }
+  if (command.kind === "setAlarm") {
+    return lowestLevel(({ hasAlarms }) => hasAlarms) ?? LEVEL_MIN;
   }
   if (command.kind === "auth") {
     return lowestLevel(({ hasUsers }) => hasUsers) ?? LEVEL_MIN;

@@ -1,10 +1,13 @@
 /** The quota by examples: what it counts, when a store is full, and that old logs keep their meaning. `store.test.ts` has random runs. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, notEqual } from "node:assert/strict";
 import { test } from "node:test";
+import { LEVEL_MAX } from "../../base/levels.js";
 import type { KvStore } from "../kv-store.js";
 import { VERSION_OVERHEAD_BYTES } from "../limits.js";
+import { leaseId } from "../model.js";
 import { Store } from "../store.js";
 import { bytes, chunksOf, DEAF, put, restoreFrom, run } from "../testing/kit.js";
+import { levelOfCommand } from "./command.js";
 
 const VALUE = "v".repeat(100);
 const PAIR_BYTES = 1 + VALUE.length + VERSION_OVERHEAD_BYTES;
@@ -40,6 +43,26 @@ test("a store is full from a refusal until that write would fit, also after a sn
   equal(store.stats().isFull, false);
   equal(put(store, "k", `${VALUE}+`).kind, "put");
   equal(store.stats().isFull, false);
+});
+
+test("an alarm refuses puts and grants until each member's is ended, also after a snapshot", () => {
+  const setAlarm = (store: KvStore, member: bigint, isRaised: boolean) => run(store, { kind: "setAlarm", member, isRaised }, LEVEL_MAX);
+  const first = storeOf("ab");
+  const before = first.stateHash();
+  setAlarm(first, 0n, true);
+  setAlarm(first, 2n ** 64n - 1n, true);
+  notEqual(first.stateHash(), before);
+  const store = restoreFrom(chunksOf(first.openReadView()));
+  const outcomes = () => [put(store, "a", "").kind, run(store, { kind: "grantLease", lease: leaseId(1n), ttlSeconds: 5 }).kind];
+  equal(run(store, { kind: "deleteRange", key: bytes("b") }).kind, "deleteRange");
+  setAlarm(store, 0n, false);
+  deepEqual(outcomes(), ["error", "error"]);
+  setAlarm(store, 2n ** 64n - 1n, false);
+  deepEqual(outcomes(), ["put", "leaseGranted"]);
+});
+
+test("an alarm needs level 10", () => {
+  equal(levelOfCommand({ kind: "setAlarm", member: 0n, isRaised: true }), 10);
 });
 
 test("one huge write does not make a roomy store full", () => {

@@ -1,12 +1,15 @@
 /**
  * The quota: a limit on the live bytes, which are the current version of each key and the leases. It is replicated state.
- * It must never refuse a command that adds no live bytes, because those commands are how room is made.
+ * Without an alarm it must never refuse a command that adds no live bytes, because those commands are how room is made.
  */
 import { type KvError, kvError } from "../error.js";
 import { QUOTA_BYTES_DEFAULT, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../limits.js";
 import type { PutRequest } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { NO_ROW } from "../versions/versions.js";
+
+/** More alarms than this are not kept: the first already stops the writes. */
+const ALARMS_MAX = 64;
 
 /** Admits or refuses the commands that add to a store, and remembers whether the store is full. */
 export class Quota {
@@ -18,6 +21,8 @@ export class Quota {
   countsHistory = true;
   /** The bytes that the last refused command would have added; 0 once the store was seen to have room for them. */
   wantedBytes = 0;
+  /** The members in whose names an operator has raised NOSPACE, oldest first. While there are any, no put or grant is admitted. */
+  alarms: readonly bigint[] = [];
   private readonly mvcc: Mvcc;
 
   constructor(mvcc: Mvcc) {
@@ -40,14 +45,22 @@ export class Quota {
     this.wantedBytes = 0;
   }
 
+  setAlarm(member: bigint, isRaised: boolean): void {
+    const others = this.alarms.filter((one) => one !== member);
+    this.alarms = isRaised ? [...others, member].slice(0, ALARMS_MAX) : others;
+  }
+
   /** Whether a command that adds at most `bytes` may skip `admit`, and with it the search for the versions that it replaces. */
   hasRoomFor(bytes: number): boolean {
-    return this.wantedBytes === 0 && this.usedBytes + bytes <= this.bytes;
+    return this.wantedBytes === 0 && this.alarms.length === 0 && this.usedBytes + bytes <= this.bytes;
   }
 
   /** Refuses a command that would take the store over the quota by adding `bytes`. */
   admit(bytes: number): KvError | undefined {
     const size = this.usedBytes + bytes;
+    if (this.alarms.length > 0) {
+      return kvError("quota-exceeded", 0, size);
+    }
     if (bytes > 0 && size > this.bytes) {
       this.wantedBytes = this.countsHistory ? 0 : bytes;
       return kvError("quota-exceeded", this.bytes, size);

@@ -9,7 +9,7 @@
 /** First field of the header record. */
 export const SNAPSHOT_MAGIC = "synod-kv";
 /** Raise it with any change of layout; a reader refuses what is newer than itself, and reads what is older. */
-export const SNAPSHOT_VERSION = 5;
+export const SNAPSHOT_VERSION = 6;
 /** The first version in which sessions have secrets. */
 export const SECRETS_VERSION = 2;
 /** The first version with leases. */
@@ -18,6 +18,8 @@ export const LEASES_VERSION = 3;
 export const LIVE_QUOTA_VERSION = 4;
 /** The first version with users. A state that never had any is written in the version before, which level 9 reads. */
 export const USERS_VERSION = 5;
+/** The first version with alarms. It is written only while one is raised. */
+export const ALARMS_VERSION = 6;
 
 /** First byte of a chunk. */
 export const CHUNK_KIND = {

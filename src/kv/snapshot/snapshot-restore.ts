@@ -18,6 +18,7 @@ import { addFreed } from "../versions/event-log.js";
 import { Mvcc } from "../versions/mvcc.js";
 import { NO_BYTES, NO_ROW, type Row } from "../versions/versions.js";
 import {
+  ALARMS_VERSION,
   CHUNK_KIND,
   LEASES_VERSION,
   LIVE_QUOTA_VERSION,
@@ -49,6 +50,7 @@ type Header = {
   readonly quotaCountsHistory: boolean;
   readonly wantedBytes: number;
   readonly auth: Pick<AuthTable, "isEnabled" | "revision" | "nextUser"> | undefined;
+  readonly alarms: readonly bigint[];
 };
 
 /** The state that a finished restore passes to the new store. */
@@ -89,6 +91,7 @@ function readHeader(reader: ByteReader): Header {
     quotaCountsHistory: version < LIVE_QUOTA_VERSION || reader.u8() !== 0,
     wantedBytes: version < LIVE_QUOTA_VERSION ? 0 : reader.varint(),
     auth: version < USERS_VERSION ? undefined : { isEnabled: reader.boolean(), revision: reader.varint(), nextUser: reader.varint() },
+    alarms: version < ALARMS_VERSION ? [] : Array.from({ length: reader.u8() }, () => reader.big64()),
   };
 }
 
@@ -187,6 +190,7 @@ export class SnapshotRestore implements Restore {
     const quota = new Quota(mvcc);
     quota.set(header.quotaBytes, header.quotaCountsHistory);
     quota.wantedBytes = header.wantedBytes;
+    quota.alarms = header.alarms;
     const store = this.makeStore({ mvcc, sessions, slot: header.slot, quota, auth: this.auth });
     expectEqual("state hash", store.stateHash(), header.stateHash);
     return store;

@@ -19,6 +19,7 @@ import type { SessionImage, SessionTable } from "../sessions/session-table.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
 import {
+  ALARMS_VERSION,
   CHUNK_KIND,
   EVENTS_PER_RECORD,
   RECORD_TAG,
@@ -130,18 +131,22 @@ export class SnapshotView implements ReadView {
 
   private writeHeader(): void {
     const { mvcc, sessions, slot, quota, auth, stateHash } = this.source;
-    this.writer
-      .u8(RECORD_TAG.header)
-      .text(SNAPSHOT_MAGIC)
-      .varint(this.hasUsers ? USERS_VERSION : USERS_VERSION - 1);
+    const version = quota.alarms.length > 0 ? ALARMS_VERSION : this.hasUsers ? USERS_VERSION : USERS_VERSION - 1;
+    this.writer.u8(RECORD_TAG.header).text(SNAPSHOT_MAGIC).varint(version);
     this.writer.varint(slot).varint(mvcc.visibleRevision).varint(mvcc.compactedRevision);
     this.writer.varint(quota.bytes).varint(sessions.nextId);
     this.writer.varint(this.image.ids.length).varint(mvcc.retained.count).varint(mvcc.retained.bytes);
     this.writer.varint(this.eventEnd - this.eventFrom).text(stateHash);
     this.writer.varint(this.leases.size).varint(mvcc.leases.takeOvers).big64(mvcc.leases.office);
     this.writer.u8(quota.countsHistory ? 1 : 0).varint(quota.wantedBytes);
-    if (this.hasUsers) {
+    if (version >= USERS_VERSION) {
       this.writer.boolean(auth.isEnabled).varint(auth.revision).varint(auth.nextUser);
+    }
+    if (version >= ALARMS_VERSION) {
+      this.writer.u8(quota.alarms.length);
+      for (const member of quota.alarms) {
+        this.writer.big64(member);
+      }
     }
   }
 

@@ -15,12 +15,20 @@ const NOTICES = {
   roomy: { level: "info", code: "quota-ok", text: `The data fills less than ${HIGH} of its quota again.` },
   high: { level: "warn", code: "quota-high", text: `The data fills ${HIGH} of its quota or more. ${REMEDY}` },
   full: { level: "error", code: "quota-full", text: `The store is full: writes that add data are refused. ${REMEDY}` },
+  stopped: {
+    level: "error",
+    code: "quota-alarm",
+    text: "An operator has raised the alarm NOSPACE: puts and lease grants are refused until `synod alarm disarm`.",
+  },
 } as const;
 
 type Filling = keyof typeof NOTICES;
 type QuotaWatchOptions = { readonly log: Logger; readonly applier: Pick<Applier, "store"> };
 
-function fillingOf({ isFull, liveBytes, quotaBytes }: KvStats): Filling {
+function fillingOf({ isFull, alarms, liveBytes, quotaBytes }: KvStats): Filling {
+  if (alarms.length > 0) {
+    return "stopped";
+  }
   if (isFull) {
     return "full";
   }

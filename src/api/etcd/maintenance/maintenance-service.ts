@@ -1,14 +1,14 @@
-/** Status, Alarm and Defragment of etcd's Maintenance service. They answer from memory at any time. */
+/** Status, Alarm and Defragment of etcd's Maintenance service. They answer from memory at any time, unless they change an alarm. */
 
-import { AlarmRequest_AlarmAction as Action, AlarmType, Maintenance } from "../../../gen/etcd/rpc_pb.js";
+import { AlarmRequest_AlarmAction as Action, type AlarmRequest, AlarmType, Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { checkRoot } from "../../../kv/auth/rights.js";
 import type { Server } from "../../../server/server.js";
 import type { ServerStatus } from "../../../server/status.js";
 import { cold, type Rpc } from "../../rpc.js";
-import type { CallOptions } from "../calls.js";
-import { Refusal } from "../errors.js";
+import { ofKvError, Refusal } from "../errors.js";
 import { headerOf, memberIdOf } from "../header.js";
+import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
 
 /** The version of etcd whose API this is. Clients parse it to decide which calls they may use: 3.7 has RangeStream. */
 export const ETCD_VERSION = "3.7.0";
@@ -16,10 +16,10 @@ export const ETCD_VERSION = "3.7.0";
 /** The id of a server before its cluster has formed. Tools take a server for the leader if the two ids are equal, and no leader is 0. */
 const NO_MEMBER_YET = 2n ** 64n - 1n;
 
-type MaintenanceBackend = Pick<Server, "status" | "identity" | "nowMicros">;
+type MaintenanceBackend = Pick<Server, "status" | "store">;
 type Alarm = { readonly memberID: bigint; readonly alarm: AlarmType };
 
-export function maintenanceService(options: CallOptions & { readonly server: MaintenanceBackend }): readonly Rpc[] {
+export function maintenanceService(options: LocalOptions & { readonly server: MaintenanceBackend }): readonly Rpc[] {
   const { server } = options;
   const { method } = Maintenance;
   const status = cold(method.status, { access: "reader", http: "/v3/maintenance/status" }, () => {
@@ -27,31 +27,40 @@ export function maintenanceService(options: CallOptions & { readonly server: Mai
     const header = headerOf(server, now.store.revision);
     return { header: { ...header, memberId: header.memberId || NO_MEMBER_YET }, ...statusFields(now) };
   });
-  const alarm = cold(method.alarm, { access: "writer", http: "/v3/maintenance/alarm" }, ({ action }, { who }) => {
-    const refused = action === Action.GET ? undefined : who.check(checkRoot);
-    if (refused !== undefined) {
-      throw new Refusal(refused);
-    }
-    if (action === Action.ACTIVATE) {
-      const text = "Alarms follow the state of the store and the disks: none can be raised by hand.";
-      throw new Refusal({ status: GRPC_STATUS.UNIMPLEMENTED, text, trailers: [] });
-    }
-    const now = server.status();
-    // Alarms clear by themselves and cannot be cleared by hand, so DEACTIVATE returns none.
-    const alarms = action === Action.GET ? alarmsOf(now) : [];
-    return { header: headerOf(server, now.store.revision), alarms };
+  const alarm = inSteps(options)(method.alarm, { access: "writer", http: "/v3/maintenance/alarm" }, async (request, client) => {
+    const alarms = request.action === Action.GET ? alarmsOf(server.status()) : await setAlarm(server, request, client);
+    return { header: headerOf(server, server.store.revision), alarms };
   });
   // Space is reclaimed while the server runs, so nothing is left to do.
   const defragment = cold(method.defragment, { access: "root", http: "/v3/maintenance/defragment" }, () => ({}));
   return [status, alarm, defragment];
 }
 
-/** CORRUPT: a member holds other data than this server. NOSPACE: the store of every member is full, or the disk of one. */
+/** Returns the alarm that was raised or ended. Those that the servers raise end by themselves, and cannot be ended by hand. */
+async function setAlarm(server: MaintenanceBackend, { action, memberID, alarm }: AlarmRequest, client: LocalClient): Promise<Alarm[]> {
+  await client.require(checkRoot, { key: new Uint8Array() });
+  const isRaised = action === Action.ACTIVATE;
+  if (isRaised && alarm === AlarmType.CORRUPT) {
+    const text = "Only NOSPACE can be raised by hand. Servers raise CORRUPT when their data differs.";
+    throw new Refusal({ status: GRPC_STATUS.UNIMPLEMENTED, text, trailers: [] });
+  }
+  if (alarm !== AlarmType.NOSPACE || !(isRaised || (action === Action.DEACTIVATE && server.store.stats().alarms.includes(memberID)))) {
+    return [];
+  }
+  const reply = await client.write({ kind: "setAlarm", member: memberID, isRaised });
+  if (reply.kind === "error") {
+    throw new Refusal(ofKvError(reply.error));
+  }
+  return [{ memberID, alarm }];
+}
+
+/** CORRUPT: a member holds other data than this server. NOSPACE: the store of every member is full, or the disk of one, or an operator says so. */
 function alarmsOf({ replica, store }: ServerStatus): Alarm[] {
   const full = replica.members.filter(({ kind, disk }) => (kind === "voter" || kind === "observer") && (store.isFull || disk === "full"));
+  const lacking = new Set([...full.map((member) => memberIdOf(replica.clusterId, member.replica)), ...store.alarms]);
   return [
     ...(replica.divergence?.replicas ?? []).map((id) => ({ memberID: memberIdOf(replica.clusterId, id), alarm: AlarmType.CORRUPT })),
-    ...full.map((member) => ({ memberID: memberIdOf(replica.clusterId, member.replica), alarm: AlarmType.NOSPACE })),
+    ...Array.from(lacking, (memberID) => ({ memberID, alarm: AlarmType.NOSPACE })),
   ];
 }
 

@@ -19,7 +19,7 @@ const list = storeCommand({
 
 const disarm = storeCommand({
   name: "disarm",
-  summary: "end all alarms (Synod's end by themselves)",
+  summary: "end all alarms (those that Synod raises end by themselves)",
   formats,
   async run({ caller, show }) {
     const { alarms } = await caller.read(Upkeep.alarm, {});
