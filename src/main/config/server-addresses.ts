@@ -48,8 +48,9 @@ const FOR_SERVERS = ["my_paxos", "paxos_listen", "replica", "join"];
 /** Reads and checks the address settings together. Throws `SettingError`. */
 export function serverAddresses(raw: RawAddresses): ServerAddresses {
   const client = written("my_addr", raw.client);
+  const given = written("my_paxos", raw.paxos);
   const replicas = raw.replicas.map((one) => written("replica", one));
-  const paxos = asListed(written("my_paxos", raw.paxos), replicas);
+  const paxos = asListed(given, replicas);
   const join = raw.join.map((one) => written("join", one));
   if (client.address.port === paxos.address.port && sharesHost(client.address, paxos.address)) {
     throw new SettingError(
