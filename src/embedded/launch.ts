@@ -11,6 +11,7 @@ import { assemble, type RunningServer } from "../main/assemble.js";
 import { Credentials } from "../main/credentials.js";
 import { type Disk, openDisk } from "../main/disk.js";
 import { createLogger } from "../main/logger.js";
+import { provideSelfSigned } from "../main/self-signed.js";
 import type { ServerConfig } from "../server/config.js";
 import { SILENT_LOGGER } from "../server/logger.js";
 import { configOf } from "./options.js";
@@ -75,6 +76,7 @@ async function start(prepared: Prepared, replica: readonly string[], undo: Undo)
   const config = configOf(options, { myAddr, myPaxos, replica });
   const isQuiet = (options.onLog ?? options.logLevel ?? options.logFormat) === undefined;
   const log = isQuiet ? SILENT_LOGGER : createLogger(config, options.onLog);
+  await provideSelfSigned(config, log);
   const credentials = new Credentials({ config, random: new NodeRandom(), log });
   undo.delete(disk); // the assembly closes it from here on
   const running = await assemble({ config, log, disk, credentials, isLocal: true, beforeListen: releasePorts });

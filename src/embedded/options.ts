@@ -64,6 +64,9 @@ export function configOf({ inMemory, onLog, rootPassword, ...settings }: ServerO
   }
   const secrets = { secret: PROCESS_SECRET, rootPassword };
   const { config } = resolveServerConfig({ layers, warnings: [], version: VERSION, ...secrets, workingDir: process.cwd() });
+  if (inMemory === true && config.selfSigned === "true") {
+    throw new SettingError("option selfSigned keeps its certificate in the data directory; give dataDir in place of inMemory");
+  }
   return inMemory === true ? { ...config, dataDir: MEMORY_DIRECTORY } : config;
 }
 

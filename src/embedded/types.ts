@@ -44,6 +44,18 @@ export type ClusterOptions = {
   readonly peerCa?: string;
   /** The common names that the certificates of other servers may have, separated by commas. */
   readonly peerNames?: string;
+  readonly peerCertHosts?: string;
+  readonly peerCrl?: string;
+  readonly peerClientCert?: string;
+  readonly peerClientKey?: string;
+  readonly clientCrl?: string;
+  readonly clientCertHosts?: string;
+  /** Needs `dataDir`. */
+  readonly selfSigned?: boolean;
+  readonly selfSignedYears?: number;
+  readonly tlsMinVersion?: "TLS1.2" | "TLS1.3";
+  readonly tlsMaxVersion?: "TLS1.2" | "TLS1.3";
+  readonly cipherSuites?: string;
   readonly plainText?: boolean | "auto";
   /** The password of user root: a new cluster then starts with users on. */
   readonly rootPassword?: string;

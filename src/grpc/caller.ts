@@ -9,6 +9,8 @@ export type Proof =
       readonly commonName: string;
       /** SHA-256 fingerprint of the authority that we trust for it. */
       readonly authority: string;
+      /** The ids of it and its issuers in revocation lists; only on a port that has such a list. */
+      readonly revocationIds?: readonly string[];
     };
 
 /** The other end of a connection, as far as it is known. */

@@ -1,16 +1,17 @@
 /** Opens the socket to a server: in plain text, with a secret that both know, or by certificates. Must never send a byte to a server that failed to prove itself. */
 import { createConnection, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
-import type { PeerCertificate } from "node:tls";
+import type { DetailedPeerCertificate, PeerCertificate } from "node:tls";
 import { isLoopback, socketPathOf } from "../base/address.js";
-import { commonSecret, differentSecrets, SECRET_CIPHER, type Secret } from "./secret.js";
-import { handshakeProblem } from "./tls-reasons.js";
+import { commonSecret, differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.js";
+import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./tls-policy.js";
+import { handshakeProblem, OTHER_VERSION } from "./tls-reasons.js";
 
 /** A certificate and its private key, as PEM text. */
 export type KeyPair = { readonly cert: string; readonly key: string };
 
 /** How the two ends of a connection authenticate. Without it the connection is plain text. */
 export type Security =
-  | { readonly kind: "secret"; readonly secrets: readonly Secret[] }
+  | { readonly kind: "secret"; readonly secrets: readonly Secret[]; readonly policy?: TlsPolicy | undefined }
   | {
       readonly kind: "certificate";
       /** Authorities that may have signed the server's certificate, PEM. Default: those that Node trusts. */
@@ -21,13 +22,25 @@ export type Security =
       readonly serverName?: string | undefined;
       /** Talks to a server whatever its certificate is: encrypted, but perhaps with an impostor. */
       readonly trustsAnyone?: boolean | undefined;
+      /** Default: what Node offers, from TLS 1.2 on. */
+      readonly policy?: TlsPolicy | undefined;
+      readonly isRevoked?: ((certificate: DetailedPeerCertificate) => boolean) | undefined;
     };
 
 /** The code of a connection that failed because one side did not accept the proof of the other; the message says why. */
 export const NOT_PROVED = "EPROOF";
 
+/** The code of a connection that failed, and has taught us how the next one may succeed. */
+export const DIAL_AGAIN = "EDIALAGAIN";
+
 /** Matches Node's message for this error, which has no code of its own. */
 const CLOSED_EARLY = /disconnected before secure TLS connection/;
+
+/** A pre-shared key of TLS 1.3 goes with SHA-256. */
+const SECRET_SUITES_OF_TLS_13 = "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256";
+
+/** For the servers that refuse TLS 1.2, by address: the index of the secret to try. */
+const SECRET_INDEXES = new WeakMap<readonly Secret[], Map<string, number>>();
 
 /** Loaded on demand: Node's TLS takes longer to load than the whole npm client. */
 const tls = () => process.getBuiltinModule("node:tls");
@@ -43,7 +56,7 @@ export function openSocket(host: string, port: number, security: Security | unde
     case undefined:
       return createConnection(target);
     case "secret":
-      return withSecret(target, security.secrets);
+      return withSecret(target, security.secrets, security.policy ?? USUAL_POLICY);
     case "certificate":
       return withCertificate(target, security);
   }
@@ -51,11 +64,17 @@ export function openSocket(host: string, port: number, security: Security | unde
 
 function withCertificate(target: Target, security: Security & { readonly kind: "certificate" }): Socket {
   const { checkServerIdentity, connect } = tls();
-  const { ca, own, serverName, trustsAnyone = false } = security;
+  const { ca, own, serverName, trustsAnyone = false, policy, isRevoked } = security;
   const expected = serverName ?? target.host;
   const servername = isIP(expected) === 0 ? expected : undefined;
-  const options = { ...target, ca, servername, ...own, rejectUnauthorized: !trustsAnyone, minVersion: "TLSv1.2" } as const;
+  const { minVersion, maxVersion } = policy ?? USUAL_POLICY;
+  const offer = { minVersion, maxVersion, ciphers: policy && ciphersOf(policy) };
+  const trust = { ca, allowPartialTrustChain: ca !== undefined }; // each certificate in `ca` is an anchor, as in Go
+  const options = { ...target, ...offer, ...trust, servername, ...own, rejectUnauthorized: !trustsAnyone };
   const identity = (_name: string, certificate: PeerCertificate): Error | undefined => {
+    if (isRevoked?.(certificate as DetailedPeerCertificate) === true) {
+      return Object.assign(new Error("revoked"), { code: "CERT_REVOKED" });
+    }
     const problem = checkServerIdentity(expected, certificate);
     // An endpoint localhost is dialled as 127.0.0.1, and its certificate may have the name alone.
     return problem !== undefined && isLoopback(expected) ? checkServerIdentity("localhost", certificate) : problem;
@@ -68,18 +87,28 @@ function withCertificate(target: Target, security: Security & { readonly kind: "
   });
 }
 
-function withSecret(target: Target, secrets: readonly Secret[]): Socket {
+/**
+ * TLS 1.2 is preferred: there the server tells which secrets it knows, and version 0.1.0 has no other. If it is refused, the next
+ * connections use TLS 1.3, and try one secret after the other. Only the failure of the last is NOT_PROVED.
+ */
+function withSecret(target: Target, secrets: readonly Secret[], policy: TlsPolicy): Socket {
+  const indexes = SECRET_INDEXES.get(secrets) ?? new Map<string, number>();
+  SECRET_INDEXES.set(secrets, indexes);
+  const address = `${target.host} ${target.port}`;
+  const index = indexes.get(address) ?? (policy.minVersion === "TLSv1.3" ? 0 : undefined);
+  const version = index === undefined ? "TLSv1.2" : "TLSv1.3";
   let difference: string | undefined;
   const socket = tls().connect({
     ...target,
-    ca: [], // otherwise Node parses all public authorities
-    ciphers: SECRET_CIPHER,
-    minVersion: "TLSv1.2",
-    maxVersion: "TLSv1.2",
+    ca: [], // otherwise Node parses all public authorities, and one of their certificates could stand in for the secret
+    ciphers: index === undefined ? SECRET_CIPHER : SECRET_SUITES_OF_TLS_13,
+    rejectUnauthorized: true,
+    minVersion: version,
+    maxVersion: version,
     ALPNProtocols: ["h2"],
     checkServerIdentity: () => undefined, // the secret is its proof
     pskCallback: (known) => {
-      const common = commonSecret(secrets, known ?? "");
+      const common = index === undefined ? commonSecret(secrets, known ?? "") : secrets[index];
       if (common === undefined) {
         difference = differentSecrets(known ?? "", secrets);
       }
@@ -87,7 +116,21 @@ function withSecret(target: Target, secrets: readonly Secret[]): Socket {
       return secret === undefined ? null : { psk: secret.key, identity: secret.fingerprint };
     },
   });
-  return explained(socket, () => difference);
+  return explained(socket, (error) => {
+    const problem = handshakeProblem(error);
+    if (problem === undefined || (index === undefined && problem !== OTHER_VERSION)) {
+      return difference;
+    }
+    const next = (index ?? -1) + 1;
+    if (next < secrets.length && policy.maxVersion === "TLSv1.3") {
+      indexes.set(address, next);
+      error.code = DIAL_AGAIN;
+      error.message = "it asks for TLS 1.3, or for another of our secrets";
+      return undefined;
+    }
+    indexes.delete(address);
+    return problem === OTHER_VERSION ? problem : `it does not know our secret, ${hintOf(secrets)}: copy its secret file, or ours to it`;
+  });
 }
 
 /** Rewrites authentication errors with the text from `problemOf`. It listens first, so all later listeners see that text. */

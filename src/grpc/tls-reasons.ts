@@ -5,15 +5,18 @@ const UNTRUSTED = "was signed by an authority that is not trusted here";
 const FLAWS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "has expired",
   CERT_NOT_YET_VALID: "is not valid yet: compare the clocks of both machines",
+  CERT_REVOKED: "has been revoked",
   CERT_SIGNATURE_FAILURE: UNTRUSTED,
   DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
   SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
+  INVALID_PURPOSE: "is not made for this use: a caller needs the extended key usage clientAuth, a server serverAuth",
   UNABLE_TO_GET_ISSUER_CERT: UNTRUSTED,
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
 };
 
 const REJECTED = "it does not accept our certificate";
+export const OTHER_VERSION = "it allows no version of TLS that we do (tls_min_version, tls_max_version)";
 const NO_TLS = "it does not speak TLS";
 /** By what OpenSSL says of the handshake: what the other side did or lacks. */
 const REASONS: Readonly<Record<string, string>> = {
@@ -26,6 +29,8 @@ const REASONS: Readonly<Record<string, string>> = {
   "sslv3 alert handshake failure": "it has no certificate to show, or wants one of ours",
   "tlsv13 alert certificate required": "it wants a certificate of ours",
   "tlsv1 alert unknown ca": REJECTED,
+  "tlsv1 alert protocol version": OTHER_VERSION,
+  "unsupported protocol": OTHER_VERSION,
   "wrong version number": NO_TLS,
 };
 /** Extracts OpenSSL's reason from an error message. The code does not help: for a failed write it is just EPROTO. */

@@ -2,15 +2,16 @@
  * The TLS side of a port: runs the handshake and determines what the caller proved. The services decide which calls that allows.
  * It is immutable: new secrets or certificates need a new instance.
  */
-import type { Socket } from "node:net";
+import { constants, X509Certificate } from "node:crypto";
+import { isIP, type Socket } from "node:net";
 import { createServer, type DetailedPeerCertificate, type Server, type TLSSocket, type TlsOptions } from "node:tls";
 import { type Caller, callerOf } from "./caller.js";
 import { differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.js";
+import { anchorsOf, isValidAsItIs, PEM_CERTIFICATE } from "./tls-anchors.js";
 import type { KeyPair } from "./tls-client.js";
+import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./tls-policy.js";
 import { certificateFlaw, handshakeProblem } from "./tls-reasons.js";
-
-/** For callers with a certificate, or none. */
-const CERTIFICATE_CIPHERS = "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256:ECDHE+AESGCM:ECDHE+CHACHA20";
+import { chainOf, idOf, isRevoked, type Revoked } from "./tls-revocation.js";
 
 export type TlsServerOptions = {
   /** Callers that know one of them prove it by the handshake. */
@@ -24,6 +25,10 @@ export type TlsServerOptions = {
   readonly callerCa?: string | undefined;
   /** The common names that those certificates may have. Default: any. */
   readonly callerNames?: readonly string[] | undefined;
+  /** Those certificates must be valid for one of these hosts. Default: for any. */
+  readonly callerHosts?: readonly string[] | undefined;
+  readonly revoked?: Revoked | undefined;
+  readonly policy?: TlsPolicy | undefined;
   readonly handshakeMsMax: number;
   /** A handshake failed, or a caller without a secret showed no good certificate; `reason` is for people. */
   readonly onRefused?: ((caller: string, reason: string) => void) | undefined;
@@ -43,19 +48,30 @@ export class TlsServer {
   private readonly named = new WeakMap<TLSSocket, Secret>();
   /** The fingerprints of secrets that are not ours. */
   private readonly unknown = new WeakMap<TLSSocket, string>();
+  /** The SHA-256 fingerprints of the certificates in `callerCa`. */
+  private readonly authorities: readonly string[];
+  /**
+   * Whether callers get tickets to resume a session. Not where the secret is used in TLS 1.3, which looks the same. Nor with a revocation
+   * list: a ticket omits the issuers of a certificate.
+   */
+  private readonly resumes: boolean;
 
   constructor(options: TlsServerOptions) {
     this.options = options;
-    const { secrets, certificate, callerCa, handshakeMsMax } = options;
+    const { secrets, certificate, callerCa, revoked, policy = USUAL_POLICY, handshakeMsMax } = options;
+    this.authorities = (callerCa?.match(PEM_CERTIFICATE) ?? []).map((text) => new X509Certificate(text).fingerprint256);
+    this.resumes = certificate !== undefined && policy.minVersion === "TLSv1.2" && revoked === undefined;
     const settings: TlsOptions = {
-      ciphers: `${SECRET_CIPHER}:${CERTIFICATE_CIPHERS}`,
+      ciphers: `${SECRET_CIPHER}:${ciphersOf(policy)}`,
       honorCipherOrder: true,
-      minVersion: "TLSv1.2",
+      minVersion: policy.minVersion,
+      maxVersion: policy.maxVersion,
+      secureOptions: this.resumes ? 0 : constants.SSL_OP_NO_TICKET,
       // Programs for gRPC offer HTTP/2 alone. Those that offer HTTP/1 as well want the JSON gateway, which speaks nothing else.
       ALPNCallback: ({ protocols }) => ["http/1.1", "h2"].find((protocol) => protocols.includes(protocol)),
       handshakeTimeout: handshakeMsMax,
       ...(certificate ?? { ca: [] }), // otherwise Node parses all public authorities, which only complete a certificate's chain
-      ...(callerCa === undefined ? {} : { ca: callerCa, requestCert: true, rejectUnauthorized: false }),
+      ...(callerCa === undefined ? {} : { ca: anchorsOf(callerCa), requestCert: true, rejectUnauthorized: false }),
       pskIdentityHint: hintOf(secrets),
       pskCallback: (socket: TLSSocket, identity: string) => this.keyOf(socket, identity),
     };
@@ -104,25 +120,60 @@ export class TlsServer {
 
   private findingOf(socket: TLSSocket, address: string): Finding {
     const secret = this.named.get(socket);
-    if (secret !== undefined && socket.getCipher().name === SECRET_CIPHER) {
+    if (secret !== undefined && this.hasUsedSecret(socket)) {
       return { proof: { kind: "secret", fingerprint: secret.fingerprint } };
     }
-    if (this.options.callerCa === undefined) {
+    const { callerCa, revoked, onRefused } = this.options;
+    if (callerCa === undefined) {
       return { proof: null };
     }
     const certificate = socket.getPeerCertificate(true);
     // Without a certificate there is no subject, and `authorized` alone says nothing: Node sets it for every TLS 1.3 session that is resumed.
-    const { subject } = certificate;
-    const commonName = subject?.CN ?? "";
-    const { callerNames = [commonName] } = this.options;
-    if (socket.authorized && subject !== undefined && callerNames.includes(commonName)) {
-      return { proof: { kind: "certificate", commonName, authority: authorityOf(certificate) } };
+    if (certificate.subject === undefined) {
+      onRefused?.(address, "it showed no certificate");
+      return { proof: null };
     }
-    const misnamed = `has the name ${JSON.stringify(commonName)}, which is not among those allowed (peer_names)`;
-    const flaw = subject === undefined ? undefined : socket.authorized ? misnamed : certificateFlaw(String(socket.authorizationError));
-    this.options.onRefused?.(address, flaw === undefined ? "it showed no certificate" : `its certificate ${flaw}`);
-    return flaw === undefined ? { proof: null } : { proof: null, flaw };
+    const isTrusted = socket.authorized || (this.authorities.includes(certificate.fingerprint256) && isValidAsItIs(certificate.raw));
+    const flaw = isTrusted ? this.flawOf(certificate) : certificateFlaw(String(socket.authorizationError));
+    if (flaw !== undefined) {
+      onRefused?.(address, `its certificate ${flaw}`);
+      return { proof: null, flaw };
+    }
+    const chain = chainOf(certificate);
+    const authority = chain.findLast(({ fingerprint256 }) => this.authorities.includes(fingerprint256)) ?? certificate;
+    const proof = { kind: "certificate", commonName: certificate.subject.CN ?? "", authority: authority.fingerprint256 } as const;
+    return { proof: revoked === undefined ? proof : { ...proof, revocationIds: chain.map(idOf) } };
   }
+
+  /** In TLS 1.3 a pre-shared key shows only as a resumed session. That proves the secret if there is no other way to resume one. */
+  private hasUsedSecret(socket: TLSSocket): boolean {
+    return socket.getProtocol() === "TLSv1.3" ? !this.resumes && socket.isSessionReused() : socket.getCipher().name === SECRET_CIPHER;
+  }
+
+  /** Why a certificate is refused although its issuer, or the certificate itself, is trusted. */
+  private flawOf(certificate: DetailedPeerCertificate): string | undefined {
+    const { callerNames, callerHosts, revoked } = this.options;
+    const commonName = certificate.subject.CN ?? "";
+    if (callerNames?.includes(commonName) === false) {
+      return `has the name ${JSON.stringify(commonName)}, which is not among those allowed (peer_names)`;
+    }
+    const parsed = callerHosts && new X509Certificate(certificate.raw);
+    if (parsed !== undefined && callerHosts?.some((host) => namesHost(parsed, host)) === false) {
+      return "is valid for none of the allowed hosts (client_cert_hosts, peer_cert_hosts)";
+    }
+    return revoked !== undefined && isRevoked(chainOf(certificate), revoked, this.authorities)
+      ? certificateFlaw("CERT_REVOKED")
+      : undefined;
+  }
+}
+
+/** Whether the alternative names of `certificate` cover `host`. As in Go, the common name does not count. */
+export function namesHost(certificate: X509Certificate, host: string): boolean {
+  const bare = host.replace(/^\[(.*)\]$|\.$/, "$1");
+  return (
+    (isIP(bare) === 0 ? certificate.checkHost(bare, { subject: "never", partialWildcards: false }) : certificate.checkIP(bare)) !==
+    undefined
+  );
 }
 
 /** A key that a connection shares with the TLS on top of it. A Unix socket has no addresses, and Node links the two by `_parent` alone. */
@@ -131,13 +182,4 @@ function endsOf(socket: Socket): unknown {
   return remoteAddress === undefined
     ? (Reflect.get(socket, "_parent") ?? socket)
     : `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
-}
-
-/** The last certificate of the chain: the one that we have ourselves. */
-function authorityOf(certificate: DetailedPeerCertificate): string {
-  let last = certificate;
-  while (last.issuerCertificate !== undefined && last.issuerCertificate !== last) {
-    last = last.issuerCertificate;
-  }
-  return last.fingerprint256;
 }

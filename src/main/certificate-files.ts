@@ -6,7 +6,9 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 import { asUtf8 } from "../base/encoding.js";
+import { PEM_CERTIFICATE } from "../grpc/tls-anchors.js";
 import type { KeyPair } from "../grpc/tls-client.js";
+import { type Revoked, revokedInDer, revokedInPem } from "../grpc/tls-revocation.js";
 import type { CertificateFiles } from "../server/config.js";
 import { StorageFailure } from "../storage/storage-failure.js";
 
@@ -17,22 +19,27 @@ export type Certificates = {
   readonly ca: string | undefined;
   /** The SHA-256 fingerprints of the certificates in `ca`. */
   readonly authorities: readonly string[];
+  readonly revoked: Revoked | undefined;
+  /** The pair for calls to other servers, if it is not `own`. */
+  readonly dialling: Certificates | undefined;
 };
 
 /** The settings that name the files, for errors. */
-type Names = Readonly<Record<keyof CertificateFiles, string>>;
-export const CLIENT_SETTINGS: Names = { cert: "cert", key: "key", ca: "client_ca" };
-export const PEER_SETTINGS: Names = { cert: "peer_cert", key: "peer_key", ca: "peer_ca" };
+type Names = Readonly<Record<"cert" | "key" | "ca" | "crl", string>>;
+export const CLIENT_SETTINGS: Names = { cert: "cert", key: "key", ca: "client_ca", crl: "client_crl" };
+export const PEER_SETTINGS: Names = { cert: "peer_cert", key: "peer_key", ca: "peer_ca", crl: "peer_crl" };
+export const DIALLING_SETTINGS: Names = { ...PEER_SETTINGS, cert: "peer_client_cert", key: "peer_client_key" };
 
 const DAY_MS = 24 * 3_600_000;
 /** The log warns this many days before a certificate expires. */
 const WARNING_DAYS = 30;
 
-const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+/** How a list in DER form begins: a sequence of more than 127 bytes. No text does. */
+const DER_START = /^30(81|82|83|84)/;
 
 /** Reads and checks the files that `names` stand for. Throws StorageFailure. */
 export function readCertificates(files: CertificateFiles, names: Names): Certificates {
-  const read = (file: keyof CertificateFiles, path: string): PemFile => new PemFile(names[file], path);
+  const read = (file: keyof Names, path: string): PemFile => new PemFile(names[file], path);
   const [cert, key] = [read("cert", files.cert), read("key", files.key)];
   const ca = files.ca === null ? undefined : read("ca", files.ca);
   const certificate = cert.certificates()[0] as X509Certificate;
@@ -51,7 +58,9 @@ export function readCertificates(files: CertificateFiles, names: Names): Certifi
   const own = { cert: cert.text, key: key.text };
   // OpenSSL has further checks, such as the length of the key.
   cert.attempt(() => createSecureContext({ ...own, ca: ca?.text }), "Make a new certificate.");
-  return { own, validTo, ca: ca?.text, authorities };
+  const revoked = files.crl === undefined ? undefined : read("crl", files.crl).revoked();
+  const dialling = files.dialling && readCertificates({ ...files.dialling, ca: null }, DIALLING_SETTINGS);
+  return { own, validTo, ca: ca?.text, authorities, revoked, dialling };
 }
 
 /** The warning for a certificate that expires soon, or null. `setting` names its file, and `now` is in milliseconds. */
@@ -80,11 +89,19 @@ class PemFile {
   /** Throws unless the file has at least one. */
   certificates(): readonly X509Certificate[] {
     const remedy = "Give certificates in PEM form.";
-    const texts = this.text.match(PEM);
+    const texts = this.text.match(PEM_CERTIFICATE);
     if (texts === null) {
       throw this.unusable("it holds no certificate", remedy);
     }
     return this.attempt(() => texts.map((text) => new X509Certificate(text)), remedy);
+  }
+
+  /** A revocation list may be in DER form too. */
+  revoked(): Revoked {
+    return this.attempt(() => {
+      const bytes = readFileSync(this.path);
+      return DER_START.test(bytes.toString("hex", 0, 2)) ? revokedInDer(bytes) : revokedInPem(this.text);
+    }, "Give revocation lists in PEM or DER form.");
   }
 
   attempt<T>(work: () => T, remedy: string): T {

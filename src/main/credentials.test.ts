@@ -24,6 +24,7 @@ import { Credentials, exposureOf } from "./credentials.js";
 
 const testdata = fileURLToPath(new URL("../../../src/grpc/testdata", import.meta.url));
 const SECRET = "ab".repeat(32);
+const POLICY = { tlsMinVersion: "TLS1.2", tlsMaxVersion: "TLS1.3", cipherSuites: null } as const;
 
 /** A folder with the files of a port: copies of testdata/ under the names of the settings. */
 class Files {
@@ -78,7 +79,7 @@ type Running = { readonly credentials: Credentials; readonly port: number; reado
 async function guard(context: TestContext, { paths }: Files): Promise<Running> {
   const log: string[] = [];
   const logger: Logger = { log: (level, _code, text) => void log.push(`${level}: ${text}`) };
-  const config = { secretFile: "", secret: SECRET, clientCertificate: paths, peerNames: null, peerCertificate: null };
+  const config = { ...POLICY, secretFile: "", secret: SECRET, clientCertificate: paths, peerNames: null, peerCertificate: null };
   const credentials = new Credentials({ config, random: new NodeRandom(), log: logger });
   const services = { unary: new Map(), streaming: new Map() };
   const client = new GrpcServer({ ...services, tls: () => credentials.client });
@@ -156,7 +157,7 @@ test("our own connections to other servers are made anew where a secret or an au
     writeFileSync(secretFile, digits.map((digit) => `${digit.repeat(64)}\n`).join(""), { mode: 0o600 });
   write("1");
   for (const peerCertificate of [null, files.paths]) {
-    const config = { secretFile, secret: null, clientCertificate: null, peerNames: null, peerCertificate };
+    const config = { ...POLICY, secretFile, secret: null, clientCertificate: null, peerNames: null, peerCertificate };
     const credentials = new Credentials({ config, random: new NodeRandom(), log: { log: () => {} } });
     const server = new GrpcServer({ unary: new Map(), streaming: new Map() });
     let renewed = 0;

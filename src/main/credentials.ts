@@ -5,15 +5,18 @@
  */
 import { existsSync } from "node:fs";
 import { isLoopback, isWildcard, joinAddress } from "../base/address.js";
-import { hintOf, parseSecrets, SECRET_BYTES, type Secret, secretOf } from "../grpc/secret.js";
+import type { Caller } from "../grpc/caller.js";
+import { hintOf, parseSecrets, SECRET_BYTES, SECRET_CIPHER, type Secret, secretOf } from "../grpc/secret.js";
 import type { GrpcServer } from "../grpc/server.js";
 import type { Security } from "../grpc/tls-client.js";
+import type { TlsPolicy } from "../grpc/tls-policy.js";
+import { chainOf, isRevoked } from "../grpc/tls-revocation.js";
 import { TlsServer } from "../grpc/tls-server.js";
 import type { Random } from "../ports/random.js";
 import type { CertificateFiles, ServerConfig } from "../server/config.js";
 import type { Logger } from "../server/logger.js";
 import { StorageFailure } from "../storage/storage-failure.js";
-import { type Certificates, CLIENT_SETTINGS, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.js";
+import { type Certificates, CLIENT_SETTINGS, DIALLING_SETTINGS, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.js";
 import { type Following, type FollowOptions, follow } from "./follow.js";
 import { isOpenToOthers, opennessText, openSecretFile, readSecretFile, usualSecretFile } from "./secret-file.js";
 
@@ -21,9 +24,13 @@ import { isOpenToOthers, opennessText, openSecretFile, readSecretFile, usualSecr
 const HANDSHAKE_MS_MAX = 120_000;
 /** The interval between checks for expiring certificates. */
 const EXPIRY_EVERY_MS = 24 * 3_600_000;
+const VERSIONS = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const;
 
 export type CredentialsOptions = {
-  readonly config: Pick<ServerConfig, "secretFile" | "secret" | "clientCertificate" | "peerCertificate" | "peerNames">;
+  readonly config: Pick<
+    ServerConfig,
+    "secretFile" | "secret" | "clientCertificate" | "peerCertificate" | "peerNames" | "tlsMinVersion" | "tlsMaxVersion" | "cipherSuites"
+  >;
   readonly random: Random;
   readonly log: Logger;
 };
@@ -82,19 +89,38 @@ export class Credentials {
   /** For calls to other servers. */
   get security(): Security {
     const { paxos } = this.certificates;
-    return paxos === null ? { kind: "secret", secrets: this.known } : { kind: "certificate", ca: paxos.ca, own: paxos.own };
+    const { policy } = this;
+    if (paxos === null) {
+      return { kind: "secret", secrets: this.known, policy };
+    }
+    const { ca, authorities, revoked, dialling = paxos } = paxos;
+    return {
+      kind: "certificate",
+      ca,
+      own: dialling.own,
+      policy,
+      isRevoked: revoked && ((one) => isRevoked(chainOf(one), revoked, authorities)),
+    };
+  }
+
+  private get policy(): TlsPolicy {
+    const { tlsMinVersion, tlsMaxVersion, cipherSuites } = this.options.config;
+    return { minVersion: VERSIONS[tlsMinVersion], maxVersion: VERSIONS[tlsMaxVersion], suites: cipherSuites ?? undefined };
   }
 
   /** Starts to watch the files for changes. */
   watch(ports: Ports, peers: Peers): void {
     this.peers = peers;
-    const { clientCertificate, peerCertificate } = this.options.config;
+    const { clientCertificate, peerCertificate, cipherSuites, tlsMinVersion } = this.options.config;
     this.following = [
       ...this.followSecret(ports),
       ...this.followCertificate("client", clientCertificate, ports),
       ...this.followCertificate("paxos", peerCertificate, ports),
     ];
     this.reload(); // the files may have changed while the server read its data
+    if (cipherSuites !== null && tlsMinVersion === "TLS1.2") {
+      this.options.log.log("info", "cipher-suites", `Beside cipher_suites, holders of the cluster's secret may use ${SECRET_CIPHER}.`);
+    }
     this.warnOfSharedCa();
     this.warnOfExpiry();
     this.expiry = setInterval(() => {
@@ -119,7 +145,12 @@ export class Credentials {
 
   private warnOfSharedCa(): void {
     const { client, paxos } = this.certificates;
-    if (this.options.config.peerNames === null && paxos?.authorities.some((one) => client?.authorities.includes(one)) === true) {
+    const { peerNames, peerCertificate } = this.options.config;
+    if (
+      peerNames === null &&
+      peerCertificate?.hosts === undefined &&
+      paxos?.authorities.some((one) => client?.authorities.includes(one)) === true
+    ) {
       const text =
         "client_ca and peer_ca share a CA, so every client with a certificate can act as a server, whatever its rights. Set peer_names (--peer-cert-allowed-cn), or use two CAs.";
       this.options.log.log("warn", "shared-ca", text);
@@ -127,11 +158,12 @@ export class Credentials {
   }
 
   private warnOfExpiry(): void {
-    for (const [port, { cert }] of [
-      ["client", CLIENT_SETTINGS],
-      ["paxos", PEER_SETTINGS],
+    const { client, paxos } = this.certificates;
+    for (const [certificates, { cert }] of [
+      [client, CLIENT_SETTINGS],
+      [paxos, PEER_SETTINGS],
+      [paxos?.dialling ?? null, DIALLING_SETTINGS],
     ] as const) {
-      const certificates = this.certificates[port];
       const text = certificates && expiryText(cert, certificates, Date.now());
       if (text !== null) {
         this.options.log.log("warn", "certificate", text);
@@ -169,21 +201,23 @@ export class Credentials {
     }
     const names = port === "client" ? CLIENT_SETTINGS : PEER_SETTINGS;
     const onChange = (certificates: Certificates): void => {
-      const before = this.certificates[port]?.authorities ?? [];
+      const before = this.certificates[port] ?? first;
       this.certificates[port] = certificates;
       this.made = this.make();
-      const { validTo } = certificates;
+      const { validTo, authorities, revoked } = certificates;
+      const listed = revoked === undefined ? "" : ` ${names.crl} has ${revoked.size} entries.`;
       this.options.log.log(
         "info",
         "certificate",
-        `New connections get the certificate that ${names.cert} has now, valid until ${validTo}.`,
+        `New connections get the certificate that ${names.cert} has now, valid until ${validTo}.${listed}`,
       );
-      ports[port].end(({ proof }) => proof?.kind === "certificate" && !certificates.authorities.includes(proof.authority));
-      if (port === "paxos" && !before.every((authority) => certificates.authorities.includes(authority))) {
+      ports[port].end((caller) => isDistrusted(caller, certificates));
+      const isAnyRevoked = [...(revoked ?? [])].some((id) => before.revoked?.has(id) !== true);
+      if (port === "paxos" && (isAnyRevoked || !before.authorities.every((authority) => authorities.includes(authority)))) {
         this.peers.renew();
       }
     };
-    const paths = [files.cert, files.key, files.ca].filter((path) => path !== null);
+    const paths = [files.cert, files.key, files.ca, files.crl, files.dialling?.cert, files.dialling?.key].flatMap((path) => path ?? []);
     return [this.follow("certificate", { paths, read: () => readCertificates(files, names), first, onChange })];
   }
 
@@ -195,14 +229,16 @@ export class Credentials {
 
   private make(): { readonly client: TlsServer; readonly paxos: TlsServer } {
     const { client, paxos } = this.certificates;
-    const { log } = this.options;
-    const common = { handshakeMsMax: HANDSHAKE_MS_MAX };
+    const { config, log } = this.options;
+    const common = { handshakeMsMax: HANDSHAKE_MS_MAX, policy: this.policy };
     return {
       client: new TlsServer({
         ...common,
         secrets: this.known,
         certificate: client?.own,
         callerCa: client?.ca,
+        callerHosts: config.clientCertificate?.hosts,
+        revoked: client?.revoked,
         // Only at debug level: the client gets the error itself, and there may be many clients.
         onRefused: (caller, reason) => log.log("debug", "client-refused", `A client was turned away: ${reason}.`, { caller }),
       }),
@@ -211,11 +247,21 @@ export class Credentials {
         secrets: paxos === null ? this.known : [],
         certificate: paxos?.own,
         callerCa: paxos?.ca,
-        callerNames: this.options.config.peerNames ?? undefined,
+        callerNames: config.peerNames ?? undefined,
+        callerHosts: config.peerCertificate?.hosts,
+        revoked: paxos?.revoked,
         onRefused: (caller, reason) => this.peers.turnedAway(caller, reason),
       }),
     };
   }
+}
+
+/** Whether the certificate that `caller` once showed would not pass any more. */
+function isDistrusted({ proof }: Caller, { authorities, revoked }: Certificates): boolean {
+  return (
+    proof?.kind === "certificate" &&
+    (!authorities.includes(proof.authority) || proof.revocationIds?.some((id) => revoked?.has(id)) === true)
+  );
 }
 
 /** The warning for a my_addr that other machines can use without authentication; null if they cannot. */

@@ -9,6 +9,7 @@ import { assemble, type RunningServer } from "./assemble.js";
 import { Credentials } from "./credentials.js";
 import { openDisk } from "./disk.js";
 import { createLogger } from "./logger.js";
+import { provideSelfSigned } from "./self-signed.js";
 import { Supervisor } from "./supervisor.js";
 import { reportToSystemd } from "./systemd.js";
 
@@ -31,13 +32,17 @@ export async function runServer({ draft, configFor, notes }: Start): Promise<Run
   for (const note of notes) {
     early.log("warn", "etcd-flags", note);
   }
-  const credentials = new Credentials({ config: draft, random: new NodeRandom(), log: early });
+  const readCredentials = (): Credentials => new Credentials({ config: draft, random: new NodeRandom(), log: early });
+  // A wrong file is refused before the data directory is made, unless the certificate is to be made in there.
+  let credentials = draft.selfSigned === "true" ? undefined : readCredentials();
   const supervisor = await Supervisor.find();
   const fileSystem = new NodeFileSystem();
   const disk = await openDisk(draft, supervisor?.diskOver(fileSystem) ?? fileSystem);
   let config: ServerConfig;
   try {
     config = configFor(disk.owner);
+    await provideSelfSigned(config, early);
+    credentials ??= readCredentials();
   } catch (error) {
     await disk.storage.close();
     throw error;

@@ -105,6 +105,10 @@ export const SETTING_TABLE = {
   cert: text("path", "/etc/synod/cert.pem", "certificate of this server for clients, PEM: turns on TLS on my_addr (with key)"),
   key: text("path", "/etc/synod/key.pem", "private key of cert, PEM"),
   clientCa: text("path", "/etc/synod/client-ca.pem", "CA certificates, PEM; if set, clients need a certificate signed by one of them"),
+  clientCrl: text("path", "/etc/synod/client-crl.pem", "revocation lists for the certificates of clients, PEM or DER"),
+  clientCertHosts: text("name", "api1,10.0.0.7", "hosts, with commas: a client's certificate must be valid for one; default: any"),
+  selfSigned: choice(["true", "false"], "false", "if cert is not set, make a certificate in the data directory, and turn on TLS"),
+  selfSignedYears: number("count", [1, 1, 1000], "how long a certificate of self_signed is valid"),
   plainText: choice(["auto", "true", "false"], "auto", "whether clients may connect without TLS; auto: only while cert is not set"),
   peerCert: text(
     "path",
@@ -118,6 +122,17 @@ export const SETTING_TABLE = {
     "CA certificates that verify peer_cert, PEM; use these CAs for this cluster's servers only",
   ),
   peerNames: text("name", "node1,node2,node3", "common names that the certificates of other servers may have, with commas; default: any"),
+  peerCertHosts: text("name", "db1,db2,db3", "hosts, with commas: another server's certificate must be valid for one; default: any"),
+  peerCrl: text("path", "/etc/synod/peer-crl.pem", "revocation lists for the certificates of other servers, PEM or DER"),
+  peerClientCert: text("path", "/etc/synod/peer-client.pem", "certificate shown when calling other servers, PEM; default: peer_cert"),
+  peerClientKey: text("path", "/etc/synod/peer-client-key.pem", "private key of peer_client_cert, PEM"),
+  tlsMinVersion: choice(["TLS1.2", "TLS1.3"], "TLS1.2", "oldest version of TLS, on every port"),
+  tlsMaxVersion: choice(["TLS1.2", "TLS1.3"], "TLS1.3", "newest version of TLS, on every port"),
+  cipherSuites: text(
+    "name",
+    "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+    "suites of TLS 1.2, with commas; default: ECDHE with GCM or ChaCha20",
+  ),
   rootPasswordFile: text("path", "/etc/synod/root-password", "file with the password of user root: a new cluster starts with users on"),
   bcryptCost: number("count", [4, 10, 31], "cost of new password hashes; each step doubles the time of a login"),
   tokenTtlMs: number("duration", [1000, 5 * MINUTE, 36_500 * DAY], "a token ends after this time without use; a JWT, after its login"),
@@ -208,6 +223,12 @@ export type CertificateFiles = {
   readonly key: string;
   /** The authorities that sign the certificates of callers; null: callers need none. */
   readonly ca: string | null;
+  /** Lists of the certificates that are revoked. */
+  readonly crl?: string;
+  /** A caller's certificate must be valid for one of these host names or addresses. */
+  readonly hosts?: readonly string[];
+  /** Shown in calls to other servers, in place of `cert` and `key`. */
+  readonly dialling?: { readonly cert: string; readonly key: string };
 };
 
 /**
@@ -266,6 +287,8 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly peerCertificate: CertificateFiles | null;
   /** The common names that peer_ca may vouch for; null: any. */
   readonly peerNames: readonly string[] | null;
+  /** The suites of TLS 1.2 to offer with certificates, by their IANA names; null: the default ones. */
+  readonly cipherSuites: readonly string[] | null;
   /** The files of the settings with these names; absolute. Null if not given. */
   readonly rootPasswordFile: string | null;
   readonly jwtKey: string | null;

@@ -7,8 +7,8 @@ import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { badInput, CliError, EXIT, reasonOf } from "../../../packages/client/src/ctl/frame/errors.js";
 import { asUtf8 } from "../../base/encoding.js";
+import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/x509.js";
 import { makeDirectories } from "../up/directories.js";
-import { type Authority, canSign, namesIn, type Subject, sign } from "./x509.js";
 
 /** A certificate that was issued. */
 export type Issued = { readonly stem: string; readonly subject: Subject; readonly isRenewed: boolean; readonly notAfter: Date };

@@ -91,6 +91,9 @@ export function fromEnvironment(environment: Readonly<Record<string, string | un
   return { settings, warnings };
 }
 
+/** etcd has flags of the same names, and templates give them without a value. */
+const EMPTY_IS_UNSET = /^(tls_m(in|ax)_version|cipher_suites)$/;
+
 /** Reads flags as the parser hands them over: by camel-cased name, a string each, an array for repeated ones. */
 export function fromFlags(flags: Readonly<Record<string, unknown>>): RawSettings {
   const settings = new Map<string, RawValue[]>();
@@ -99,7 +102,7 @@ export function fromFlags(flags: Readonly<Record<string, unknown>>): RawSettings
     const texts = Array.isArray(given) ? given.map(String) : typeof given === "string" ? [given] : [];
     const origin: Origin = { layer: "flag", where: flagOf(setting) };
     const values = texts.flatMap((text) => split(setting, text, origin));
-    if (values.length > 0) {
+    if (values.length > 0 && !(given === "" && EMPTY_IS_UNSET.test(setting.name))) {
       settings.set(setting.name, values);
     }
   }

@@ -5,7 +5,7 @@
 import { resolve } from "node:path";
 import { parseAddress } from "../../base/address.js";
 import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.js";
-import { type CertificateFiles, LIMITS, NAME_BYTES_MAX, type ScalarSettings, type ServerConfig } from "../../server/config.js";
+import { LIMITS, NAME_BYTES_MAX, type ScalarSettings, type ServerConfig } from "../../server/config.js";
 import { bufferBytes } from "../../server/memory.js";
 import { usualSecretFile } from "../secret-file.js";
 import { machineMemoryBytes } from "./machine-memory.js";
@@ -13,6 +13,7 @@ import { connectionsWithin } from "./open-files.js";
 import { checkAll, merge, type Origin, type RawSettings, type RawValue, SettingError, spelled } from "./raw-settings.js";
 import { serverAddresses } from "./server-addresses.js";
 import { allowedFor, SETTINGS, type Setting, settingNamed } from "./settings.js";
+import { tlsSettings } from "./tls-settings.js";
 
 /** One line of `synod config show`. */
 export type ShownSetting = {
@@ -58,11 +59,12 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     listeners: (name) => quotedList(merged, name),
   });
   const path = (name: string): string | undefined => pathOf(merged, name, options.workingDir);
-  const clientCertificate = certificateFiles(path, ["cert", "key"], "client_ca");
-  if (clientCertificate === null && addresses.plainListen.length > 0) {
+  const dataDir = path("data_dir") ?? defaultDataDir(addresses.paxosAddress, options.workingDir);
+  const tls = tlsSettings(merged, scalars, path, dataDir);
+  if (tls.clientCertificate === null && addresses.plainListen.length > 0) {
     throw new SettingError("plain_listen is set and cert is not: there is no TLS to make an exception from", "client_listen");
   }
-  if (clientCertificate === null && addresses.metricsTlsListen.length > 0) {
+  if (tls.clientCertificate === null && addresses.metricsTlsListen.length > 0) {
     throw new SettingError("metrics_tls_listen is set and cert is not", "metrics_listen, or cert and key");
   }
   const config: ServerConfig = {
@@ -75,13 +77,10 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
       historyMaxBytes: merged.has("history_max_bytes"),
     },
     name: givenName(merged) ?? addresses.paxosAddress,
-    dataDir: path("data_dir") ?? defaultDataDir(addresses.paxosAddress, options.workingDir),
+    dataDir,
     secretFile: path("secret_file") ?? usualSecretFile(),
     secret: overridesEnvironment(merged, "secret_file") ? null : (options.secret ?? null),
-    clientCertificate,
-    peerCertificate: certificateFiles(path, ["peer_cert", "peer_key", "peer_ca"], "peer_ca"),
-    peerNames: peerNamesOf(merged),
-    plainText: allowsPlainText(scalars, clientCertificate),
+    ...tls,
     rootPasswordFile: path("root_password_file") ?? null,
     rootPassword: overridesEnvironment(merged, "root_password_file") ? null : (options.rootPassword ?? null),
     ...jwtFiles(path, scalars),
@@ -92,24 +91,12 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
       ...options.warnings,
       ...addresses.warnings,
       ...crossWarnings,
+      ...tls.warnings,
       ...connectionWarnings(merged, scalars),
       ...loweredWarnings(merged),
     ],
   };
   return { config, shown: showSettings(options) };
-}
-
-function peerNamesOf(merged: RawSettings): readonly string[] | null {
-  const given = merged.get("peer_names")?.[0];
-  const names =
-    given &&
-    String(given.value)
-      .split(",")
-      .map((name) => name.trim());
-  if (names?.includes("") === true) {
-    throw new SettingError(`peer_names '${given?.value}' (${given?.origin.where}) has an empty name`, "node1,node2,node3");
-  }
-  return names ?? null;
 }
 
 /** Every setting with the value and origin that win, whether or not a server could start with them. */
@@ -344,21 +331,6 @@ function pathOf(merged: RawSettings, name: string, workingDir: string): string |
   return resolve(workingDir, path);
 }
 
-/** The files for TLS on one port: none, or at least the `needed` ones. */
-function certificateFiles(path: (name: string) => string | undefined, needed: readonly string[], ca: string): CertificateFiles | null {
-  const given = [...new Set([...needed, ca])].find((name) => path(name) !== undefined);
-  if (given === undefined) {
-    return null;
-  }
-  const lacking = needed.find((name) => path(name) === undefined);
-  if (lacking !== undefined) {
-    const setting = SETTINGS.find(({ name }) => name === lacking);
-    throw new SettingError(`${given} is set and ${lacking} is not: ${setting?.summary}`, `${lacking}:${setting?.example}`);
-  }
-  const [cert = "", key = ""] = needed.map(path);
-  return { cert, key, ca: path(ca) ?? null };
-}
-
 function jwtFiles(
   path: (name: string) => string | undefined,
   { jwtMethod }: ScalarSettings,
@@ -379,16 +351,6 @@ function auditFile(path: (name: string) => string | undefined, { auditWrites }: 
     throw new SettingError("audit_writes is true and audit_log is not set", "audit_log:'FILE'");
   }
   return path("audit_log") ?? null;
-}
-
-function allowsPlainText({ plainText }: ScalarSettings, certificate: CertificateFiles | null): boolean {
-  if (plainText === "true" && typeof certificate?.ca === "string") {
-    throw new SettingError(
-      "plain_text is true and client_ca is set: without TLS no client can show a certificate",
-      "leaving out one of them",
-    );
-  }
-  return plainText === "auto" ? certificate === null : plainText === "true";
 }
 
 /** Whether `name` was given by a flag or the argument, which beat the environment. */

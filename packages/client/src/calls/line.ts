@@ -5,7 +5,7 @@
 import { splitAddress } from "../../../../src/base/address.js";
 import type { Channel } from "../../../../src/grpc/channel.js";
 import { connect } from "../../../../src/grpc/client.js";
-import type { Security } from "../../../../src/grpc/tls-client.js";
+import { DIAL_AGAIN, type Security } from "../../../../src/grpc/tls-client.js";
 import { StoreError, type StoreErrorCode } from "../error.js";
 import { type Bounds, redial, waitFor, within } from "../waiting.js";
 import type { Settings } from "./settings.js";
@@ -136,7 +136,7 @@ export class Line {
           }
         },
         onRefused: () => this.onEnded(channel, "connection refused"),
-        onClosed: (reason, code) => this.onEnded(channel, REASONS.get(code) ?? reason),
+        onClosed: (reason, code) => this.onEnded(channel, REASONS.get(code) ?? reason, code === DIAL_AGAIN),
       },
     );
     this.setConnected(false, "it takes no more requests");
@@ -154,11 +154,11 @@ export class Line {
     }
   }
 
-  private onEnded(channel: Channel, reason: string): void {
+  private onEnded(channel: Channel, reason: string, dialsAgain = false): void {
     this.channels.delete(channel);
     if (this.channel === channel) {
       // Calls that only waited for room dial again.
-      this.forget(this.isConnected ? undefined : this.noConnection(reason), reason);
+      this.forget(this.isConnected || dialsAgain ? undefined : this.noConnection(reason), reason);
     }
   }
 

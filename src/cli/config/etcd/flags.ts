@@ -20,11 +20,6 @@ export type Rule =
   | { readonly kind: "ignored"; readonly reason?: string; readonly isMet?: (text: string) => boolean }
   | { readonly kind: "refused"; readonly reason: string; readonly remedy: string; readonly isMet: (text: string) => boolean };
 
-/** The suites that Synod offers with TLS 1.2, by Go's names. Go accepts those of ChaCha20 with and without a final `_SHA256`. */
-const CIPHER_SUITES = ["ECDSA", "RSA"].flatMap((key) =>
-  ["AES_128_GCM_SHA256", "AES_256_GCM_SHA384", "CHACHA20_POLY1305"].map((cipher) => `TLS_ECDHE_${key}_WITH_${cipher}`),
-);
-
 const MEMBER_LIST = "--initial-cluster NAME=PEER_URL,NAME=PEER_URL,...\nin its place, with the same members on every server";
 
 const unlessZero = (text: string): string | undefined => (/^0s?$/.test(text) ? undefined : text);
@@ -61,9 +56,19 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ["peer-key-file", mapped("peer_key")],
   ["peer-trusted-ca-file", mapped("peer_ca")],
   ["peer-cert-allowed-cn", mapped("peer_names")],
+  ["peer-cert-allowed-hostname", mapped("peer_cert_hosts")],
+  ["peer-crl-file", mapped("peer_crl")],
+  ["peer-client-cert-file", mapped("peer_client_cert")],
+  ["peer-client-key-file", mapped("peer_client_key")],
+  ["client-cert-allowed-hostname", mapped("client_cert_hosts")],
+  ["client-crl-file", mapped("client_crl")],
+  ["tls-min-version", mapped("tls_min_version")],
+  ["tls-max-version", mapped("tls_max_version")],
+  ["cipher-suites", mapped("cipher_suites")],
   [
     `config-file listen-client-urls listen-client-http-urls advertise-client-urls listen-metrics-urls listen-peer-urls
     initial-advertise-peer-urls initial-cluster initial-cluster-state cert-file key-file trusted-ca-file client-cert-auth?
+    ca-file peer-ca-file auto-tls? self-signed-cert-validity
     peer-client-cert-auth? auto-compaction-mode auto-compaction-retention auth-token auth-token-ttl host-whitelist log-output
     log-outputs`,
     { kind: "combined" },
@@ -80,9 +85,6 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
 
     grpc-keepalive-interval grpc-keepalive-min-time grpc-keepalive-timeout raft-read-timeout
     raft-write-timeout socket-reuse-address? socket-reuse-port?
-
-    client-cert-file client-key-file peer-auto-tls?
-    self-signed-cert-validity
 
     debug? distributed-tracing-address distributed-tracing-instance-id distributed-tracing-sampling-rate distributed-tracing-service-name
     disable-log-sampling? enable-distributed-tracing? enable-pprof? log-package-levels
@@ -103,6 +105,8 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
     "peer-skip-client-san-verification?",
     warned("Synod never compares a calling peer's address with its certificate; --peer-cert-allowed-cn limits the peers", is("true")),
   ],
+  ["peer-auto-tls?", warned("servers always encrypt, and prove themselves by the secret that they share or by peer certificates")],
+  ["client-cert-file client-key-file", warned("the JSON gateway needs no connection to its own server")],
   ["enable-log-rotation? log-rotation-config-json", warned("Synod does not rotate its log file; logrotate may move it at any time")],
   ["force-new-cluster?", mapped("force_new_cluster")],
   [
@@ -111,25 +115,6 @@ const TABLE: ReadonlyArray<readonly [names: string, rule: Rule]> = [
   ],
   ["discovery-srv", refused("Synod reads no SRV records", `${MEMBER_LIST}; the targets of the records will do, as names`)],
   ["proxy", refused("Synod is not a proxy", "giving clients the addresses of the servers", is("off"))],
-  ["auto-tls?", refused("a server makes no certificates", "--cert-file and --key-file; `synod certs` makes them")],
-  ["ca-file peer-ca-file", refused("etcd 3.4 removed this flag", "--trusted-ca-file or --peer-trusted-ca-file")],
-  ["client-crl-file peer-crl-file", refused("Synod reads no revocation lists", "a new CA that has signed no revoked certificate")],
-  [
-    "client-cert-allowed-hostname peer-cert-allowed-hostname",
-    refused("Synod accepts every certificate that the trusted CA signed", "a CA that signs only the allowed certificates"),
-  ],
-  [
-    "peer-client-cert-file peer-client-key-file",
-    refused("Synod has one certificate for peers", "a --peer-cert-file that is valid for both server and client use"),
-  ],
-  ["tls-min-version", refused("Synod always accepts TLS 1.2", "TLS1.2, if your policy allows it", is("TLS1.2"))],
-  ["tls-max-version", refused("Synod always accepts TLS 1.3", "TLS1.3", is("TLS1.3"))],
-  [
-    "cipher-suites",
-    refused("Synod's suites are fixed", `a list that includes ${CIPHER_SUITES.join(",")}`, (text) =>
-      CIPHER_SUITES.every((suite) => text.includes(suite)),
-    ),
-  ],
 ];
 
 /** One flag of etcd. */

@@ -61,6 +61,16 @@ const TRANSLATED: Readonly<Record<string, Partial<ServerConfig>>> = {
   [`${TWO} --name b --initial-cluster-state existing`]: { paxosAddress: "b:1", join: ["a:1"] },
   [`${TWO},a=http://a:2 --initial-advertise-peer-urls http://a:2,http://a:1`]: { paxosAddress: "a:1", replicas: ["a:1", "b:1"] },
   "--enable-v2=0 --proxy off --wal-dir= --tls-min-version TLS1.2 --max-txn-ops 128": { warnings: [] },
+  "--tls-min-version TLS1.3 --tls-max-version= --cipher-suites=": { tlsMinVersion: "TLS1.3", tlsMaxVersion: "TLS1.3", warnings: [] },
+  [`${HTTPS} --ca-file ca --client-crl-file crl --client-cert-allowed-hostname a,b`]: {
+    clientCertificate: { cert: "/w/c", key: "/w/k", ca: "/w/ca", crl: "/w/crl", hosts: ["a", "b"] },
+  },
+  [`--peer-cert-file c --peer-key-file k --peer-ca-file ca --peer-crl-file crl --peer-cert-allowed-hostname a --peer-client-cert-file d --peer-client-key-file e`]:
+    {
+      peerCertificate: { cert: "/w/c", key: "/w/k", ca: "/w/ca", crl: "/w/crl", hosts: ["a"], dialling: { cert: "/w/d", key: "/w/e" } },
+    },
+  "--listen-client-urls https://a:1 --auto-tls --self-signed-cert-validity 5": { selfSigned: "true", selfSignedYears: 5, plainText: false },
+  "--auto-tls --self-signed-cert-validity 0": { selfSigned: "false", plainText: true },
   "--auth-token simple --auth-token-ttl 60 --bcrypt-cost 12": { jwtMethod: "none", tokenTtlMs: 60_000, bcryptCost: 12, certUsers: "false" },
   "--auth-token jwt,pub-key=a=b,priv-key=k,sign-method=ES256,ttl=1h30m --auth-token-ttl 60": {
     ...{ jwtMethod: "ES256", jwtKey: "/w/k", jwtPublicKey: "/w/a=b", tokenTtlMs: 5_400_000 },
@@ -101,10 +111,7 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   "--name a --metrics-tls-listen a:1": /^metrics_tls_listen is set and cert is not/,
   [`--listen-client-urls unix:///${"a".repeat(107)}`]: /needs a path of 1 to 107 bytes/,
   "--peer-cert-file c --peer-key-file k": /peer_ca is not/,
-  "--peer-cert-allowed-hostname etcd": /^--peer-cert-allowed-hostname is refused, because .* \| a CA that signs only/,
-  "--client-crl-file crl": /no revocation lists/,
-  "--tls-min-version TLS1.3": /always accepts TLS 1.2/,
-  "--cipher-suites TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384": /suites are fixed/,
+  "--tls-min-version TLS1.1": /expected TLS1.2, TLS1.3/,
   "--auth-token oidc": /expected simple, or jwt/,
   "--auth-token jwt,priv-key=k": /expected simple, or jwt with a sign-method/,
   "--auth-token jwt,sign-method=RS256": /jwt_key is not set/,
@@ -226,7 +233,7 @@ test("no line of a configuration file is skipped", () => {
     assert.match(refusalOf(yaml), /etcd.yml 2: /);
   }
   assert.match(refusalOf("client-transport-security:\n  trusted-ca-fil: ca"), /3: .* etcd has no such key.* \| trusted-ca-file$/);
-  assert.match(refusalOf("peer-transport-security:\n  allowed-hostname:\n  - a"), /accepts every certificate/);
+  assertGives(fileFlag("cipher-suites: [TLS_RSA_WITH_AES_128_CBC_SHA]"), { cipherSuites: ["TLS_RSA_WITH_AES_128_CBC_SHA"] });
   assertGives(fileFlag("peer-transport-security:\n  allowed-cn:\n  - a\n  - b c"), { peerNames: ["a", "b c"] });
 });
 

@@ -71,23 +71,38 @@ function onBothFamilies(urls: readonly Url[], all = urls): readonly Url[] {
 
 /** `secure` is one of the client URLs with https, if there are any. */
 function translateClientTls(to: Translation, secure: Url | undefined): void {
-  const auth = to.valueOr("client-cert-auth", "false");
+  const [auth, auto] = [to.valueOr("client-cert-auth", "false"), to.valueOr("auto-tls", "false")];
   if (secure === undefined) {
-    const unused = Object.keys(CLIENT_FILES).flatMap((flag) => to.given.get(flag) ?? []);
-    to.ignore(auth.text === "true" ? [...unused, auth] : unused, "as by etcd, because no client URL has https");
+    const unused = [...Object.keys(CLIENT_FILES), "ca-file"].flatMap((flag) => to.given.get(flag) ?? []);
+    to.ignore([...unused, ...[auth, auto].filter(({ text }) => text === "true")], "as by etcd, because no client URL has https");
     return;
   }
   for (const [flag, setting] of Object.entries(CLIENT_FILES)) {
     to.set(setting, ...[to.given.get(flag) ?? []].flat());
   }
-  if (!to.settings.has("cert")) {
-    throw new SettingError(`${describe(secure)} needs a certificate`, "--cert-file and --key-file");
+  translateFormerCa(to, "ca-file", "client_ca");
+  if (auto.text === "true") {
+    to.set("self_signed", auto);
+    to.set("self_signed_years", to.valueOr("self-signed-cert-validity", "1"));
+  }
+  if (!to.settings.has("cert") && to.settings.get("self_signed")?.[0]?.value !== "true") {
+    throw new SettingError(`${describe(secure)} needs a certificate`, "--cert-file and --key-file, or --auto-tls");
   }
   if (to.settings.get("plain_text")?.[0]?.value === "true") {
     throw new SettingError(`${describe(secure)} must not serve plain text, but plain_text is true`, "leaving out plain_text");
   }
   if (auth.text === "true" && !to.settings.has("client_ca")) {
     throw new SettingError(`${auth.origin.where} needs the CA that signs the certificates of clients`, "--trusted-ca-file");
+  }
+}
+
+/** `flag` is the name that the file of authorities had until etcd 3.3. */
+function translateFormerCa(to: Translation, flag: string, setting: string): void {
+  const former = [to.given.get(flag) ?? []].flat();
+  if (to.settings.has(setting)) {
+    to.ignore(former, `because ${to.settings.get(setting)?.[0]?.origin.where} replaces it`);
+  } else {
+    to.set(setting, ...former);
   }
 }
 
@@ -109,6 +124,7 @@ export function translatePeerUrls(to: Translation, owner: Owner): void {
   }
   translateMembers(to, self, [...members.values()].map(lowest), owner === null);
 
+  translateFormerCa(to, "peer-ca-file", "peer_ca");
   const auth = to.valueOr("peer-client-cert-auth", "false");
   to.ignore(auth.text === "true" && !to.settings.has("peer_ca") ? [auth] : [], "because the cluster's secret authenticates servers");
 }

@@ -1,0 +1,52 @@
+/** The certificate that a server makes for itself under `self_signed`. It lies where etcd's --auto-tls puts it, so scripts find it. */
+import { generateKeyPairSync, X509Certificate } from "node:crypto";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { isWildcard, splitAddress } from "../base/address.js";
+import { namesHost } from "../grpc/tls-server.js";
+import type { CertificateFiles, ServerConfig } from "../server/config.js";
+import type { Logger } from "../server/logger.js";
+import { failureOf } from "../storage/storage-failure.js";
+import { CLIENT_SETTINGS, expiryText, readCertificates } from "./certificate-files.js";
+
+const YEAR_MS = 365 * 24 * 3_600_000;
+
+type Config = Pick<ServerConfig, "selfSigned" | "selfSignedYears" | "clientCertificate" | "clientAddress" | "clientListen">;
+
+/** Makes the certificate if it is asked for, unless a good one is there. The data directory must be open. Throws StorageFailure. */
+export async function provideSelfSigned(config: Config, log: Logger): Promise<void> {
+  const { selfSigned, selfSignedYears, clientCertificate: files, clientAddress, clientListen } = config;
+  if (selfSigned === "false" || files === null) {
+    return;
+  }
+  const own = [splitAddress(clientAddress), ...clientListen].flatMap(({ host }) => (isWildcard(host) ? [] : [host]));
+  const hosts = [...new Set([...own, "localhost", "127.0.0.1", "::1"])];
+  if (isGood(files, hosts)) {
+    return;
+  }
+  const { sign } = await import("./x509.js");
+  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const cert = await sign({ kind: "server", hosts }, privateKey, new Date(Date.now() + selfSignedYears * YEAR_MS));
+  try {
+    mkdirSync(dirname(files.cert), { recursive: true, mode: 0o700 });
+    writeFileSync(files.key, privateKey.export({ type: "pkcs8", format: "pem" }), { mode: 0o600, flush: true });
+    writeFileSync(files.cert, cert, { flush: true });
+  } catch (error) {
+    throw failureOf(error, files.cert, "write the self-signed certificate");
+  }
+  log.log(
+    "warn",
+    "self-signed",
+    `Made a self-signed certificate for ${hosts.join(", ")}. Clients can verify it with --cacert ${files.cert}.`,
+  );
+}
+
+function isGood({ cert, key }: CertificateFiles, hosts: readonly string[]): boolean {
+  try {
+    const isFresh = expiryText("cert", readCertificates({ cert, key, ca: null }, CLIENT_SETTINGS), Date.now()) === null;
+    const certificate = new X509Certificate(readFileSync(cert));
+    return isFresh && hosts.every((host) => namesHost(certificate, host));
+  } catch {
+    return false; // it is missing, has expired, or a crash left half a pair
+  }
+}
