@@ -1,7 +1,7 @@
 /** Tests the reading of addresses: a table of texts with the host, port and canonical form of each, or the problem that is named. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { asksForTls, isLoopback, isWildcard, parseAddress } from "./address.js";
+import { asksForTls, isLoopback, isSameAddress, isWildcard, joinAddress, parseAddress, splitAddress, urlOf } from "./address.js";
 
 const GOOD: ReadonlyArray<readonly [text: string, host: string, port: number, canonical: string]> = [
   ["127.0.0.1:9000", "127.0.0.1", 9000, "127.0.0.1:9000"],
@@ -71,4 +71,30 @@ test("wildcards and loopback", () => {
   assert.deepEqual(["0.0.0.0", "::", "127.0.0.1", "localhost"].map(isWildcard), [true, true, false, false]);
   assert.deepEqual(["0.0.0.0", "::", "127.9.0.1", "localhost", "10.0.0.1", "db"].map(isLoopback), [true, true, true, true, false, false]);
   assert.equal(isLoopback("127.rack.example.org"), false);
+});
+
+test("spellings of one IPv6 address are one address", () => {
+  const groups = [
+    ["::1", "0:0:0:0:0:0:0:1", "::0001", "0::0.0.0.1"],
+    ["fd00::2:0:0:3", "fd00:0:0:0:2::3"],
+    ["fd00:0:0:2::3", "fd00::2:0:0:0:3"],
+    ["10::", "0010:0::"],
+    ["1::"],
+  ];
+  const hosts = groups.flatMap((group) => group.map((host) => ({ address: joinAddress(host, 1), group })));
+  for (const one of hosts) {
+    for (const other of hosts) {
+      assert.equal(isSameAddress(one.address, other.address), one.group === other.group, `${one.address} ${other.address}`);
+    }
+  }
+  assert.deepEqual([isLoopback("0:0:0:0:0:0:0:1"), isWildcard("::0"), isSameAddress("[::1]:1", "[::1]:2")], [true, true, false]);
+});
+
+test("a Unix socket keeps its path as written, and is taken only where it is allowed", () => {
+  const address = "unix:///Run/a:1";
+  const parsed = parseAddress("unixs:///Run/a:1", { allowScheme: true, allowSocket: true });
+  assert.deepEqual(parsed, { ...splitAddress(address), canonical: address });
+  assert.deepEqual([joinAddress(address, 0), urlOf(address, true), isLoopback(address)], [address, "unixs:///Run/a:1", true]);
+  assert.ok("problem" in parseAddress(address, { allowScheme: true }));
+  assert.ok("problem" in parseAddress("unixs:///Run/a:1", { allowSocket: true }), "a setting must not drop the TLS");
 });
