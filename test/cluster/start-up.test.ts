@@ -33,9 +33,9 @@ async function loneServer(): Promise<Lone> {
   return { my_addr: `127.0.0.1:${client}`, my_paxos: `127.0.0.1:${paxos}` };
 }
 
-/** Runs a lone server that must not start; what it said. */
-async function refused(settings: Lone & { readonly data_dir: string }, status: number): Promise<string> {
-  const result = await synod(["server", `${textFormat(settings)} replica:'${settings.my_paxos}'`]);
+/** Runs a server that must not start, alone unless `more` lists others; what it said. */
+async function refused(settings: Lone & { readonly data_dir: string }, status: number, more = ""): Promise<string> {
+  const result = await synod(["server", `${textFormat(settings)} replica:'${settings.my_paxos}' ${more}`]);
   assert.equal(result.status, status, `exit status; stderr:\n${result.stderr}`);
   assert.doesNotMatch(result.stderr, /\n\s+at .*\(.*:\d+:\d+\)/, "no stack trace unless it is a bug");
   return result.stderr;
@@ -51,7 +51,7 @@ async function locked(cluster: Cluster, lone: Lone): Promise<void> {
 async function foreignServer(cluster: Cluster, lone: Lone): Promise<void> {
   const { dataDir, paxosAddress } = cluster.server(0);
   await cluster.server(0).stop();
-  const text = await refused({ ...lone, data_dir: dataDir }, 1);
+  const text = await refused({ ...lone, data_dir: dataDir }, 1, `replica:'${paxosAddress}'`); // alone, it would move
   assert.ok(text.includes(paxosAddress) && text.includes(lone.my_paxos) && text.includes(dataDir), text);
   cluster.start();
   await cluster.awaitCoordinator();

@@ -42,7 +42,10 @@ test("a server on disk comes back with its data and its address, and locks its d
   await put(first, "kept");
   await assert.rejects(startServer(onDisk("one")), { name: "StorageFailure", kind: "locked" });
   await first.stop();
-  await assert.rejects(startServer({ ...onDisk("one"), myPaxos: "127.0.0.1:1" }), { name: "StorageFailure", kind: "foreign" });
+  await assert.rejects(startServer({ ...onDisk("one"), myPaxos: "127.0.0.1:1", join: [first.peerAddress] }), {
+    name: "StorageFailure",
+    kind: "foreign",
+  });
   await using second = await startServer(onDisk("one"));
   assert.equal(second.peerAddress, first.peerAddress);
   assert.equal(await get(second), "kept");
