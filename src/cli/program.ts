@@ -277,6 +277,9 @@ const restore: Command = {
   run: async ({ args: [file = ""], flags }) => (await tools()).runRestore(file, flags),
 };
 
+/** Scripts pass them to every command of etcdctl. */
+const IGNORED_CONNECTION_FLAGS = Object.fromEntries(Object.keys(CONNECTION_FLAGS).map((flag) => [flag, ""]));
+
 const snapshotRestore: Command = {
   name: "restore",
   summary: "make a member's data directory from a snapshot of etcd or a backup of Synod",
@@ -292,17 +295,25 @@ const snapshotRestore: Command = {
     "--initial-cluster-token <token>": "no effect: each restored cluster has an id of its own",
     "--wal-dir <dir>": "no effect: the log is in the data directory",
     "--initial-memory-map-size <bytes>": "",
-    ...Object.fromEntries(Object.keys(CONNECTION_FLAGS).map((flag) => [flag, ""])), // scripts pass them to every command of etcdctl
+    ...IGNORED_CONNECTION_FLAGS,
   },
   notes: "Run it on each member, with the same file. Keys, history, leases and users are kept. See docs/RECOVERY.md.",
   run: async ({ args: [file = ""], flags }) => (await tools()).runSnapshotRestore(file, flags),
 };
 
+const snapshotStatus: Command = {
+  name: "status",
+  summary: "verify a snapshot or a backup, and show its hash, revision, keys and size",
+  args: { "<file>": "a snapshot of etcd or of Synod, or a backup" },
+  flags: IGNORED_CONNECTION_FLAGS,
+  formats: ["simple", "json", "fields", "table"],
+  run: async ({ args: [file = ""], flags }) => (await tools()).runSnapshotStatus(file, flags),
+};
+
 /** Only this program knows the files of a server. */
-function withRestore(command: Command | Group): Command | Group {
-  return command.name === "snapshot" && "commands" in command
-    ? { ...command, commands: command.commands.map((one) => (one.name === "restore" ? snapshotRestore : one)) }
-    : command;
+function withFileCommands(command: Command | Group): Command | Group {
+  const own = (one: Command): Command => [snapshotRestore, snapshotStatus].find(({ name }) => name === one.name) ?? one;
+  return command.name === "snapshot" && "commands" in command ? { ...command, commands: command.commands.map(own) } : command;
 }
 
 const recover: Command = {
@@ -369,7 +380,7 @@ export const SYNOD: Program = {
       backup,
       restore,
       recover,
-      ...COMMANDS.operate.map(withRestore),
+      ...COMMANDS.operate.map(withFileCommands),
     ],
     Test: [...COMMANDS.test, checkHistory, sim],
     "Set up": [certs, ...COMMANDS.setUp],

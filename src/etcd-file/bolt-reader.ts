@@ -75,6 +75,11 @@ export class BoltReader {
     return reader;
   }
 
+  /** The size of the database. Its file may be longer. */
+  get bytes(): number {
+    return this.meta.pages * this.meta.pageBytes;
+  }
+
   get bucketNames(): readonly string[] {
     return [...this.buckets.keys()];
   }

@@ -5,10 +5,18 @@ import { NodeClock } from "../adapters/node-clock.js";
 import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import { ByteReader } from "../base/bytes.js";
-import { hash64 } from "../base/hash64.js";
+import { hash64, lowWord } from "../base/hash64.js";
 import type { BackupPart } from "../gen/admin_pb.js";
-import { BackupBroken, type BackupParts, type OpenedBackup, openBackup, restoreBackup, writeBackup } from "../offline/backup-file.js";
-import type { OpenOptions } from "../offline/etcd-snapshot.js";
+import {
+  aboutBackup,
+  BackupBroken,
+  type BackupParts,
+  type OpenedBackup,
+  openBackup,
+  restoreBackup,
+  writeBackup,
+} from "../offline/backup-file.js";
+import { type OpenOptions, statusOfEtcdSnapshot } from "../offline/etcd-snapshot.js";
 import { prepareRecovery, type Recovery, type Tools } from "../offline/forced-recovery.js";
 import { recoveryReport } from "../offline/recovery-report.js";
 import { type FounderOptions, type RestoredFounder, restoreFounder } from "../offline/restored-founder.js";
@@ -98,6 +106,15 @@ async function* understood(parts: AsyncIterable<BackupPart>): AsyncIterable<Back
 /** Reads and verifies a whole backup of either store. Rejects with a StorageFailure. */
 export async function inspectBackup(path: string, options: OpenOptions = {}): Promise<BackupFacts> {
   return factsOf(await openBackup(tools().fileSystem, path, { memoryBytesMax: machineMemoryBytes(), ...options }));
+}
+
+/** `inspectBackup` with a hash of 32 bits: etcd's for a file in its format, and otherwise half of the state hash. */
+export async function inspectSnapshot(path: string, options: OpenOptions): Promise<BackupFacts & { readonly hash: number }> {
+  const facts = await inspectBackup(path, options);
+  if (facts.kind === "synod") {
+    return { ...facts, hash: lowWord(hash64(facts.stateHash)) >>> 0 };
+  }
+  return { ...facts, ...(await aboutBackup(path, () => statusOfEtcdSnapshot(tools().fileSystem, path))) };
 }
 
 /** Makes the first data directory of a new cluster. Rejects with a StorageFailure. */

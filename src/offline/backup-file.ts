@@ -197,7 +197,7 @@ export async function storeSnapshot(
 }
 
 /** Gives failures the remedy for a backup. Unlike a data directory, a backup cannot be replaced from other servers. */
-async function aboutBackup<T>(path: string, work: () => Promise<T>): Promise<T> {
+export async function aboutBackup<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

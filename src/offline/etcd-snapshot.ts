@@ -4,9 +4,10 @@ import { sha256 } from "../base/native.js";
 import { formatBytes } from "../base/quantities.js";
 import { BoltReader } from "../etcd-file/bolt-reader.js";
 import { importStore } from "../etcd-file/import.js";
+import { statusHashOf } from "../etcd-file/status-hash.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { QUOTA_BYTES_DEFAULT } from "../kv/limits.js";
-import type { File } from "../ports/file.js";
+import type { File, FileSystem } from "../ports/file.js";
 import { dataBytesWithin, pageBytesFor, storeBytesWithin } from "../server/memory.js";
 
 /** A database is a multiple of this, so the rest of a file's size tells whether it has a checksum. */
@@ -58,6 +59,20 @@ export async function openEtcdSnapshot(
   onProgress(checked + size, checked + size);
   const { store } = imported;
   return { store, warnings: [...warnings, ...imported.warnings, ...sizeWarnings(store.liveBytes, memoryBytesMax)] };
+}
+
+/** The hash and the size that etcd's `snapshot status` shows. */
+export async function statusOfEtcdSnapshot(
+  fileSystem: FileSystem,
+  path: string,
+): Promise<{ readonly hash: number; readonly bytes: number }> {
+  const file = await fileSystem.open(path, { mode: "read", durable: false });
+  try {
+    const bolt = await BoltReader.open((position, length) => file.read(position, length), await file.size());
+    return { hash: await statusHashOf(bolt), bytes: bolt.bytes };
+  } finally {
+    await file.close();
+  }
 }
 
 async function matchesChecksum(file: File, size: number, onRead: (bytes: number) => void): Promise<boolean> {

@@ -51,7 +51,7 @@ ${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId
   return EXIT.ok;
 }
 
-function warn(warnings: readonly (string | null)[]): void {
+export function warn(warnings: readonly (string | null)[]): void {
   for (const warning of warnings.filter((text) => text !== null)) {
     process.stderr.write(`warning: ${warning}\n`);
   }
@@ -70,7 +70,7 @@ function factLines({ kind, slot, revision, keys, dataBytes, sessions, leases, us
 }
 
 /** Runs `work`, and words a storage failure for the user. */
-async function told<T>(work: Promise<T>): Promise<T> {
+export async function told<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {

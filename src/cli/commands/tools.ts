@@ -12,6 +12,7 @@ export * from "./member.js";
 export { runRecover } from "./recover.js";
 export { runSim } from "./sim.js";
 export { runSnapshotRestore } from "./snapshot-restore.js";
+export { runSnapshotStatus } from "./snapshot-status.js";
 export { runStatus } from "./status.js";
 export { runUp } from "./up.js";
 export { runUpgradeFinish } from "./upgrade.js";

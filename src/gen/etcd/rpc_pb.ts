@@ -1771,7 +1771,7 @@ export type SnapshotResponse = Message<"etcdserverpb.SnapshotResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * An estimate. It is 0 only for the end of the file and the checksum.
+   * An estimate until the size is known. It is 0 only for the end of the file and the checksum.
    *
    * @generated from field: uint64 remaining_bytes = 2;
    */

@@ -154,7 +154,7 @@ function statusFields({ endpoint, header, version, dbSize, leader, isLearner, er
 }
 
 /** In powers of 1000, with a decimal below 10: `4.1 kB`, `20 kB`. */
-function sizeText(bytes: number): string {
+export function sizeText(bytes: number): string {
   const power = Math.floor((String(bytes).length - 1) / 3);
   const size = Math.round((10 * bytes) / 1000 ** power) / 10;
   // Go rounds a half to the even number.
