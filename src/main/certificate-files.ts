@@ -5,12 +5,12 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
-import { asUtf8 } from "../base/encoding.js";
 import { PEM_CERTIFICATE } from "../grpc/tls-anchors.js";
 import type { KeyPair } from "../grpc/tls-client.js";
 import { type Revoked, revokedInDer, revokedInPem } from "../grpc/tls-revocation.js";
 import type { CertificateFiles } from "../server/config.js";
 import { StorageFailure } from "../storage/storage-failure.js";
+import { readSecretText } from "./secret-file.js";
 
 export type Certificates = {
   readonly own: KeyPair;
@@ -80,10 +80,7 @@ class PemFile {
   constructor(setting: string, path: string) {
     this.setting = setting;
     this.path = path;
-    this.text = this.attempt(
-      () => Buffer.from(asUtf8(readFileSync(path))).toString(),
-      `Give this user the right to read it, or name another file with ${setting}.`,
-    );
+    this.text = this.attempt(() => readSecretText(path), `Give this user the right to read it, or name another file with ${setting}.`);
   }
 
   /** Throws unless the file has at least one. */

@@ -58,6 +58,8 @@ test("files that cannot work are refused with their setting and the remedy", (co
     }
   };
   assert.match(told(), /GMT$/);
+  writeFileSync(paths.ca, `\ufeff${readFileSync(paths.ca, "utf8").replaceAll("\n", "\r")}`);
+  assert.match(told(), /GMT$/);
   copyFileSync(join(testdata, "client-key.pem"), paths.key);
   assert.match(
     told(),

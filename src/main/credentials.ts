@@ -35,8 +35,8 @@ export type CredentialsOptions = {
   readonly log: Logger;
 };
 
-/** my_addr and my_paxos. */
-export type Ports = { readonly client: GrpcServer; readonly paxos: GrpcServer };
+/** my_addr and my_paxos. The port for metrics has the TLS of my_addr. */
+export type Ports = { readonly client: GrpcServer; readonly paxos: GrpcServer; readonly metrics?: GrpcServer };
 
 /** The connections of this server to others. */
 export type Peers = {
@@ -182,8 +182,8 @@ export class Credentials {
       this.known = secrets;
       this.made = this.make();
       this.options.log.log("info", "secret", `The secrets of the cluster are now ${hintOf(secrets)}.`);
-      for (const port of [ports.client, ports.paxos]) {
-        port.end(({ proof }) => proof?.kind === "secret" && !isKnown(proof.fingerprint));
+      for (const port of [ports.client, ports.paxos, ports.metrics]) {
+        port?.end(({ proof }) => proof?.kind === "secret" && !isKnown(proof.fingerprint));
       }
       if (isAnyGone && this.certificates.paxos === null) {
         this.peers.renew();
@@ -194,7 +194,7 @@ export class Credentials {
     return [this.follow("secret", { paths: [secretFile], read, first: this.known, onChange })];
   }
 
-  private followCertificate(port: keyof Ports, files: CertificateFiles | null, ports: Ports): readonly Following[] {
+  private followCertificate(port: "client" | "paxos", files: CertificateFiles | null, ports: Ports): readonly Following[] {
     const first = this.certificates[port];
     if (files === null || first === null) {
       return [];
@@ -211,7 +211,9 @@ export class Credentials {
         "certificate",
         `New connections get the certificate that ${names.cert} has now, valid until ${validTo}.${listed}`,
       );
-      ports[port].end((caller) => isDistrusted(caller, certificates));
+      for (const one of port === "client" ? [ports.client, ports.metrics] : [ports.paxos]) {
+        one?.end((caller) => isDistrusted(caller, certificates));
+      }
       const isAnyRevoked = [...(revoked ?? [])].some((id) => before.revoked?.has(id) !== true);
       if (port === "paxos" && (isAnyRevoked || !before.authorities.every((authority) => authorities.includes(authority)))) {
         this.peers.renew();

@@ -38,7 +38,7 @@ export function readSecretFile(path: string): readonly Secret[] {
   return secrets;
 }
 
-/** The text of a secret file, however an editor has saved it. */
+/** The text of a file with a secret or a certificate, however an editor has saved it. */
 export function readSecretText(path: string): string {
   return Buffer.from(asUtf8(readFileSync(path)))
     .toString()

@@ -114,11 +114,12 @@ async function serve(t: TestContext, settings: Record<string, string>) {
   });
   const bar = (_path: string, caller: Caller) => ({ status: GRPC_STATUS.PERMISSION_DENIED, message: verdictOn(caller) });
   const portFor = (name: "client" | "paxos") => new GrpcServer({ ...testServices().services, bar, tls: () => credentials[name] });
-  const ports = { client: portFor("client"), paxos: portFor("paxos") };
+  const ports = { client: portFor("client"), paxos: portFor("paxos"), metrics: portFor("client") };
   credentials.watch(ports, { turnedAway: () => {}, renew: () => log.push("renewed") });
-  t.after(() => [credentials, ports.client, ports.paxos].map((part) => part.close()));
+  t.after(() => [credentials, ...Object.values(ports)].map((part) => part.close()));
   const [client, paxos] = [await ports.client.listen("127.0.0.1", 0), await ports.paxos.listen("127.0.0.1", 0)];
-  return { credentials, log, client: client.port, paxos: paxos.port };
+  const { port: metrics } = await ports.metrics.listen("127.0.0.1", 0);
+  return { credentials, log, metrics, client: client.port, paxos: paxos.port };
 }
 
 /** The server's answer, or why there is none. With `onEnd` the connection stays open. */
@@ -181,14 +182,18 @@ test("a certificate in the file of authorities gains no right that it lacks", as
 
 test("a list revokes the certificates of its own authority only, also when it has expired, and ends their connections", async (t) => {
   const client_crl = saved(asPem(await listOf(issuing)));
-  const { client, credentials, log } = await serve(t, { ...CLIENTS, client_ca: saved(issuing.cert + sibling.cert), client_crl });
+  const { client, metrics, credentials, log } = await serve(t, { ...CLIENTS, client_ca: saved(issuing.cert + sibling.cert), client_crl });
   const ended: string[] = [];
   assert.equal(await ask(client, as(carol), () => ended.push("carol")), "carol");
-  const end = new AbortController();
-  assert.equal(await ask(client, as(alice), () => end.abort()), "alice");
+  const ends: Promise<unknown>[] = [];
+  for (const port of [client, metrics]) {
+    const end = new AbortController();
+    ends.push(once(end.signal, "abort"));
+    assert.equal(await ask(port, as(alice), () => end.abort()), "alice");
+  }
   writeFileSync(client_crl, asPem(await listOf(root)) + asPem(await listOf(issuing, alice)));
   credentials.reload();
-  await once(end.signal, "abort");
+  await Promise.all(ends);
   writeFileSync(client_crl, readFileSync(client_crl).subarray(0, -40)); // half written: the previous list stays
   log.length = 0;
   credentials.reload();
