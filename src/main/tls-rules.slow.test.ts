@@ -19,7 +19,6 @@ import { connect } from "../grpc/client.js";
 import { parseSecrets, type Secret } from "../grpc/secret.js";
 import { GrpcServer } from "../grpc/server.js";
 import { GRPC_STATUS } from "../grpc/status.js";
-import { testServices } from "../grpc/testing/services.js";
 import type { Security } from "../grpc/tls-client.js";
 import { SUITES } from "../grpc/tls-policy.js";
 import { revokedInDer } from "../grpc/tls-revocation.js";
@@ -32,6 +31,7 @@ import { provideSelfSigned } from "./self-signed.js";
 const folder = mkdtempSync(join(tmpdir(), "synod-tls-"));
 after(() => rmSync(folder, { recursive: true }));
 
+const METHOD = "/test.Service/Who";
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const [PAST, FUTURE] = [new Date("2020-01-01"), new Date("2120-01-01")];
 const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
@@ -113,7 +113,8 @@ async function serve(t: TestContext, settings: Record<string, string>) {
     log: { log: (_, code) => void log.push(code) },
   });
   const bar = (_path: string, caller: Caller) => ({ status: GRPC_STATUS.PERMISSION_DENIED, message: verdictOn(caller) });
-  const portFor = (name: "client" | "paxos") => new GrpcServer({ ...testServices().services, bar, tls: () => credentials[name] });
+  const portFor = (name: "client" | "paxos") =>
+    new GrpcServer({ unary: new Map([[METHOD, () => assert.fail("barred")]]), streaming: new Map(), bar, tls: () => credentials[name] });
   const ports = { client: portFor("client"), paxos: portFor("paxos"), metrics: portFor("client") };
   credentials.watch(ports, { turnedAway: () => {}, renew: () => log.push("renewed") });
   t.after(() => [credentials, ...Object.values(ports)].map((part) => part.close()));
@@ -126,7 +127,7 @@ async function serve(t: TestContext, settings: Record<string, string>) {
 function ask(port: number, security: Security, onEnd?: () => void): Promise<string> {
   return new Promise((resolve) => {
     const onConnected = async (): Promise<void> => {
-      resolve((await channel.unary("/test.Service/Echo", new Uint8Array())).statusMessage);
+      resolve((await channel.unary(METHOD, new Uint8Array())).statusMessage);
       if (onEnd === undefined) {
         channel.close();
       }
