@@ -53,6 +53,7 @@ export async function openEtcdSnapshot(
     memoryBytesMax: pageBytesFor(storeBytesWithin(memoryBytesMax)),
     onLeaf: () => onProgress(checked + bolt.bytesRead, checked + size),
   });
+  // Under a good checksum a gap is etcd's own, such as in data that were migrated from its v2 store.
   if (imported.missingRevision !== undefined && warnings.length > 0) {
     distrust(`writes of revision ${imported.missingRevision} are missing`);
   }

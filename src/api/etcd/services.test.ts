@@ -182,6 +182,34 @@ test("a member that has none of the data yet gives no snapshot", async (t) => {
   equal(await answer, GRPC_STATUS.UNAVAILABLE);
 });
 
+test("a snapshot has Synod's format at level 9, so that a rollback can restore it, and etcd's from 10 on", async (t) => {
+  const cluster = new TestCluster(1);
+  await cluster.start(0);
+  const server = cluster.server(0);
+  await cluster.until(() => server.coordinator !== null);
+  const status = server.replicaStatus();
+  for (const [level, at, mark] of [
+    [9, 0, "5359534e"],
+    [10, 16, "edda0ced"],
+  ] as const) {
+    const atLevel = {
+      identity: server.identity,
+      store: server.store,
+      replicaStatus: () => ({ ...status, level }),
+      nowMicros: () => server.nowMicros(),
+    };
+    const services = handlersOf(snapshotService({ server: atLevel, config, backups: new BackupStreams(server) }));
+    const { call, next } = await open(t, services, "/etcdserverpb.Maintenance/Snapshot");
+    call.send(new Uint8Array(0));
+    const answer = next();
+    while ((await Promise.race([answer, setImmediate()])) === undefined) {
+      await cluster.run(1);
+    }
+    const { blob } = fromBinary(wire.SnapshotResponseSchema, (await answer) as Uint8Array);
+    equal(Buffer.from(blob).toString("hex", at, at + 4), mark);
+  }
+});
+
 test("health: of the process without a service, of what it can do with one", async (t) => {
   const server: { serves: boolean; coordinator: Address | null; nowMicros: () => number } = {
     serves: true,
