@@ -5,8 +5,8 @@ import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { SPACE_POLL_MS } from "../../storage/limits.js";
 
 const ALL = [0, 1, 2] as const;
-/** Between a disk that fills up and the moment when every server has heard of it. */
-const HEARD_MS = SPACE_POLL_MS + 300;
+/** Between a disk that fills up and the moment when every server has heard of it: a poll, a tick, and the Ping of a follower. */
+const HEARD_MS = SPACE_POLL_MS + 700;
 
 test("all disks full: a write is refused at once and for certain, and the error names the disks and the remedy", async () => {
   const cluster = await TestCluster.started(3);
