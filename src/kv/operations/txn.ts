@@ -122,6 +122,7 @@ export function* runTxn(writes: WriteSet, txn: TxnRequest, quota: Quota): Sliced
     }
   }
   writes.commit();
+  writes.mvcc.done.txns++;
   return top;
 }
 
