@@ -384,6 +384,7 @@ test("a directory with other files is refused and left as it is", async () => {
   assert.deepEqual([...(await names(disk))].sort(), ["lost+found", "photo.jpg"]);
   const empty = new TestDisk();
   await put(empty, "lost+found", "");
+  await put(empty, ".synod_secret", "");
   assert.equal((await openWorld(empty, 1)).storage.isNew, true);
 });
 

@@ -21,8 +21,11 @@ export const SEGMENT_TEMP = SNAPSHOT_WRITE_TEMP;
 const FORMAT_LINES = /^synod data directory\nformat (\d{1,9})\n$/;
 const SEGMENT_NAME = /^wal-(\d{8,12})\.log$/;
 const SNAPSHOT_NAME = /^snapshot-(\d{16})\.snap$/;
-/** Made by the lock, by the system at the root of a disk, by k3s and RKE2 before they start etcd, or as a log file for people. */
-const IGNORED_NAME = /^(lock\..*|lost\+found|config|name|(?!wal-).*\.log)$/;
+/**
+ * Made by the lock, as the secret where this is also the home directory, by the system at the root of a disk, by k3s and RKE2 before they
+ * start etcd, or as a log file for people.
+ */
+const IGNORED_NAME = /^(lock\..*|\.synod_secret.*|lost\+found|config|name|(?!wal-).*\.log)$/;
 const FORMAT_BYTES_MAX = 4096;
 const NAMES_SHOWN = 5;
 
