@@ -293,6 +293,16 @@ async function recover({ config, disk, log }: Parts): Promise<{ readonly store: 
     logStart(config, storage, log);
     const store = snapshot === null ? Store.empty() : await loadStore(storage.snapshots, snapshot, Store.restore());
     await replayStored(store, storage, config.dataDir);
+    if (snapshot !== null && userParts.rootPasswordHash !== undefined) {
+      const outcome = store.auth.isEnabled
+        ? "Root keeps the password that it had there."
+        : "They are off, so everybody may read and write: run `synod user add root` and `synod auth enable`.";
+      log.log(
+        "warn",
+        "configuration",
+        `The root password is not used, because a restored cluster has the users of its snapshot. ${outcome}`,
+      );
+    }
     return { store, userParts };
   } catch (error) {
     await storage.close();

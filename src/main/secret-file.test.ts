@@ -76,7 +76,12 @@ if (process.send !== undefined) {
     assert.equal(readFileSync(path, "utf8"), "hunter2");
     writeFileSync(path, "12".repeat(32));
     chmodSync(path, 0o644);
-    assert.equal(readSecretFile(path).length, 1, "a named file is used whatever its mode");
+    assert.equal(readSecretFile(path).length, 1, "a named file is used though others may read it");
+    chmodSync(path, 0o646);
+    assert.match(
+      failure(() => readSecretFile(path)),
+      /may change it.* chmod 600/,
+    );
     process.env["HOME"] = join(path, "..");
     assert.match(
       failure(() => openSecretFile(path, filled(1))),

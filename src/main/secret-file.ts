@@ -11,6 +11,7 @@ import { StorageFailure } from "../storage/storage-failure.js";
 
 const USUAL_NAME = ".synod_secret";
 const OTHERS = 0o007;
+const OTHERS_WRITE = 0o002;
 /** Random bytes in the name of a file that is being written. */
 const NAME_BYTES = 8;
 const NOTE =
@@ -31,6 +32,9 @@ export function readSecretFile(path: string): readonly Secret[] {
   if (path === usualSecretFile() && attempt(path, () => isOpenToOthers(path))) {
     throw unusable(path, "other users of this machine may read it", `Run chmod 600 ${path}.`);
   }
+  if (attempt(path, () => isOpenToOthers(path, OTHERS_WRITE))) {
+    throw unusable(path, "other users of this machine may change it", `Run chmod 600 ${path}.`);
+  }
   const secrets = parseSecrets(text);
   if (typeof secrets === "string") {
     throw unusable(path, secrets, "Copy it again from a machine where it works.");
@@ -46,8 +50,8 @@ export function readSecretText(path: string): string {
 }
 
 /** Whether every user of this machine may read or change the file. A group may: that is how several users run one cluster. */
-export function isOpenToOthers(path: string): boolean {
-  return process.platform !== "win32" && (statSync(path).mode & OTHERS) !== 0;
+export function isOpenToOthers(path: string, rights = OTHERS): boolean {
+  return process.platform !== "win32" && (statSync(path).mode & rights) !== 0;
 }
 
 /** The warning for a named file that is open to others. It is used all the same: the mode of a mounted file cannot be changed. */
