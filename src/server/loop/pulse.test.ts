@@ -5,7 +5,7 @@ import { TestCluster } from "../../../sim/testing/test-cluster.js";
 
 async function atRest() {
   const cluster = await TestCluster.started(3, { quorum: "majority" });
-  const coordinator = cluster.coordinator();
+  const coordinator = cluster.coordinator() ?? 0;
   await cluster.outcomeOf(cluster.put(coordinator, "key", "value"));
   await cluster.run(2000);
   return { cluster, coordinator };
