@@ -93,11 +93,17 @@ Later runs add servers and users to the same CA, or renew their certificates. No
   synod certs --user alice
 `;
 
+/** A setting with the name of one of etcd's switches is written as that switch, without a value. */
+const isNoSwitch = (setting: (typeof SETTINGS)[number]): boolean =>
+  !ETCD_FLAGS.some(({ name, isSwitch }) => isSwitch && `--${name}` === flagOf(setting));
+
 /** The flags of settings are hidden, because `SERVER_HELP` lists them, and docs/ETCD-FLAGS.md those of etcd. */
 const SETTING_FLAGS: Terms = {
   "--config <file>": "configuration file, text format or JSON (SYNOD_CONFIG)",
   ...Object.fromEntries(ETCD_FLAGS.flatMap((flag) => spellingsOf(flag).map((name) => [`--${name}${flag.isSwitch ? "" : " <value>"}`, ""]))),
-  ...Object.fromEntries(SETTINGS.map((setting) => [`${flagOf(setting)} <${setting.kind === "addresses" ? "values..." : "value"}>`, ""])),
+  ...Object.fromEntries(
+    SETTINGS.filter(isNoSwitch).map((setting) => [`${flagOf(setting)} <${setting.kind === "addresses" ? "values..." : "value"}>`, ""]),
+  ),
 };
 const TABLE_FORMATS = ["table", "simple", "json"];
 

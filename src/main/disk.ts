@@ -42,7 +42,7 @@ async function openAsForced(config: ServerConfig, fileSystem: FileSystem): Promi
   const { durable } = disk.storage;
   let note = wasUsed
     ? `force_new_cluster is ignored, because the last start had it too. Remove the setting. To force again, delete ${dataDir}/${USED_FILE}.`
-    : "force_new_cluster finds no other members to remove. Remove the setting: later starts ignore it.";
+    : "force_new_cluster changes nothing: this server shares no cluster with others yet. Remove the setting: later starts ignore it.";
   const hasOthers = newestConfiguration(durable)?.roster.some(({ diskId }) => diskId !== durable.diskId) === true;
   if (isAsked && !wasUsed && hasOthers && durable.replica !== UNASSIGNED && disk.owner !== null) {
     await disk.storage.close();
@@ -98,8 +98,8 @@ export function withFounders(config: ServerConfig, { storage: { durable } }: Dis
     return config;
   }
   const stored = durable.trimmedConfiguration?.roster.map(({ address }) => address) ?? [];
-  const founders = stored.length > 1 ? stored : [...new Set([...config.replicas, ...config.join])];
-  return { ...config, replicas: config.forceNewCluster === "true" ? [config.paxosAddress] : founders, join: [] };
+  const listed = config.forceNewCluster === "true" ? [config.paxosAddress] : [...new Set([...config.replicas, ...config.join])];
+  return { ...config, replicas: stored.length > 1 ? stored : listed, join: [] };
 }
 
 /** Throws a StorageFailure if the directory belongs to another server, or cannot belong to the cluster that the settings describe. */

@@ -25,6 +25,7 @@ test("wherever the exchange is interrupted, the next start has the new files, an
     const directory = mkdtempSync(join(tmpdir(), "synod-test-"));
     t.after(() => rmSync(directory, { recursive: true }));
     mkdirSync(join(directory, "forced.built", "before-force"), { recursive: true });
+    mkdirSync(join(directory, "fixtures"));
     for (const name of NAMES) {
       writeFileSync(join(directory, name), "old");
       writeFileSync(join(directory, "forced.built", name), "new");
@@ -32,7 +33,7 @@ test("wherever the exchange is interrupted, the next start has the new files, an
     await assert.rejects(finishForcing(Object.assign(new Crashing(), { left: renames }), directory), /crash/);
     await finishForcing(new NodeFileSystem(), directory);
     const [aside = "", ...names] = readdirSync(directory).sort();
-    assert.deepEqual(names, NAMES);
+    assert.deepEqual(names, ["fixtures", ...NAMES]);
     const texts = [".", aside].flatMap((folder) => NAMES.map((name) => readFileSync(join(directory, folder, name), "utf8")));
     assert.deepEqual(texts, ["new", "new", "old", "old"]);
   }

@@ -18,6 +18,8 @@ const BUILDING = "forced.building";
 const BUILT = "forced.built";
 const CLEARED = "forced.cleared";
 const OLD = "before-force";
+/** Other files, such as certificates, stay where they are. */
+const STORE_FILE = /^(synod-format(\.tmp)?|ballast|wal-\d+\.log|snapshot-(\d+\.snap|\w+\.tmp))$/;
 
 /** Replaces the directory's files by those of a cluster of one at `owner`. Resolves to the report for the log. */
 export async function forceNewCluster(fileSystem: FileSystem, directory: string, owner: string): Promise<string> {
@@ -63,7 +65,7 @@ export async function finishForcing(fileSystem: FileSystem, directory: string): 
   try {
     if (await has(BUILT)) {
       for (const name of await listContent(fileSystem, directory)) {
-        if (name !== BUILT && !name.startsWith(OLD)) {
+        if (STORE_FILE.test(name)) {
           await fileSystem.rename(`${directory}/${name}`, `${directory}/${BUILT}/${OLD}/${name}`);
         }
       }

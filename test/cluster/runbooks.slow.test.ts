@@ -43,7 +43,7 @@ class Node {
   start(members: readonly Node[], ...more: readonly string[]): void {
     const urls = [`--listen-client-urls=http://${this.endpoint}`, `--listen-peer-urls=${this.url}`];
     rmSync(`${this.dataDir}.log`, { force: true });
-    this.child = startSynod(["server", ...this.flags(members), ...urls, "--stable-ms=100", ...more], `${this.dataDir}.log`);
+    this.child = startSynod(["server", ...this.flags(members), ...urls, ...more, "--stable-ms=100"], `${this.dataDir}.log`);
   }
 
   async kill(): Promise<void> {
@@ -150,7 +150,7 @@ test("a restored server joins no running cluster, and founds none with an empty 
 
 test("restored on each member, a backup gives one cluster with its revisions and history", async () => {
   await Promise.all([a.restore(), c.restore()]);
-  a.start([a]); // the list of the restore counts, as in etcd
+  a.start([a], "--force-new-cluster"); // the list of the restore beats both
   c.start(ALL, "--initial-cluster-state=existing");
   assert.equal((await b.put("Oslo")).header.revision, "4");
   assert.deepEqual(await Promise.all([a.get("2"), b.get("3"), c.get()]), ["Rome", "Paris", "Oslo"]);
@@ -180,6 +180,7 @@ test("a member that was down during its move votes at its new address", async ()
 
 test("--force-new-cluster leaves one member with the data, and keeps the old files", async () => {
   await Promise.all([a.kill(), c.wipe(), b.wipe()]);
+  rmSync(join(a.dataDir, "force-new-cluster.used"));
   a.start(ALL, "--force-new-cluster");
   assert.equal(await a.get(), "Riga");
   assert.deepEqual(await a.urls(), [a.url]);

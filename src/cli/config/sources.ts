@@ -99,7 +99,7 @@ export function fromFlags(flags: Readonly<Record<string, unknown>>): RawSettings
   const settings = new Map<string, RawValue[]>();
   for (const setting of SETTINGS) {
     const given = flags[optionOf(setting)];
-    const texts = Array.isArray(given) ? given.map(String) : typeof given === "string" ? [given] : [];
+    const texts = Array.isArray(given) ? given.map(String) : typeof given === "string" || typeof given === "boolean" ? [`${given}`] : [];
     const origin: Origin = { layer: "flag", where: flagOf(setting) };
     const values = texts.flatMap((text) => split(setting, text, origin));
     if (values.length > 0 && !(given === "" && EMPTY_IS_UNSET.test(setting.name))) {

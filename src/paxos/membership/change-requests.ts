@@ -257,6 +257,11 @@ function objection(state: ReplicaState, change: MembershipChange, next: Configur
   if (change.kind === "raiseLevel") {
     return objectionToLevel(state, change.level);
   }
+  const listedAt = rosterEntry(currentConfiguration(state), state.durable.replica)?.address;
+  if ((change.kind === "join" || change.kind === "reserve") && listedAt !== state.options.address) {
+    // With a second member, the only voter would no longer count where it runs.
+    return `The only member runs at ${state.options.address}, but has moved to ${listedAt}. Restart it before you add another.`;
+  }
   if (change.kind === "move") {
     // Until it runs at its new address, nobody counts the member. If the address is a mistake, the others must be able to correct it.
     const stays = (voter: ReplicaId): boolean =>
