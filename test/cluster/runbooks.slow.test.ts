@@ -151,7 +151,9 @@ test("a restored server joins no running cluster, and founds none with an empty 
 test("restored on each member, a backup gives one cluster with its revisions and history", async () => {
   await Promise.all([a.restore(), c.restore()]);
   a.start([a], "--force-new-cluster"); // the list of the restore beats both
-  c.start(ALL, "--initial-cluster-state=existing");
+  writeFileSync(join(folder, "password"), "unused");
+  c.start(ALL, "--initial-cluster-state=existing", `--root-password-file=${join(folder, "password")}`);
+  await c.logs(/root password is not used.* everybody may read and write/);
   assert.equal((await b.put("Oslo")).header.revision, "4");
   assert.deepEqual(await Promise.all([a.get("2"), b.get("3"), c.get()]), ["Rome", "Paris", "Oslo"]);
   assert.deepEqual(await a.urls(), [a.url, b.url, c.url]);
