@@ -39,23 +39,23 @@ export class SettingError extends Error {
   /** A correction, which the command line prints after "try:". */
   readonly hint: string | undefined;
   /** The single mistakes, if this error lists several. */
-  private readonly parts: readonly SettingError[] | undefined;
+  readonly parts: readonly SettingError[] | undefined;
 
   constructor(message: string, hint?: string, parts?: readonly SettingError[]) {
     super(message);
     this.hint = hint;
     this.parts = parts;
   }
+}
 
-  /** Throws one error that names each mistake with its correction, unless there are none. */
-  static throwAll(errors: readonly SettingError[]): void {
-    const parts = errors.flatMap((error) => error.parts ?? error);
-    const lines = parts.map(
-      ({ message, hint }) => `\n- ${message}${hint === undefined ? "" : `\n  try: ${hint.replaceAll("\n", "\n       ")}`}`,
-    );
-    if (parts.length > 0) {
-      throw parts.length === 1 ? parts[0] : new SettingError(`${parts.length} settings are refused:${lines.join("")}`, undefined, parts);
-    }
+/** Throws one error that names each mistake with its correction, unless there are none. */
+export function throwAll(errors: readonly SettingError[]): void {
+  const parts = errors.flatMap((error) => error.parts ?? error);
+  const lines = parts.map(
+    ({ message, hint }) => `\n- ${message}${hint === undefined ? "" : `\n  try: ${hint.replaceAll("\n", "\n       ")}`}`,
+  );
+  if (parts.length > 0) {
+    throw parts.length === 1 ? parts[0] : new SettingError(`${parts.length} settings are refused:${lines.join("")}`, undefined, parts);
   }
 }
 
@@ -73,6 +73,6 @@ export function checkAll<Result>(steps: ReadonlyArray<() => Result>): readonly R
       errors.push(error);
     }
   }
-  SettingError.throwAll(errors);
+  throwAll(errors);
   return results;
 }

@@ -4,7 +4,7 @@
  */
 import type { Environment, Flags } from "../../../../packages/client/src/ctl/frame/flags.js";
 import { parseDuration } from "../../../base/quantities.js";
-import { checkAll, type RawSettings, SettingError } from "../../../main/config/raw-settings.js";
+import { checkAll, type RawSettings, SettingError, throwAll } from "../../../main/config/raw-settings.js";
 import { showSettings } from "../../../main/config/server-config.js";
 import { flagOf, SETTINGS } from "../../../main/config/settings.js";
 import { etcdFlags, etcdVariables, type Given, itemsOf, mergeGiven, unknownVariables, type Value } from "./given.js";
@@ -89,7 +89,7 @@ function applyRules(to: Translation): void {
   for (const [reason, values] of ignored) {
     to.ignore(values, `because ${reason}`);
   }
-  SettingError.throwAll(refused);
+  throwAll(refused);
 }
 
 /** The log always goes to stderr. The first file among the outputs gets it too. */
