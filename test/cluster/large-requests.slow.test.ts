@@ -39,7 +39,7 @@ test("requests follow max_request_bytes and max_txn_ops", async (t) => {
     await using db = connect(clientAddress);
 
     await cluster.step(t, "through a follower, by the client, JSON and the commands, to a watcher, without an election", async () => {
-      const elections = (): number => cluster.server(third).log.split("The coordinator is").length;
+      const elections = (): number => new Set(cluster.server(third).log.match(/"round":\d+/g)).size;
       await db.put("small", "1");
       await cluster.awaitEqual();
       const before = elections();

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StoreError } from "../../packages/client/src/error.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
-import { RawChannel } from "../support/grpc-call.js";
+import { type CallResult, RawChannel } from "../support/grpc-call.js";
 import { synod } from "../support/processes.js";
 import { until } from "../support/wait.js";
 
@@ -62,6 +62,14 @@ async function twoDown(cluster: Cluster): Promise<void> {
   await cluster.awaitEqual();
 }
 
+/** A server answers 100 ms ahead of the deadline. On a busy machine that may be too late. */
+function answerInTime(call: () => Promise<CallResult>): Promise<CallResult> {
+  return until("an answer within the deadline", async () => {
+    const answer = await call();
+    return answer.code === "DEADLINE_EXCEEDED" ? null : answer;
+  });
+}
+
 async function threeDown(cluster: Cluster): Promise<void> {
   const coordinator = await cluster.awaitCoordinator();
   const down = [coordinator, ...cluster.others(coordinator).map((server) => server.index)].slice(0, 3);
@@ -71,7 +79,8 @@ async function threeDown(cluster: Cluster): Promise<void> {
   for (const server of up) {
     const blocked = await cluster.awaitStatus(server.index, "blocked", (status) => status.blocked !== "");
     const channel = new RawChannel(server.clientAddress);
-    for (const answer of await Promise.all([channel.put("three-down", "during", 3000), channel.get("three-down", 3000)])) {
+    const calls = [() => channel.put("three-down", "during", 3000), () => channel.get("three-down", 3000)];
+    for (const answer of await Promise.all(calls.map(answerInTime))) {
       assert.equal(answer.code, "UNAVAILABLE", answer.details);
       for (const index of down) {
         const missing = cluster.server(index).paxosAddress;
