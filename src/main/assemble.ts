@@ -21,6 +21,7 @@ import { GrpcServer } from "../grpc/server.js";
 import type { GrpcServices } from "../grpc/service.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { Store } from "../kv/store.js";
+import { fingerprintOf } from "../paxos/membership/restored.js";
 import { address } from "../paxos/terms/ids.js";
 import { durableDecided } from "../paxos/terms/record.js";
 import type { ServerConfig } from "../server/config.js";
@@ -293,7 +294,7 @@ async function recover({ config, disk, log }: Parts): Promise<{ readonly store: 
     logStart(config, storage, log);
     const store = snapshot === null ? Store.empty() : await loadStore(storage.snapshots, snapshot, Store.restore());
     await replayStored(store, storage, config.dataDir);
-    if (snapshot !== null && userParts.rootPasswordHash !== undefined) {
+    if (fingerprintOf(storage.durable) !== undefined && (config.rootPassword ?? config.rootPasswordFile) !== null) {
       const outcome = store.auth.isEnabled
         ? "Root keeps the password that it had there."
         : "They are off, so everybody may read and write: run `synod user add root` and `synod auth enable`.";

@@ -36,7 +36,7 @@ test("requests follow max_request_bytes and max_txn_ops", async (t) => {
     const first = await cluster.awaitCoordinator();
     const [follower, third] = [(first + 1) % 3, (first + 2) % 3];
     const { clientAddress } = cluster.server(follower);
-    await using db = connect(clientAddress);
+    await using db = connect(clientAddress, { timeoutMs: 60_000 });
 
     await cluster.step(t, "through a follower, by the client, JSON and the commands, to a watcher, without an election", async () => {
       const elections = (): number => new Set(cluster.server(third).log.match(/"round":\d+/g)).size;
