@@ -115,9 +115,7 @@ function onStart(state: ReplicaState, out: Outbox, durable: ReplicaState["durabl
 }
 
 function onTick(state: ReplicaState, out: Outbox): void {
-  if (state.now >= state.wakeAt) {
-    state.wakeAt = NOT_DUE;
-  }
+  state.wakeAt = NOT_DUE; // a timer may fire early, so what is not due yet is asked for again
   if (state.now >= state.nextHelloAt) {
     state.nextHelloAt = state.now + micros(HELLO_MS);
     sayHello(state, out, allPeers(state));

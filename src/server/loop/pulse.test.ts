@@ -1,7 +1,11 @@
 /** How often the servers of a cluster in virtual time wake and speak: rarely at rest, and soon enough when something happens. */
-import { equal, ok } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
+import { step } from "../../paxos/replica.js";
+import { NOT_DUE } from "../../paxos/terms/state.js";
+import { tickUntil } from "../../paxos/testing/lone-replica.js";
+import { acquainted, LINEAGE } from "../../paxos/testing/two-members.js";
 
 async function atRest() {
   const cluster = await TestCluster.started(3, { quorum: "majority" });
@@ -31,6 +35,17 @@ test("a lone write sets no timer but that of its Inform", async () => {
   }
   const ticks = cluster.events.of("tick") - before;
   ok(ticks <= 50 + 60 + 15, `${ticks} ticks`);
+});
+
+test("a timer that fires early is set again", () => {
+  const state = acquainted(LINEAGE);
+  const wakesAt = (now: number) => step(state, { kind: "tick", now }).flatMap((effect) => (effect.kind === "wake" ? [effect.at] : []));
+  while (state.wakeAt === NOT_DUE) {
+    wakesAt(state.now + 10_000);
+  }
+  const due = state.wakeAt;
+  tickUntil(state, due - 1000);
+  deepEqual(wakesAt(due - 500), [due]);
 });
 
 test("followers at rest replace a silent coordinator within a grant and the longest wait", async () => {
