@@ -80,7 +80,7 @@ export function commandBytesMax({ batchBytesMax }: LevelRules): number {
 
 /** The lowest level that takes a command of this size. */
 function levelOfSize(bytes: number): number | undefined {
-  return bytes <= commandBytesMax(rulesOf(LEVEL_MIN)) ? LEVEL_MIN : lowestLevel((rules) => bytes <= commandBytesMax(rules));
+  return lowestLevel((rules) => bytes <= commandBytesMax(rules));
 }
 
 export type Identity = {

@@ -5,7 +5,7 @@ import { SnapshotSchedule } from "./snapshot-schedule.js";
 
 const [MB, GB] = [1e6, 1e9];
 const CONFIG = { snapshotEverySlots: 100_000, snapshotEveryBytes: 128 * MB };
-const FACTS = { now: 0, slots: 1000, logBytes: 0, stateBytes: 2 * GB, freeBytes: 100 * GB, rank: 0, members: 3 };
+const FACTS = { now: 0, slots: 1000, logBytes: 0, writes: 0, stateBytes: 2 * GB, freeBytes: 100 * GB, rank: 0, members: 3 };
 const isDue = (facts: Partial<typeof FACTS>) => new SnapshotSchedule(CONFIG, 2 * GB).isDue({ ...FACTS, ...facts });
 
 test("a snapshot is due when the log is as large as the state, in bytes or in blocks", () => {
@@ -17,6 +17,11 @@ test("a snapshot is due when the log is as large as the state, in bytes or in bl
     [100_000, 250_000].map((slots) => isDue({ slots })),
     [false, true],
   );
+});
+
+test("small writes bring the snapshot sooner, since each takes time to replay", () => {
+  const isDueAtHalf = (valueBytes: number) => isDue({ logBytes: GB, writes: GB / valueBytes });
+  deepEqual([4096, 250].map(isDueAtHalf), [false, true]);
 });
 
 test("a log never takes the room that the snapshot needs", () => {

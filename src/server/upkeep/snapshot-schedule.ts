@@ -5,6 +5,8 @@ import type { ServerConfig } from "../config.js";
 
 /** What a slot may take on disk besides its payload: the rest of its block, and a seal. */
 const SLOT_BYTES = 2 * BLOCK_BYTES;
+/** Replaying a write takes about as long as loading this much more of a snapshot. It matters where values are small. */
+const WRITE_BYTES = 256;
 /** A snapshot of a shrunken state must free at least this share of snapshotEveryBytes. */
 const GAIN_SHARE_MIN = 1 / 32;
 /** A server's turn lasts as long as its snapshot takes at this pace. Bytes a microsecond, which is MB/s. */
@@ -20,6 +22,7 @@ export type ScheduleFacts = {
   /** The log since the newest snapshot. */
   readonly slots: number;
   readonly logBytes: number;
+  readonly writes: number;
   readonly stateBytes: number;
   readonly freeBytes: number;
   /** This server's place among the members, from 0. */
@@ -28,7 +31,7 @@ export type ScheduleFacts = {
 };
 
 /**
- * A snapshot is due when the log is as large as the state, so it costs no more than the writes did, at any size. It is also due when
+ * A snapshot is due when the log weighs as much as the state, so its cost is in proportion to the writes, at any size. It is also due when
  * the state has shrunk to less than half, so that the disk follows a large delete. All servers find that at the same slot, and so
  * take turns.
  */
@@ -67,9 +70,10 @@ export class SnapshotSchedule {
   }
 
   /** The log in units of its bound. Where it might leave no room for the snapshot, the settings alone bound it. */
-  private fillOf({ slots, logBytes, stateBytes, freeBytes }: ScheduleFacts): number {
+  private fillOf({ slots, logBytes, writes, stateBytes, freeBytes }: ScheduleFacts): number {
     const fill = this.settingsFill(slots, logBytes);
-    return freeBytes <= 2 * stateBytes ? fill : Math.min(fill, (logBytes + slots * SLOT_BYTES) / Math.max(1, stateBytes));
+    const weight = logBytes + slots * SLOT_BYTES + writes * WRITE_BYTES;
+    return freeBytes <= 2 * stateBytes ? fill : Math.min(fill, weight / Math.max(1, stateBytes));
   }
 
   private settingsFill(slots: number, logBytes: number): number {

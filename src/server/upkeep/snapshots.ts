@@ -69,6 +69,8 @@ export class Snapshots {
   private unreadable: Slot | null = null;
   /** The slot of the newest snapshot that was begun or loaded. */
   private lastSlot: number;
+  /** `writesOf` the store at that slot. A start counts from 0, and replays the log since then. */
+  private lastWrites = 0;
   private readonly schedule: SnapshotSchedule;
   private receiver: SnapshotReceiver | null = null;
   /** The receiver takes one call at a time: each waits for the one before. */
@@ -125,8 +127,17 @@ export class Snapshots {
     }
     const { roster } = configurationAt(driver.replica, applier.applied);
     const rank = roster.filter(({ replica }) => replica < driver.replica.durable.replica).length;
-    const sizes = { slots: this.slots, logBytes: this.logBytes, stateBytes: store.stats().dataBytes, freeBytes: storage.freeBytes() };
-    if (this.schedule.isDue({ now, rank, members: roster.length, ...sizes })) {
+    const isDue = this.schedule.isDue({
+      now,
+      rank,
+      members: roster.length,
+      slots: this.slots,
+      logBytes: this.logBytes,
+      writes: writesOf(store) - this.lastWrites,
+      stateBytes: store.stats().dataBytes,
+      freeBytes: storage.freeBytes(),
+    });
+    if (isDue) {
       this.begin();
     }
   }
@@ -142,6 +153,7 @@ export class Snapshots {
 
   private countFrom(store: KvStore): void {
     this.lastSlot = store.appliedSlot;
+    this.lastWrites = writesOf(store);
     this.schedule.reset(store.stats().dataBytes);
   }
 
@@ -390,6 +402,10 @@ export class Snapshots {
       this.options.clock.after(PAUSE_MS, resolve);
     });
   }
+}
+
+function writesOf({ done }: KvStore): number {
+  return done.puts + done.deletes;
 }
 
 /** Rethrows `error` unless the disk is full. That only ends the snapshot, because the log has its own reserve. */
