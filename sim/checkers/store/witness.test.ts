@@ -11,12 +11,13 @@ import { WitnessChecker } from "./witness.js";
 
 /** A run, told step by step. */
 class Story {
-  readonly witness = new WitnessChecker();
+  readonly witness;
   readonly history: Operation[] = [];
   private slot = 0;
   private seq = 0;
 
-  constructor() {
+  constructor(hasUsers = false) {
+    this.witness = new WitnessChecker(undefined, hasUsers);
     this.decide(0, [{ session: 0, seq: 0, command: register }]);
   }
 
@@ -164,6 +165,12 @@ test("a delete that ran more often than it was asked for, or too early", () => {
   breaks("20", /slot 4/, () => unknown.write(35, remove("k0")).finish());
   breaks("20", /delete that nobody asked for/, () => written().write(25, remove("k0")).ends(26, "unknown", DELETE).finish());
   breaks("20", /delete that nobody asked for/, () => written().write(25, remove("k0")).ends(22, "fail", DELETE).finish());
+});
+
+test("a delete that the log refused is reported as failed, once", () => {
+  const story = new Story(true).write(25, remove("k0")).ends(22, "fail", DELETE);
+  story.finish();
+  breaks("20", /slot 3 .*: refused/, () => story.write(35, remove("k0")).finish());
 });
 
 test("two deletes cannot both have removed the same pair", () => {

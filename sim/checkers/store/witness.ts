@@ -120,7 +120,15 @@ export class WitnessChecker implements Observer {
     }
     this.checkOwners(history);
     for (const [key, deletions] of this.deletions) {
-      checkUnclaimed(key, deletions, undecided.get(key) ?? []);
+      const unclaimed = deletions.filter(({ claimed }) => !claimed).map(({ execution }) => execution);
+      const asked = undecided.get(key) ?? [];
+      checkAsked(key, unclaimed, asked);
+      // A delete that is reported as failed may be in the log only as refused.
+      checkAsked(
+        key,
+        unclaimed.filter(({ result }) => result !== "refused"),
+        asked.filter(({ outcome }) => outcome === "unknown"),
+      );
     }
   }
 
@@ -264,18 +272,14 @@ export class WitnessChecker implements Observer {
   }
 }
 
-/** Each unacknowledged deletion needs its own operation of unknown outcome that began before it. */
-function checkUnclaimed(key: string, deletions: readonly Deletion[], undecided: readonly Operation[]): void {
-  const starts = undecided.filter(({ outcome }) => outcome === "unknown").map(({ start }) => start);
-  starts.sort((a, b) => a - b);
-  let ran = 0;
-  for (const { claimed, execution } of deletions) {
-    if (!claimed) {
-      const start = starts[ran++];
-      if (start === undefined || start > execution.at) {
-        const text = `of the deletes of ${key} whose outcome is unknown, ${ran - 1} had begun and run by then`;
-        throw new Violation("20", `a delete that nobody asked for, or that ran twice: ${describeExecution(execution)}; ${text}`);
-      }
+/** Each of the `executions` needs its own operation that began before it. */
+function checkAsked(key: string, executions: readonly Execution[], asked: readonly Operation[]): void {
+  const starts = asked.map(({ start }) => start).sort((a, b) => a - b);
+  for (const [ran, execution] of executions.entries()) {
+    const start = starts[ran];
+    if (start === undefined || start > execution.at) {
+      const text = `of the deletes of ${key} that could explain it, ${ran} had begun and run by then`;
+      throw new Violation("20", `a delete that nobody asked for, or that ran twice: ${describeExecution(execution)}; ${text}`);
     }
   }
 }
