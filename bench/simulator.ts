@@ -1,13 +1,15 @@
 /**
- * `npm run bench:sim`: measures the simulator's speed, or runs many seeds and sums their coverage. Seeds run in pieces, one process each. A
- * finished piece is saved, so a stopped run can resume.
+ * `npm run bench:sim`: measures the simulator's speed, or runs many seeds and sums their coverage. Each result is saved in dist/, so a
+ * stopped run resumes, unless the simulated code has changed.
  *
  * `-- [--from N] [--seeds N] [--jobs N] [--speed] [--write]`. See docs/PERFORMANCE.md.
  */
 import { execFileSync, spawn } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { missingCoverage } from "../sim/checkers/coverage.js";
@@ -17,8 +19,9 @@ import { drawScenario } from "../sim/scenario/draw.js";
 import type { Scenario } from "../sim/scenario/scenario.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-/** Seeds of one process. */
-const PIECE_SEEDS = 100;
+const SIMULATOR = join(root, "dist", "simulator", "main.js");
+const HEAP_FLAGS = ["--initial-old-space-size=512", "--min-semi-space-size=16"];
+const TOLD_EVERY_SEEDS = 100;
 const SPEED_SEEDS = 40;
 /** Runs that only warm up the runtime's compiler. */
 const WARM_SEEDS = 8;
@@ -27,20 +30,16 @@ const SPEED_VIRTUAL_MS = 60_000;
 /** Lets pending promises settle. */
 const drain = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
 
-type Piece = {
-  readonly from: number;
-  readonly seeds: number;
-  readonly commit: string;
-  readonly broken: readonly { readonly seed: number; readonly violation: unknown }[];
+/** A line of `npm run sim -- --json`. The summary has no seed. */
+type Run = {
+  readonly seed: number;
+  readonly violation: unknown;
   readonly virtualMs: number;
   readonly events: number;
   readonly decided: number;
   readonly operations: number;
   readonly seen: Readonly<Record<string, number>>;
 };
-
-/** A line of `npm run sim -- --json`: there is one for each seed, and a summary. */
-type Line = Piece & { readonly summary?: true; readonly seed?: number; readonly violation?: unknown };
 
 type Speed = {
   readonly seeds: number;
@@ -93,85 +92,55 @@ async function measureSpeed(): Promise<Speed> {
   };
 }
 
-/** Runs the seeds of one piece in a process of its own. */
-function runPiece(from: number, seeds: number, commit: string): Promise<Piece> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(
-      process.execPath,
-      [join(root, "dist", "simulator", "main.js"), "--seed", `${from}`, "--seeds", `${seeds}`, "--json", "--no-shrink"],
-      {
-        stdio: ["ignore", "pipe", "inherit"],
-      },
-    );
-    let text = "";
-    child.stdout.setEncoding("utf8").on("data", (chunk: string) => {
-      text += chunk;
-    });
-    child.on("close", () => {
-      const lines = text
-        .split("\n")
-        .filter((line) => line.startsWith("{"))
-        .map((line) => JSON.parse(line) as Line);
-      const total = lines.find((line) => line.summary === true);
-      if (total === undefined || total.seeds !== seeds) {
-        reject(new Error(`seeds ${from} to ${from + seeds - 1} did not finish: ${text.slice(-500)}`));
-        return;
+/** Each job is one process for all its seeds, since compiling the simulator takes a minute. */
+async function runSeeds(from: number, seeds: number, jobs: number): Promise<readonly Run[]> {
+  const file = join(root, "dist", `seeds-${createHash("sha256").update(readFileSync(SIMULATOR)).digest("hex").slice(0, 12)}.jsonl`);
+  const lines = existsSync(file) ? readFileSync(file, "utf8").split("\n").slice(0, -1) : [];
+  const saved = lines.map((line) => JSON.parse(line) as Run).filter(({ seed }) => seed >= from && seed < from + seeds);
+  const runs = new Map(saved.map((run) => [run.seed, run]));
+  const work = async (job: number): Promise<void> => {
+    let first = from + Math.floor((job * seeds) / jobs);
+    const end = from + Math.floor(((job + 1) * seeds) / jobs);
+    while (first < end && runs.has(first)) {
+      first++;
+    }
+    for await (const line of first < end ? linesOf(first, end - first) : []) {
+      const run = JSON.parse(line) as Run;
+      if (run.seed !== undefined) {
+        appendFileSync(file, `${line}\n`);
+        runs.set(run.seed, run);
+        if (run.violation !== null || runs.size % TOLD_EVERY_SEEDS === 0) {
+          console.log(
+            `${runs.size} of ${seeds} seeds${run.violation === null ? "" : `; seed ${run.seed}: ${JSON.stringify(run.violation)}`}`,
+          );
+        }
       }
-      const broken = lines.filter((line) => line.seed !== undefined && line.violation !== null);
-      const { virtualMs, events, decided, operations, seen } = total;
-      resolve({
-        from,
-        seeds,
-        commit,
-        broken: broken.map((line) => ({ seed: line.seed ?? 0, violation: line.violation })),
-        virtualMs,
-        events,
-        decided,
-        operations,
-        seen,
-      });
-    });
-  });
-}
-
-/** All pieces, those that a former run left included; several at a time. */
-async function runPieces(from: number, seeds: number, jobs: number, commit: string): Promise<readonly Piece[]> {
-  const folder = join(root, "dist", "bench", `simulator-${commit}`);
-  mkdirSync(folder, { recursive: true });
-  const pieces: Piece[] = [];
-  const todo: number[] = [];
-  for (let at = from; at < from + seeds; at += PIECE_SEEDS) {
-    todo.push(at);
-  }
-  const work = async (): Promise<void> => {
-    for (let at = todo.shift(); at !== undefined; at = todo.shift()) {
-      const count = Math.min(PIECE_SEEDS, from + seeds - at);
-      const file = join(folder, `${at}-${count}.json`);
-      const piece = existsSync(file) ? (JSON.parse(readFileSync(file, "utf8")) as Piece) : await runPiece(at, count, commit);
-      writeFileSync(`${file}.new`, JSON.stringify(piece));
-      renameSync(`${file}.new`, file);
-      pieces.push(piece);
-      const done = pieces.reduce((sum, one) => sum + one.seeds, 0);
-      const broken = pieces.flatMap((one) => one.broken);
-      console.log(`${done} of ${seeds} seeds, ${broken.length} violations ${broken.map(({ seed }) => seed).join(" ")}`);
     }
   };
-  await Promise.all(Array.from({ length: jobs }, work));
-  return pieces;
+  await Promise.all(Array.from({ length: jobs }, (_, job) => work(job)));
+  if (runs.size < seeds) {
+    throw new Error(`only ${runs.size} of ${seeds} seeds finished; the same command goes on from there`);
+  }
+  return [...runs.values()];
+}
+
+function linesOf(from: number, seeds: number): AsyncIterable<string> {
+  const words = [...HEAP_FLAGS, SIMULATOR, "--seed", `${from}`, "--seeds", `${seeds}`, "--json", "--no-shrink"];
+  return createInterface(spawn(process.execPath, words, { stdio: ["ignore", "pipe", "inherit"] }).stdout);
 }
 
 /** The result as a page: what ran, what it saw, what it never saw. */
-function page(pieces: readonly Piece[], speed: Speed | null, facts: readonly string[]): string {
+function page(runs: readonly Run[], speed: Speed | null, facts: readonly string[]): string {
   const tally = new Tally();
-  const sum = (of: (piece: Piece) => number): number => pieces.reduce((total, piece) => total + of(piece), 0);
-  for (const { seen } of pieces) {
+  const sum = (of: (run: Run) => number): number => runs.reduce((total, run) => total + of(run), 0);
+  for (const { seen } of runs) {
     for (const [name, count] of Object.entries(seen)) {
       tally.add(name, count);
     }
   }
-  const broken = pieces.flatMap((piece) => piece.broken);
-  const first = Math.min(...pieces.map(({ from }) => from));
-  const seeds = sum(({ seeds: count }) => count);
+  const broken = runs.flatMap(({ seed, violation }) => (violation === null ? [] : [{ seed, violation }]));
+  const first = runs.reduce((least, { seed }) => Math.min(least, seed), Number.POSITIVE_INFINITY);
+  const seeds = runs.length;
   const missing = missingCoverage(tally, seeds);
   const lines = ["# The simulator", "", ...facts.map((fact) => `- ${fact}`), ""];
   if (speed !== null) {
@@ -180,7 +149,7 @@ function page(pieces: readonly Piece[], speed: Speed | null, facts: readonly str
       "",
     );
   }
-  if (pieces.length > 0) {
+  if (seeds > 0) {
     lines.push(
       `Seeds ${first} to ${first + seeds - 1}: ${broken.length === 0 ? "no violation" : `${broken.length} violations: ${JSON.stringify(broken)}`}.`,
       `${Math.round(sum(({ virtualMs }) => virtualMs) / 3_600_000)} hours of virtual time, ${sum(({ events }) => events)} events, ${sum(({ decided }) => decided)} decided slots, ${sum(({ operations }) => operations)} operations of clients.`,
@@ -207,15 +176,15 @@ const { values } = parseArgs({
 const git = (...args: string[]): string => execFileSync("git", args, { cwd: root, encoding: "utf8" }).trim();
 const commit = git("rev-parse", "--short", "HEAD");
 const speed = values.speed ? await measureSpeed() : null;
-const pieces = await runPieces(Number(values.from), Number(values.seeds), Number(values.jobs), commit);
+const runs = await runSeeds(Number(values.from), Number(values.seeds), Number(values.jobs));
 const day = new Date().toISOString().slice(0, 10);
 const facts = [
   `commit ${commit}, ${day}`,
   `Node ${process.versions.node}, ${cpus().length} cores of ${cpus()[0]?.model ?? "an unknown kind"}`,
 ];
-const text = page(pieces, speed, facts);
+const text = page(runs, speed, facts);
 console.log(text);
 if (values.write) {
   writeFileSync(join(root, "bench", "results", "simulator.md"), text);
 }
-process.exitCode = pieces.some(({ broken }) => broken.length > 0) ? 1 : 0;
+process.exitCode = runs.some(({ violation }) => violation !== null) ? 1 : 0;
