@@ -4,7 +4,7 @@
  * Nothing here copies a key or value; what is returned is valid only as long as the input is.
  */
 import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
-import { bytesTag, FieldReader, numberTag } from "./field-reader.js";
+import { bytesTag, FieldReader, numberTag } from "../base/field-reader.js";
 
 /** The fields of the requests. Bytes that a message lacks are empty, numbers are 0. */
 export type KeyValue = {

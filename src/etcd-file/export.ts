@@ -1,5 +1,5 @@
 /** Writes a store as etcd's database, in slices. Sessions, tokens and the quota have no place in it. */
-import { ByteWriter, EMPTY_BYTES } from "../base/bytes.js";
+import { EMPTY_BYTES } from "../base/bytes.js";
 import { utf8Encode } from "../base/utf8.js";
 import type { HistoryImage } from "../kv/kv-store.js";
 import { EMPTY_REVISION } from "../kv/model.js";
@@ -56,12 +56,12 @@ function* entriesOf<T>(items: Iterable<T | undefined>, write: (item: T) => Entry
 }
 
 function* historyOf(image: HistoryImage): Entries {
-  const scratch = new ByteWriter();
+  const scratch = new Uint8Array(64 * 1024);
   let last = { revision: EMPTY_REVISION as number, position: -1, isDeletion: false };
   yield* entriesOf(image.versions(), (pair) => {
     const position = pair.modRevision === last.revision ? last.position + 1 : 0;
     last = { revision: pair.modRevision, position, isDeletion: pair.version === 0 };
-    return { key: writeStamp(last), value: writeVersion(pair, scratch.rewind()) };
+    return { key: writeStamp(last), value: writeVersion(pair, scratch) };
   });
   // etcd's tools take the revision from the last entry. After a jump of revisions they write such an empty one themselves.
   if (last.revision < image.revision) {

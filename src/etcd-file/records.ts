@@ -1,5 +1,5 @@
 /** What etcd keeps in its buckets, in both directions (docs/STORAGE.md §3). Numbers in keys are big-endian. Readers throw MalformedBytes. */
-import { type ByteWriter, MalformedBytes } from "../base/bytes.js";
+import { MalformedBytes } from "../base/bytes.js";
 import { utf8Decode, utf8Encode } from "../base/utf8.js";
 import type { Account, Permission, Role } from "../kv/auth/model.js";
 import { LEASE_TTL_SECONDS_MAX } from "../kv/limits.js";
@@ -78,9 +78,9 @@ export function readNumber(bytes: Uint8Array, from = 0): number {
 }
 
 /** A deletion has version 0, and holds only its key. */
-export function writeVersion(pair: Pair, out: ByteWriter): Uint8Array {
+export function writeVersion(pair: Pair, scratch?: Uint8Array): Uint8Array {
   const { key, createRevision, modRevision, version, value, lease } = pair;
-  return encodeFields(version === 0 ? [key] : [key, createRevision, modRevision, version, value, lease], out);
+  return encodeFields(version === 0 ? [key] : [key, createRevision, modRevision, version, value, lease], scratch);
 }
 
 /** Key and value are views of `bytes`. The key is empty in an entry that only holds the revision. */

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteWriter, EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
+import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
 import { nextInt, type Prng, seedPrng } from "../base/prng.js";
 import { listUsers } from "../kv/auth/listing.js";
 import { OPERATOR } from "../kv/auth/model.js";
@@ -109,7 +109,7 @@ test("thousands of keys and leases are sorted in slices, while they are deleted 
 
 function write(at: number, key: string, { version = 1, lease = 0n, position = 0 } = {}): Entry {
   const numbers = { createRevision: revision(version > 1 ? 2 : at), modRevision: revision(at), version, lease: leaseId(lease) };
-  const value = writeVersion({ key: bytes(key), value: bytes(`at ${at}`), ...numbers }, new ByteWriter());
+  const value = writeVersion({ key: bytes(key), value: bytes(`at ${at}`), ...numbers });
   return { key: writeStamp({ revision: at, position, isDeletion: version === 0 }), value };
 }
 

@@ -1,7 +1,8 @@
 /** The header of etcd's responses: the answering cluster and member, and the revision. */
+
+import { FIELD_BYTES_MAX, FieldWriter } from "../../base/field-writer.js";
 import type { ClusterId, ReplicaId } from "../../paxos/terms/ids.js";
 import type { Server } from "../../server/server.js";
-import { FIELD_BYTES_MAX, FieldWriter } from "../field-writer.js";
 
 /** The fields of a ResponseHeader. */
 export type Header = {
@@ -42,9 +43,15 @@ const RAFT_TERM = 4;
 /** The ids of cluster and member, which are slow to encode. A server's identity never changes, but one process may hold several servers. */
 const encodedIds = new WeakMap<object, Uint8Array>();
 
-/** Writes the same header by hand. */
-export function writeHeader(writer: FieldWriter, server: Pick<Server, "identity">, revision: number): void {
+/** The header is the first field of every response. */
+const HEADER = 1;
+/** An upper bound on that field. */
+export const HEADER_BYTES_MAX = 5 * FIELD_BYTES_MAX;
+
+/** Writes the same header by hand, as the field of a response. */
+export function writeHeader(writer: FieldWriter, server: Pick<Server, "identity">, revision: number): FieldWriter {
   const { identity } = server;
+  const mark = writer.open(HEADER, HEADER_BYTES_MAX);
   if (identity !== null) {
     let ids = encodedIds.get(server);
     if (ids === undefined) {
@@ -58,5 +65,8 @@ export function writeHeader(writer: FieldWriter, server: Pick<Server, "identity"
     }
     writer.copy(ids);
   }
-  writer.number(REVISION, revision).number(RAFT_TERM, identity?.round ?? 0);
+  return writer
+    .number(REVISION, revision)
+    .number(RAFT_TERM, identity?.round ?? 0)
+    .close(mark);
 }

@@ -6,11 +6,11 @@ import type { DescField, DescMessage } from "@bufbuild/protobuf";
 import { ScalarType } from "@bufbuild/protobuf";
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.js";
+import { FIELD_BYTES_MAX } from "../../base/field-writer.js";
 import type { Outflow } from "../../grpc/service.js";
 import { readU32 } from "../../http2/frames.js";
 import { MESSAGE_PREFIX_BYTES } from "../../http2/sender.js";
 import type { Failure } from "../calls.js";
-import { FIELD_BYTES_MAX } from "../field-writer.js";
 import { turns } from "../turns.js";
 import { jsonOfBytes } from "./json.js";
 

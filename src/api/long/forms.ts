@@ -1,7 +1,8 @@
 /** Pairs, keys and events of the store as the items of long answers. A long value is spread over pieces, and found anew for each. */
+
+import { fieldBytes, int64Bytes, numberBytes } from "../../base/field-writer.js";
 import { type Found, newFound, type PairList } from "../../kv/model.js";
 import { EVENT, PAIR, writeFound } from "../etcd/kv/pair-codec.js";
-import { fieldBytes, int64Bytes, numberBytes } from "../field-writer.js";
 import type { Form } from "./parts.js";
 import { piece, WHOLE_BYTES_MAX, type Writing } from "./piece.js";
 

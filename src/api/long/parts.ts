@@ -3,8 +3,8 @@
  * Neither step holds more of it than a piece.
  */
 import { EMPTY_BYTES } from "../../base/bytes.js";
+import { fieldBytes } from "../../base/field-writer.js";
 import type { PairList } from "../../kv/model.js";
-import { fieldBytes } from "../field-writer.js";
 import { piece, type Writing } from "./piece.js";
 
 /** Items between two yields. */

@@ -1,8 +1,9 @@
 /** The piece of a long answer that is being written. There is one for all: it is emptied at the end of each slice of work. */
+
+import { FieldWriter } from "../../base/field-writer.js";
 import { writeU32 } from "../../http2/frames.js";
 import { MESSAGE_PREFIX_BYTES } from "../../http2/sender.js";
 import { KEY_BYTES_MAX } from "../../kv/limits.js";
-import { FieldWriter } from "../field-writer.js";
 
 /** Below the size from which the allocator asks the system for fresh pages each time. */
 export const PIECE_BYTES_MAX = 120 * 1024;

@@ -3,6 +3,7 @@
  * express is refused here; the other rules are in src/kv/operations/txn-check.ts. Byte fields stay views into the message.
  */
 import { EMPTY_BYTES } from "../../../base/bytes.js";
+import { bytesTag, type FieldReader, numberTag } from "../../../base/field-reader.js";
 import type { KvErrorKind } from "../../../kv/error.js";
 import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
 import {
@@ -21,7 +22,6 @@ import {
 } from "../../../kv/model.js";
 import { withEnd } from "../../../kv/operations/operation-codec.js";
 import type { Flaws } from "../../../kv/operations/txn-check.js";
-import { bytesTag, type FieldReader, numberTag } from "../../field-reader.js";
 import { refusal } from "../errors.js";
 
 /** Positions are etcd's numbers. */

@@ -1,8 +1,9 @@
 /** Replies of the state machine as messages of etcd's KV service, written by hand: they are the hot path. */
+
+import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
 import { uncleared } from "../../../base/native.js";
 import { type Found, newFound, type OperationResult, type PairList, type RangeResult } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
-import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
 import { pairsIn } from "../../long/forms.js";
 import { LongAnswer, SHORT_BYTES_MAX } from "../../long/long-answer.js";
 import { fixed, items, message, nested, type Part } from "../../long/parts.js";
@@ -56,7 +57,7 @@ export function answerOf(result: OperationResult, server: Pick<Server, "identity
   }
   const pinned = { pin: list.pin(), memoryBytes: listBytesOf(result) };
   const header = encoded(() => writeHeader(writer, server, result.revision));
-  return new LongAnswer(pinned, message([nested(HEADER, [header]), ...partsOf(result)]));
+  return new LongAnswer(pinned, message([header, ...partsOf(result)]));
 }
 
 function firstListOf(result: OperationResult): PairList | undefined {
@@ -114,20 +115,14 @@ function encoded(write: () => void, bytesMax = RESPONSE_BYTES_MAX): Part {
 /** The response for a result that has copies of all its pairs; valid until the next. */
 export function encodeResult(result: OperationResult, server: Pick<Server, "identity">): Uint8Array {
   const bytes = bytesMaxOf(result);
-  begin(bytes <= scratch.length ? scratch : uncleared(bytes), result.revision, server);
+  writeHeader(writer.begin(bytes <= scratch.length ? scratch : uncleared(bytes)), server, result.revision);
   writeBody(result);
   return writer.written();
 }
 
-function begin(bytes: Uint8Array, revision: number, server: Pick<Server, "identity">): void {
-  const mark = writer.begin(bytes).open(HEADER, RESPONSE_BYTES);
-  writeHeader(writer, server, revision);
-  writer.close(mark);
-}
-
 /** The same for the read of one key, whose pair has at most SHORT_BYTES_MAX. */
 export function encodeGet(revision: number, pair: Found | undefined, server: Pick<Server, "identity">): Uint8Array {
-  begin(scratch, revision, server);
+  writeHeader(writer.begin(scratch), server, revision);
   if (pair !== undefined) {
     writeFound(writer, PAIRS, pair);
     writer.number(COUNT, 1);
@@ -137,7 +132,7 @@ export function encodeGet(revision: number, pair: Found | undefined, server: Pic
 
 /** The same for a range whose pairs are in `list`; undefined unless it is short. */
 export function encodeShortRange(range: RangeResult, list: PairList, server: Pick<Server, "identity">): Uint8Array | undefined {
-  begin(scratch, range.revision, server);
+  writeHeader(writer.begin(scratch), server, range.revision);
   for (let index = 0; index < list.length; index++) {
     list.find(index, found);
     if (writer.at + found.valueEnd - found.keyFrom > SHORT_BYTES_MAX) {

@@ -3,11 +3,12 @@
  * and answers exactly once. It must never hold a view into a request after it returned.
  */
 
+import { FieldReader } from "../../../base/field-reader.js";
 import { CompactionRequestSchema, CompactionResponseSchema, KV } from "../../../gen/etcd/rpc_pb.js";
 import type { ServerStream } from "../../../grpc/service.js";
 import { GRPC_STATUS } from "../../../grpc/status.js";
 import { checkCommand } from "../../../kv/auth/rights.js";
-import { type KvError, kvError } from "../../../kv/error.js";
+import { isKvError, type KvError, kvError } from "../../../kv/error.js";
 import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
 import { newFound, type Operation, type OperationResult, type RangeRequest, type TxnRequest } from "../../../kv/model.js";
 import type { Command } from "../../../kv/operations/command.js";
@@ -19,7 +20,6 @@ import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
 import { deadlines, type Failure, REQUEST_MS_MAX, WriteCall } from "../../calls.js";
-import { FieldReader } from "../../field-reader.js";
 import { type LongAnswer, SHORT_BYTES_MAX } from "../../long/long-answer.js";
 import { decode, encode } from "../../messages.js";
 import { type Rpc, raw, streaming } from "../../rpc.js";
@@ -207,7 +207,7 @@ class KvService {
   }
 
   private answer({ responder, stream }: CallBy, result: OperationResult | KvError): number {
-    if ("limit" in result) {
+    if (isKvError(result)) {
       fail({ responder, stream }, ofKvError(result));
       return 0;
     }

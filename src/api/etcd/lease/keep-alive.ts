@@ -4,6 +4,8 @@
  * more time than its lease has: clients of etcd count from the answer, however long that took (PROTOCOL §5.3, rule L5).
  */
 
+import { FieldReader, numberTag } from "../../../base/field-reader.js";
+import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
 import type { ServerStream } from "../../../grpc/service.js";
 import { hasAllKeys } from "../../../kv/auth/rights.js";
 import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
@@ -13,12 +15,10 @@ import { StoreError } from "../../../server/requests/store-error.js";
 import type { Server } from "../../../server/server.js";
 import { deadlines, type Failure } from "../../calls.js";
 import { noteLeaseUser } from "../../clients/lease-users.js";
-import { FieldReader, numberTag } from "../../field-reader.js";
-import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
 import type { RawStreamHandler, Who } from "../../who.js";
 import { answering, type CallOptions } from "../calls.js";
 import { ofStoreError } from "../errors.js";
-import { writeHeader } from "../header.js";
+import { HEADER_BYTES_MAX, writeHeader } from "../header.js";
 import { checkLeaseKeys } from "./lease-rights.js";
 import { secondsToName } from "./time-left.js";
 
@@ -45,13 +45,9 @@ export function keepAliveHandler(options: KeepAliveOptions): RawStreamHandler {
 
 /** The fields of LeaseKeepAliveRequest and LeaseKeepAliveResponse, which are read and written by hand: programs send very many of them. */
 const REQUEST_ID = numberTag(1);
-const HEADER = 1;
 const ID = 2;
 const TTL = 3;
-/** An upper bound on a response: its header with four fields, and two more. */
-const RESPONSE_BYTES_MAX = 7 * FIELD_BYTES_MAX;
-/** The typical size of its header. */
-const HEADER_BYTES = 32;
+const RESPONSE_BYTES_MAX = HEADER_BYTES_MAX + 2 * FIELD_BYTES_MAX;
 
 const fields = new FieldReader();
 const writer = new FieldWriter();
@@ -173,9 +169,7 @@ class Renewals {
     if (outcome !== null && seconds <= 0) {
       return TOO_LATE;
     }
-    const mark = writer.begin(scratch).open(HEADER, HEADER_BYTES);
-    writeHeader(writer, this.server, revision);
-    return writer.close(mark).int64(ID, id).number(TTL, seconds).written().slice();
+    return writeHeader(writer.begin(scratch), this.server, revision).int64(ID, id).number(TTL, seconds).written().slice();
   }
 }
 

@@ -1,6 +1,7 @@
 /** Long answers about leases: all leases of one moment, in the order of their grants, and the keys of one. There may be a million. */
+
+import { fieldBytes, int64Bytes } from "../../../base/field-writer.js";
 import type { KvStore, LeaseKeys } from "../../../kv/kv-store.js";
-import { fieldBytes, int64Bytes } from "../../field-writer.js";
 import { keysIn } from "../../long/forms.js";
 import { LongAnswer } from "../../long/long-answer.js";
 import { fixed, items, message, type Part } from "../../long/parts.js";

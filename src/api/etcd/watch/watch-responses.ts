@@ -1,25 +1,22 @@
 /** The responses of Watch, as bytes. The events of one revision are encoded once, however many watchers get them. */
 import { concatBytes, EMPTY_BYTES } from "../../../base/bytes.js";
+import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
 import { uncleared } from "../../../base/native.js";
 import { WatchResponseSchema } from "../../../gen/etcd/rpc_pb.js";
 import type { PinnedPairs } from "../../../kv/kv-store.js";
 import { type HistoryEvent, NO_LEASE, type Pair, type Revision } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
-import { FIELD_BYTES_MAX, FieldWriter } from "../../field-writer.js";
 import { eventsIn } from "../../long/forms.js";
 import { LongAnswer } from "../../long/long-answer.js";
 import { fixed, inRuns, items, message } from "../../long/parts.js";
 import { piece, type Writing } from "../../long/piece.js";
 import { encode } from "../../messages.js";
-import { headerOf, writeHeader } from "../header.js";
+import { HEADER_BYTES_MAX, headerOf, writeHeader } from "../header.js";
 import { EVENT, pairBytesMax, writePair } from "../kv/pair-codec.js";
 
 /** The fields of WatchResponse. */
-const HEADER = 1;
 const WATCH_ID = 2;
 const EVENTS = 11;
-/** An upper bound on the header, with its four fields. */
-const HEADER_BYTES_MAX = 5 * FIELD_BYTES_MAX;
 const LISTED_EVENTS = eventsIn(EVENTS);
 
 /** The fields of a response without events. */
@@ -47,9 +44,7 @@ export class WatchResponses {
   /** All of a response but the watcher's id, which may follow it: fields come in any order. */
   eventsOf(events: readonly HistoryEvent[], revision: Revision): Uint8Array {
     if (this.last?.events !== events) {
-      const mark = writer.begin(uncleared(HEADER_BYTES_MAX + bytesMaxOf(events))).open(HEADER, HEADER_BYTES_MAX);
-      writeHeader(writer, this.server, revision);
-      writer.close(mark);
+      writeHeader(writer.begin(uncleared(HEADER_BYTES_MAX + bytesMaxOf(events))), this.server, revision);
       this.last = { events, bytes: writeEvents(events) };
     }
     return this.last.bytes;

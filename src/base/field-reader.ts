@@ -2,7 +2,7 @@
  * Protobuf messages read by hand, in place: for requests that are hot, where the generated code takes microseconds each. Protobuf's rules
  * hold: fields in any order, unknown ones are skipped, and so is one of another wire type. Throws MalformedBytes on invalid input.
  */
-import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
+import { EMPTY_BYTES, MalformedBytes } from "./bytes.js";
 
 const WIRE_VARINT = 0;
 const WIRE_64 = 1;
@@ -52,10 +52,15 @@ export class FieldReader {
       return false;
     }
     this.tag = this.short();
-    if (this.tag >>> FIELD_SHIFT === 0) {
+    if (this.field === 0) {
       throw new MalformedBytes("a field without a number");
     }
     return true;
+  }
+
+  /** The number of the current field. */
+  get field(): number {
+    return this.tag >>> FIELD_SHIFT;
   }
 
   /** A view of the bytes of the field. */

@@ -2,7 +2,7 @@
  * Protobuf fields written by hand: for messages that are hot or long, where the generated code takes microseconds each. Fields at their
  * default are left out, as proto3 has it. The caller sees to it that the array has room; field numbers are below 16.
  */
-import { EMPTY_BYTES } from "../base/bytes.js";
+import { EMPTY_BYTES } from "./bytes.js";
 
 const WIRE_VARINT = 0;
 const WIRE_BYTES = 2;
