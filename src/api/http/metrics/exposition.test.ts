@@ -1,4 +1,4 @@
-/** The corners of the text format that a real server rarely shows. Promtool checks a whole page in test/cluster/meters.test.ts. */
+/** The corners of the text format that a real server rarely shows. Promtool checks a whole page in test/cluster/meters.slow.test.ts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { textOf } from "./exposition.js";
