@@ -54,7 +54,11 @@ function startOf(servers: readonly Server[], file: (name: string) => string): re
   const replicas = servers.map(({ host }) => `--replica ${address(host, PAXOS_PORT)}`).join(" ");
   return servers.map((server) => {
     const own = `--my-addr ${address(server.host, CLIENT_PORT)} --my-paxos ${address(server.host, PAXOS_PORT)}`;
-    const lines = [`${asTyped("synod server")} ${own} --root-password-file ${file(PASSWORD_FILE)}`, replicas, flagsOf(server, file)];
+    const lines = [
+      `${asTyped("synod server")} ${own} --root-password-file ${file(PASSWORD_FILE)}`,
+      `${replicas} --quorum majority`,
+      flagsOf(server, file),
+    ];
     return `On ${server.host}, with a copy of the files that the command names:\n  ${lines.join(" \\\n    ")}`;
   });
 }
