@@ -35,7 +35,7 @@ const WRONG: ReadonlyArray<readonly [what: string, input: Input, message: string
   [
     "another host in my_paxos",
     { text: "my_addr:'10.0.0.2:8000' my_paxos:'10.0.0.2:9000' replica:'10.0.0.1:9000'" },
-    "my_paxos '10.0.0.2:9000' is not among the replicas ('10.0.0.1:9000'); expected one of them | my_paxos:'10.0.0.1:9000'",
+    "my_paxos '10.0.0.2:9000' is not among the replicas ('10.0.0.1:9000'); expected one of them | my_paxos:'10.0.0.1:9000' if that is this server; a server that has moved needs its new address in the list",
   ],
   [
     "0.0.0.0 for a server of a network",

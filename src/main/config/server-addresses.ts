@@ -229,7 +229,7 @@ function checkMembership(paxos: Written, replicas: readonly Written[]): void {
     `my_paxos '${paxos.text}'${known} is not among the replicas (${list}); expected one of them`,
     samePort === undefined
       ? `adding ${spelled("replica", `'${paxos.text}'`, replicas[0]?.origin)} to the list of every server`
-      : changed(paxos, samePort.text),
+      : `${changed(paxos, samePort.text)} if that is this server; a server that has moved needs its new address in the list`,
   );
 }
 

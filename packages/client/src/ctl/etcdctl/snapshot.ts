@@ -37,7 +37,7 @@ const save = storeCommand({
 export const snapshot: Group = {
   name: "snapshot",
   summary: "save the whole store to a file",
-  commands: [save, missing("restore", "snapshot restore FILE"), missing("status", "backup --verify FILE")],
+  commands: [save, missing("restore", "snapshot restore FILE"), missing("status", "snapshot status FILE")],
 };
 
 /** The last blob is the SHA-256 of all others. */
