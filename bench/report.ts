@@ -195,7 +195,7 @@ export function headline(run: Run): string {
   };
   const rowsWonBy = (title: string, winners: readonly string[]): string[] => {
     const found = results.filter((result) => winners.includes(winner(result, systems)));
-    return found.length === 0 ? [] : [`- ${title}: ${found.map(({ row }) => row.name).join(", ")}.`];
+    return found.length === 0 ? [] : [`- ${title}: ${found.map(({ row }) => inWords(row)).join(", ")}.`];
   };
   const notWon = [
     ...rowsWonBy(`${second.name} is better`, [second.name]),
@@ -209,6 +209,10 @@ export function headline(run: Run): string {
     ...(notWon.length === 0 ? [] : ["", "It does not win every row of the chart:", ...notWon]),
   ];
   return lines.map((line) => line.replace(/(?=.{119})(.{1,118}) /g, "$1\n  ")).join("\n");
+}
+
+function inWords({ name, judged }: Row): string {
+  return judged.unit.includes("CPU") ? `CPU time (${name})` : name.replace(" 1x1", " by one client");
 }
 
 /** Writes `latest.svg`, the chart that the README shows, and `latest.json` with the figures of every round. */
