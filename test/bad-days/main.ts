@@ -1,11 +1,11 @@
 /** `npm run bad-days`: plays each row on etcd and on Synod under both quorums. Exits with 1 if `majority` is worse than etcd in a row. */
-import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { etcdToCompare } from "../support/etcd.js";
 import { fail, flagsOf, numberOf } from "../support/flags.js";
+import { measuredSynod } from "../support/measured.js";
 import { MACHINE_TEXT, tableOf, writeFigures } from "../support/page.js";
 import { ROOT } from "../support/processes.js";
 import { eachOf, pause } from "../support/wait.js";
@@ -99,7 +99,7 @@ for (const row of rows.filter((one) => jobs > 1 && verdictOn(one) === "slower"))
 }
 
 const worse = rows.filter((row) => ["slower", "failed"].includes(verdictOn(row)));
-const commit = execFileSync("git", ["describe", "--always", "--dirty", "--exclude=*"], { cwd: ROOT, encoding: "utf8" }).trim();
+const { commit } = measuredSynod(ROOT);
 const table = tableOf(
   ["row", ...contenders.map(({ name, kind }) => (kind === "etcd" ? `etcd ${etcd?.version}` : `Synod, \`${name}\``))],
   rows.map((row) => [row.name, ...contenders.map((contender) => cellOf(row, contender))]),
