@@ -270,7 +270,8 @@ const PARTIAL: ReadonlySet<Fault["kind"]> = new Set(["cut", "star", "chain", "ri
 function demandVotes({ cluster, scenario }: HealingContext): void {
   const { configuration } = cluster.census;
   const isInPart = scenario.held.length > 0 && scenario.held.every(({ kind }) => PARTIAL.has(kind));
-  if (isInPart && scenario.faults.length === 0 && configuration?.epoch !== 1) {
+  const isUndisturbed = scenario.faults.length === 0 && cluster.tally.of("policy changed") === 0; // a new policy takes a restart
+  if (isInPart && isUndisturbed && configuration?.epoch !== 1) {
     cluster.monitor.fail(new Violation("4.1", `epoch ${configuration?.epoch}: a voter that is only cut off from some lost its vote`));
   }
 }
