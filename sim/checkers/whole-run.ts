@@ -27,14 +27,15 @@ export function checkWholeRun({ cluster, witness, clients, servers, earlier }: W
   if (monitor.failure !== null) {
     return;
   }
+  const history = [...clients.history, ...clients.unfinishedWrites];
   try {
-    witness.finish([...(earlier?.witnessed ?? []), ...clients.history]);
+    witness.finish([...(earlier?.witnessed ?? []), ...history]);
     tally.add("request in the log again", witness.replay.model.counts.repeated);
     tally.add("request turned away by its session", witness.replay.model.counts.turnedAway);
     tally.add("session expired", witness.replay.model.counts.expired);
     const final = { reads: clients.finalReads, keys: clients.keys, servers };
     checkEnd(witness.replay, final, (index) => cluster.server(index)?.store ?? null);
-    demandLinearizable([...(earlier?.seen ?? []), ...clients.history]);
+    demandLinearizable([...(earlier?.seen ?? []), ...history]);
   } catch (error) {
     monitor.fail(error);
   }

@@ -80,6 +80,15 @@ export class Client {
     return this.current === null;
   }
 
+  /** The operation under way, if any, with its outcome unknown. */
+  get unfinished(): readonly Operation[] {
+    if (this.current === null) {
+      return [];
+    }
+    const { key, request, start, server } = this.current;
+    return [{ client: this.id, server, key: key.name, input: request.input, start, end: null, outcome: "unknown", output: null }];
+  }
+
   /** Starts the loop: an operation, a pause, the next operation. */
   start(): void {
     this.stopped = false;

@@ -88,6 +88,12 @@ export class Clients {
     return this.log.operations;
   }
 
+  /** The writes under way. A run from which nothing is demanded does not wait for them. */
+  get unfinishedWrites(): readonly Operation[] {
+    const all = [...this.clients, ...this.visitors, this.writer];
+    return all.flatMap((client) => client.unfinished).filter(({ input }) => input.op !== "get");
+  }
+
   /** The keys that are written. */
   get allKeys(): readonly Key[] {
     return this.context.keys;
