@@ -2,6 +2,7 @@
  * The goals of the healing: which servers must become healthy, and when the membership is final. Returned servers must be members and vote,
  * and under `shrinking` lost servers must not vote.
  */
+import { isOwnDiskSlow } from "../../src/paxos/membership/fitness.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
 import type { Address, ReplicaId } from "../../src/paxos/terms/ids.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
@@ -168,13 +169,15 @@ function isChanging(cluster: Cluster): boolean {
 
 /**
  * A failing acceptor still follows the log, and a starved coordinator needs no values from others. A server with a hung disk cannot open a
- * new stream to the coordinator, so it looks merely cut off.
+ * new stream to the coordinator, so it looks merely cut off. A coordinator with a slow disk blames nobody for accepting late.
  */
 function mayKeepItsVote(cluster: Cluster, { index, isFailing, isStarved, isHung }: Machine): boolean {
   const coordinator = cluster.coordinator();
   const live = (): readonly Address[] => (coordinator === null ? [] : (cluster.server(coordinator)?.replicaStatus().live ?? []));
+  const state = coordinator === null ? undefined : cluster.server(coordinator)?.replicaState;
   return (
     isFailing ||
+    ((isStarved || isHung) && state !== undefined && isOwnDiskSlow(state)) ||
     (isStarved && coordinator === index) ||
     (isHung && coordinator !== null && !live().includes(cluster.census.addressOf(index)))
   );
