@@ -73,7 +73,7 @@ function firstMissing(state: ReplicaState): Slot {
 }
 
 /**
- * Picks the peer that is furthest ahead. The busy coordinator and the peer that failed us last are asked only if no other is ahead of us.
+ * Picks the peer of the highest rank that is ahead of us, and among equals the furthest.
  * A peer that is only slightly ahead costs one extra request at worst, since it replies with all that it has by then.
  */
 function choosePeer(state: ReplicaState): Peer | null {
@@ -83,14 +83,29 @@ function choosePeer(state: ReplicaState): Peer | null {
     if (peer.decided <= state.decided || !isHeard(state, peer) || !isKin(state, peer)) {
       continue;
     }
-    const isSpared = peer.replica === state.grant?.owner || peer.address === state.catchUp.avoid;
-    const rank = isSpared ? 1 : 2;
+    const rank = rankOf(state, peer);
     if (best === null || rank > bestRank || (rank === bestRank && peer.decided > best.decided)) {
       best = peer;
       bestRank = rank;
     }
   }
   return best;
+}
+
+/**
+ * Other followers come before the busy coordinator, and that before a peer with a stalled disk. Those that failed us come last, and take
+ * turns: a peer may answer Pings for ever and never send an entry.
+ */
+function rankOf({ catchUp, grant }: ReplicaState, peer: Peer): number {
+  const failed = catchUp.failed.indexOf(peer.address);
+  if (failed >= 0) {
+    return -failed;
+  }
+  return peer.disk === "stalled" ? 1 : peer.replica === grant?.owner ? 2 : 3;
+}
+
+function noteFailure({ catchUp }: ReplicaState, address: Peer["address"]): void {
+  catchUp.failed = [...catchUp.failed.filter((other) => other !== address), address];
 }
 
 /** The highest slot that any peer says is decided. */
@@ -110,7 +125,7 @@ export function tickCatchUp(state: ReplicaState, out: Outbox): void {
   dropOvertaken(state);
   const { asked, receiving } = catchUp;
   if (asked !== null && (isLost(state, asked.peer) || state.now - asked.at > catchUp.wait)) {
-    catchUp.avoid = asked.peer;
+    noteFailure(state, asked.peer);
     catchUp.asked = null;
     catchUp.wait = Math.min(2 * catchUp.wait, longestWait(state));
   }
@@ -120,6 +135,7 @@ export function tickCatchUp(state: ReplicaState, out: Outbox): void {
   const target = highestKnownDecided(state);
   if (target <= state.decided) {
     state.lagging = null;
+    catchUp.failed.length = 0;
     return;
   }
   if (state.lagging?.decided !== state.decided) {
@@ -218,7 +234,7 @@ export function onCatchUpReply(state: ReplicaState, out: Outbox, peer: Peer, rep
     return;
   }
   if (!learnEntries(state, out, reply)) {
-    catchUp.avoid = peer.address;
+    noteFailure(state, peer.address);
     const text = `The log of ${peer.address} does not continue this server's log after slot ${state.decided}.`;
     notice(state, out, "error", "chain-differs", text);
     return;
@@ -307,7 +323,7 @@ function retryReceiving(state: ReplicaState, out: Outbox): void {
   receiving.stalled = isLost(state, receiving.source) || receiving.wait >= longestWait(state);
   requestChunk(state, out);
   if (receiving.stalled) {
-    catchUp.avoid = receiving.source;
+    noteFailure(state, receiving.source);
   }
   // A live source that sends no chunk may have dropped the snapshot. Asked again, it offers its current one, and that offer counts.
   const another = receiving.stalled ? choosePeer(state) : state.peers.get(receiving.source);
@@ -393,7 +409,7 @@ export function onSnapshotLoaded(state: ReplicaState, out: Outbox, meta: Snapsho
     installSnapshot(state, out, meta, receiving.source);
     forgetComparisons(state);
   } else {
-    catchUp.avoid = receiving.source;
+    noteFailure(state, receiving.source);
     const text = `The snapshot at slot ${meta.index} from ${receiving.source} did not verify; another is asked for.`;
     notice(state, out, "error", "snapshot-damaged", text);
   }

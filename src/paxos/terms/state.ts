@@ -341,8 +341,8 @@ export type ReplicaState = {
     asked: { readonly peer: Address; readonly at: Micros } | null;
     /** How long an answer may take; doubles while answers fail to come. */
     wait: Micros;
-    /** The peer that failed us last; another is asked first. */
-    avoid: Address | null;
+    /** The peers that failed us since we fell behind, the latest last. */
+    failed: Address[];
     /** The peers that asked for a snapshot while this replica had none: the next one is offered to them. */
     readonly waiting: Set<Address>;
     receiving: Receiving | null;
@@ -478,7 +478,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     wakeAt: NOT_DUE,
     remembered: null,
     lagging: null,
-    catchUp: { asked: null, wait: 0, avoid: null, waiting: new Set(), receiving: null },
+    catchUp: { asked: null, wait: 0, failed: [], waiting: new Set(), receiving: null },
     reads: { local: new Map(), queue: [], rounds: new Map(), current: null },
     founding: { holders: new Set(), identityLsn: null, joining: null },
     membership: {
