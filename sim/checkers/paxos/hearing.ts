@@ -19,20 +19,20 @@ export class Hearing {
   private readonly told = new Map<ReplicaId, Micros>();
   /** The newest Ping that each replica answered. */
   private readonly newest = new Map<ReplicaId, number>();
-  /** The last time that each replica answered the coordinator. */
+  /** The last time that each replica answered this server, in office or not. */
   private readonly answered = new Map<ReplicaId, Micros>();
 
   /** Records a Pong. It counts as support only if it arrives within the length of a grant. */
   note(event: Event, state: Readonly<ReplicaState>): void {
     const { now: at, coordinator, options, peers } = state;
-    if (event.kind !== "receive" || event.message.kind !== "pong" || coordinator === null) {
+    if (event.kind !== "receive" || event.message.kind !== "pong") {
       return;
     }
     const { seq, ballot, okFor, hears } = event.message;
     const { from } = event.header;
     this.answered.set(from, at);
-    if (seq < (this.newest.get(from) ?? 0)) {
-      return; // it is out of date
+    if (coordinator === null || seq < (this.newest.get(from) ?? 0)) {
+      return; // it supports nobody here, or is out of date
     }
     this.newest.set(from, seq);
     const isInTime = at - (peers.get(event.address)?.okSentAt ?? 0) <= options.grantMs * MICROS_A_MILLI;
