@@ -253,8 +253,9 @@ async function demandCalm({ cluster, scenario }: HealingContext, replayed: numbe
   const { engine, monitor, tally } = cluster;
   const waitMicros = (scenario.settings.grantMs + SPREAD_MS) * MICROS_A_MILLI;
   await cluster.run(engine.now + REST_WAITS * waitMicros);
-  // A configuration entry that was just decided still needs its election.
-  const before = electionsOf(cluster) + (cluster.coordinator() === null ? 1 : 0);
+  // A configuration entry that was just decided still needs its election, and so does a coordinator whose disk hangs.
+  const coordinator = cluster.coordinator();
+  const before = electionsOf(cluster) + (coordinator === null || cluster.machine(coordinator).isHung ? 1 : 0);
   await cluster.run(engine.now + CALM_WAITS * waitMicros);
   const won = electionsOf(cluster) - before;
   // Two faults outlast the healing and can cause elections: replays for up to two minutes, and acceptors that fail at random.
