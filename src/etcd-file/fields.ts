@@ -15,11 +15,12 @@ export class Fields {
   constructor(message: Uint8Array) {
     for (reader.begin(message); reader.next(); ) {
       const { tag, field } = reader;
+      this.ids.push(field);
       if (tag === numberTag(field) || tag === bytesTag(field)) {
-        this.ids.push(field);
         this.values.push(tag === numberTag(field) ? reader.int64() : reader.bytes());
       } else {
         reader.skip();
+        this.values.push(EMPTY_BYTES); // kept, so that it is refused where a number is asked for
       }
     }
   }
