@@ -105,7 +105,7 @@ test("each runtime has its table against etcd, in which a lost row names etcd", 
 test("the headline has the rates of the first runtime, and names the rows that it loses", () => {
   const text = headline(runOfThree());
   assert.match(text, /- 2\.0 times as many puts of 256 bytes as etcd 3\.5;/);
-  assert.match(text, /etcd is better: one put every 20 ms,.*\sCPU time \(idle\),/s);
+  assert.match(text, /etcd is better: one put every 20 ms,.*\sCPU time \(idle\), CPU time \(start\),/s);
   assert.doesNotMatch(text, /put 8x8/);
 });
 
