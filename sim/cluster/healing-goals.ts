@@ -173,11 +173,11 @@ function isChanging(cluster: Cluster): boolean {
  */
 function mayKeepItsVote(cluster: Cluster, { index, isFailing, isStarved, isHung }: Machine): boolean {
   const coordinator = cluster.coordinator();
-  const live = (): readonly Address[] => (coordinator === null ? [] : (cluster.server(coordinator)?.replicaStatus().live ?? []));
-  const state = coordinator === null ? undefined : cluster.server(coordinator)?.replicaState;
+  const server = coordinator === null ? null : cluster.server(coordinator);
+  const live = (): readonly Address[] => server?.replicaStatus().live ?? [];
   return (
     isFailing ||
-    ((isStarved || isHung) && state !== undefined && isOwnDiskSlow(state)) ||
+    ((isStarved || isHung) && server !== null && isOwnDiskSlow(server.replicaState)) ||
     (isStarved && coordinator === index) ||
     (isHung && coordinator !== null && !live().includes(cluster.census.addressOf(index)))
   );

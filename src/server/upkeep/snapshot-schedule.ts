@@ -5,7 +5,7 @@ import type { ServerConfig } from "../config.js";
 
 /** What a slot may take on disk besides its payload: the rest of its block, and a seal. */
 const SLOT_BYTES = 2 * BLOCK_BYTES;
-/** Replaying a write takes about as long as loading this much more of a snapshot. It matters where values are small. */
+/** What a write weighs besides its bytes, since replaying it is slower than loading it. It matters where values are small. */
 const WRITE_BYTES = 256;
 /** A snapshot of a shrunken state must free at least this share of snapshotEveryBytes. */
 const GAIN_SHARE_MIN = 1 / 32;
