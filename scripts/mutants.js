@@ -5,12 +5,12 @@
  * `npm run mutants [-- NAME ...]`
  */
 import { fork, spawn } from "node:child_process";
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { argv } from "node:process";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { bundle, readBugs } from "./plant.js";
+import { bundle, readBugs, testFileOf } from "./plant.js";
 
 const script = fileURLToPath(import.meta.url);
 const root = join(dirname(script), "..");
@@ -103,13 +103,9 @@ function huntBySeeds(path, before) {
   });
 }
 
-/** The name of the first test that fails in the file that `test` names, such as paxos/learner; null if none does. */
+/** The name of the first test that fails in the file that `test` names; null if none does. */
 async function huntByTest(bug, test) {
-  const [folder, file] = test.split("/");
-  const within = [join("src", folder), join("packages", folder, "src"), folder].find((path) => existsSync(join(root, path)));
-  const found = readdirSync(join(root, within), { recursive: true }).find((name) => `/${name}`.endsWith(`/${file}.test.ts`));
-  const entry = join(within, found);
-  const child = spawn(process.execPath, ["--test", "--test-reporter=tap", await bundle(bug, entry)], {
+  const child = spawn(process.execPath, ["--test", "--test-reporter=tap", await bundle(bug, testFileOf(test))], {
     env: { ...process.env, NODE_TEST_CONTEXT: undefined },
     stdio: ["ignore", "pipe", "ignore"],
     timeout: HUNT_MS_MAX,

@@ -2,7 +2,7 @@
  * Plants bugs on purpose. sim/mutants/*.txt describes them as patches of functions, wherever a function of that name stands.
  * Each bug gets a bundle of its own below dist/planted; the sources never hold one. sim/mutants/README.md explains the notation.
  */
-import { readdirSync, readFileSync, renameSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { pid } from "node:process";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -71,6 +71,15 @@ function readBug(text, file) {
 
 function fail(message) {
   throw new Error(message);
+}
+
+/** The file that a bug's `test` names, such as paxos/learner. */
+export function testFileOf(test) {
+  const [folder, file] = test.split("/");
+  const within = [join("src", folder), join("packages", folder, "src"), folder].find((path) => existsSync(join(root, path)));
+  const names = within === undefined ? [] : readdirSync(join(root, within), { recursive: true });
+  const found = names.find((name) => basename(name) === `${file}.test.ts`);
+  return found === undefined ? fail(`No ${file}.test.ts is in ${folder}. Mend "test ${test}" in sim/mutants.`) : join(within, found);
 }
 
 /** The functions and methods of each source that was looked into, by its path. */

@@ -2,17 +2,23 @@
  * The planted bugs still fit the sources, each invariant that is built has one, and docs/MUTANTS.md lists them. Plants and runs nothing.
  */
 import { deepEqual, ok } from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { loadPlanter, REPOSITORY } from "../testing/planter.js";
 
-const { readBugs, plant } = await loadPlanter();
+const { readBugs, plant, testFileOf } = await loadPlanter();
 const bugs = readBugs();
 const readDocument = (name: string): string => readFileSync(new URL(`docs/${name}.md`, REPOSITORY), "utf8");
 
 test("each bug finds its place, whatever file that is in", () => {
   for (const bug of bugs) {
     ok(plant(bug).size > 0, bug.name);
+  }
+});
+
+test("each test that a bug names is there", () => {
+  for (const named of new Set(bugs.flatMap((bug) => bug.test ?? []))) {
+    ok(existsSync(new URL(testFileOf(named), REPOSITORY)), named);
   }
 });
 

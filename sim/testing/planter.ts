@@ -6,6 +6,8 @@ export type Planter = {
   readonly readBugs: () => readonly Bug[];
   /** Sources that the bug changes, by path; throws if a function that it names is gone or differs. */
   readonly plant: (bug: Bug) => ReadonlyMap<string, string>;
+  /** The path of the file that a bug's `test` names; throws if there is none. */
+  readonly testFileOf: (test: string) => string;
   readonly typeErrors: (bugs: readonly Bug[]) => readonly string[];
   readonly plantedSimulator: (name: string | null) => Promise<typeof simulator>;
 };
