@@ -239,6 +239,9 @@ export function onCatchUpReply(state: ReplicaState, out: Outbox, peer: Peer, rep
     notice(state, out, "error", "chain-differs", text);
     return;
   }
+  if (catchUp.receiving?.stalled === true) {
+    catchUp.receiving = null; // the log serves where the snapshot does not
+  }
   catchUp.asked = isAnswer ? null : catchUp.asked;
   catchUp.wait = Math.floor(catchUp.wait / 2);
   askForEntries(state, out, highestKnownDecided(state));
@@ -319,6 +322,11 @@ function retryReceiving(state: ReplicaState, out: Outbox): void {
     }
     return;
   }
+  if (isWorthLeaving(state, receiving)) {
+    noteFailure(state, receiving.source);
+    catchUp.receiving = null;
+    return;
+  }
   receiving.wait = Math.min(2 * receiving.wait, longestWait(state));
   receiving.stalled = isLost(state, receiving.source) || receiving.wait >= longestWait(state);
   requestChunk(state, out);
@@ -331,6 +339,14 @@ function retryReceiving(state: ReplicaState, out: Outbox): void {
     receiving.isAskedAnew = true;
     ask(state, out, another);
   }
+}
+
+/**
+ * Whether the source was asked again and still owes the first chunk, so that nothing is lost by leaving it. One that has failed before gets
+ * the longest wait, because every source may be that slow.
+ */
+function isWorthLeaving({ catchUp }: ReplicaState, { next, wait, source }: Receiving): boolean {
+  return next === 0 && wait >= micros(OFFER_AGAIN_MS) && !catchUp.failed.includes(source);
 }
 
 export function onSnapshotRequest(state: ReplicaState, out: Outbox, peer: Peer, { index, chunk }: SnapshotRequest): void {
