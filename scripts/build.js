@@ -2,7 +2,7 @@
  * Builds with esbuild, in about a second; types are checked apart from it (`npm run types`).
  * scripts/prepare.js chooses what to build. The packages hold the same files that the tests run.
  */
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
@@ -10,8 +10,19 @@ import { build } from "esbuild";
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 /** For every bundle and every file that is built. */
 export const COMMON = { absWorkingDir: root, format: "esm", platform: "node", target: "node20", logLevel: "warning" };
+const FOR_BROWSERS = {
+  ...COMMON,
+  platform: "browser",
+  target: ["chrome123", "firefox120", "safari17.5"],
+  bundle: true,
+  minify: true,
+  metafile: true,
+  legalComments: "none", // `licencesOf` gives the full texts
+  jsx: "automatic",
+  jsxImportSource: "preact",
+};
 /** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
-const MODULES = { index: "src/embedded/index.ts", client: "src/cli/legacy/index.ts" };
+const MODULES = { index: "src/embedded/index.ts", client: "src/client/index.ts" };
 const CLIENT = "packages/client/src/index.ts";
 const CLIENT_DIST = "packages/client/dist";
 
@@ -53,9 +64,28 @@ const ONLY_USED_BUILTINS = {
   },
 };
 
+/**
+ * esbuild would load all that `#client` exports as soon as one name is needed, which doubles the code of `synod/client`. This plugin gives
+ * each importer a copy that has only the exports which it names.
+ */
+const ONLY_USED_CLIENT = {
+  name: "only-used-client",
+  setup(plugin) {
+    const entry = join(root, "packages/client/src/internal.ts");
+    const namesIn = (statement) => statement.match(/\w+(?=,|\s+\}| as )/g) ?? [];
+    plugin.onResolve({ filter: /^#client$/ }, ({ importer }) => ({ path: relative(root, importer), namespace: "client" }));
+    plugin.onLoad({ filter: /./, namespace: "client" }, ({ path }) => {
+      const used = (readFileSync(join(root, path), "utf8").match(/\{[^{}]*\} from "#client"/g) ?? []).flatMap(namesIn);
+      const statements = readFileSync(entry, "utf8").match(/^export [^;]*;/gm);
+      const contents = statements.filter((statement) => namesIn(statement).some((name) => used.includes(name))).join("\n");
+      return { contents, loader: "ts", resolveDir: dirname(entry) };
+    });
+  },
+};
+
 /** Makes dist/synod: the program behind `bin/synod` with one file for each command, the two modules, and the files that they share. */
 export async function buildCommand() {
-  await bundle({ main: "src/cli/main.ts", "bcrypt-worker": "src/api/auth/bcrypt-worker.ts", ...MODULES }, "dist/synod");
+  await bundle({ main: "src/cli/main.ts", "bcrypt-worker": "src/adapters/bcrypt-worker.ts", ...MODULES }, "dist/synod");
 }
 
 /** Makes packages/client/dist: the library, and the program behind `synodctl`. */
@@ -75,7 +105,7 @@ async function bundle(entryPoints, outdir) {
     splitting: true,
     metafile: true,
     alias: { yaml: "./node_modules/yaml/browser/index.js" }, // its ES module: the build for Node calls `require`
-    plugins: [FEW_FILES_AT_START, ONLY_USED_BUILTINS],
+    plugins: [FEW_FILES_AT_START, ONLY_USED_BUILTINS, ONLY_USED_CLIENT],
   });
   restoreConstants(outdir);
   writeFileSync(join(root, outdir, "LICENSES.txt"), licencesOf(metafile));
@@ -116,7 +146,7 @@ async function declare(entry, stem) {
   const text = declarationsOf(entry)
     .join("")
     .replace(/(?<=^export declare class .*\n)( +\[Symbol\.\w+\]: .*\n)+/gm, "") // the transpiler repeats such methods as properties
-    .replace(/^(import|export) .* from "\..*";\n/gm, "");
+    .replace(/^(import|export) .* from "[.#].*";\n/gm, "");
   writeFileSync(join(root, `${stem}.d.cts`), text);
   writeFileSync(join(root, `${stem}.d.ts`), `export * from "./${basename(stem)}.cjs";\n`);
 }
@@ -125,29 +155,25 @@ async function declare(entry, stem) {
 export async function buildConsole() {
   const outdir = "dist/console";
   rmSync(join(root, outdir), { recursive: true, force: true });
-  const { metafile } = await build({
-    ...COMMON,
-    platform: "browser",
-    target: ["chrome123", "firefox120", "safari17.5"],
-    entryPoints: ["console/main.tsx"],
-    outdir,
-    bundle: true,
-    minify: true,
-    metafile: true,
-    legalComments: "none", // LICENSES.txt has the full texts
-    jsx: "automatic",
-    jsxImportSource: "preact",
-  });
+  const { metafile } = await build({ ...FOR_BROWSERS, entryPoints: ["console/main.tsx"], outdir });
   for (const name of ["index.html", "icon.svg"]) {
     cpSync(join(root, "console", name), join(root, outdir, name));
   }
   writeFileSync(join(root, outdir, "LICENSES.txt"), licencesOf(metafile));
 }
 
-/** Makes dist/simulator, the program behind `npm run sim`. It is one file, so a long run survives the next build. */
+/**
+ * Makes dist/simulator: the program behind `npm run sim`, and the script and styles of its pages. The program is one file, so a long run
+ * survives the next build.
+ */
 export async function buildSimulator() {
-  await build({ ...COMMON, entryPoints: ["sim/cli/main.ts"], outdir: "dist/simulator", bundle: true, packages: "external" });
-  restoreConstants("dist/simulator");
+  const outdir = "dist/simulator";
+  const [, page] = await Promise.all([
+    build({ ...COMMON, entryPoints: ["sim/cli/main.ts"], outdir, bundle: true, packages: "external" }),
+    build({ ...FOR_BROWSERS, entryPoints: { page: "sim/cli/page/main.tsx" }, outdir }),
+  ]);
+  restoreConstants(outdir);
+  appendFileSync(join(root, outdir, "page.js"), `/*\n${licencesOf(page.metafile)}*/\n`); // pages are passed on
 }
 
 /** Makes every source, test and benchmark a file of its own at the same place below dist/. */

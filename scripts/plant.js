@@ -76,10 +76,11 @@ function fail(message) {
 /** The file that a bug's `test` names, such as paxos/learner. */
 export function testFileOf(test) {
   const [folder, file] = test.split("/");
-  const within = [join("src", folder), join("packages", folder, "src"), folder].find((path) => existsSync(join(root, path)));
-  const names = within === undefined ? [] : readdirSync(join(root, within), { recursive: true });
-  const found = names.find((name) => basename(name) === `${file}.test.ts`);
-  return found === undefined ? fail(`No ${file}.test.ts is in ${folder}. Mend "test ${test}" in sim/mutants.`) : join(within, found);
+  const found = [join("src", folder), join("packages", folder, "src"), folder]
+    .filter((path) => existsSync(join(root, path)))
+    .flatMap((path) => readdirSync(join(root, path), { recursive: true }).map((name) => join(path, name)))
+    .find((path) => basename(path) === `${file}.test.ts`);
+  return found === undefined ? fail(`No ${file}.test.ts is in ${folder}. Mend "test ${test}" in sim/mutants.`) : found;
 }
 
 /** The functions and methods of each source that was looked into, by its path. */
@@ -229,8 +230,8 @@ export async function bundle(bug, entry = "sim/simulator.ts") {
   return outfile;
 }
 
-/** The simulator of a copy of the program with the bug of that name; null: with none. */
-export async function plantedSimulator(name) {
+/** The simulator, or the module `entry`, of a copy of the program with the bug of that name; null: with none. */
+export async function plantedSimulator(name, entry) {
   const bug = name === null ? null : readBugs().find((one) => one.name === name);
-  return bug === undefined ? fail(`no planted bug is called ${name}`) : import(pathToFileURL(await bundle(bug)).href);
+  return bug === undefined ? fail(`no planted bug is called ${name}`) : import(pathToFileURL(await bundle(bug, entry)).href);
 }

@@ -2,7 +2,8 @@
  * Makes a checkout ready to run: checks Node, installs the dependencies that package-lock.json names where they are missing or out of
  * date, and builds the command and the web page. Runs before `npm start` and `npm test`.
  *   --all      also builds every source, test and benchmark
- *   --package  builds the contents of the package synod; npm runs this when it packs, or installs from git
+ *   --package  builds the contents of the package synod; npm runs this when it packs, or installs from git.
+ *              Git needs the script `prepare`, but npm warns of it in a tarball, so `prepack` takes it out and `postpack` puts it back
  *   --client   builds the contents of the package synod-client
  *   --sim      builds only the simulator, for `synod sim`
  */

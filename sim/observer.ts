@@ -3,6 +3,7 @@
  * stops the run by throwing a Violation.
  */
 
+import type { Operation as KvOperation, OperationResult } from "../src/kv/model.js";
 import type { Operation } from "../src/linearizability/operation.js";
 import type { Effect, Event } from "../src/paxos/terms/effect.js";
 import type { Address } from "../src/paxos/terms/ids.js";
@@ -21,6 +22,13 @@ export class Violation extends Error {
   }
 }
 
+/** A request to etcd's KV service, and its whole answer. `isStale`: the request is serializable. */
+export type Exchange = Pick<Operation, "client" | "server" | "start"> & {
+  readonly operation: KvOperation;
+  readonly isStale?: boolean;
+  readonly result: OperationResult | "compacted";
+};
+
 /** Times are microseconds of true time; servers are numbered from 0. Every method may be left out. */
 export interface Observer {
   /** A process of `server` starts; life counts from 1. */
@@ -31,6 +39,8 @@ export interface Observer {
   stepped?(at: number, server: number, event: Event, effects: readonly Effect[]): void;
   /** A message was handed to the network. */
   sent?(at: number, server: number, to: readonly Address[], header: Header, message: Message): void;
+  /** A message reaches the process. The server may handle it without its replica, or drop it. */
+  delivered?(at: number, server: number, from: Address, message: Message): void;
   /** The network lost a message. */
   lost?(at: number, from: number, to: number, message: Message): void;
   /** Records are on disk, before the server is told. */
@@ -45,6 +55,10 @@ export interface Observer {
   asked?(at: number, client: number, server: number, key: string, input: Operation["input"]): void;
   /** An operation is over, or was given up. */
   answered?(at: number, operation: Operation): void;
+  /** A request was answered; told after the operations that it consists of. */
+  replied?(at: number, exchange: Exchange): void;
+  /** A server appended lines to its audit log. */
+  audited?(at: number, server: number, lines: string): void;
   /** Something a person would read in the server's log. */
   logged?(at: number, server: number, level: string, text: string): void;
 }

@@ -16,7 +16,7 @@ const MUST_SEE = [
   ...["member joined", "wiped member joined", "removed server ended", "remove not done", "vote lost by silence", "left behind dead"],
 ];
 /** An ordinary seed in which a Promise reports a decided value. Hundreds of storms may miss that. */
-const RARE_SEED = 289;
+const RARE_SEED = 2305;
 const TRACED = [1, 3, 5, 14];
 
 const OTHER_NODE = process.env["SYNOD_OTHER_NODE"];

@@ -9,11 +9,11 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Caller } from "../../packages/client/src/calls/caller.js";
 import { StoreClient } from "../../packages/client/src/client.js";
-import { AdminClient } from "../../src/cli/admin-client.js";
 import { waitForAgreement } from "../../src/cli/up/agreement.js";
 import { Cluster } from "../../src/cli/up/cluster.js";
 import { planUp, type UpPlan } from "../../src/cli/up/plan.js";
 import { checkPortsFree } from "../../src/cli/up/ports.js";
+import { AdminClient } from "../../src/client/admin-client.js";
 import type { Run, Write } from "./summary.js";
 
 /** The course of the experiment. Milliseconds from the first recorded write. */

@@ -10,7 +10,7 @@ import { ApiServer } from "../../test/support/api-server.js";
 import { freePorts } from "../../test/support/processes.js";
 import { eachOf, until } from "../../test/support/wait.js";
 import { Keys, keyOf } from "../keys.js";
-import type { Job, Reply } from "../load/job.js";
+import type { Job, Order, Reply } from "../load/job.js";
 import { type Noticed, politelyBeside } from "./polite.js";
 import type { Read, Reading } from "./readers.js";
 import type { Store } from "./store.js";
@@ -34,6 +34,8 @@ const PATIENCE_MS = 600_000;
 const LARGE_VALUE_BYTES = 4000;
 const PAGE_KEYS = 500;
 const WATCHERS = 1000;
+/** In flight while a server is warmed up. */
+const WARM_UP_PUTS = 1000;
 const TRICKLE_BYTES = 5 * MB;
 const STEP_PUTS = (100 * MB) / LARGE_VALUE_BYTES;
 
@@ -56,7 +58,7 @@ async function fill(store: Store, count: number, valueBytes?: number): Promise<K
 }
 
 /** Gives `order` to a new process, so that its work does not delay the polite client, and returns its report. */
-async function inProcess<Report>(script: string, order: Job | Reading): Promise<Report> {
+async function inProcess<Report>(script: string, order: Order | Reading): Promise<Report> {
   const child = fork(fileURLToPath(new URL(script, import.meta.url)));
   child.send(order);
   const [report] = await once(child, "message", { signal: AbortSignal.timeout(PATIENCE_MS) }).finally(() => child.kill());
@@ -108,14 +110,15 @@ async function* readers(store: Store, size: number): AsyncGenerator<Figure> {
   yield* politeFigures(noticed);
 }
 
-async function* writers(store: Store, size: number): AsyncGenerator<Figure> {
-  const calls = { connections: 1, streams: Math.ceil(1000 * size), keys: 1000, valueBytes: 256, putShare: 1 };
+async function* writers(store: Store, size: number, inFlight: number): AsyncGenerator<Figure> {
+  const calls = { connections: 1, streams: Math.ceil(inFlight * size), keys: 1000, valueBytes: 256, putShare: 1, mayFail: true };
   const job: Job = { api: "etcd", isEncrypted: false, ports: [store.port], pids: [], warmUpMs: 0, measureMs: loadMs(size), ...calls };
-  const write = (): Promise<Reply> => inProcess("../load/generator.js", job);
-  await write(); // warms the server up
-  const [noticed, reply] = await politelyBeside(store.address, write);
+  const write = (streams: number): Promise<Reply> => inProcess("../load/generator.js", { id: 1, job: { ...job, streams } });
+  await write(Math.min(job.streams, WARM_UP_PUTS));
+  const [noticed, reply] = await politelyBeside(store.address, () => write(job.streams));
   assert.ok("outcome" in reply, JSON.stringify(reply));
   yield { name: "puts a second", value: reply.outcome.calls / reply.outcome.seconds };
+  yield { name: "puts that failed", value: reply.outcome.failures, target: { atMost: 0 } };
   yield* politeFigures(noticed);
 }
 
@@ -216,7 +219,8 @@ async function* largest(store: Store, size: number): AsyncGenerator<Figure> {
 export const ROWS: readonly Row[] = [
   { name: "kubernetes", title: "500 Secrets of 1 MB", measure: kubernetes, needs: "kube-apiserver" },
   { name: "readers", title: "50 at once, of 100 MB each", measure: readers },
-  { name: "writers", title: "1,000 puts in flight on one connection", measure: writers },
+  { name: "writers", title: "1,000 puts in flight on one connection", measure: (store, size) => writers(store, size, 1000) },
+  { name: "flood", title: "the same with 65,536", measure: (store, size) => writers(store, size, 65_536) },
   { name: "written", title: "bytes for a byte put, at 2 GB", measure: written },
   { name: "pages", title: "1,000,000 keys, 500 at a time", measure: pages },
   { name: "watchers", title: "1,000 behind 100,000 events, opened in turn", measure: (store, size) => watchers(store, size, "in turn") },

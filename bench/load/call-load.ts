@@ -108,7 +108,9 @@ export class CallLoad implements Load {
   }
 
   private done(connection: Connection, call: Call): void {
-    if (call.fault !== null) {
+    if (call.fault !== null && this.job.mayFail === true) {
+      this.tally.failures++;
+    } else if (call.fault !== null) {
       this.fail(call.fault);
     } else if (!call.missed) {
       this.tally.puts += call.method.isPut ? 1 : 0;

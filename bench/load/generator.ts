@@ -52,7 +52,7 @@ async function measure(job: Job, load: Load, tally: Tally): Promise<Outcome> {
   const { count } = tally;
   await tally.patiently(load.finish(), open);
   const [p50Ms = 0, p99Ms = 0] = tally.quantiles(count, [0.5, 0.99]);
-  return { puts: tally.puts, calls: count, seconds, p50Ms, p99Ms, gapMs, cpuMicros: cpu, ownCpuMicros };
+  return { puts: tally.puts, failures: tally.failures, calls: count, seconds, p50Ms, p99Ms, gapMs, cpuMicros: cpu, ownCpuMicros };
 }
 
 process.on("message", async ({ id, job }: Order) => {

@@ -38,6 +38,8 @@ export type Job = {
   readonly measureMs: number;
   /** The processes whose CPU time is taken over the measured time. */
   readonly pids: readonly number[];
+  /** Whether a failed call is only counted, as under a load that the server may refuse. */
+  readonly mayFail?: boolean;
   /** A process that gets a signal when the measured time begins. Calls may then fail; without a fault, a failed call ends the job. */
   readonly fault?: { readonly pid: number; readonly signal: Fault };
 };
@@ -45,6 +47,8 @@ export type Job = {
 export type Outcome = {
   /** Puts that were acknowledged, before, in and after the measured time. */
   readonly puts: number;
+  /** Calls that failed in all that time, where the job allows it. */
+  readonly failures: number;
   /** From here on, figures of the measured time only. */
   readonly calls: number;
   readonly seconds: number;

@@ -7,6 +7,8 @@ export const SILENCE_MS = 15_000;
 export class Tally {
   /** Puts that were acknowledged since the job began. */
   puts = 0;
+  /** Calls that failed since then, where that is allowed. */
+  failures = 0;
   /** From here on, figures since `begin`. */
   count = 0;
   gapMs = 0;

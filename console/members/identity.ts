@@ -1,11 +1,7 @@
 /** Whom the page calls as. It only decides what the page offers: the servers decide what is allowed. */
-import { CallError } from "./call-error.js";
 
 /** The role that allows everything. */
 export const ROOT_ROLE = "root";
-
-/** etcd's texts for a caller that has to log in. The codes alone would not tell them from other refusals. */
-const NEEDS_LOGIN = /^etcdserver: (user name is empty|invalid auth token|revision of auth store is old)/;
 
 export class Identity {
   /** "" for a visitor, and with the token of `synod console`. */
@@ -41,9 +37,4 @@ export class Identity {
   get isLimited(): boolean {
     return this.roles !== undefined && !this.isRoot;
   }
-}
-
-/** Whether a call failed for want of a login. */
-export function needsLogin(error: unknown): boolean {
-  return error instanceof CallError && NEEDS_LOGIN.test(error.message);
 }

@@ -9,11 +9,11 @@ import { Auth } from "../../src/gen/etcd/rpc_pb.js";
 import { compareRows, gatherStatus, type ServerRow } from "../../src/operator/gather.js";
 import { type Health, judge } from "../../src/operator/health.js";
 import { membersOf } from "../../src/operator/members.js";
-import { CallError, CODE } from "./call-error.js";
+import { CallError, CODE, needsLogin, refusalOf } from "./call-error.js";
 import { inOrder } from "./choose.js";
 import { type CallOptions, callAt } from "./http-call.js";
 import { type StreamMethod, streamAt } from "./http-stream.js";
-import { Identity, needsLogin } from "./identity.js";
+import { Identity } from "./identity.js";
 import { Patience } from "./patience.js";
 import { Statuses } from "./statuses.js";
 
@@ -72,7 +72,7 @@ export class Members {
   /** Asks every server for its status, and moves to a better one where there is one. */
   async gather(): Promise<Cluster> {
     const atMs = Date.now();
-    const gathered = await gatherStatus({ status: ({ endpoint }) => this.statuses.of(endpoint) }, this.endpoints);
+    const gathered = await gatherStatus({ status: ({ endpoint }) => this.statuses.of(endpoint), refusalOf }, this.endpoints);
     const rows = remembered(gathered, this.last?.rows ?? []);
     const slow = rows.flatMap(({ endpoint, status }) => (status !== undefined && this.statuses.isSlow(endpoint) ? [endpoint] : []));
     const isBreakable = this.last?.isBreakable === true || rows.some(({ status }) => status?.breakable);

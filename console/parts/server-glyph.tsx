@@ -1,17 +1,17 @@
 /**
  * Shows a server's role by shape as well as by colour: ring = coordinates, disc = votes, empty = no vote, bars = stands
- * still, cross = no answer.
+ * still, cross = no answer, square = runs, but tells no status.
  */
 import type { JSX } from "preact";
-import type { ServerRow } from "../../src/operator/gather.js";
+import type { Refusal, ServerRow } from "../../src/operator/gather.js";
 
-export type Part = "coordinates" | "votes" | "no vote" | "cut off" | "paused" | "no answer";
+export type Part = "coordinates" | "votes" | "no vote" | "cut off" | "paused" | "no answer" | Refusal;
 
 /** `view`: the row of the coordinator, as it sees the others; undefined where there is none. */
 export function partOf(row: ServerRow, view: ServerRow | undefined): Part {
   const { status, replicaId } = row;
   if (status === undefined) {
-    return "no answer";
+    return row.refusal ?? "no answer";
   }
   if (row === view) {
     return "coordinates";
@@ -28,6 +28,7 @@ export function coordinatorOf(rows: readonly ServerRow[]): ServerRow | undefined
   return rows.find(({ status }) => status?.role === "coordinator" && status.blocked === "");
 }
 
+const CLOSED = <rect x="4.5" y="4.5" width="9" height="9" class="open" />;
 const SHAPES: Readonly<Record<Part, JSX.Element>> = {
   coordinates: (
     <>
@@ -40,6 +41,8 @@ const SHAPES: Readonly<Record<Part, JSX.Element>> = {
   "cut off": <path d="M3 9h3.5M11.5 9H15M7 5l4 8" class="open" />,
   paused: <path d="M6.5 4v10M11.5 4v10" class="open" />,
   "no answer": <path d="M5 5l8 8M13 5l-8 8" class="open" />,
+  "refuses us": CLOSED,
+  "not ready": CLOSED,
 };
 
 export function ServerGlyph({ part }: { readonly part: Part }): JSX.Element {

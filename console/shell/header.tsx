@@ -85,7 +85,7 @@ function ClusterState(): JSX.Element | null {
   const cluster = useCluster();
   const state = cluster?.health.state;
   useEffect(() => {
-    document.title = state === undefined || state === "healthy" ? "Synod" : `${state === "blocked" ? "Blocked" : "Degraded"}: Synod`;
+    document.title = state === undefined || state === "healthy" ? "Synod" : `${state.charAt(0).toUpperCase()}${state.slice(1)}: Synod`;
   }, [state]);
   if (cluster === undefined) {
     return null;

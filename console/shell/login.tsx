@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Auth } from "../../src/gen/etcd/rpc_pb.js";
-import { CallError } from "../members/call-error.js";
+import { CallError, refusalOf } from "../members/call-error.js";
 import type { Members } from "../members/members.js";
 
 /** A password is slow to check, and waits behind those of others. */
@@ -89,5 +89,8 @@ export function Login({ members, earlier, onLogin }: Props): JSX.Element {
 
 function problemOf(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error);
+  if (refusalOf(error) === "not ready") {
+    return "The server answers, but cannot check a login now: that needs a quorum. The address that synod console prints needs none.";
+  }
   return message.includes("authentication failed") ? "The name or the password is wrong." : `The login failed: ${message}`;
 }

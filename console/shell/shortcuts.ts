@@ -2,7 +2,7 @@
  * Keyboard shortcuts: each part of the page names its own, and the help lists those that work now. They must never act while a person types,
  * and a person can turn them off.
  */
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 
 export type Shortcut = {
   /** Values of `KeyboardEvent.key`, each of which does it. */
@@ -24,7 +24,7 @@ export function activeShortcuts(): readonly Shortcut[] {
 export function useShortcuts(shortcuts: readonly Shortcut[]): void {
   const latest = useRef(shortcuts);
   latest.current = shortcuts;
-  useEffect(() => {
+  useLayoutEffect(() => {
     active.add(latest);
     return () => void active.delete(latest);
   }, []);
@@ -46,7 +46,7 @@ export function turnShortcuts(isOn: boolean): void {
 export function onShortcutKey(event: KeyboardEvent): void {
   const { target, key } = event;
   const isElement = target instanceof Element;
-  const isTyping = isElement && target.matches("input, textarea, select, [contenteditable]");
+  const isTyping = isElement && target.matches("input:not([type=range]), textarea, select, [contenteditable]");
   /** A button takes the space bar itself, a table that is walked by arrows takes those. */
   const isTaken = event.defaultPrevented || (key === " " && isElement && target.matches("button, summary, a"));
   const isPlain = !event.ctrlKey && !event.metaKey && !event.altKey;

@@ -3,7 +3,7 @@ groups:
   - name: synod
     rules:
       - alert: SynodServerDown
-        expr: up{job=~".*synod.*"} == 0
+        expr: up{job=~".*synod.*",job!~".*archiver"} == 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -11,12 +11,20 @@ groups:
           description: Start or replace it.
       - alert: SynodNoQuorum
         # The second half holds when too few servers answer to report the first.
-        expr: synod_blocked == 1 or avg without (instance, pod) (up{job=~".*synod.*"}) <= 0.5
+        expr: synod_blocked == 1 or avg without (instance, pod) (up{job=~".*synod.*",job!~".*archiver"}) <= 0.5
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "Nothing can be written at {{ or $labels.instance $labels.job }}."
           description: "`synod status` says what is missing."
+      - alert: SynodAllServersGone
+        # A pod that is Pending or deleted is no target, so the other rules have no series.
+        expr: absent(up{job=~".*synod.*",job!~".*archiver"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus finds no server of {{ or $labels.job "Synod" }}.'
+          description: See whether the pods exist, and why they are not scheduled.
       - alert: SynodWritesStuck
         expr: synod_write_gap_seconds > 1
         for: 1m
@@ -71,6 +79,13 @@ groups:
         annotations:
           summary: "The audit log of {{ $labels.instance }} loses lines."
           description: Make room on its disk, or use a faster one.
+      - alert: SynodCertificateExpires
+        expr: synod_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.setting }} of {{ $labels.instance }} expires within 14 days, or has expired."
+          description: Renew the file. The server reads it again by itself.
       - alert: SynodFrequentElections
         # A rolling restart may move the coordinator once for each server.
         expr: increase(synod_coordinator_changes_total[15m]) > synod_voters + 1

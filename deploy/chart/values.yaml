@@ -4,11 +4,22 @@ imagePullSecrets: []
 
 # Three or five. Before you lower it, or raise it from fewer than three, read docs/DEPLOYING.md.
 replicas: 3
+# Each server needs a node of its own, and stays Pending without one. On one node, as with kind or minikube, set this
+# to true. The loss of one node can then end the quorum.
+shareNodes: false
+
+# As in a StatefulSet. With the type OnDelete, a pod takes an upgrade only when you delete it.
+updateStrategy:
+  type: RollingUpdate
+# `helm upgrade` refuses to stop a pod while another is down. The number of a revision skips that check for this
+# revision alone; true skips it always.
+skipUpgradeCheck: false
 
 # All data is in memory, and the quota follows the limit: 962 MiB in 2 GiB. See docs/LIMITS.md.
 resources:
   requests: { cpu: 500m, memory: 2Gi }
   limits: { memory: 2Gi }
+# To change the size later, see docs/DEPLOYING.md.
 storage:
   size: 8Gi
   className: ""
@@ -36,11 +47,27 @@ backup:
   className: ""
   existingClaim: ""
 
+# Continuous backup: see docs/ARCHIVE.md.
+archive:
+  # s3://BUCKET/PATH, or the path at which to mount existingClaim. Empty: no archive.
+  url: ""
+  # For S3. Its keys become variables, such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_ENDPOINT_URL. They are also
+  # files in /etc/synod/aws, where `credentials` and `config` stand for those in ~/.aws, and may change without a restart.
+  existingSecret: ""
+  existingClaim: ""
+  # Of `synod archive run`, such as [--keep=30d, --recipient=age1...].
+  flags: []
+  # Empty: 100m of CPU and 512Mi of memory.
+  resources: {}
+
 # For the Prometheus operator.
 monitoring:
   serviceMonitor: false
   alerts: false
   labels: {}
+
+# The setting coordinator_priority of the pods, in their order: [2, 1] prefers pod 0, then pod 1.
+coordinatorPriorities: []
 
 # Any of docs/SETTINGS.md, such as { history_max_age_ms: 1h }. These beat the chart's own.
 settings: {}

@@ -4,14 +4,22 @@
  */
 import type { Tally } from "../engine/tally.js";
 import { FAULT_KINDS } from "../scenario/faults.js";
+import { RUNBOOKS } from "../scenario/scenario.js";
 
 /** A smaller batch may miss a case by chance and is not judged. */
 export const COVERAGE_SEEDS_MIN = 200;
 /** Batches of at least this size must cover the rare cases too. */
 export const RARE_SEEDS_MIN = 5000;
 
+/** What an operator meets in a few of the seeds that have one. */
+const OPERATOR_RARE: readonly string[] = [
+  ...["first member wiped", "founder emptied", "restore corrected", "visit during a replay", "put beside a stalling member"],
+  ...["second store while cut off", "second store reset", "second store rejoins by itself"],
+].map((name) => `operator: ${name}`);
+
 /** Seen in fewer than one seed in a hundred: each comes from some runs of one schedule, or takes several accidents at once. */
 const RARE: ReadonlySet<string> = new Set([
+  ...OPERATOR_RARE,
   "decidedInPromise",
   "promiseInParts",
   "stale entry",
@@ -21,6 +29,7 @@ const RARE: ReadonlySet<string> = new Set([
   "recovery interrupted",
   "rival lineage turned away",
   "recovered once more",
+  "users: token from before a recovery",
 ]);
 
 /** Effects of network and disk faults. */
@@ -151,11 +160,16 @@ const UPGRADES: readonly string[] = [
   ...["command above the level refused", "upgrade finished"],
 ];
 
-/** Users under changing rights. */
+/** Users under changing rights, and the audit log. */
 const USERS: readonly string[] = [
-  ...["login", "write", "read allowed", "read refused", "watch ended", "disable", "changePassword"],
-  ...["permission-denied at the door", "permission-denied by the log"],
-].map((name) => `users: ${name}`);
+  ...[
+    ...["enable", "disable", "changePassword", "deleteUser", "revokeRole", "endTokens", "stored token", "signed token"],
+    ...["read", "write", "watcher", "event", "lock", "renewal", "call of root", "number used twice"],
+    ...["read denied", "write denied", "renewal denied", "call of root denied", "watcher cancelled", "permission-denied by the log"],
+    ...["refused without a login", "token ended", "token expired", "token from before a recovery"],
+  ].map((name) => `users: ${name}`),
+  ...["audit: change", "audit: line demanded", "audit: write after its call"],
+];
 
 /** Outcomes of forced recoveries. */
 const RECOVERY: readonly string[] = [
@@ -178,13 +192,21 @@ const WATCHES: readonly string[] = [
   "watch compacted",
   "watch over a snapshot",
   "watch progress",
+  "watch cancelled",
+  "watches on one stream",
 ];
 
 /** Answers to clients. */
 const ANSWERS: readonly string[] = [
   ...["lease granted", "lease renewed", "lease not renewed in time", "lease ended", "lock taken"],
+  ...["lease revoked", "time to live told", "lock given by the Lock service", "lock released"],
+  ...["serializable read", "range of several keys", "range cut by its limit", "range counted", "range of the past", "range compacted"],
+  ...["previous value", "delete of several keys", "transaction of several operations"],
   ...["get ok", "get fail", "put ok", "put fail", "put unknown", "delete ok", "cas ok", "cas unknown"],
 ];
+
+/** Every runbook, and both probes. */
+const OPERATOR = [...RUNBOOKS, "grow", "learner added", "/readyz passes", "/health passes"].map((name) => `operator: ${name}`);
 
 /** Every kind of fault, and every case above. */
 export const COVERAGE_GATES: readonly string[] = [
@@ -196,6 +218,8 @@ export const COVERAGE_GATES: readonly string[] = [
   ...UPGRADES,
   ...USERS,
   ...RECOVERY,
+  ...OPERATOR,
+  ...OPERATOR_RARE,
   ...WATCHES,
   ...ANSWERS,
 ];
@@ -203,4 +227,17 @@ export const COVERAGE_GATES: readonly string[] = [
 /** The cases that a batch of this size had to cover and did not. */
 export function missingCoverage(tally: Tally, seeds: number): readonly string[] {
   return COVERAGE_GATES.filter((name) => tally.of(name) === 0 && (seeds >= RARE_SEEDS_MIN || !RARE.has(name)));
+}
+
+/** Ways in which a run ends without a demand for service, each with the share of the seeds that may. A bug must not hide behind them. */
+const EXCUSES: Readonly<Record<string, number>> = { "nothing demanded": 1 / 400, "never founded": 1 / 50 };
+/** Any batch may have this many more, by chance. */
+const EXCUSES_BY_CHANCE = 3;
+
+/** The excuses that a batch of this size used too often. */
+export function overusedExcuses(tally: Tally, seeds: number): readonly string[] {
+  return Object.entries(EXCUSES).flatMap(([name, share]) => {
+    const ceiling = EXCUSES_BY_CHANCE + Math.floor(share * seeds);
+    return tally.of(name) > ceiling ? [`${name} in ${tally.of(name)} seeds, where ${ceiling} are allowed`] : [];
+  });
 }

@@ -7,7 +7,7 @@ import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Header, Message } from "../../src/paxos/terms/message.js";
 import type { WalRecord } from "../../src/paxos/terms/record.js";
-import type { Observer } from "../observer.js";
+import type { Exchange, Observer } from "../observer.js";
 
 /** Passes on only the events of the servers that `belongs` selects. */
 export class OfOneLineage implements Observer {
@@ -49,5 +49,9 @@ export class OfOneLineage implements Observer {
 
   answered(at: number, operation: Operation): void {
     this.inner.answered?.(at, operation);
+  }
+
+  replied(at: number, exchange: Exchange): void {
+    this.inner.replied?.(at, exchange);
   }
 }

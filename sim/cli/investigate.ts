@@ -4,6 +4,7 @@
  */
 import type { Failure } from "../cluster/monitor.js";
 import type { Narrator, NarratorOptions } from "../narrate/narrator.js";
+import type { Observer } from "../observer.js";
 import type { RunResult } from "../run.js";
 import type { Scenario } from "../scenario/scenario.js";
 import { shrink } from "../shrink/shrink.js";
@@ -56,9 +57,10 @@ export async function narrate(
   { Narrator, runScenario }: Simulator,
   scenario: Scenario,
   options: NarratorOptions = {},
+  others: readonly Observer[] = [],
 ): Promise<{ readonly result: RunResult; readonly narrator: Narrator }> {
   const narrator = new Narrator(options);
-  const result = await runScenario(scenario, { drain, observers: [narrator] });
+  const result = await runScenario(scenario, { drain, observers: [narrator, ...others] });
   return { result, narrator };
 }
 

@@ -4,7 +4,9 @@
  */
 import { Command } from "commander";
 import { CliError, EXIT, renderError } from "../../packages/client/src/ctl/frame/errors.js";
+import { runExhaustive } from "./exhaustive.js";
 import { runSim } from "./run.js";
+import { SIM } from "./simulator.js";
 
 const HELP = `
 The same seed and flags give the same run on every machine.
@@ -15,14 +17,16 @@ Exit status:
   5  interrupted
 
 Examples:
-  npm run sim                                 ten seeds
-  npm run sim -- --seed 1000 --seeds 200      200 seeds, with the coverage they must reach
-  npm run sim -- --seed 7 --trace run.txt     everything that happens in one seed
-  npm run sim -- --faults network --servers 5
-  npm run sim -- --demo partition             two halves that accept different writes, and why Synod does not
+  ${SIM} --seeds 20                   twenty seeds
+  ${SIM} --seed 1000 --seeds 200      200 seeds, with the coverage they must reach
+  ${SIM} --seed 7 --trace run.txt     everything that happens in one seed
+  ${SIM} --seed 7 --html run.html     the same as a web page
+  ${SIM} --story duel --html duel.html
+  ${SIM} --faults network --servers 5
+  ${SIM} --demo partition             two halves that accept different writes, and why Synod does not
 `;
 
-const flags = new Command("npm run sim --")
+const flags = new Command(SIM)
   .description("Tests simulated clusters under crashes, partitions and disk faults.")
   .option("--seed <n>", "the first seed (default 1); alone it runs one seed")
   .option("--seeds <k>", "how many seeds, from the first on (default 10)")
@@ -32,12 +36,16 @@ const flags = new Command("npm run sim --")
   .option("--policy <name>", "the servers' setting `quorum`: shrinking, majority, or mixed (default drawn)")
   .option("--storm", "short runs with several faults in each second")
   .option("--trace <file>", "write all that happens to a file")
-  .option("--pulse", "with --trace: also Pings, Pongs, ticks, and what is written before it is synced")
+  .option("--html <file>", "write one seed as a web page: its picture and its sentences, step by step")
+  .option("--from <seconds>", "with --html: the virtual time from which a long run is shown in full (default: its last steps)")
+  .option("--story <name>", "with --html: basics, duel or partition, short runs for learning Paxos")
+  .option("--pulse", "with --trace or --html: also Pings, Pongs, ticks, and what is written before it is synced")
   .option("--shrink", "make each failing run as small as it gets (default: the first one, for a minute)")
   .option("--no-shrink", "show a failing run as it is")
   .option("--replay <file>", "run the scenario that a failing run has written")
   .option("--demo <name>", "partition or restart: why a majority of the live servers is not a quorum")
   .option("--quorum <rule>", "with --demo: only live (the unsafe rule) or only majority (the real one)")
+  .option("--exhaustive [family]", "every schedule of small cases: ballots, tie-break, changes, wipes, crashes, reads (default all)")
   .option("--mutant <name>", "plant a bug on purpose, to see it caught (docs/MUTANTS.md)")
   .option("--json", "one line of JSON for each seed, and one for all")
   .addHelpText("after", HELP)
@@ -46,7 +54,7 @@ const flags = new Command("npm run sim --")
   .opts();
 
 process.stdout.on("error", () => process.exit(EXIT.io)); // the reader went away, as `head` does
-const exitCode = await runSim(flags).catch((error: unknown) => {
+const exitCode = await ("exhaustive" in flags ? runExhaustive(flags) : runSim(flags)).catch((error: unknown) => {
   if (!(error instanceof CliError)) {
     throw error;
   }

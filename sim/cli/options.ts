@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
 import { type Flags, isSet, textFlag } from "../../packages/client/src/ctl/frame/flags.js";
 import { nearest } from "../../src/base/suggest.js";
+import { STORY_NAMES, type StoryName } from "../demos/stories.js";
 import {
   ATTACKS,
   CLOCK_FAULTS,
@@ -14,6 +15,7 @@ import {
   PROCESS_FAULTS,
 } from "../scenario/faults.js";
 import { POLICY_MODES, type PolicyMode } from "../scenario/policies.js";
+import { SIM } from "./simulator.js";
 
 /** The values of --demo. */
 export const DEMOS = ["partition", "restart"] as const;
@@ -38,7 +40,11 @@ export type SimOptions = {
   readonly policy: PolicyMode | null;
   readonly storm: boolean;
   readonly trace: string | null;
-  /** Whether the trace holds the pulse too. */
+  readonly html: string | null;
+  /** Virtual seconds at which the page's whole stretch begins; null if it ends with the run. */
+  readonly from: number | null;
+  readonly story: StoryName | null;
+  /** Whether the trace and the page hold the pulse too. */
   readonly pulse: boolean;
   readonly shrink: ShrinkMode;
   readonly replay: string | null;
@@ -77,6 +83,9 @@ export function simOptions(flags: Flags): SimOptions {
     policy: oneOf(flags, "policy", POLICY_MODES),
     storm: isSet(flags, "storm"),
     trace: textFlag(flags, "trace") ?? null,
+    html: textFlag(flags, "html") ?? null,
+    from: seconds(flags),
+    story: oneOf(flags, "story", STORY_NAMES),
     pulse: isSet(flags, "pulse"),
     shrink: isGiven(flags, "shrink") ? (isSet(flags, "shrink") ? "full" : "off") : "auto",
     replay: textFlag(flags, "replay") ?? null,
@@ -86,39 +95,69 @@ export function simOptions(flags: Flags): SimOptions {
     quorum: oneOf(flags, "quorum", QUORUMS),
   };
   refuseTogether(flags, options);
-  return isGiven(flags, "seed") && !isGiven(flags, "seeds") ? { ...options, seeds: 1 } : options;
+  refuseForPage(flags, options);
+  return (isGiven(flags, "seed") || options.html !== null) && !isGiven(flags, "seeds") ? { ...options, seeds: 1 } : options;
 }
 
 function isGiven(flags: Flags, name: string): boolean {
   return flags[name] !== undefined;
 }
 
-function refuseTogether(flags: Flags, { quorum, demo, replay, pulse, trace }: SimOptions): void {
-  if (pulse && trace === null) {
-    throw badArgument("--pulse goes with --trace: it says what the file holds", "npm run sim -- --seed 1 --trace run.txt --pulse");
+function refuseTogether(flags: Flags, { quorum, demo, replay, pulse, trace, html }: SimOptions): void {
+  if (pulse && trace === null && html === null) {
+    throw badArgument("--pulse goes with --trace or --html: it says what the file holds", `${SIM} --seed 1 --trace run.txt --pulse`);
   }
   if (quorum !== null && demo === null) {
     throw badArgument(
       "--quorum goes with --demo: the unsafe rule exists in the demonstrations alone. The servers' setting `quorum` is --policy",
-      `npm run sim -- --quorum ${quorum} --demo partition`,
+      `${SIM} --quorum ${quorum} --demo partition`,
     );
   }
   const scenario = ["seed", "seeds", "minutes", "servers", "faults", "policy", "storm", "mutant"].find((name) => isGiven(flags, name));
   if (demo !== null && (scenario !== undefined || replay !== null)) {
-    throw badArgument(
-      `--${scenario ?? "replay"} does not go with --demo, which has a schedule of its own`,
-      `npm run sim -- --demo ${demo}`,
-    );
+    throw badArgument(`--${scenario ?? "replay"} does not go with --demo, which has a schedule of its own`, `${SIM} --demo ${demo}`);
   }
   if (demo !== null && trace !== null) {
-    throw badArgument("--trace does not go with --demo, which tells everything by itself", `npm run sim -- --demo ${demo} > ${trace}`);
+    throw badArgument("--trace does not go with --demo, which tells everything by itself", `${SIM} --demo ${demo} > ${trace}`);
   }
   if (replay !== null && trace !== null && resolve(replay) === resolve(trace)) {
-    throw badArgument("--trace names the file of --replay, which it would overwrite", `npm run sim -- --replay ${replay} --trace run.txt`);
+    throw badArgument("--trace names the file of --replay, which it would overwrite", `${SIM} --replay ${replay} --trace run.txt`);
   }
   if (replay !== null && scenario !== undefined) {
-    throw badArgument(`--${scenario} does not go with --replay, whose file says everything`, `npm run sim -- --replay ${replay}`);
+    throw badArgument(`--${scenario} does not go with --replay, whose file says everything`, `${SIM} --replay ${replay}`);
   }
+}
+
+function refuseForPage(flags: Flags, { html, from, story, seed, seeds, demo, trace, replay }: SimOptions): void {
+  const other = Object.keys(flags).find((name) => isGiven(flags, name) && !["story", "html", "pulse"].includes(name));
+  if (story !== null && (html === null || other !== undefined)) {
+    const flaw =
+      other === undefined ? "--story needs --html: a story is a page" : `--${other} does not go with --story, which has a script`;
+    throw badArgument(flaw, `${SIM} --story ${story} --html ${html ?? `${story}.html`}`);
+  }
+  if (html === null) {
+    if (from !== null) {
+      throw badArgument("--from goes with --html: it says what the page holds", `${SIM} --seed ${seed} --html run.html --from ${from}`);
+    }
+    return;
+  }
+  if (demo !== null) {
+    throw badArgument("--html does not go with --demo, which prints text", `${SIM} --story partition --html ${html}`);
+  }
+  if (isGiven(flags, "seeds") && seeds > 1) {
+    throw badArgument("--seeds does not go with --html: a page shows one seed", `${SIM} --seed ${seed} --html ${html}`);
+  }
+  if ([trace, replay].some((path) => path !== null && resolve(path) === resolve(html))) {
+    throw badArgument("--html names the file of --trace or --replay, which it would overwrite", "another name, such as --html run.html");
+  }
+}
+
+function seconds(flags: Flags): number | null {
+  const text = textFlag(flags, "from");
+  if (text !== undefined && !/^[0-9]+(\.[0-9]+)?$/.test(text)) {
+    throw badArgument(`--from is '${text}', and must be a number: seconds of virtual time`, `${SIM} --html run.html --from 12.5`);
+  }
+  return text === undefined ? null : Number(text);
 }
 
 function integer(flags: Flags, name: string, { min, max }: { readonly min: number; readonly max: number }): number | null {
@@ -128,10 +167,7 @@ function integer(flags: Flags, name: string, { min, max }: { readonly min: numbe
   }
   const value = /^[0-9]+$/.test(text) ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(value) || value < min || value > max) {
-    throw badArgument(
-      `--${name} is '${text}', and must be a whole number from ${min} to ${max}`,
-      `npm run sim -- --${name} ${Math.max(min, 5)}`,
-    );
+    throw badArgument(`--${name} is '${text}', and must be a whole number from ${min} to ${max}`, `${SIM} --${name} ${Math.max(min, 5)}`);
   }
   return value;
 }
@@ -145,7 +181,7 @@ function minutes(flags: Flags): number | null {
   if (!(value > 0 && value <= MINUTES_MAX)) {
     throw badArgument(
       `--minutes is '${text}', and must be a number above 0, at most ${MINUTES_MAX}: minutes of virtual time`,
-      "npm run sim -- --minutes 1",
+      `${SIM} --minutes 1`,
     );
   }
   return value;
@@ -159,7 +195,7 @@ function oneOf<T extends string>(flags: Flags, name: string, allowed: readonly T
   const found = allowed.find((one) => one === text);
   if (found === undefined) {
     const guess = nearest(text, allowed) ?? allowed[0] ?? "";
-    throw badArgument(`--${name} is '${text}', and must be ${allowed.join(" or ")}`, `npm run sim -- --${name} ${guess}`);
+    throw badArgument(`--${name} is '${text}', and must be ${allowed.join(" or ")}`, `${SIM} --${name} ${guess}`);
   }
   return found;
 }
@@ -186,7 +222,7 @@ function faultKinds(text: string | undefined): readonly FaultKind[] | null {
   if (words.length === 0 || (words.includes("none") && chosen.size > 0)) {
     throw badArgument(
       `--faults is '${text}', and must be a list of kinds with commas between them, or none`,
-      "npm run sim -- --faults network,kill",
+      `${SIM} --faults network,kill`,
     );
   }
   return FAULT_KINDS.filter((kind) => chosen.has(kind));
@@ -197,6 +233,6 @@ function unknownFault(word: string): Error {
   const guess = nearest(word, [...FAULT_KINDS, ...Object.keys(FAMILIES)]);
   return badArgument(
     `--faults has '${word}', which is not a kind of fault. Families and their kinds: ${families.join(", ")}; or none`,
-    `npm run sim -- --faults ${guess ?? "network,disk"}`,
+    `${SIM} --faults ${guess ?? "network,disk"}`,
   );
 }

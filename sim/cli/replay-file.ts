@@ -5,7 +5,7 @@ import { join, resolve } from "node:path";
 import { z } from "zod";
 import { CliError, EXIT } from "../../packages/client/src/ctl/frame/errors.js";
 import { FAULT_KINDS, type FaultKind } from "../scenario/faults.js";
-import { NEW_BUILD, OLD_BUILD, type Scenario } from "../scenario/scenario.js";
+import { NEW_BUILD, OLD_BUILDS, RUNBOOKS, type Scenario } from "../scenario/scenario.js";
 
 /** The contents of a replay file: the scenario, the broken invariant, and the planted bug if there was one. */
 export type Replayed = { readonly scenario: Scenario; readonly invariant: string | null; readonly mutant: string | null };
@@ -36,8 +36,9 @@ const scenario = z.looseObject({
   held: z.array(fault),
   core: z.array(server),
   left: z.array(server),
-  upgrade: z.object({ builds: z.array(z.array(z.literal([OLD_BUILD, NEW_BUILD]))), finishesAt: z.array(number.min(0)) }).optional(),
-  users: z.object({ withPassword: z.array(server) }).optional(),
+  upgrade: z.object({ builds: z.array(z.array(z.literal([...OLD_BUILDS, NEW_BUILD]))), finishesAt: z.array(number.min(0)) }).optional(),
+  users: z.object({ withPassword: z.array(server), isSigned: z.boolean(), tokenTtlMs: z.number() }).optional(),
+  operator: z.object({ runbooks: z.array(z.enum(RUNBOOKS)), beginMs: number.min(0), probe: z.enum(["/readyz", "/health"]) }).optional(),
   isLeftDead: z.boolean().optional(),
   policies: z.array(z.array(z.enum(["majority", "shrinking"])).min(1)).optional(),
   slowness: z

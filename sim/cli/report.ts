@@ -1,11 +1,13 @@
 /** Formats a violation: the invariant, the run, its faults, the last messages, and the command that replays it. Pure. */
 import { formatDuration } from "../../src/base/quantities.js";
 import type { Failure } from "../cluster/monitor.js";
-import { describeScheduled, describeSlowness, describeTime, nameServer, nameServers } from "../narrate/words.js";
+import type { Heading } from "../narrate/recording.js";
+import { describeScheduled, describeSlowness, describeTime, nameInvariant, nameServer, nameServers } from "../narrate/words.js";
 import { modeOf, policiesOf } from "../scenario/policies.js";
 import { range } from "../scenario/random.js";
 import type { Scenario } from "../scenario/scenario.js";
 import type { SimOptions } from "./options.js";
+import { SIM } from "./simulator.js";
 
 /** Faults of a schedule that are listed. */
 const FAULTS_LISTED = 40;
@@ -49,15 +51,17 @@ export function renderReport(report: Report): string {
   ].join("\n");
 }
 
-/** `invariant 10`, or the name of a check. */
-export function nameInvariant(invariant: string): string {
-  return /^[0-9]/.test(invariant) ? `invariant ${invariant}` : invariant;
+/** The heading of a run's page. */
+export function headingOf(scenario: Scenario, origin: Pick<Heading, "command" | "revision">): Heading {
+  const facts = conditions(scenario).map((line) => line.trim());
+  const paragraphs = [`This is ${describeKind(scenario)}; ${facts.join("; ")}.`];
+  return { ...origin, title: `Seed ${scenario.seed}`, paragraphs, isStory: false };
 }
 
 /** The command that runs `seed` again as this command line ran it. */
 export function seedCommand(seed: number, options: SimOptions): string {
   const words = [
-    `npm run sim -- --seed ${seed}`,
+    `${SIM} --seed ${seed}`,
     ...(options.mutant === null ? [] : [`--mutant ${options.mutant}`]),
     ...(options.storm ? ["--storm"] : []),
     ...(options.minutes === null ? [] : [`--minutes ${options.minutes}`]),
@@ -68,8 +72,9 @@ export function seedCommand(seed: number, options: SimOptions): string {
   return words.join(" ");
 }
 
-function replayCommand(file: string): string {
-  return `npm run sim -- --replay ${/^[\w./-]+$/.test(file) ? file : `'${file}'`}`;
+/** The command that runs a replay file. */
+export function replayCommand(file: string): string {
+  return `${SIM} --replay ${/^[\w./-]+$/.test(file) ? file : `'${file}'`}`;
 }
 
 function describeKind({ name, servers, durationMs, workload, faults }: Scenario): string {
@@ -105,10 +110,17 @@ function describePolicies(scenario: Scenario): readonly string[] {
 function schedule(scenario: Scenario): readonly string[] {
   const faults = [...scenario.faults, ...scenario.held].sort((a, b) => a.at - b.at);
   const lines = faults.slice(0, FAULTS_LISTED).map((fault) => `  ${describeScheduled(fault)}`);
-  const { left, core, slowness = [] } = scenario;
   return [
     ...(lines.length === 0 ? ["  no faults"] : lines),
     ...(faults.length > FAULTS_LISTED ? [`  and ${faults.length - FAULTS_LISTED} more`] : []),
+    ...conditions(scenario),
+  ];
+}
+
+/** What holds for the whole run. */
+function conditions(scenario: Scenario): readonly string[] {
+  const { left, core, slowness = [] } = scenario;
+  return [
     ...slowness.map((slow) => `  at ${describeTime(slow.at * 1000)} s for good: ${describeSlowness(slow)}`),
     ...(left.length === 0 ? [] : [`  in the healing ${nameServers(left)} stay away; ${nameServers(core)} must be healthy`]),
     ...describePolicies(scenario),

@@ -1,8 +1,11 @@
-/** Runs a batch, a replay or a demonstration for `npm run sim`, prints the results and chooses the exit status. */
+/** Runs a batch, a replay, a story or a demonstration for `npm run sim`, prints the results and chooses the exit status. */
 
 import { EXIT } from "../../packages/client/src/ctl/frame/errors.js";
 import type { Flags } from "../../packages/client/src/ctl/frame/flags.js";
 import { type BatchTotals, newTotals } from "../batch.js";
+import { recordStory } from "../demos/stories.js";
+import { Recorder } from "../narrate/recorder.js";
+import { nameInvariant } from "../narrate/words.js";
 import type { Observer } from "../observer.js";
 import type { RunResult } from "../run.js";
 import type { DrawOptions } from "../scenario/draw.js";
@@ -10,11 +13,12 @@ import { modeOf } from "../scenario/policies.js";
 import type { Scenario } from "../scenario/scenario.js";
 import { investigate, narrate } from "./investigate.js";
 import { type SimOptions, simOptions } from "./options.js";
+import { PageFile } from "./page-file.js";
 import { makeProgress } from "./progress.js";
 import { readReplay } from "./replay-file.js";
-import { nameInvariant, renderReport, seedCommand } from "./report.js";
+import { headingOf, renderReport, replayCommand, seedCommand } from "./report.js";
 import { describeRevision } from "./revision.js";
-import { drain, loadSimulator, type Simulator } from "./simulator.js";
+import { drain, loadSimulator, SIM, type Simulator } from "./simulator.js";
 import { summarize } from "./summary.js";
 import { TraceFile } from "./trace-file.js";
 
@@ -25,14 +29,35 @@ export async function runSim(flags: Flags): Promise<number> {
     const { tellDemo } = await import("./demo.js");
     return tellDemo(options.demo, options.quorum, (line) => process.stdout.write(`${line}\n`));
   }
+  const file = options.html === null ? null : new PageFile(options.html);
+  if (options.story !== null && file !== null) {
+    const origin = { command: `${SIM} --story ${options.story}`, revision: describeRevision() };
+    const recording = await recordStory(options.story, { ...origin, drain, everything: options.pulse });
+    process.stderr.write(file.write(recording));
+    return recording.steps.some(({ kind }) => kind === "violation") ? EXIT.error : EXIT.ok;
+  }
+  const page = file === null ? null : pageOf(file, options);
   const trace = options.trace === null ? null : new TraceFile(options.trace);
   try {
     return options.replay === null
-      ? await new Batch(options, await loadSimulator(options.mutant), trace).run()
-      : await replay(options, options.replay, trace);
+      ? await new Batch(options, await loadSimulator(options.mutant), { trace, page }).run()
+      : await replay(options, options.replay, { trace, page });
   } finally {
     trace?.close();
   }
+}
+
+/** The files that a run is written to. */
+type Outputs = { readonly trace: TraceFile | null; readonly page: Page | null };
+type Page = { readonly recorder: Recorder; readonly write: (result: RunResult, command: string) => void };
+
+function pageOf(file: PageFile, { pulse, from }: SimOptions): Page {
+  const recorder = new Recorder({ everything: pulse, from: from === null ? undefined : from * 1_000_000 });
+  return {
+    recorder,
+    write: ({ scenario, violation }, command) =>
+      process.stderr.write(file.write(recorder.finish(headingOf(scenario, { command, revision: describeRevision() }), violation))),
+  };
 }
 
 /** The first Ctrl-C ends the batch; its summary is still printed. */
@@ -52,7 +77,7 @@ function interruption(): { readonly happened: Promise<"interrupted">; readonly i
 class Batch {
   private readonly options: SimOptions;
   private readonly simulator: Simulator;
-  private readonly trace: TraceFile | null;
+  private readonly outputs: Outputs;
   private readonly revision = describeRevision();
   private readonly interrupted = interruption();
   private readonly began = performance.now();
@@ -61,10 +86,10 @@ class Batch {
   /** The seeds that broke each invariant. */
   private readonly broken = new Map<string, number[]>();
 
-  constructor(options: SimOptions, simulator: Simulator, trace: TraceFile | null) {
+  constructor(options: SimOptions, simulator: Simulator, outputs: Outputs) {
     this.options = options;
     this.simulator = simulator;
-    this.trace = trace;
+    this.outputs = outputs;
     this.progress = makeProgress(process.stderr, options.seeds, () => performance.now());
   }
 
@@ -87,17 +112,19 @@ class Batch {
   }
 
   private observersOf(scenario: Scenario): readonly Observer[] {
-    const { trace } = this;
+    const { trace, page } = this.outputs;
     const { Narrator } = this.simulator;
+    const recorders = page === null ? [] : [page.recorder];
     if (trace === null) {
-      return [];
+      return recorders;
     }
     trace.add(`== seed ${scenario.seed}: ${scenario.name}, ${scenario.servers} servers`);
-    return [new Narrator({ sink: (line) => trace.add(line), everything: this.options.pulse })];
+    return [new Narrator({ sink: (line) => trace.add(line), everything: this.options.pulse }), ...recorders];
   }
 
   private async take(seed: number, result: RunResult, totals: BatchTotals): Promise<void> {
     this.totals = totals;
+    this.outputs.page?.write(result, seedCommand(seed, this.options));
     if (result.violation !== null) {
       const { invariant } = result.violation;
       this.broken.set(invariant, [...(this.broken.get(invariant) ?? []), seed]);
@@ -135,13 +162,13 @@ class Batch {
   private finish(): number {
     const { options, totals } = this;
     const isWhole = totals.seeds === options.seeds;
-    const { text, missing } = summarize(totals, options, {
+    const { text, missing, overused } = summarize(totals, options, {
       elapsedMs: performance.now() - this.began,
       isWhole,
       broken: this.broken,
     });
     process.stdout.write(options.json ? `${JSON.stringify(totalsAsJson(totals, missing, isWhole))}\n` : text);
-    if (totals.violations > 0 || missing.length > 0) {
+    if (totals.violations > 0 || missing.length > 0 || overused.length > 0) {
       return EXIT.error;
     }
     return isWhole ? EXIT.ok : EXIT.unhealthy;
@@ -193,13 +220,16 @@ function totalsAsJson(totals: BatchTotals, missing: readonly string[], isWhole: 
 }
 
 /** Runs the scenario of a file, and says whether it still breaks what it broke. */
-async function replay(options: SimOptions, path: string, trace: TraceFile | null): Promise<number> {
+async function replay(options: SimOptions, path: string, { trace, page }: Outputs): Promise<number> {
   const { scenario, invariant, mutant } = readReplay(path);
   const { result, narrator } = await narrate(
     await loadSimulator(mutant),
     scenario,
     trace === null ? {} : { sink: (line) => trace.add(line), everything: options.pulse },
+    page === null ? [] : [page.recorder],
   );
+  const command = replayCommand(path);
+  page?.write(result, command);
   const { violation } = result;
   if (options.json) {
     process.stdout.write(`${JSON.stringify(asJson(scenario.seed, result))}\n`);
@@ -207,7 +237,6 @@ async function replay(options: SimOptions, path: string, trace: TraceFile | null
     const was = invariant === null ? "" : ` It broke ${nameInvariant(invariant)} once.`;
     process.stdout.write(`No violation: ${path}, seed ${scenario.seed}, ${describeRevision()}.${was}\n`);
   } else {
-    const command = `npm run sim -- --replay ${path}`;
     const shared = { scenario, violation, revision: describeRevision(), command, shrunk: null };
     process.stdout.write(renderReport({ ...shared, transcript: narrator.last(), lines: narrator.total }));
   }

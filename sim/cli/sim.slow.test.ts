@@ -70,7 +70,8 @@ test("a violation: status 1, a report a person can read, and a file that replays
   assert.match(stdout, /\nTo replay the whole run: {3}npm run sim -- --seed 4 --mutant accepted-before-sync --minutes 0\.25 --servers 5\n/);
   const file = /To replay the shrunk run: {2}npm run sim -- --replay (\S+)\n/.exec(stdout)?.[1] ?? "";
   assert.ok(file.endsWith("synod-sim-4.json"), file);
-  const replayed = await sim(["--replay", file, "--trace", "replay.txt"]);
+  const replayed = await sim(["--replay", file, "--trace", "replay.txt", "--html", "replay.html"]);
+  assert.match(replayed.stderr, /^Wrote replay\.html: \d+ steps/);
   assert.equal(replayed.code, 1);
   assert.match(replayed.stdout, /\nViolation of invariant 14, seed 4, /);
   assert.match(readFileSync(join(folder, "replay.txt"), "utf8"), /n1 is started/);
@@ -86,6 +87,8 @@ test("a violation: status 1, a report a person can read, and a file that replays
     /^Error: --replay bad\.json is not a scenario: scenario\.servers .*\ntry: the file synod-sim-SEED\.json that a failing run wrote/,
   );
   assert.equal((await sim(["--replay", "nowhere.json"])).code, 6);
+  const unwritten = await sim(["--html", "nowhere/run.html"]);
+  assert.deepEqual([unwritten.code, unwritten.stdout], [6, ""]);
 });
 
 test("an interrupt ends with the summary, status 5", async () => {

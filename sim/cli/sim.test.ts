@@ -10,6 +10,7 @@ import { after, test } from "node:test";
 import { newTotals } from "../batch.js";
 import { COVERAGE_GATES, COVERAGE_SEEDS_MIN, RARE_SEEDS_MIN } from "../checkers/coverage.js";
 import { drawScenario } from "../scenario/draw.js";
+import { runExhaustive } from "./exhaustive.js";
 import { simOptions } from "./options.js";
 import { makeProgress } from "./progress.js";
 import { readReplay } from "./replay-file.js";
@@ -18,6 +19,11 @@ import { summarize } from "./summary.js";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-sim-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
+
+test("--exhaustive refuses an unknown family, and the flags of seeds", async () => {
+  await assert.rejects(runExhaustive({ exhaustive: "wipe" }), /--exhaustive is 'wipe', and must be ballots or /);
+  await assert.rejects(runExhaustive({ exhaustive: true, seed: "1" }), /takes no other flag than --mutant/);
+});
 
 test("wrong flags are named, with what would be right", () => {
   const cases: ReadonlyArray<readonly [Readonly<Record<string, unknown>>, RegExp]> = [
@@ -35,6 +41,14 @@ test("wrong flags are named, with what would be right", () => {
     [{ quorum: "live" }, /^--quorum goes with --demo/],
     [{ demo: "restart", seed: "1" }, /^--seed does not go with --demo/],
     [{ demo: "restart", replay: "f" }, /^--replay does not go with --demo/],
+    [{ html: "f", seeds: "2" }, /^--seeds does not go with --html/],
+    [{ html: "f", replay: "./f" }, /^--html names the file of --trace or --replay/],
+    [{ html: "f", demo: "partition" }, /^--html does not go with --demo/],
+    [{ html: "f", from: "soon" }, /^--from is 'soon', and must be a number/],
+    [{ from: "3" }, /^--from goes with --html/],
+    [{ story: "duel" }, /^--story needs --html/],
+    [{ story: "dual", html: "f" }, /^--story is 'dual', and must be basics or duel or partition$/],
+    [{ story: "duel", html: "f", seed: "1" }, /^--seed does not go with --story/],
     [{ replay: "f", faults: "drop" }, /^--faults does not go with --replay/],
   ];
   for (const [flags, message] of cases) {
@@ -48,6 +62,7 @@ test("flags and their defaults", () => {
   const { seed, seeds, shrink, faults, minutes, servers } = simOptions({});
   assert.deepEqual([seed, seeds, shrink, faults, minutes, servers], [1, 10, "auto", null, null, null]);
   assert.equal(simOptions({ seed: "7" }).seeds, 1, "a seed alone is run alone");
+  assert.equal(simOptions({ html: "f" }).seeds, 1);
   assert.equal(simOptions({ seed: "7", seeds: "3" }).seeds, 3);
   assert.equal(simOptions({ shrink: true }).shrink, "full");
   assert.equal(simOptions({ shrink: false }).shrink, "off");
@@ -103,6 +118,16 @@ test("a batch that never saw a case fails, where it is large enough to be judged
   assert.match(text, /\n {2}liveness: seeds 0 1 .* 19 and 2 more\n/);
   assert.deepEqual(missing, COVERAGE_GATES.slice(0, 1));
   assert.match(text, new RegExp(`Coverage: these cases were never seen: ${COVERAGE_GATES[0]}\n$`));
+});
+
+test("a batch fails if too many of its runs demanded nothing", () => {
+  const totals = { ...newTotals(), seeds: RARE_SEEDS_MIN };
+  const summary = () => summarize(totals, simOptions({}), { elapsedMs: 1000, isWhole: true, broken: new Map() });
+  totals.tally.add("nothing demanded", 15);
+  assert.deepEqual(summary().overused, []);
+  totals.tally.add("nothing demanded");
+  assert.equal(summary().overused.length, 1);
+  assert.match(summary().text, /Too many runs were excused: nothing demanded in 16 seeds, where 15 are allowed\.\n$/);
 });
 
 test("a report without shrinking lists the whole schedule, up to a bound", () => {

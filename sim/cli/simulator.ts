@@ -12,10 +12,13 @@ import * as real from "../simulator.js";
 export type Simulator = typeof real;
 
 const PLANTER = new URL("scripts/plant.js", pathToFileURL(PACKAGE_ROOT));
+/** How the user starts the simulator, for the commands that it prints. */
+export const SIM = "npm run sim --";
+
 type Planter = {
   /** `test` is null for bugs that the simulator finds. */
   readonly readBugs: () => ReadonlyArray<{ readonly name: string; readonly test: string | null }>;
-  readonly plantedSimulator: (name: string) => Promise<Simulator>;
+  readonly plantedSimulator: <Module>(name: string, entry?: string) => Promise<Module>;
 };
 
 /** The event loop gets a turn after this many drains, for signals and output. */
@@ -36,14 +39,16 @@ export function drain(): Promise<void> {
 
 /** The simulator of the program, or of a copy with the planted bug `mutant`. */
 export async function loadSimulator(mutant: string | null): Promise<Simulator> {
-  if (mutant === null) {
-    return real;
-  }
+  return mutant === null ? real : loadPlanted<Simulator>(mutant);
+}
+
+/** The simulator, or the module `entry`, with the planted bug `mutant`. The simulator is offered only the bugs that seeds find. */
+export async function loadPlanted<Module>(mutant: string, entry?: string): Promise<Module> {
   const { readBugs, plantedSimulator } = (await import(PLANTER.href)) as Planter;
-  const names = readBugs().flatMap(({ name, test }) => (test === null ? [name] : []));
+  const names = readBugs().flatMap(({ name, test }) => (test === null || entry !== undefined ? [name] : []));
   if (!names.includes(mutant)) {
     const meant = names.find((name) => name.startsWith(mutant)) ?? nearest(mutant, names) ?? names[0];
-    throw badArgument(`the simulator has no planted bug '${mutant}'; docs/MUTANTS.md lists them`, `npm run sim -- --mutant ${meant}`);
+    throw badArgument(`the simulator has no planted bug '${mutant}'; docs/MUTANTS.md lists them`, `${SIM} --mutant ${meant}`);
   }
-  return plantedSimulator(mutant);
+  return plantedSimulator<Module>(mutant, entry);
 }

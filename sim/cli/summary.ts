@@ -1,10 +1,10 @@
 /** Formats what a batch of seeds covered, and says whether that was enough. Pure. */
 import { width } from "../../packages/client/src/ctl/output/table.js";
 import type { BatchTotals } from "../batch.js";
-import { COVERAGE_SEEDS_MIN, missingCoverage } from "../checkers/coverage.js";
+import { COVERAGE_SEEDS_MIN, missingCoverage, overusedExcuses } from "../checkers/coverage.js";
+import { nameInvariant } from "../narrate/words.js";
 import { FAMILIES, type SimOptions } from "./options.js";
 import { describeSpeed, faultsOf } from "./progress.js";
-import { nameInvariant } from "./report.js";
 
 const COLUMNS = 3;
 const GAP = 4;
@@ -16,6 +16,8 @@ export type Summary = {
   readonly text: string;
   /** Cases that the batch ought to have seen and has not. */
   readonly missing: readonly string[];
+  /** Reasons to demand no service that were too frequent. */
+  readonly overused: readonly string[];
 };
 
 /** How a batch went. */
@@ -32,6 +34,7 @@ export function summarize(totals: BatchTotals, options: SimOptions, run: BatchRu
   const isSwarm = options.faults === null && options.servers === null && options.policy === null && !options.storm;
   const isJudged = isSwarm && run.isWhole && totals.seeds >= COVERAGE_SEEDS_MIN;
   const missing = isJudged ? missingCoverage(totals.tally, totals.seeds) : [];
+  const overused = isJudged ? overusedExcuses(totals.tally, totals.seeds) : [];
   const families = Object.keys(FAMILIES).map((family) => `${family} ${faultsOf(totals, family)}`);
   const text = [
     `${totals.seeds} seeds${run.isWhole ? "" : " (interrupted)"}, ${totals.violations === 0 ? "no violation" : `violations: ${totals.violations}`}`,
@@ -43,9 +46,10 @@ export function summarize(totals: BatchTotals, options: SimOptions, run: BatchRu
     ...grid(totals),
     "",
     verdict(isJudged, isSwarm, missing),
+    ...overused.map((text) => `Too many runs were excused: ${text}.`),
     "",
   ].join("\n");
-  return { text, missing };
+  return { text, missing, overused };
 }
 
 function listSeeds(seeds: readonly number[]): string {

@@ -38,11 +38,16 @@ export class TraceFile {
     try {
       return work();
     } catch (error) {
-      throw new CliError(`--trace ${this.path} cannot be written: ${error instanceof Error ? error.message : String(error)}`, {
-        exitCode: EXIT.io,
-        hint: "a file in a folder that can be written to, on a disk with room",
-        cause: error,
-      });
+      throw cannotWrite(`--trace ${this.path}`, error);
     }
   }
+}
+
+/** `file` is the flag with its value. */
+export function cannotWrite(file: string, error: unknown): CliError {
+  return new CliError(`${file} cannot be written: ${error instanceof Error ? error.message : String(error)}`, {
+    exitCode: EXIT.io,
+    hint: "a file in a folder that can be written to, on a disk with room",
+    cause: error,
+  });
 }

@@ -97,7 +97,8 @@ export class Census {
     if (genesis === undefined) {
       return true;
     }
-    const isFounded = decided > 0 || genesis.configuration.roster.every(({ address }) => history.founded.has(address));
+    const isFounded =
+      decided > 0 || history.ballots.size > 0 || genesis.configuration.roster.every(({ address }) => history.founded.has(address));
     return !isFounded && this.machines.some((machine) => machine.index !== index && this.identityOf(machine.index) !== UNASSIGNED);
   }
 

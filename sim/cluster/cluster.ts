@@ -29,7 +29,7 @@ import { Monitor } from "./monitor.js";
 export const SEGMENTS_KEPT = 8;
 
 /** The part of a scenario that describes the machines. */
-export type Layout = Pick<Scenario, "servers" | "spares" | "settings" | "speeds" | "policies" | "users">;
+export type Layout = Pick<Scenario, "servers" | "spares" | "settings" | "speeds" | "policies" | "users" | "priorities" | "leaseTiming">;
 
 /** The observers and the surroundings of a cluster. */
 export type ClusterOptions = {
@@ -41,6 +41,8 @@ export type ClusterOptions = {
   readonly history?: History;
   /** Selects the servers of another lineage, which the protocol checker ignores. Default: none. */
   readonly isOutsider?: (server: number) => boolean;
+  /** Selects the servers whose members were removed. Default: as the protocol checker saw it. */
+  readonly isRemoved?: (server: number) => boolean;
   /** Overrides what the scenario tells the servers. */
   readonly config?: Partial<ServerConfig>;
 };
@@ -60,7 +62,7 @@ export class Cluster {
   /** Who the ordinary clients are. */
   readonly caller: Caller;
 
-  constructor(scenario: Layout, prng: Prng, { world, observers, history, isOutsider, config }: ClusterOptions) {
+  constructor(scenario: Layout, prng: Prng, { world, observers, history, isOutsider, isRemoved, config }: ClusterOptions) {
     this.engine = world.engine;
     this.tally = world.tally;
     this.addresses = serverAddresses(scenario.servers + scenario.spares);
@@ -90,8 +92,9 @@ export class Cluster {
           address: own,
           config: { ...configOf(scenario, addresses, index), ...config },
           policies: config?.quorum === undefined ? policiesOf(scenario, index) : [config.quorum],
-          isRemoved: () => this.census.isRemoved(index),
+          isRemoved: () => isRemoved?.(index) ?? this.census.isRemoved(index),
           sessions: { ...SESSION_LIMITS, sessions: scenario.settings.sessionsMax },
+          leaseTiming: scenario.leaseTiming,
           engine,
           network: this.network,
           disk: new SimDisk({
@@ -194,16 +197,22 @@ export class Cluster {
   }
 }
 
-function configOf({ settings, servers }: Layout, addresses: readonly Address[], index: number): Omit<ServerConfig, "quorum"> {
+function configOf(
+  { settings, servers, users, priorities }: Layout,
+  addresses: readonly Address[],
+  index: number,
+): Omit<ServerConfig, "quorum"> {
   const defaults = Object.fromEntries(Object.entries(LIMITS).map(([name, limit]) => [name, limit.default])) as {
     -readonly [K in keyof typeof LIMITS]: number;
   };
   return {
     ...defaults,
+    foundingWaitMs: 0,
     maxMemoryBytes: LIMITS.maxMemoryBytes.max,
     isSet: { quotaBytes: true, historyMaxAgeMs: false, historyMaxBytes: true },
     ...settings,
     keepBytes: SEGMENTS_KEPT * settings.segmentBytes,
+    coordinatorPriority: priorities?.byMachine[index] ?? 0,
     join: [],
     electable: true,
     version: "simulated",
@@ -214,6 +223,7 @@ function configOf({ settings, servers }: Layout, addresses: readonly Address[], 
     metricsListen: [],
     metricsTlsListen: [],
     clientUrls: [],
+    peerUrls: [],
     allowedHosts: [],
     logFile: null,
     name: `n${index + 1}`,
@@ -221,18 +231,21 @@ function configOf({ settings, servers }: Layout, addresses: readonly Address[], 
     replicas: index < servers ? addresses.slice(0, servers) : addresses.slice(index, index + 1),
     warnings: [],
     dataDir: "/data",
+    dataLayout: "flat",
     secretFile: "",
     secret: null,
     clientCertificate: null,
     peerCertificate: null,
     ...{ cipherSuites: null, selfSigned: "false", tlsMinVersion: "TLS1.2", tlsMaxVersion: "TLS1.3" },
-    ...{ rootPassword: null, rootPasswordFile: null, jwtKey: null, jwtPublicKey: null, auditLog: null, peerNames: null },
-    jwtMethod: "none",
+    ...{ rootPassword: null, rootPasswordFile: null, jwtKey: null, jwtPublicKey: null, peerNames: null },
+    jwtMethod: users?.isSigned === true ? "HS256" : "none",
+    tokenTtlMs: users?.tokenTtlMs ?? defaults.tokenTtlMs,
     certUsers: "true",
     openMemberList: "false",
     forceNewCluster: "false",
     adminFrom: "loopback",
-    auditWrites: "false",
+    auditLog: users === undefined ? null : "/audit.log",
+    auditWrites: "true",
     plainText: true,
     logLevel: "info",
     logFormat: "json",

@@ -2,9 +2,8 @@
  * The goals of the healing: which servers must become healthy, and when the membership is final. Returned servers must be members and vote,
  * and under `shrinking` lost servers must not vote.
  */
-import { isOwnDiskSlow } from "../../src/paxos/membership/fitness.js";
 import type { Configuration } from "../../src/paxos/terms/configuration.js";
-import type { Address, ReplicaId } from "../../src/paxos/terms/ids.js";
+import type { ReplicaId } from "../../src/paxos/terms/ids.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Scenario } from "../scenario/scenario.js";
 import { stepMs } from "../scenario/slowness.js";
@@ -46,8 +45,12 @@ export function coreOf({ cluster, scenario, left }: HealingContext): readonly nu
   if (scenario.held.length > 0) {
     return scenario.core;
   }
+  const { census } = cluster;
+  // Under `majority` a member serves once it votes (PROTOCOL §5.6), and a `shrinking` coordinator without autopilot gives no votes.
+  const awaitsOperator = ({ index, policy }: Machine): boolean =>
+    policy === "majority" && !census.isVoter(index) && scenario.settings.removeAfterMs === 0 && census.mayRunWith("shrinking");
   return cluster.machines
-    .filter((machine) => !left.includes(machine.index) && isWhole(machine) && cluster.census.isMember(machine.index))
+    .filter((machine) => !left.includes(machine.index) && isWhole(machine) && census.isMember(machine.index) && !awaitsOperator(machine))
     .map(({ index }) => index);
 }
 
@@ -79,7 +82,10 @@ function backlogMs({ scenario, clients }: HealingContext): number {
  * Whether a change of the members has left `servers` without a quorum, through no fault of the coordinator: it could not yet know that the
  * others had failed. Under `majority` that may happen later too, because a server that is heard gets a vote that nothing takes back.
  */
-export function isOutvoted({ cluster: { census }, hasChangedLate }: HealingContext, servers: readonly number[]): boolean {
+export function isOutvoted({ cluster: { census }, scenario, hasChangedLate }: HealingContext, servers: readonly number[]): boolean {
+  if (scenario.held.length > 0) {
+    return false; // under a lasting partition the core is only those who reach a quorum, and is none itself
+  }
   return !census.isQuorum(({ index }) => servers.includes(index)) && (census.mayRunWith("majority") || !hasChangedLate());
 }
 
@@ -173,25 +179,32 @@ function isChanging(cluster: Cluster): boolean {
  */
 function mayKeepItsVote(cluster: Cluster, { index, isFailing, isStarved, isHung }: Machine): boolean {
   const coordinator = cluster.coordinator();
-  const server = coordinator === null ? null : cluster.server(coordinator);
-  const live = (): readonly Address[] => server?.replicaStatus().live ?? [];
+  const timings = coordinator === null ? undefined : cluster.protocol.timingsOf(coordinator);
   return (
     isFailing ||
-    ((isStarved || isHung) && server !== null && isOwnDiskSlow(server.replicaState)) ||
+    ((isStarved || isHung) && timings?.isDiskSlow === true) ||
     (isStarved && coordinator === index) ||
-    (isHung && coordinator !== null && !live().includes(cluster.census.addressOf(index)))
+    (isHung && timings?.maySuspect(cluster.census.identityOf(index)) === true)
   );
 }
 
 /** The time limit for the membership to become final. Changes run in turn, and a server that often lost its vote waits longer. */
 export function restMs({ cluster, scenario }: HealingContext): number {
   const { removeAfterMs, stableMs } = scenario.settings;
-  let times = 1;
-  for (const { server } of cluster.machines) {
-    for (const flap of server?.replicaState.membership.flaps.values() ?? []) {
-      times = Math.max(times, flap.times + 1);
-    }
-  }
+  const times = 1 + mostVotesLost(cluster);
   const stable = Math.min(stableMs * 2 ** Math.min(times, 16), Math.max(STABLE_MS_MAX, stableMs));
   return REST_SLACK_MS + 2 * removeAfterMs + 2 * stable + 2 * cluster.machines.length * (removeAfterMs / 2 + CHANGE_MS);
+}
+
+/** How often one member has lost its vote at most, by the decided log. */
+function mostVotesLost({ protocol }: Cluster): number {
+  const lost = new Map<ReplicaId, number>();
+  let before: readonly ReplicaId[] = [];
+  for (const { configuration } of protocol.history.configurations) {
+    for (const voter of before.filter((one) => !configuration.voters.includes(one))) {
+      lost.set(voter, (lost.get(voter) ?? 0) + 1);
+    }
+    before = configuration.voters;
+  }
+  return Math.max(0, ...lost.values());
 }

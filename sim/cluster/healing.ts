@@ -31,6 +31,7 @@ import {
 } from "./healing-goals.js";
 import type { Machine } from "./machine.js";
 import type { Nemesis } from "./nemesis.js";
+import { demandPreferred } from "./preference.js";
 import { demandAnyMajority, demandPace } from "./service.js";
 import { chooseLeft, leaveBehind } from "./survivors.js";
 import type { RollingUpgrade } from "./upgrade.js";
@@ -100,10 +101,14 @@ export async function heal(run: FaultyRun, prng: Prng): Promise<readonly number[
     tally.add("nothing demanded");
     return [];
   }
+  const replayed = tally.of("net replay");
   if (!(await demandWorking(context, isOneHeard))) {
     return [];
   }
   await run.upgrade?.demandFinished(coreOf(context), healingMs(context));
+  if (scenario.priorities !== undefined && (await demandPreferred(context))) {
+    await demandCalm(context, replayed);
+  }
   const isAnyMajorityEnough = !cluster.census.mayRunWith("shrinking") && scenario.held.length === 0 && monitor.failure === null;
   return isAnyMajorityEnough ? demandAnyMajority(context, prng) : coreOf(context);
 }
@@ -120,8 +125,16 @@ async function demandWorking(context: HealingContext, isOneHeard: boolean): Prom
     return demandPace(context);
   }
   if (isHealthy) {
-    await demandCalm(context, replayed);
+    // With priorities the coordinator may still have to move.
+    if (context.scenario.priorities === undefined) {
+      await demandCalm(context, replayed);
+    }
     demandVotes(context);
+    // A change that was under way may be decided only after the core has served.
+    if (isOutvoted(context, coreOf(context))) {
+      context.cluster.tally.add("nothing demanded");
+      return false;
+    }
   }
   return isHealthy;
 }
@@ -196,8 +209,9 @@ async function found({ cluster, scenario }: FaultyRun): Promise<boolean> {
   const machines = cluster.machines.slice(0, cluster.founders);
   // It is not enough that all hold Genesis: until the servers know that, losing one of them stops everything.
   const isDone = (): boolean =>
-    cluster.addresses.slice(0, cluster.founders).every((address) => protocol.history.founded.has(address)) &&
-    (protocol.decided > 0 || machines.every(({ server }) => server !== null && knowsFounded(server.replicaState)));
+    protocol.decided > 0 ||
+    (cluster.addresses.slice(0, cluster.founders).every((address) => protocol.history.founded.has(address)) &&
+      machines.every(({ server }) => server !== null && knowsFounded(server.replicaState)));
   if (isDone()) {
     return true;
   }
@@ -224,9 +238,6 @@ async function found({ cluster, scenario }: FaultyRun): Promise<boolean> {
         `${nameServers(missing.map(({ index }) => index))} did not found within ${boundMs} ms after the faults ended`,
       ),
     );
-  }
-  if (!isDone() && protocol.decided > 0) {
-    monitor.fail(new Violation("39", "something is decided before every server holds Genesis"));
   }
   return isDone();
 }

@@ -43,6 +43,11 @@ export class MachineClock {
     this.wallOffset += byMs * MICROS_A_MILLI;
   }
 
+  /** Machines that do this show the same time of day. */
+  synchronizeWall(): void {
+    this.wallOffset = 0;
+  }
+
   /** The monotonic clock stands still until every suspension was followed by a `wake`. */
   suspend(): void {
     this.rebase();

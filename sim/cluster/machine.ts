@@ -2,22 +2,26 @@
  * One simulated machine: a disk, clocks, and at most one process, which is the production server on the production storage. It must never
  * hide a failure of that process: one without a cause is a violation.
  */
+
+import type { ClientServices } from "../../src/api/services.js";
 import { present } from "../../src/base/assert.js";
-import { nextU32, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { KvStore } from "../../src/kv/kv-store.js";
+import { nextChance, nextU32, type Prng, splitPrng } from "../../src/base/prng.js";
+import type { LeaseTiming } from "../../src/kv/leases/beats.js";
 import type { SessionLimits } from "../../src/kv/sessions/session-table.js";
-import { Store } from "../../src/kv/store.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
+import { durableDecided } from "../../src/paxos/terms/record.js";
+import type { Clock } from "../../src/ports/clock.js";
 import type { PeerEvents } from "../../src/ports/peer-network.js";
 import type { ServerConfig } from "../../src/server/config.js";
 import { EXIT_STATUS } from "../../src/server/lifecycle/exit-status.js";
+import { loadServer } from "../../src/server/lifecycle/start.js";
 import type { Logger } from "../../src/server/logger.js";
-import { Server } from "../../src/server/server.js";
-import { loadStore } from "../../src/server/upkeep/load-store.js";
-import { replayStored } from "../../src/server/upkeep/replay.js";
+import type { Server } from "../../src/server/server.js";
 import { openStorage, type Storage } from "../../src/storage/storage.js";
 import { StorageFailure } from "../../src/storage/storage-failure.js";
+import { ClientPort } from "../api/port.js";
+import { startServices } from "../api/services.js";
 import type { Beginning } from "../checkers/paxos/protocol.js";
 import type { SimDisk } from "../disk/sim-disk.js";
 import { SimFileSystem } from "../disk/sim-file-system.js";
@@ -36,6 +40,8 @@ export const DIRECTORY = "/data";
 const CARRIES_VALUES: ReadonlySet<Message["kind"]> = new Set(["propose", "catchUpReply", "snapshotChunk"]);
 /** The cause of death after a planned crash. */
 export const CRASHED = "crashes at a boundary";
+/** The share of restarts that replay slowly: a few batches in each turn, and the first `turns` take time. */
+const SLOW_REPLAY = { chance: 0.5, turnUnits: 30, turnMs: 10, turns: 40 } as const;
 
 /** The server's settings, and the parts of the cluster that it uses. */
 export type MachineOptions = {
@@ -48,6 +54,7 @@ export type MachineOptions = {
   readonly isRemoved: () => boolean;
   /** Limits of the state machine. */
   readonly sessions: SessionLimits;
+  readonly leaseTiming?: LeaseTiming | undefined;
   readonly engine: Engine;
   readonly network: SimNetwork;
   readonly disk: SimDisk;
@@ -71,6 +78,8 @@ export class Machine {
   private policies: readonly Policy[];
   private current: Host | null = null;
   private running: Server | null = null;
+  /** Where clients call; null while the server does not listen. */
+  port: ClientPort<ClientServices> | null = null;
   /** Why it cannot be started again; null while it can. */
   unusable: string | null = null;
   /** The members that the server asks when it joins; empty for a founder. */
@@ -89,6 +98,8 @@ export class Machine {
   delayOf: (from: Address, message: Message) => number | "lost" = () => 0;
   /** Called whenever the process has died. */
   onDeath: (how: string) => void = () => {};
+  /** Called when the server finds that it must not use its disk. */
+  onQuarantined: (server: Server) => void = () => {};
   /** Settings that a test has changed for the next start. */
   overrides: Partial<ServerConfig> = {};
 
@@ -210,7 +221,7 @@ export class Machine {
   }
 
   private async boot(host: Host): Promise<void> {
-    const { config, engine } = this.options;
+    const { config } = this.options;
     const clock = this.clock.portOf(host);
     const storage = await openStorage({
       fileSystem: new SimFileSystem(this.disk, host),
@@ -225,23 +236,11 @@ export class Machine {
     if (storage.warnings.length > 0) {
       this.options.tally.add("recovery with warnings", storage.warnings.length);
     }
-    const { sessions } = this.options;
-    const { snapshot } = storage.durable;
-    const store = snapshot === null ? Store.empty(sessions) : await loadStore(storage.snapshots, snapshot, Store.restore(sessions));
-    const { appliedSlot } = store;
-    await replayStored(store, storage, DIRECTORY);
-    if (store.appliedSlot > appliedSlot) {
-      this.options.tally.add("log replayed from disk");
-    }
-    if (!host.alive) {
-      return;
-    }
-    engine.stir();
-    await this.serve(host, storage, store);
+    await this.serve(host, storage);
   }
 
-  private async serve(host: Host, storage: Storage, store: KvStore): Promise<void> {
-    const { network, monitor, address, index } = this.options;
+  private async serve(host: Host, storage: Storage): Promise<void> {
+    const { network, monitor, address, index, engine, sessions, tally } = this.options;
     const { join, policy } = this;
     const told = {
       ...this.options.config,
@@ -252,9 +251,11 @@ export class Machine {
     };
     const config = join.length === 0 ? told : { ...told, replicas: [address], join };
     const port = network.portOf(host, address);
-    const server = new Server({
+    const { server, config: loaded } = await loadServer({
       config,
-      clock: this.clock.portOf(host),
+      sessions,
+      leaseTiming: this.options.leaseTiming,
+      ...(this.life > 1 && nextChance(this.prng, SLOW_REPLAY.chance) ? this.slowReplay(host) : { clock: this.clock.portOf(host) }),
       random: { bytes: (count) => this.bytes(count) },
       network: {
         dial: (peer) => port.dial(peer),
@@ -285,20 +286,56 @@ export class Machine {
         step: (event, effects) => monitor.stepped(index, event, effects),
       },
       rootPasswordHash: this.rootPasswordHash,
-      durable: storage.durable,
-      store,
-      restore: () => Store.restore(this.options.sessions),
       onLeaving: () => {},
       onStuck: () => this.ended(host, "is ended by force, because its disk lets nothing be closed", null),
+      onQuarantined: () => this.onQuarantined(server),
       onFatal: (status) => this.ended(host, `ends with exit status ${status}`, status),
     });
+    if (!host.alive) {
+      return;
+    }
+    if (server.store.appliedSlot > (storage.durable.snapshot?.index ?? 0)) {
+      tally.add("log replayed from disk");
+    }
+    engine.stir();
     this.fail = (failing, failure) => failing === host && server.fatal(failure);
     this.running = server;
+    this.listen(host, server, loaded, durableDecided(storage.durable));
     this.options.onServer(server, { durable: storage.durable, past: { ...this.disk.past, forgetful: this.disk.forgetful }, policy });
     await server.start();
   }
 
+  private listen(host: Host, server: Server, config: ServerConfig, appliedBefore: number): void {
+    const { engine, monitor } = this.options;
+    const onAudit = (lines: string): void => {
+      if (host.alive) {
+        monitor.tell((observer) => observer.audited?.(engine.now, this.index, lines));
+      }
+    };
+    const random = { bytes: (count: number) => this.bytes(count) };
+    const services = startServices({ server, config, random, log: this.sink, appliedBefore, onAudit });
+    this.port = new ClientPort({ engine, host, clock: server.clock, services, fail: (error) => monitor.fail(error) });
+  }
+
+  /** Work takes no virtual time, so no client would meet a server that replays its log. In this life the turns of the replay take time. */
+  private slowReplay(host: Host): { readonly clock: Clock; readonly turnUnits: number } {
+    const clock = this.clock.portOf(host);
+    let turns = SLOW_REPLAY.turns;
+    const endOfTurn = (work: () => void): void => {
+      if (this.running?.knowledge.has("own-log") === false && turns-- > 0) {
+        clock.after(SLOW_REPLAY.turnMs, work);
+      } else {
+        clock.endOfTurn(work);
+      }
+    };
+    return { clock: { ...clock, endOfTurn }, turnUnits: SLOW_REPLAY.turnUnits };
+  }
+
   private filtered(host: Host, events: PeerEvents): PeerEvents {
+    const deliver: PeerEvents["onMessage"] = (peer, header, message) => {
+      this.options.monitor.delivered(this.index, peer, message);
+      events.onMessage(peer, header, message);
+    };
     return {
       onConnected: (peer) => events.onConnected(peer),
       onGone: (peer) => events.onGone(peer),
@@ -306,9 +343,9 @@ export class Machine {
       onMessage: (peer, header, message) => {
         const delayMs = this.isStarved && CARRIES_VALUES.has(message.kind) ? "lost" : this.delayOf(peer, message);
         if (delayMs === 0) {
-          events.onMessage(peer, header, message);
+          deliver(peer, header, message);
         } else if (delayMs !== "lost") {
-          host.after(delayMs * MICROS_A_MILLI, () => events.onMessage(peer, header, message));
+          host.after(delayMs * MICROS_A_MILLI, () => deliver(peer, header, message));
         }
       },
     };
@@ -366,6 +403,8 @@ export class Machine {
     const { engine, network, monitor, tally } = this.options;
     this.current = null;
     this.running = null;
+    this.port?.close();
+    this.port = null;
     this.fail = (_, failure) => this.refuse(failure);
     network.left(this.index);
     this.disk.left();

@@ -21,6 +21,7 @@ export class Monitor {
   /** The observers of the frequent events. */
   private readonly ofSteps: readonly Observer[];
   private readonly ofSends: readonly Observer[];
+  private readonly ofDeliveries: readonly Observer[];
   private readonly ofSyncs: readonly Observer[];
   private first: Failure | null = null;
 
@@ -29,6 +30,7 @@ export class Monitor {
     this.observers = observers;
     this.ofSteps = observers.filter((observer) => observer.stepped !== undefined);
     this.ofSends = observers.filter((observer) => observer.sent !== undefined);
+    this.ofDeliveries = observers.filter((observer) => observer.delivered !== undefined);
     this.ofSyncs = observers.filter((observer) => observer.synced !== undefined);
   }
 
@@ -68,6 +70,16 @@ export class Monitor {
     for (const observer of this.ofSends) {
       try {
         observer.sent?.(this.engine.now, server, to, header, message);
+      } catch (error) {
+        this.fail(error);
+      }
+    }
+  }
+
+  delivered(server: number, from: Address, message: Message): void {
+    for (const observer of this.ofDeliveries) {
+      try {
+        observer.delivered?.(this.engine.now, server, from, message);
       } catch (error) {
         this.fail(error);
       }

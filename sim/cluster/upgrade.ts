@@ -6,10 +6,10 @@ import { utf8Encode } from "../../src/base/utf8.js";
 import type { Command } from "../../src/kv/operations/command.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Message } from "../../src/paxos/terms/message.js";
-import { isNew, isPinned, LevelChecker } from "../checkers/levels.js";
+import { LevelChecker, OldBuild } from "../checkers/levels.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { type Observer, Violation } from "../observer.js";
-import { NEW_BUILD, OLD_BUILD, type Upgrade } from "../scenario/scenario.js";
+import { NEW_BUILD, type Upgrade } from "../scenario/scenario.js";
 import type { Cluster } from "./cluster.js";
 import type { Machine } from "./machine.js";
 
@@ -17,7 +17,7 @@ import type { Machine } from "./machine.js";
 const TIMEOUT_MS = 5000;
 const AGAIN_MS = 500;
 
-/** A transaction with one compare more than the old level allows. It changes nothing. */
+/** A transaction with one compare more than level 9 allows. It changes nothing. */
 const WIDE_TXN: Command = {
   kind: "txn",
   compares: Array.from({ length: 129 }, () => ({ result: "equal", key: utf8Encode("wide"), target: "create", operand: 0n })),
@@ -30,6 +30,7 @@ export class RollingUpgrade {
   readonly observers: readonly Observer[];
   private readonly upgrade: Upgrade;
   private readonly cluster: () => Cluster;
+  private readonly old: OldBuild;
   private readonly checker: LevelChecker;
   private isOver = false;
   private isFinished = false;
@@ -38,7 +39,8 @@ export class RollingUpgrade {
   constructor(upgrade: Upgrade, cluster: () => Cluster) {
     this.upgrade = upgrade;
     this.cluster = cluster;
-    this.checker = new LevelChecker(cluster);
+    this.old = new OldBuild(Math.min(NEW_BUILD - 1, ...upgrade.builds.flat()));
+    this.checker = new LevelChecker(cluster, this.old);
     this.observers = [{ started: (_at, server, life) => this.install(cluster().machine(server), life) }, this.checker];
   }
 
@@ -57,7 +59,7 @@ export class RollingUpgrade {
   end(): void {
     this.isOver = true;
     for (const machine of this.cluster().machines) {
-      if (machine.host !== null && machine.levelMax === OLD_BUILD) {
+      if (machine.host !== null && machine.levelMax === this.old.level) {
         machine.kill();
         machine.start();
       }
@@ -86,18 +88,18 @@ export class RollingUpgrade {
   /** Chooses the build of a life that begins. */
   private install(machine: Machine, life: number): void {
     const lives = this.upgrade.builds[machine.index] ?? [];
-    const isOld = !this.isOver && lives[life - 1] === OLD_BUILD && !isPinned(machine, "now");
-    if (life > 1 && isOld !== (machine.levelMax === OLD_BUILD)) {
+    const isOld = !this.isOver && lives[life - 1] === this.old.level && !this.old.isPinned(machine, "now");
+    if (life > 1 && isOld !== (machine.levelMax === this.old.level)) {
       this.cluster().tally.add(isOld ? "build rolled back" : "build upgraded");
     }
-    machine.levelMax = isOld ? OLD_BUILD : NEW_BUILD;
+    machine.levelMax = isOld ? this.old.level : NEW_BUILD;
     const refused = new Set<Address>();
     machine.delayOf = (from, message) => (isOld && !this.reads(machine, message, from, refused) ? "lost" : 0);
   }
 
   /** Whether the old build gets `message`. It has `refused` the streams whose Hello it could not read. */
   private reads(machine: Machine, message: Message, from: Address, refused: Set<Address>): boolean {
-    const isUnreadable = isNew(message);
+    const isUnreadable = this.old.isNew(message);
     if (message.kind === "hello") {
       refused[isUnreadable ? "add" : "delete"](from);
     }
@@ -115,8 +117,8 @@ export class RollingUpgrade {
   private tryFinish(via: Machine | undefined): void {
     const { engine, tally, monitor, census } = this.cluster();
     const server = via?.server;
-    const demandRaised = (what: string): void => {
-      if (!isNew(census.configuration)) {
+    const demandLevel = (level: number, what: string): void => {
+      if ((census.configuration?.level ?? 9) < level) {
         monitor.fail(new Violation("level", `${what}, and the cluster is at the old level`));
       }
     };
@@ -126,7 +128,7 @@ export class RollingUpgrade {
         {
           deadline: server.nowMicros() + TIMEOUT_MS * MICROS_A_MILLI,
           done: ({ kind }) => {
-            demandRaised("a command of the new level is in the log");
+            demandLevel(10, "a command of level 10 is in the log");
             this.isWideTaken ||= kind === "txn";
           },
           fail: ({ code }) => code === "old-level" && tally.add("command above the level refused"),
@@ -137,7 +139,7 @@ export class RollingUpgrade {
       server?.change({ kind: "raiseLevel", level: NEW_BUILD }, TIMEOUT_MS).then(({ ok }) => {
         tally.add(`raiseLevel ${ok ? "done" : "not done"}`);
         if (ok) {
-          demandRaised("an operator is told that the upgrade is finished");
+          demandLevel(NEW_BUILD, "an operator is told that the upgrade is finished");
           this.isFinished = true;
         }
       });

@@ -25,14 +25,14 @@ export type Step = At &
     | { readonly kind: "look"; readonly key: string }
   );
 
-/** A scenario with its script and commentary. */
-export type Demo = {
+/** A scenario with the requests and remarks of its script, in order of `at`. */
+export type Script = { readonly scenario: Scenario; readonly steps: readonly Step[] };
+
+/** A script with its commentary. */
+export type Demo = Script & {
   readonly name: string;
   /** The introduction. */
   readonly about: string;
-  readonly scenario: Scenario;
-  /** In order of `at`. */
-  readonly steps: readonly Step[];
   /** The conclusion under each rule. */
   readonly moral: Readonly<Record<QuorumRule, string>>;
 };

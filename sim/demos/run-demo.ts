@@ -7,15 +7,20 @@ import { seedPrng, splitPrng } from "../../src/base/prng.js";
 import { newFound } from "../../src/kv/model.js";
 import { checkHistory } from "../../src/linearizability/check.js";
 import type { Operation } from "../../src/linearizability/operation.js";
+import { ApiClient } from "../api/client.js";
 import { Cluster } from "../cluster/cluster.js";
+import type { Failure } from "../cluster/monitor.js";
 import { Nemesis } from "../cluster/nemesis.js";
 import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
 import { Tally } from "../engine/tally.js";
 import { describeAnswer, describeTime, nameServer, withNames } from "../narrate/words.js";
+import type { Observer } from "../observer.js";
 import { serverAddresses } from "../scenario/addresses.js";
-import { attempt } from "../workload/attempt.js";
+import { attempt, operationsOf } from "../workload/attempt.js";
+import type { Request } from "../workload/kv-messages.js";
+import { partsAnswered, partsAsked } from "../workload/parts.js";
 import { labelOf, textBytes } from "../workload/texts.js";
-import type { Demo, QuorumRule, Step } from "./demo.js";
+import type { Demo, QuorumRule, Script, Step } from "./demo.js";
 import { DemoNarrator, wrap } from "./demo-narrator.js";
 import { PARTITION } from "./partition.js";
 import { RESTART } from "./restart.js";
@@ -35,8 +40,6 @@ export type DemoOptions = {
 export type DemoEnd = { readonly isLinearizable: boolean; readonly disagreement: number | null };
 
 const START_MS = 500;
-/** A client waits this much longer than the timeout that it gave the server. */
-const GRACE_MS = 500;
 const TEXT_WIDTH = 110;
 
 /** A short glossary for the reader. */
@@ -60,14 +63,19 @@ export async function runDemo(demo: Demo, options: DemoOptions): Promise<DemoEnd
   return { isLinearizable, disagreement: run.narrator.disagreement };
 }
 
+/** Runs a script for `observer`, which hears its remarks as `operated`. Resolves to the first violation, if there is one. */
+export function runScript(script: Script, drain: () => Promise<void>, observer: Observer): Promise<Failure | null> {
+  return new DemoRun(script, { rule: "majority", drain, say: () => {} }, [observer]).run();
+}
+
 class DemoRun {
   readonly history: Operation[] = [];
   readonly narrator: DemoNarrator;
-  private readonly demo: Demo;
+  private readonly demo: Script;
   private readonly rule: QuorumRule;
   private readonly cluster: Cluster;
 
-  constructor(demo: Demo, { rule, drain, say }: DemoOptions) {
+  constructor(demo: Script, { rule, drain, say }: DemoOptions, observers: readonly Observer[] = []) {
     this.demo = demo;
     this.rule = rule;
     this.narrator = new DemoNarrator({
@@ -78,11 +86,11 @@ class DemoRun {
     });
     this.cluster = new Cluster(demo.scenario, seedPrng(demo.scenario.seed), {
       world: { engine: new Engine(drain), tally: new Tally() },
-      observers: [this.narrator],
+      observers: [this.narrator, ...observers],
     });
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<Failure | null> {
     const { cluster, demo } = this;
     const { engine } = cluster;
     const nemesis = new Nemesis(cluster, demo.scenario);
@@ -92,6 +100,7 @@ class DemoRun {
     }
     await engine.run(demo.scenario.durationMs * MICROS_A_MILLI);
     nemesis.end();
+    return cluster.monitor.failure;
   }
 
   private take(step: Step): void {
@@ -118,34 +127,34 @@ class DemoRun {
   }
 
   private tell(text: string, mark = ""): void {
-    this.narrator.tell(this.cluster.engine.now, text, mark);
+    const { engine, monitor } = this.cluster;
+    this.narrator.tell(engine.now, text, mark);
+    monitor.tell((observer) => observer.operated?.(engine.now, text));
   }
 
   private ask({ client, server, key, input }: Extract<Step, { kind: "ask" }>): void {
     const { cluster } = this;
     const { engine } = cluster;
     const start = engine.now;
-    const value = input.op === "put" ? textBytes(input.value, 0) : null;
-    const timeout = this.demo.scenario.workload.timeoutMs * MICROS_A_MILLI;
-    const timeouts = { server: timeout, client: timeout + GRACE_MS * MICROS_A_MILLI };
+    const api = new ApiClient(cluster);
+    const bytes = textBytes(key, 0);
+    const keys = [{ name: key, bytes }];
+    const request: Request = {
+      operation:
+        input.op === "put"
+          ? { kind: "put", key: bytes, value: textBytes(input.value, 0) }
+          : { kind: input.op === "delete" ? "deleteRange" : "range", key: bytes },
+    };
+    const asked = partsAsked(request, keys);
     cluster.monitor.tell((observer) => observer.asked?.(start, client, server, key, input));
-    const request = { key: textBytes(key, 0), input, value, expected: null };
-    attempt(cluster, request, { server, timeouts, number: null }, (answer) => {
-      const outcome = answer.kind === "ok" || answer.kind === "unknown" ? answer.kind : "fail";
-      const operation: Operation = {
-        client,
-        server,
-        key,
-        input,
-        start,
-        end: outcome === "unknown" ? null : engine.now,
-        outcome,
-        output: answer.kind === "ok" ? answer.output : null,
-      };
-      this.history.push(operation);
-      cluster.monitor.tell((observer) => observer.answered?.(engine.now, operation));
+    api.spawn(async () => {
+      const answer = await attempt(api, request, { server, options: { deadlineMs: this.demo.scenario.workload.timeoutMs }, number: null });
+      const parts = answer.kind === "ok" ? partsAnswered(request, asked, answer.result, keys) : asked;
+      for (const operation of operationsOf(parts, answer, { client, server, start, end: engine.now })) {
+        this.history.push(operation);
+        cluster.monitor.tell((observer) => observer.answered?.(engine.now, operation));
+      }
     });
-    engine.stir();
   }
 
   private tellStatus(index: number): void {

@@ -40,9 +40,13 @@ export type Origin = {
   readonly seq: number;
   readonly firstUnacked: number;
   readonly signature?: Signature;
+  /** Whether it follows another request of its group. A group uses its session once, at its start (PROTOCOL §5.1). */
+  readonly continuesGroup?: boolean;
 };
 
 const UNSIGNED: Signature = { caller: NOBODY, passwordStamp: 0 };
+
+const oldestOf = (sessions: readonly Session[]): Session | undefined => sessions.toSorted((a, b) => a.lastUse - b.lastUse)[0];
 
 /** Answers every command and every range as the store must. */
 export class Model {
@@ -55,6 +59,8 @@ export class Model {
   readonly leases = new Map<LeaseId, number>();
   /** Requests that ran, were answered from their session, or were turned away by it; and sessions that expired. */
   readonly counts = { executed: 0, repeated: 0, turnedAway: 0, expired: 0 };
+  /** The cluster's level at the slot of the next request. */
+  level = Number.POSITIVE_INFINITY;
   private quotaCountsHistory = true;
   /** The growth that the quota refused last, while the store is full. */
   private refusedBytes = 0;
@@ -114,7 +120,7 @@ export class Model {
       return this.turnAway("session-expired");
     }
     session.lastSlot = use.slot;
-    session.lastUse = ++this.uses;
+    session.lastUse = use.continuesGroup === true ? session.lastUse : ++this.uses;
     for (; session.prunedTo < use.firstUnacked; session.prunedTo++) {
       session.replies.delete(session.prunedTo);
     }
@@ -194,6 +200,12 @@ export class Model {
       case "takeOverLeases":
         this.takeOvers++;
         return { kind: "leasesTakenOver", revision };
+      case "beat":
+      case "renewLease":
+        if (this.level < 11) {
+          throw new Error(`A ${command.kind} is in the log at level ${this.level}.`);
+        }
+        return { kind: "leasesTakenOver", revision }; // they change only when leases end, and holders judge that
       case "registerSession":
         return { kind: "registered", revision, session: this.register(slot, this.users.isEnabled ? caller : NOBODY), nonce: command.nonce };
       case "closeSession":
@@ -208,7 +220,7 @@ export class Model {
       case "setAlarm":
         throw new Error("The model has no alarms, and no workload raises one.");
       case "auth":
-        this.users.change(command.change);
+        this.users.change(command.change, this.level);
         return { kind: "auth", revision, authRevision: this.users.revision, slot };
     }
   }
@@ -216,10 +228,18 @@ export class Model {
   private register(slot: number, owner: number): SessionId {
     this.sessions.set(this.nextSession, { owner, lastSlot: slot, lastUse: ++this.uses, prunedTo: 0, replies: new Map() });
     if (this.sessions.size > this.sessionsMax) {
-      const oldest = Math.min(...[...this.sessions.values()].map(({ lastUse }) => lastUse));
-      this.expire(({ lastUse }) => lastUse === oldest);
+      const evicted = this.level < 11 ? oldestOf([...this.sessions.values()]) : this.oldestOfLargestOwner();
+      this.expire((session) => session === evicted);
     }
     return this.nextSession++ as SessionId;
+  }
+
+  /** The map is in the order of ids, and the sort is stable. */
+  private oldestOfLargestOwner(): Session | undefined {
+    const all = [...this.sessions.values()];
+    const ownOf = ({ owner }: Session): Session[] => all.filter((other) => other.owner === owner);
+    const oldest = all.filter((session) => session === oldestOf(ownOf(session)));
+    return oldest.sort((a, b) => ownOf(b).length - ownOf(a).length || a.lastSlot - b.lastSlot)[0];
   }
 
   private expire(isOld: (session: Session) => boolean): number {

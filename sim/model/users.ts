@@ -6,7 +6,13 @@ import type { LeaseId, Operation } from "../../src/kv/model.js";
 import type { Command, Signature } from "../../src/kv/operations/command.js";
 import { Refused } from "./rules.js";
 
-type User = { readonly id: number; readonly name: string; passwordRevision: number; readonly roles: Set<string> };
+export type User = {
+  readonly id: number;
+  readonly name: string;
+  passwordHash: string;
+  passwordRevision: number;
+  readonly roles: Set<string>;
+};
 type Keys = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array | undefined };
 
 /** Keys are compared as strings of their bytes. This one is above them all. */
@@ -47,16 +53,11 @@ export class Users {
     this.named("root").passwordRevision = this.revision;
   }
 
-  /** The users as they are now, without their tokens. */
+  /** The users as they are now. */
   copy(): Users {
     const all = this.all.map((user) => ({ ...user, roles: new Set(user.roles) }));
     const roles = new Map([...this.roles].map(([name, permissions]) => [name, new Map(permissions)]));
-    return Object.assign(new Users(), { isEnabled: this.isEnabled, all, roles });
-  }
-
-  /** Whether the command is refused, whatever its session and its leases are. */
-  refuses({ caller }: Signature, command: Command): boolean {
-    return this.isEnabled && !this.allows(caller, command, () => true);
+    return Object.assign(new Users(), { isEnabled: this.isEnabled, all, roles, tokens: [...this.tokens] });
   }
 
   /** Steps from permission to permission until the range ends. */
@@ -99,11 +100,12 @@ export class Users {
     );
   }
 
-  change(change: AuthChange): void {
+  change(change: AuthChange, level = Number.POSITIVE_INFINITY): void {
     const isRootKept =
       this.isEnabled && ("name" in change ? change.name : "root") === "root" && ("role" in change ? change.role : "root") === "root";
     refuseIf(isRootKept && ["deleteUser", "revokeRole", "deleteRole"].includes(change.kind), "invalid-auth-management");
-    const isCounted = "name" in change ? this.changeUser(change) : "role" in change ? this.changeRole(change) : this.changeRest(change);
+    const isCounted =
+      "name" in change ? this.changeUser(change) : "role" in change ? this.changeRole(change) : this.changeRest(change, level);
     this.revision += isCounted ? 1 : 0;
   }
 
@@ -137,7 +139,7 @@ export class Users {
     }
   }
 
-  private isRoot(caller: number): boolean {
+  isRoot(caller: number): boolean {
     return caller === SERVER || caller === OPERATOR || this.all.some(({ id, roles }) => id === caller && roles.has("root"));
   }
 
@@ -151,13 +153,14 @@ export class Users {
   /** These three return whether the auth revision rises. */
   private changeUser(change: Extract<AuthChange, { name: string }>): boolean {
     const { name } = change;
+    const passwordHash = "passwordHash" in change ? byteString(change.passwordHash) : "";
     if (change.kind === "addUser") {
       refuseIf(name === "", "user-empty");
       refuseIf(
         this.all.some((user) => user.name === name),
         "user-exists",
       );
-      this.all.push({ id: this.nextUser++, name, passwordRevision: this.revision + 1, roles: new Set() });
+      this.all.push({ id: this.nextUser++, name, passwordHash, passwordRevision: this.revision + 1, roles: new Set() });
       return true;
     }
     const user = this.named(name);
@@ -170,6 +173,7 @@ export class Users {
       return true;
     }
     this.tokens = this.tokens.filter((token) => token.user !== user.id);
+    user.passwordHash = passwordHash;
     user.passwordRevision = this.revision + 1;
     this.all = this.all.filter((other) => other !== user || change.kind === "changePassword");
     return true;
@@ -197,7 +201,7 @@ export class Users {
     return true;
   }
 
-  private changeRest(change: Exclude<AuthChange, { name: string } | { role: string }>): boolean {
+  private changeRest(change: Exclude<AuthChange, { name: string } | { role: string }>, level: number): boolean {
     const { isEnabled } = this;
     if (change.kind === "enable") {
       const root = this.all.find(({ name }) => name === "root");
@@ -206,6 +210,9 @@ export class Users {
     } else if (change.kind === "disable") {
       this.isEnabled = false;
       this.tokens = [];
+      for (const user of isEnabled && level >= 11 ? this.all : []) {
+        user.passwordRevision = this.revision + 1;
+      }
     } else if (change.kind === "login") {
       const { user, passwordRevision, digest } = change;
       refuseIf(!isEnabled, "auth-not-enabled");

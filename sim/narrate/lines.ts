@@ -23,12 +23,15 @@ export type LinesOptions = {
   readonly keep?: number;
   /** Gets every line, without its end. */
   readonly sink?: (line: string) => void;
+  /** Gets every sentence with its exact time, also those that are folded. */
+  readonly unfolded?: (at: number, text: string) => void;
 };
 
 /** A ring of the last lines. */
 export class Lines {
   private readonly keep: number;
   private readonly sink: ((line: string) => void) | undefined;
+  private readonly unfolded: LinesOptions["unfolded"];
   private readonly kept: string[] = [];
   private next = 0;
   private readonly told = new Map<string, Told>();
@@ -38,19 +41,18 @@ export class Lines {
   constructor(options: LinesOptions) {
     this.keep = options.keep ?? LINES_KEPT;
     this.sink = options.sink;
+    this.unfolded = options.unfolded;
   }
 
   /** Adds a line that is never folded. */
   add(at: number, text: string): void {
-    const line = `${describeTime(at).padStart(TIME_WIDTH)}  ${text}`;
-    this.total++;
-    this.kept[this.next] = line;
-    this.next = (this.next + 1) % this.keep;
-    this.sink?.(line);
+    this.unfolded?.(at, text);
+    this.write(at, text);
   }
 
   /** Adds a line, or only counts it if it was added a moment ago. */
   fold(at: number, text: string): void {
+    this.unfolded?.(at, text);
     const told = this.told.get(text);
     if (told !== undefined && at - told.at < told.window) {
       told.again++;
@@ -66,11 +68,19 @@ export class Lines {
         break;
       }
     }
-    this.add(at, text + again);
+    this.write(at, text + again);
   }
 
   /** The lines that are kept, oldest first. */
   last(): readonly string[] {
     return this.kept.length < this.keep ? this.kept.slice() : [...this.kept.slice(this.next), ...this.kept.slice(0, this.next)];
+  }
+
+  private write(at: number, text: string): void {
+    const line = `${describeTime(at).padStart(TIME_WIDTH)}  ${text}`;
+    this.total++;
+    this.kept[this.next] = line;
+    this.next = (this.next + 1) % this.keep;
+    this.sink?.(line);
   }
 }

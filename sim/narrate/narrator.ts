@@ -20,7 +20,7 @@ export type NarratorOptions = LinesOptions & {
 };
 
 /** Messages of every few milliseconds that say nothing new. */
-const PULSE: ReadonlySet<Message["kind"]> = new Set(["ping", "pong", "hello"]);
+const PULSE: ReadonlySet<Message["kind"]> = new Set(["ping", "pong", "hello", "priority"]);
 
 /** The events that get a line. For the others, their effects say enough. */
 const TOLD_EVENTS: ReadonlySet<Event["kind"]> = new Set([
@@ -51,7 +51,6 @@ const TOLD_EFFECTS: ReadonlySet<Effect["kind"]> = new Set([
 /** The observer behind `--trace` and the report of a violation. */
 export class Narrator implements Observer {
   private readonly lines: Lines;
-
   private readonly everything: boolean;
   /** Clients whose last operation was not answered. */
   private readonly unanswered = new Set<number>();
@@ -92,16 +91,11 @@ export class Narrator implements Observer {
   }
 
   stepped(at: number, server: number, event: Event, effects: readonly Effect[]): void {
-    const name = nameServer(server);
-    if (this.tellsEvent(event)) {
-      this.lines.fold(at, `${name} ${describeEvent(event, NAMING)}`);
+    if (this.everything ? event.kind !== "receive" : TOLD_EVENTS.has(event.kind)) {
+      this.lines.fold(at, `${nameServer(server)} ${describeEvent(event, NAMING)}`);
     }
     for (const effect of effects) {
-      if (TOLD_EFFECTS.has(effect.kind)) {
-        this.lines.add(at, `${name} ${describeEffect(effect, NAMING)}`);
-      } else if (this.everything && effect.kind === "persist" && effect.records.length > 0) {
-        this.lines.add(at, `${name} writes ${this.records(effect.records)}`);
-      }
+      this.onEffect(at, server, effect);
     }
   }
 
@@ -109,6 +103,12 @@ export class Narrator implements Observer {
     if (this.tellsMessage(message)) {
       const receivers = to.map(NAMING.address).join(" ");
       this.lines.fold(at, `${nameServer(server)} sends ${describeMessage(message, NAMING)} to ${receivers}`);
+    }
+  }
+
+  delivered(at: number, server: number, from: Address, message: Message): void {
+    if (this.tellsMessage(message)) {
+      this.lines.fold(at, `${nameServer(server)} receives ${describeMessage(message, NAMING)} from ${NAMING.address(from)}`);
     }
   }
 
@@ -151,12 +151,16 @@ export class Narrator implements Observer {
     }
   }
 
-  private tellsMessage(message: Message): boolean {
-    return this.everything || !PULSE.has(message.kind);
+  protected onEffect(at: number, server: number, effect: Effect): void {
+    if (TOLD_EFFECTS.has(effect.kind)) {
+      this.lines.add(at, `${nameServer(server)} ${describeEffect(effect, NAMING)}`);
+    } else if (this.everything && effect.kind === "persist" && effect.records.length > 0) {
+      this.lines.add(at, `${nameServer(server)} writes ${this.records(effect.records)}`);
+    }
   }
 
-  private tellsEvent(event: Event): boolean {
-    return event.kind === "receive" ? this.tellsMessage(event.message) : this.everything || TOLD_EVENTS.has(event.kind);
+  protected tellsMessage(message: Message): boolean {
+    return this.everything || !PULSE.has(message.kind);
   }
 
   private records(records: readonly WalRecord[]): string {

@@ -68,6 +68,10 @@ function describeCommand(command: Command): string {
       return `revoke lease ${showLease(command.lease)}`;
     case "endLease":
       return `end lease ${showLease(command.lease)}, granted in slot ${command.grantSlot}, as of take-over ${command.takeOvers}`;
+    case "beat":
+      return `beat ${command.number}`;
+    case "renewLease":
+      return `renew lease ${showLease(command.lease)}`;
     case "takeOverLeases":
       return "take over the leases";
     case "auth":

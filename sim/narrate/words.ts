@@ -9,6 +9,7 @@ import { FIRST_PORT } from "../scenario/addresses.js";
 import type { Fault } from "../scenario/faults.js";
 import type { Slowness } from "../scenario/scenario.js";
 import { describePayload, shorten } from "./payload.js";
+import type { Recording } from "./recording.js";
 
 /** A window of this many milliseconds has no end. */
 const FOREVER_MS = 1e8;
@@ -32,6 +33,28 @@ export function nameServer(server: number): string {
 /** `n1 n3` for servers 0 and 2. */
 export function nameServers(servers: readonly number[]): string {
   return servers.map(nameServer).join(" ");
+}
+
+/** What a page leaves out of a long run; empty if it has all. */
+export function describeOmission({ steps, total, whole }: Recording): string {
+  const rest = "only faults, elections, starts, ends and notes";
+  const kept =
+    whole === null
+      ? `${rest}, as the run ends before --from`
+      : `all from ${describeTime(whole.from)} to ${describeTime(whole.last)} s, and of the rest ${rest}`;
+  return steps.length === total
+    ? ""
+    : `The run has ${total} steps, and this page ${steps.length}. It has ${kept}. To see another time in full, use --from SECONDS.`;
+}
+
+/** The number of the server at `address`. */
+export function serverAt(address: string): number {
+  return Number(address.slice(address.lastIndexOf(":") + 1)) - FIRST_PORT;
+}
+
+/** `invariant 10`, or the name of a check. */
+export function nameInvariant(invariant: string): string {
+  return /^[0-9]/.test(invariant) ? `invariant ${invariant}` : invariant;
 }
 
 /** `350 ms`, `2 s`, `1.5 s`. */

@@ -20,6 +20,8 @@ import { type Bench, type Files, type Made, recoverOnBench } from "./workbench.j
 const SET_ASIDE = "set aside";
 /** The chance of a recovery although a quorum is left. */
 const NEEDLESS_CHANCE = 0.05;
+/** The same where users have tokens, which must end. */
+const NEEDLESS_CHANCE_WITH_USERS = 0.15;
 /** The chances that the tool gets all remaining directories, and that a second, independent recovery is made. */
 const ALL_CHANCE = 0.6;
 const RIVAL_CHANCE = 0.4;
@@ -33,7 +35,8 @@ const POWER_CHANCE = 0.3;
 export async function maybeRecover(first: FinishedRun, prng: Prng): Promise<Failure | null> {
   const { cluster, scenario } = first;
   const isBlocked = !cluster.census.isSomeQuorum(({ unusable }) => unusable === null);
-  if (cluster.protocol.decided === 0 || scenario.held.length > 0 || (!isBlocked && !nextChance(prng, NEEDLESS_CHANCE))) {
+  const chance = scenario.users === undefined ? NEEDLESS_CHANCE : NEEDLESS_CHANCE_WITH_USERS;
+  if (cluster.protocol.decided === 0 || scenario.held.length > 0 || (!isBlocked && !nextChance(prng, chance))) {
     return null;
   }
   for (let age = first; ; ) {

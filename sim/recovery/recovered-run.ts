@@ -2,11 +2,13 @@
  * Runs the cluster after a forced recovery (PROTOCOL §4.7). Outsiders at first still run on old disks or on those of a rival recovery; then
  * they are wiped and join. Nothing from their lineages may reach the new one.
  */
+
 import { present } from "../../src/base/assert.js";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
 import type { Operation } from "../../src/linearizability/operation.js";
 import { historyAfterRecovery } from "../../src/paxos/invariants/cluster.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
+import { levelIn } from "../checkers/levels.js";
 import { configurationBefore, logOfNewLineage, votersToBe } from "../checkers/new-lineage.js";
 import { OfOneLineage } from "../checkers/of-one-lineage.js";
 import { KinshipChecker } from "../checkers/paxos/kinship-checker.js";
@@ -24,6 +26,7 @@ import { type Observer, Violation } from "../observer.js";
 import { range, shuffled } from "../scenario/random.js";
 import type { Scenario } from "../scenario/scenario.js";
 import { Clients, type World } from "../workload/clients.js";
+import { Tenants } from "../workload/tenants.js";
 import type { Files, Made } from "./workbench.js";
 
 /** A run to recover from. Its `observers` are those that do not depend on a log. */
@@ -32,6 +35,7 @@ export type FinishedRun = {
   readonly cluster: Cluster;
   readonly witness: WitnessChecker;
   readonly clients: Clients;
+  readonly tenants?: Tenants | undefined;
   readonly observers: readonly Observer[];
   /** The clients' operations before earlier recoveries. */
   readonly earlier?: Earlier;
@@ -71,6 +75,7 @@ export class RecoveredRun {
   private readonly scenario: Scenario;
   private readonly witness: WitnessChecker;
   private readonly clients: Clients;
+  private readonly tenants: Tenants | undefined;
   private readonly kinship: KinshipChecker;
   private readonly nemesis: Nemesis;
   private readonly outsiders = new Map<number, Outsider>();
@@ -86,18 +91,29 @@ export class RecoveredRun {
     const { engine, tally, protocol } = first.cluster;
     this.scenario = secondScenario(first, start, prng);
     const log = logOfNewLineage(protocol.history, start.made);
-    this.witness = first.witness.afterRecovery(log, this.scenario.settings.sessionsMax, engine.now);
+    const history = historyAfterRecovery(protocol.history, log);
+    this.witness = first.witness.afterRecovery(log, this.scenario.settings.sessionsMax, engine.now, (slot) => levelIn(history, slot));
     this.inherited = inheritedOf(this.witness, first.clients.keys);
     const before = present(configurationBefore(protocol.history, start.made, log), "a log begins with a configuration");
     this.votersBefore = new Set(votersToBe(before).map(({ address }) => address));
     const states = new StateChecker(this.witness.replay);
     this.kinship = new KinshipChecker((server) => this.cluster.server(server)?.replicaState.durable);
     const belongs = (server: number): boolean => !this.outsiders.has(server);
+    const isOutsider = (server: number): boolean => !belongs(server);
+    const { users } = this.scenario;
+    const { replay } = this.witness;
+    this.tenants = users && new Tenants({ users, replay, cluster: () => this.cluster, isOutsider, before: first.tenants }, splitPrng(prng));
     this.cluster = new Cluster(this.scenario, splitPrng(prng), {
       world: { engine, tally },
       history: historyAfterRecovery(protocol.history, log),
-      isOutsider: (server) => !belongs(server),
-      observers: [...first.observers, this.kinship, new OfOneLineage(this.witness, belongs), new OfOneLineage(states, belongs)],
+      isOutsider,
+      observers: [
+        ...first.observers,
+        ...(this.tenants ? [this.tenants] : []),
+        this.kinship,
+        new OfOneLineage(this.witness, belongs),
+        new OfOneLineage(states, belongs),
+      ],
     });
     this.nemesis = new Nemesis(this.cluster, this.scenario);
     const { machines, monitor } = this.cluster;
@@ -116,11 +132,11 @@ export class RecoveredRun {
     const { cluster, outsiders } = this;
     return {
       engine: cluster.engine,
-      machines: cluster.machines,
-      caller: cluster.caller,
+      get machines() {
+        return cluster.machines.map(({ port }, index) => ({ port: outsiders.get(index) === "rival" ? null : port }));
+      },
       tally: cluster.tally,
       monitor: cluster.monitor,
-      server: (index) => (outsiders.get(index) === "rival" ? null : cluster.server(index)),
       run: (end, isDone) => cluster.run(end, isDone),
     };
   }
@@ -130,6 +146,7 @@ export class RecoveredRun {
     const { monitor, engine } = cluster;
     this.startServers();
     clients.start();
+    this.tenants?.start();
     for (const [index, kind] of this.outsiders) {
       if (kind === "older") {
         this.probeWrite(index, engine.now + OUTSIDERS_MS * MICROS_A_MILLI);
@@ -137,6 +154,7 @@ export class RecoveredRun {
     }
     await cluster.run(engine.now + (OUTSIDERS_MS + OUTSIDERS_GRANTS * scenario.settings.grantMs) * MICROS_A_MILLI);
     clients.stop();
+    this.tenants?.stop();
     await this.demandTurnedAway();
     this.emptyOutsiders();
     if (monitor.failure === null) {
@@ -156,8 +174,8 @@ export class RecoveredRun {
 
   /** This run, once finished, as the start of another recovery. */
   over(): FinishedRun {
-    const { scenario, cluster, witness, clients, earlier } = this;
-    return { scenario, cluster, witness, clients, observers: this.first.observers, earlier };
+    const { scenario, cluster, witness, clients, tenants, earlier } = this;
+    return { scenario, cluster, witness, clients, tenants, observers: this.first.observers, earlier };
   }
 
   private get earlier(): Earlier {

@@ -6,7 +6,7 @@ import { drawScenario } from "../scenario/draw.js";
 import { drain } from "../testing/drain.js";
 
 /** Seeds that lose a quorum for good, or recover without need. */
-const RECOVERING = [29, 32, 35];
+const RECOVERING = [35, 60, 72];
 
 test("after a forced recovery the cluster goes on, and turns away who is of another lineage", async () => {
   const seen = new Map<string, number>();

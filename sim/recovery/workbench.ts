@@ -7,6 +7,7 @@ import { nextChance, nextInt, nextU32, type Prng, splitPrng } from "../../src/ba
 import { prepareRecovery, type Recovery, RecoveryRefused } from "../../src/offline/forced-recovery.js";
 import type { Merged } from "../../src/offline/merge.js";
 import { recoveryReport } from "../../src/offline/recovery-report.js";
+import { restoreFounder } from "../../src/offline/restored-founder.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
 import type { Durable } from "../../src/paxos/terms/record.js";
 import type { FileSystem } from "../../src/ports/file.js";
@@ -34,7 +35,12 @@ export type Task = {
   /** The address of the server that will run on the new one. */
   readonly address: Address;
   readonly segmentBytes: number;
+  /** The other members leave the roster, as with `force_new_cluster`. */
+  readonly isAlone?: boolean;
 };
+
+/** The input of `snapshot restore` on one member. */
+export type RestoreTask = Omit<Task, "from"> & { readonly file: Uint8Array; readonly founders: readonly Address[]; readonly bump: number };
 
 /** A finished recovery: the tool's `report`, the new directory's `files`, and the `durable` state that a start finds there. */
 export type Made = {
@@ -65,6 +71,13 @@ export async function recoverOnBench(bench: Bench, task: Task): Promise<Made | {
   const report = recoveryReport(recovery, "/new", task.address);
   const directory = (await tool.carryOut(recovery)) ? "/new" : await tool.again("/again");
   return { kind: "made", merged: recovery.merged, report, ...(await tool.result(directory)) };
+}
+
+/** Returns the files of the restored directory. */
+export async function restoreOnBench(bench: Bench, task: RestoreTask): Promise<Files> {
+  const tool = new Tool(bench, { ...task, from: new Map([["/backup", new Map([["snapshot", task.file]])]]) });
+  await tool.restore(task, "/backup/snapshot", "/new");
+  return (await tool.result("/new")).files;
 }
 
 class Tool {
@@ -109,6 +122,7 @@ class Tool {
         from: [...task.from.keys()],
         to,
         address: task.address,
+        isAlone: task.isAlone === true,
       }).catch((error: unknown) => {
         if (error instanceof RecoveryRefused) {
           return error;
@@ -117,6 +131,11 @@ class Tool {
       }),
     );
     return present(done, "nothing ends the tool before it writes");
+  }
+
+  async restore(task: RestoreTask, path: string, to: string): Promise<void> {
+    const { host, files } = this.run;
+    await this.finish(restoreFounder({ ...task, fileSystem: files, clock: this.clock.portOf(host), random: this.random, path, to }));
   }
 
   /** False if the power went meanwhile. */

@@ -21,7 +21,7 @@ const DEFAULTS = { pingMs: 100, grantMs: 600, suspectMs: 600, removeAfterMs: 500
 const CALM_SPEEDS = { linkMin: 100, linkMax: 300, diskMin: 50, diskMax: 500 } as const;
 
 /** A cluster with default timing and a few clients, of which no server is left behind. */
-function ordinary({ settings, workload }: Scenario, servers: number) {
+export function ordinary({ settings, workload }: Scenario, servers: number) {
   const clients = Math.min(3, workload.clients);
   return {
     servers,

@@ -5,6 +5,7 @@ import { COVERAGE_SEEDS_MIN } from "../checkers/coverage.js";
 import { drawScenario } from "./draw.js";
 import { isDiskFault } from "./faults.js";
 import { modeOf, POLICY_MODES, policiesOf } from "./policies.js";
+import { SICK_NAME } from "./priorities.js";
 import { range } from "./random.js";
 import { SCHEDULE_NAMES } from "./schedules.js";
 
@@ -27,7 +28,7 @@ test("the same seed draws the same scenario, plain enough for JSON", () => {
 test("a batch that is judged by its coverage has every named schedule", () => {
   for (const from of [1, 9003]) {
     const names = new Set(range(COVERAGE_SEEDS_MIN).map((i) => drawScenario(from + i).name));
-    deepEqual([...names].sort(), [...SCHEDULE_NAMES, "swarm", "rolling upgrade"].sort());
+    deepEqual([...names].sort(), [...SCHEDULE_NAMES, "swarm", "rolling upgrade", "operator", SICK_NAME].sort());
   }
 });
 

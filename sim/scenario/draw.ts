@@ -7,9 +7,13 @@ import { SESSIONS_MAX } from "../../src/kv/limits.js";
 import { drawFault } from "./draw-fault.js";
 import { FAULT_KINDS, type Fault, type FaultKind } from "./faults.js";
 import type { Frame } from "./frame.js";
+import { addLongLeases } from "./long-leases.js";
+import { addOperator, OPERATOR_FAULTS, OPERATOR_MEMBERS } from "./operator.js";
 import { drawPolicies, modeOf, type PolicyMode } from "./policies.js";
+import { addPriorities, withSickPreferred } from "./priorities.js";
 import { pick, range, shuffled } from "./random.js";
 import type { Scenario, Settings, Speeds, Workload } from "./scenario.js";
+import { OLD_BUILDS } from "./scenario.js";
 import { badDayInTurn, scheduleInTurn } from "./schedules.js";
 import { drawStorm } from "./storm.js";
 import { addUpgrade } from "./upgrade.js";
@@ -35,10 +39,18 @@ export const LONG_MINUTES = 20;
 const SCHEDULE_EVERY = 5;
 /** One more seed in this many is a bad day (bad-days.ts). */
 const BAD_DAY_EVERY = 10;
-/** One swarm or storm in this many is a rolling upgrade. */
+/** One swarm or storm in this many is a rolling upgrade. Every third starts at the lowest level, and skips one. */
 const UPGRADE_EVERY = 10;
-/** One seed in this many has users, and so has every fourth upgrade. */
-const USERS_EVERY = 10;
+/** In turn, these seeds have no priorities, have them in the upgrade, or have them in its place: in a swarm, or with a sick server. */
+const PRIORITY_TURNS = ["none", "upgrade", "swarm", "sick", "upgrade", "none", "sick"] as const;
+/** The three users of workload/administrator.ts, and those without a user. */
+const SESSION_OWNERS = 4;
+/** Seeds that end in these digits have users, and so has every fourth upgrade. */
+const USERS_SEEDS = [3, 4];
+/** Seeds that end in this digit have long leases. Every fourth has none, and keeps the clocks that leases would not bear. */
+const LONG_LEASES_SEEDS = 7;
+/** The last digit of the seeds in which an operator follows runbooks. */
+const OPERATOR_SEEDS = 9;
 /** The chance that a majority is lost for good at the end, so that nothing may be decided any more. */
 const BLOCKED_CHANCE = 0.05;
 /** The chance that exactly half of the servers remain, so that the tie-break decides. */
@@ -70,18 +82,45 @@ const AUTOPILOT_CHANCE = 0.8;
 
 /** The scenario of `seed`; the same for the same options. */
 export function drawScenario(seed: number, options: DrawOptions = {}): Scenario {
+  const { servers, faults, storm, policy } = options;
+  if (seed % 10 === OPERATOR_SEEDS && (servers ?? faults) === undefined && storm !== true && policy !== "mixed") {
+    return addOperator(seedPrng(seed ^ 0x09e2), drawWithOneBuild(seed, { ...options, servers: OPERATOR_MEMBERS, faults: OPERATOR_FAULTS }));
+  }
   const scenario = drawWithOneBuild(seed, options);
   if (seed % UPGRADE_EVERY === 6 && options.faults === undefined) {
-    const upgraded = addUpgrade(seedPrng(seed ^ 0x1e7e1), scenario);
-    return seed % (4 * UPGRADE_EVERY) === 36 ? { ...upgraded, users: { withPassword: [] } } : upgraded;
+    return storm === true || (servers ?? policy ?? options.minutes) !== undefined ? withUpgrade(scenario) : upgradeOrPriorities(scenario);
   }
-  return seed % USERS_EVERY === 3 ? addUsers(seedPrng(seed ^ 0x05e5), scenario) : scenario;
+  if (seed % 10 === LONG_LEASES_SEEDS && seed % 40 !== 37 && faults === undefined) {
+    return addLongLeases(seedPrng(seed ^ 0xbea7), withLeaseClocks(scenario));
+  }
+  return USERS_SEEDS.includes(seed % 10) ? addUsers(seedPrng(seed ^ 0x05e5), scenario) : scenario;
 }
 
-/** In half of the runs, some of the founders are given a root password. */
+function withUpgrade(scenario: Scenario): Scenario {
+  const { seed } = scenario;
+  const [first, last] = OLD_BUILDS;
+  const upgraded = addUpgrade(seedPrng(seed ^ 0x1e7e1), scenario, seed % (3 * UPGRADE_EVERY) === 6 ? first : last);
+  return seed % (4 * UPGRADE_EVERY) === 36 ? addUsers(seedPrng(seed ^ 0x05e5), upgraded) : upgraded;
+}
+
+function upgradeOrPriorities(scenario: Scenario): Scenario {
+  const prng = seedPrng(scenario.seed ^ 0x9210);
+  const turn = PRIORITY_TURNS[Math.floor(scenario.seed / UPGRADE_EVERY) % PRIORITY_TURNS.length];
+  if (turn === "sick") {
+    return withSickPreferred(prng, scenario);
+  }
+  const drawn = turn === "swarm" ? scenario : withUpgrade(scenario);
+  return turn === "none" ? drawn : addPriorities(prng, drawn);
+}
+
+/** In half of the runs without an upgrade, some of the founders are given a root password. */
 function addUsers(prng: Prng, scenario: Scenario): Scenario {
-  const founders = nextChance(prng, 0.5) ? range(scenario.servers) : [];
-  return { ...scenario, users: { withPassword: founders.filter(() => nextChance(prng, 0.5)) } };
+  const founders = nextChance(prng, 0.5) && scenario.upgrade === undefined ? range(scenario.servers) : [];
+  const withPassword = founders.filter(() => nextChance(prng, 0.5));
+  const users = { withPassword, isSigned: nextChance(prng, 0.5), tokenTtlMs: pick(prng, [1500, 5 * MINUTE_MS]) };
+  // An owner of sessions is sure only of an equal share of the table, and the servers' sessions are those of one owner.
+  const sessionsMax = Math.max(scenario.settings.sessionsMax, SESSION_OWNERS * sessionsNeeded(scenario, scenario.workload));
+  return { ...scenario, users, settings: { ...scenario.settings, sessionsMax } };
 }
 
 function drawWithOneBuild(seed: number, options: DrawOptions): Scenario {
@@ -129,14 +168,18 @@ function addHolders(prng: Prng, scenario: Scenario, { isLong }: Frame): Scenario
   if (isLong || !nextChance(prng, HOLDERS_CHANCE)) {
     return scenario;
   }
+  return { ...withLeaseClocks(scenario), workload: { ...scenario.workload, holders: nextInt(prng, 2, HOLDERS_MAX + 1) } };
+}
+
+function withLeaseClocks(scenario: Scenario): Scenario {
   const faults = scenario.faults.map((fault) =>
     fault.kind === "rate" ? { ...fault, ppm: Math.sign(fault.ppm) * LEASE_CLOCK_PPM } : fault,
   );
-  return { ...scenario, faults, workload: { ...scenario.workload, holders: nextInt(prng, 2, HOLDERS_MAX + 1) } };
+  return { ...scenario, faults };
 }
 
 /** The sessions that servers and clients use at the same time. With a lower limit they would evict each other for ever. */
-function sessionsNeeded({ servers, spares }: Frame, { clients, sessions }: Workload): number {
+function sessionsNeeded({ servers, spares }: Pick<Frame, "servers" | "spares">, { clients, sessions }: Workload): number {
   return servers + 1 + (sessions ? servers + spares + clients : 0);
 }
 

@@ -32,7 +32,7 @@ export function leasesHandedOn(base: Scenario, prng: Prng): Plan {
     workload: {
       ...base.workload,
       ...{ clients: 3, pauseMs: 300, timeoutMs: 300, retries: 0, valueBytes: 8, abandon: 0, sessions: false },
-      ...{ weights: { get: 0, put: 1, delete: 0, cas: 0 }, loyalty: 0.9, holders: 12 },
+      ...{ weights: { get: 0, put: 1, delete: 0, cas: 0 }, loyalty: 0.9, holders: 12, hasShortLeases: true },
     },
     faults: [
       ...shuffled(prng, LOSSES).flatMap((loss, i) => loseCoordinator(loss, i % 3, FIRST_FAULT_MS + i * LOSS_EVERY_MS)),

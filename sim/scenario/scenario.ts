@@ -1,6 +1,7 @@
 /**
  * The complete description of a run: the same scenario gives the same run. It must hold only plain values, so that it can be saved as JSON.
  */
+import type { LeaseTiming } from "../../src/kv/leases/beats.js";
 import type { QuorumPolicy } from "../../src/paxos/terms/configuration.js";
 import type { Fault } from "./faults.js";
 
@@ -57,6 +58,8 @@ export type Workload = {
   readonly abandon: number;
   /** Additional clients that hold leases and locks. */
   readonly holders: number;
+  /** They bypass the API, which grants no lease that is shorter than an election. */
+  readonly hasShortLeases?: boolean;
   /** Clients have sessions of their own, and repeat writes of unknown outcome under their numbers. */
   readonly sessions: boolean;
 };
@@ -80,18 +83,40 @@ export type Slowness = {
   readonly servers: readonly number[];
 };
 
-/** The newest cluster level that the last release knows. */
-export const OLD_BUILD = 9;
+/** The newest cluster level that each release with levels knows. */
+export const OLD_BUILDS = [9, 10] as const;
 /** The same for this build. */
-export const NEW_BUILD = 10;
+export const NEW_BUILD = 11;
 
 /** A rolling upgrade. The healing upgrades every server. */
 export type Upgrade = {
-  /** By machine, then by life: OLD_BUILD or NEW_BUILD. Later lives, and those on a pinned disk, run the new one. */
+  /** By machine, then by life: one of OLD_BUILDS, the same for all, or NEW_BUILD. Later lives, and those on a pinned disk, run the new one. */
   readonly builds: readonly (readonly number[])[];
   /** When an operator tries to raise the cluster's level. Milliseconds. */
   readonly finishesAt: readonly number[];
 };
+
+/** Tenants work while their rights change, and servers keep audit logs. The other clients are operators. */
+export type UsersScenario = {
+  /** The machines that are given a root password. */
+  readonly withPassword: readonly number[];
+  /** Whether logins get signed tokens, as with `jwt_method`. */
+  readonly isSigned: boolean;
+  readonly tokenTtlMs: number;
+};
+
+/** The preferred server, which the scenario's faults hit from `at` on. `isNeverFit`: it is not well for `stableMs` at any time. */
+export type Sickness = { readonly server: number; readonly at: number; readonly isNeverFit: boolean };
+
+/** The servers' setting `coordinator_priority`. */
+export type Priorities = { readonly byMachine: readonly number[]; readonly sick?: Sickness };
+
+/** What an operator may do to a cluster that has grown. sim/operator/runbooks.ts has the steps. */
+export const RUNBOOKS = ["wipe", "replace", "move", "restore", "force", "alarm"] as const;
+export type Runbook = (typeof RUNBOOKS)[number];
+
+/** The runbooks in their order, the time before which none begins, and the probe that the operator trusts. */
+export type OperatorPlan = { readonly runbooks: readonly Runbook[]; readonly beginMs: number; readonly probe: "/readyz" | "/health" };
 
 /** Drawn from a seed, written by hand, or read from a replay file. */
 export type Scenario = {
@@ -125,6 +150,10 @@ export type Scenario = {
   readonly slowness?: readonly Slowness[];
   /** Default: every server runs this build. */
   readonly upgrade?: Upgrade;
-  /** Tenants work while their rights change; the other clients are operators. `withPassword`: the machines given a root password. */
-  readonly users?: { readonly withPassword: readonly number[] };
+  /** An operator works amid the faults, in place of the workload and the healing (sim/operator/run.ts). */
+  readonly operator?: OperatorPlan;
+  readonly users?: UsersScenario;
+  readonly priorities?: Priorities;
+  /** Scaled down, so that holders take long leases. Default: that of production, and they take none. */
+  readonly leaseTiming?: LeaseTiming;
 };

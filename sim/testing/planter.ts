@@ -9,7 +9,7 @@ export type Planter = {
   /** The path of the file that a bug's `test` names; throws if there is none. */
   readonly testFileOf: (test: string) => string;
   readonly typeErrors: (bugs: readonly Bug[]) => readonly string[];
-  readonly plantedSimulator: (name: string | null) => Promise<typeof simulator>;
+  readonly plantedSimulator: <Module = typeof simulator>(name: string | null, entry?: string) => Promise<Module>;
 };
 /** `breaks`: an invariant, or in words what else. `test`: what hunts it in place of the simulator. */
 export type Bug = { readonly name: string; readonly breaks: string; readonly test: string | null };

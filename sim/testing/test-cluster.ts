@@ -5,6 +5,7 @@
 import { present } from "../../src/base/assert.js";
 import { seedPrng } from "../../src/base/prng.js";
 import { utf8Decode, utf8Encode } from "../../src/base/utf8.js";
+import { LEASE_TIMING, type LeaseTiming } from "../../src/kv/leases/beats.js";
 import { newFound } from "../../src/kv/model.js";
 import type { Reply } from "../../src/kv/operations/reply.js";
 import type { Address } from "../../src/paxos/terms/ids.js";
@@ -45,14 +46,14 @@ export class TestCluster {
   delay: (from: Address, to: Address, message: Message) => number = () => 0;
   private readonly cluster: Cluster;
 
-  constructor(servers: number, config: Partial<ServerConfig> = {}) {
+  constructor(servers: number, config: Partial<ServerConfig> = {}, leaseTiming: LeaseTiming = LEASE_TIMING) {
     const observer: Observer = {
       sent: (_at, _server, _to, _header, { kind }) => this.sent.add(kind),
       stepped: (_at, _server, { kind }) => this.events.add(kind),
       ended: (_at, _server, how) => how === "loses power" || this.exits.push(how),
     };
     const world = { engine: this.engine, tally: new Tally() };
-    this.cluster = new Cluster({ servers, spares: 0, settings: PLAIN_SETTINGS, speeds: SPEEDS }, seedPrng(1), {
+    this.cluster = new Cluster({ servers, spares: 0, settings: PLAIN_SETTINGS, speeds: SPEEDS, leaseTiming }, seedPrng(1), {
       world,
       observers: [observer],
       isOutsider: (i) => this.unchecked.has(i),

@@ -1,56 +1,45 @@
 /**
- * One client, with one operation at a time, timeouts and retries. A write of unknown outcome is repeated only under its number in a
- * session. Without a session the retry is a new operation with a new value, so that no value is written twice.
+ * One client, with one request at a time, timeouts and retries. A write of unknown outcome is repeated only under its number in a
+ * session. Without a session the retry is a new request with new values, so that no value is written twice.
  */
 import { assert } from "../../src/base/assert.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { KvErrorKind } from "../../src/kv/error.js";
-import type { SessionId } from "../../src/kv/model.js";
-import type { Input, Operation, Output } from "../../src/linearizability/operation.js";
-import type { WriteNumber } from "../../src/server/requests/write.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
+import type { Metadata } from "../../src/grpc/terms/metadata.js";
+import type { Input, Operation } from "../../src/linearizability/operation.js";
+import type { ApiClient, Options } from "../api/client.js";
+import type { Engine } from "../engine/engine.js";
+import { type Exchange, Violation } from "../observer.js";
 import type { Workload } from "../scenario/scenario.js";
-import { type Answer, attempt, type Request, register, type Servers, type Timeouts } from "./attempt.js";
-import { textBytes } from "./texts.js";
+import { type Answer, attempt, operationsOf, register, type WriteNumber } from "./attempt.js";
+import type { Request } from "./kv-messages.js";
+import { type Key, type Part, partsAnswered, partsAsked } from "./parts.js";
+import { Requests } from "./requests.js";
 
-/** How long a client waits beyond its timeout for the server to say that it is over, as a share of it and in microseconds. */
-const GRACE_SHARE = 0.25;
-const GRACE_MICROS = 60_000;
 /** The pause before a try at another server: nobody hammers a server that is down. */
-const RETRY_MICROS = 10_000;
-/** One value in this many is large, up to this many bytes. */
-const LARGE_EVERY = 50;
-const LARGE_BYTES_MAX = 12_000;
+const RETRY_MS = 10;
+/** The chance that a write is followed at once by a serializable read at the server that answered. */
+const READ_BACK_CHANCE = 0.1;
 const WEIGHED = ["get", "put", "delete", "cas"] as const;
-
-/** A key of the workload. */
-export type Key = { readonly name: string; readonly bytes: Uint8Array };
+/** A server that is cut off lets etcd's clients wait, and refuses Synod's at once. */
+const ETCD_AGENT: Metadata = [["user-agent", "grpc-go"]];
+const SYNOD_AGENT: Metadata = [["user-agent", "synod"]];
 
 /** The state that all clients share. */
 export type ClientContext = {
-  readonly servers: Servers;
+  readonly api: ApiClient;
+  readonly engine: Engine;
+  readonly servers: number;
   readonly workload: Workload;
   readonly keys: readonly Key[];
-  readonly asked: (client: number, server: number, key: string, input: Input) => void;
+  /** See `RequestsOptions`. */
+  readonly mayReadStale: boolean;
+  readonly asked: (client: number, server: number, part: Part) => void;
   readonly answered: (operation: Operation) => void;
-  /** Called when a client gets an error that only servers should see. */
-  readonly odd: (operation: Operation, what: KvErrorKind) => void;
+  readonly replied: (exchange: Exchange) => void;
 };
 
-/** An operation under way. */
-type Open = {
-  readonly key: Key;
-  readonly request: Request;
-  readonly start: number;
-  server: number;
-  triesLeft: number;
-  /** Its number in the client's session; null before it has one, or where it shall have none. */
-  number: WriteNumber | null;
-  /** A try under this number ended unknown. */
-  doubt: boolean;
-  /** Receives the outcome; null in the client's own loop. */
-  readonly onEnd: ((answer: Answer, operation: Operation) => void) | null;
-};
+/** A request under way. */
+type Open = { readonly request: Request; readonly parts: readonly Part[]; readonly start: number; server: number };
 
 /** A request outside the client's loop. */
 export type OneRequest = { readonly server: number; readonly key: Key; readonly kind: "get" | "put"; readonly timeoutMs: number };
@@ -60,19 +49,21 @@ export class Client {
   readonly id: number;
   private readonly context: ClientContext;
   private readonly prng: Prng;
-  /** The value of each key as this client saw it last, with its bytes. */
-  private readonly seen = new Map<string, { readonly label: string; readonly bytes: Uint8Array }>();
+  private readonly requests: Requests;
+  private readonly agent: Metadata;
   private server: number;
-  private values = 0;
   private stopped = true;
   private current: Open | null = null;
-  private session: { readonly id: SessionId; next: number } | null = null;
+  private session: { readonly id: string; next: number } | null = null;
 
   constructor(id: number, context: ClientContext, prng: Prng) {
+    const { keys, workload, mayReadStale } = context;
     this.id = id;
     this.context = context;
     this.prng = prng;
-    this.server = nextInt(prng, 0, context.servers.machines.length);
+    this.requests = new Requests({ client: id, keys, valueBytes: workload.valueBytes, mayReadStale }, splitPrng(prng));
+    this.agent = nextChance(prng, 0.75) ? ETCD_AGENT : SYNOD_AGENT;
+    this.server = this.anyServer();
   }
 
   /** Whether nothing is under way. */
@@ -80,194 +71,154 @@ export class Client {
     return this.current === null;
   }
 
-  /** The operation under way, if any, with its outcome unknown. */
+  /** The parts of the request under way, if any, with their outcome unknown. */
   get unfinished(): readonly Operation[] {
-    if (this.current === null) {
-      return [];
-    }
-    const { key, request, start, server } = this.current;
-    return [{ client: this.id, server, key: key.name, input: request.input, start, end: null, outcome: "unknown", output: null }];
+    const { current } = this;
+    return current === null ? [] : operationsOf(current.parts, { kind: "unknown" }, { ...current, client: this.id, end: null });
   }
 
-  /** Starts the loop: an operation, a pause, the next operation. */
+  /** Starts the loop: a pause, a request, the next pause. */
   start(): void {
+    const { api, workload } = this.context;
+    const pause = (): Promise<void> => api.sleep(nextInt(this.prng, 0, 2000 * workload.pauseMs + 1) / 1000);
     this.stopped = false;
-    this.pause();
-  }
-
-  /** Starts no more operations or retries. An attempt under way still finishes. */
-  stop(): void {
-    this.stopped = true;
-  }
-
-  /** Asks one thing of one server, once, outside the round; the client must be idle. */
-  once(ask: OneRequest, onEnd: (answer: Answer, operation: Operation) => void): void {
-    assert(this.idle, "a client does one thing at a time");
-    const { key, server } = ask;
-    const open: Open = {
-      key,
-      request: this.requestOf(ask.kind, key),
-      start: this.now,
-      server,
-      triesLeft: 0,
-      number: null,
-      doubt: false,
-      onEnd,
-    };
-    this.current = open;
-    this.ask(open, patienceOf(ask.timeoutMs));
-  }
-
-  private get now(): number {
-    return this.context.servers.engine.now;
-  }
-
-  private pause(): void {
-    const { servers, workload } = this.context;
-    servers.engine.after(nextInt(this.prng, 0, 2 * workload.pauseMs * MICROS_A_MILLI + 1), () => {
-      if (!this.stopped) {
-        this.begin(this.pickKind(), this.pickKey(), workload.retries);
+    api.spawn(async () => {
+      for (await pause(); !this.stopped; await pause()) {
+        await this.operate(this.pickKind(), this.pickKey());
       }
     });
   }
 
-  private begin(kind: Input["op"], key: Key, triesLeft: number): void {
-    const { workload } = this.context;
-    const server = nextChance(this.prng, workload.loyalty) ? this.server : this.anyServer();
-    const open: Open = {
-      key,
-      request: this.requestOf(kind, key),
-      start: this.now,
-      server,
-      triesLeft,
-      number: null,
-      doubt: false,
-      onEnd: null,
-    };
-    this.current = open;
-    this.ask(open, this.timeouts());
+  /** Starts no more requests or retries. An attempt under way still finishes. */
+  stop(): void {
+    this.stopped = true;
   }
 
-  private ask(open: Open, timeouts: Timeouts): void {
-    const { servers, workload } = this.context;
-    const { server, request } = open;
-    this.server = server;
-    if (workload.sessions && open.onEnd === null && open.number === null && request.input.op !== "get") {
-      if (this.session === null) {
-        register(servers, { server, timeouts, number: null }, (id) => this.onSession(open, id));
+  /** Asks one thing of one server, once, outside the loop; the client must be idle. */
+  once({ server, key, kind, timeoutMs }: OneRequest, onEnd: (answer: Answer, operation: Operation) => void): void {
+    assert(this.idle, "a client does one thing at a time");
+    const open = this.begin(this.requests.plain(kind, key), server);
+    this.context.api.spawn(async () => {
+      const answer = await this.ask(open, { deadlineMs: timeoutMs, metadata: ETCD_AGENT }, null);
+      onEnd(answer, this.finish(open, answer)[0] as Operation);
+    });
+  }
+
+  /** One step of the loop. Each retry after an unknown outcome is a new request. */
+  private async operate(kind: Input["op"], key: Key): Promise<void> {
+    const { api, workload, mayReadStale } = this.context;
+    const isNumbered = workload.sessions && kind !== "get";
+    const tries = { left: workload.retries };
+    for (;;) {
+      const server = nextChance(this.prng, workload.loyalty) ? this.server : this.anyServer();
+      const open = this.begin(this.requests.draw(kind, key), server);
+      const answer = await (isNumbered ? this.askNumbered(open, tries) : this.askPlain(open, tries, kind === "get"));
+      this.finish(open, answer);
+      if (answer.kind === "ok" && kind !== "get" && mayReadStale && !this.stopped && nextChance(this.prng, READ_BACK_CHANCE)) {
+        const read = this.begin({ ...this.requests.plain("get", key), isStale: true }, open.server);
+        this.finish(read, await this.ask(read, this.options(), null));
+      }
+      if (answer.kind !== "unknown" || isNumbered || this.stopped || tries.left-- === 0) {
         return;
       }
-      const seq = this.session.next++;
-      open.number = { session: this.session.id, seq, firstUnacked: seq };
-    }
-    this.context.asked(this.id, server, open.key.name, request.input);
-    attempt(servers, request, { server, timeouts, number: open.number }, (answer) => this.onAnswer(open, answer));
-  }
-
-  /** Continues a write that waited for a session. Without one it was never sent. */
-  private onSession(open: Open, id: SessionId | null): void {
-    if (id === null) {
-      this.onAnswer(open, { kind: "refused", final: false });
-    } else {
-      this.session = { id, next: 1 };
-      this.ask(open, this.timeouts());
+      this.server = this.anotherServer(open.server);
+      await api.sleep(RETRY_MS);
+      if (this.stopped) {
+        return;
+      }
     }
   }
 
-  private onAnswer(open: Open, answer: Answer): void {
-    if (answer.kind === "ok") {
-      this.note(open, answer.output);
-      this.finish(open, answer);
-      return;
-    }
-    const isOver = this.stopped || open.triesLeft === 0;
-    if (open.number !== null && !(answer.kind === "unknown" && answer.odd !== undefined)) {
-      this.onNumbered(open, answer, isOver);
-    } else if (answer.kind === "unknown" && open.request.input.op !== "get") {
-      this.finish(open, answer, isOver ? 0 : open.triesLeft);
-    } else if (isOver || (answer.kind === "refused" && answer.final)) {
-      this.finish(open, answer);
-    } else {
-      open.triesLeft--;
-      open.server = this.anotherServer(open.server);
-      this.context.servers.engine.after(RETRY_MICROS, () => this.ask(open, this.timeouts()));
+  /** Tries other servers while it is certain that nothing was changed. */
+  private async askPlain(open: Open, tries: { left: number }, isRead: boolean): Promise<Answer> {
+    for (;;) {
+      const answer = await this.ask(open, this.options(), null);
+      const mayRepeat = answer.kind === "refused" ? !answer.final : answer.kind === "unknown" && isRead;
+      if (!mayRepeat || !(await this.moveOn(open, tries))) {
+        return answer;
+      }
     }
   }
 
-  /** Handles the answer to a numbered write. An unknown outcome is retried, and a later refusal cannot remove the doubt. */
-  private onNumbered(open: Open, answer: Answer, isOver: boolean): void {
-    open.doubt ||= answer.kind === "unknown" || (answer.kind === "expired" && answer.doubtful);
-    if (answer.kind === "expired") {
-      this.session = null;
-      open.number = null;
-    }
-    if (answer.kind === "refused" && answer.final) {
-      this.finish(open, answer); // the reply to that number, whichever try it was that ran
-    } else if (isOver || (open.number === null && open.doubt)) {
-      this.finish(open, open.doubt ? { kind: "unknown" } : answer);
-    } else {
-      open.triesLeft--;
-      open.server = this.anotherServer(open.server);
-      this.context.servers.engine.after(RETRY_MICROS, () => this.ask(open, this.timeouts()));
+  /** Repeats a write under its number. Once a try has ended unknown, only the reply to that number removes the doubt. */
+  private async askNumbered(open: Open, tries: { left: number }): Promise<Answer> {
+    let number: WriteNumber | null = null;
+    let isInDoubt = false;
+    for (;;) {
+      number ??= await this.nextNumber(open.server);
+      const answer: Answer = number === null ? { kind: "refused", final: false } : await this.ask(open, this.options(), number);
+      if (answer.kind === "ok" || (answer.kind === "refused" && answer.final)) {
+        return answer;
+      }
+      isInDoubt ||= answer.kind === "unknown" || (answer.kind === "expired" && answer.doubtful);
+      if (answer.kind === "expired") {
+        this.session = null;
+        number = null;
+      }
+      if ((number === null && isInDoubt) || !(await this.moveOn(open, tries))) {
+        return isInDoubt ? { kind: "unknown" } : answer;
+      }
     }
   }
 
-  /** `again` counts the retries left after an unknown outcome; each is a new operation. */
-  private finish(open: Open, answer: Answer, again = 0): void {
-    const { key, request, start, server } = open;
-    this.current = null;
-    const outcome = answer.kind === "ok" || answer.kind === "unknown" ? answer.kind : "fail";
-    const end = outcome === "unknown" ? null : this.now;
-    const output = answer.kind === "ok" ? answer.output : null;
-    const operation: Operation = { client: this.id, server, key: key.name, input: request.input, start, end, outcome, output };
-    this.context.answered(operation);
+  /** Null if the client has no session, and `server` gives it none. */
+  private async nextNumber(server: number): Promise<WriteNumber | null> {
+    if (this.session === null) {
+      const id = await register(this.context.api, server, this.options());
+      this.session = id === null ? null : { id, next: 1 };
+    }
+    return this.session && { session: this.session.id, seq: this.session.next++ };
+  }
+
+  /** Turns to another server; false if no try is left. */
+  private async moveOn(open: Open, tries: { left: number }): Promise<boolean> {
+    if (this.stopped || tries.left === 0) {
+      return false;
+    }
+    tries.left--;
+    open.server = this.anotherServer(open.server);
+    await this.context.api.sleep(RETRY_MS);
+    return true;
+  }
+
+  private begin(request: Request, server: number): Open {
+    this.current = { request, parts: partsAsked(request, this.context.keys), start: this.context.engine.now, server };
+    return this.current;
+  }
+
+  private async ask({ request, parts, server }: Open, options: Options, number: WriteNumber | null): Promise<Answer> {
+    this.server = server;
+    for (const part of parts) {
+      this.context.asked(this.id, server, part);
+    }
+    const answer = await attempt(this.context.api, request, { server, options, number });
     if (answer.kind === "unknown" && answer.odd !== undefined) {
-      this.context.odd(operation, answer.odd);
+      throw new Violation("20", `c${this.id} is told by n${server + 1}: "${answer.odd}"`);
     }
-    if (open.onEnd !== null) {
-      open.onEnd(answer, operation);
-    } else if (again > 0) {
-      this.server = this.anotherServer(server);
-      this.context.servers.engine.after(RETRY_MICROS, () => {
-        if (!this.stopped) {
-          this.begin(request.input.op, key, again - 1);
-        }
-      });
-    } else {
-      this.pause();
-    }
+    return answer;
   }
 
-  /** Remembers what the answer says about the key. */
-  private note({ key, request }: Open, output: Output): void {
-    const { input, value } = request;
-    if (value !== null && input.op !== "get" && input.op !== "delete" && output.swapped !== false) {
-      this.seen.set(key.name, { label: input.value, bytes: value });
-    } else if (input.op === "delete" || (input.op === "get" && output.value === null)) {
-      this.seen.delete(key.name);
-    } else if (input.op === "get" && output.value !== null && output.value !== undefined) {
-      this.seen.set(key.name, { label: output.value, bytes: textBytes(output.value, lengthOf(output.value, this.context.workload)) });
+  private finish({ request, parts: asked, start, server }: Open, answer: Answer): readonly Operation[] {
+    const { context, id: client } = this;
+    const parts = answer.kind === "ok" ? partsAnswered(request, asked, answer.result, context.keys) : asked;
+    const operations = operationsOf(parts, answer, { client, server, start, end: context.engine.now });
+    this.current = null;
+    for (const operation of operations) {
+      context.answered(operation);
     }
+    if (answer.kind === "ok") {
+      this.requests.note(parts, answer.result.revision);
+    }
+    if (answer.kind === "ok" || answer.kind === "compacted") {
+      context.replied({ ...request, client, server, start, result: answer.kind === "ok" ? answer.result : "compacted" });
+    }
+    return operations;
   }
 
-  private requestOf(kind: Input["op"], key: Key): Request {
-    if (kind === "get" || kind === "delete") {
-      return { key: key.bytes, input: { op: kind }, value: null, expected: null };
-    }
-    const label = `c${this.id}.${++this.values}`;
-    const value = textBytes(label, lengthOf(label, this.context.workload));
-    if (kind === "put") {
-      return { key: key.bytes, input: { op: "put", value: label }, value, expected: null };
-    }
-    const seen = this.seen.get(key.name);
-    const input: Input = { op: "cas", expected: seen?.label ?? null, value: label };
-    return { key: key.bytes, input, value, expected: seen?.bytes ?? null };
-  }
-
-  private timeouts(): Timeouts {
-    const { workload } = this.context;
-    const timeouts = patienceOf(workload.timeoutMs);
-    return nextChance(this.prng, workload.abandon) ? { server: timeouts.server, client: nextInt(this.prng, 0, timeouts.server) } : timeouts;
+  private options(): Options {
+    const { timeoutMs: deadlineMs, abandon } = this.context.workload;
+    const options = { deadlineMs, metadata: this.agent };
+    return nextChance(this.prng, abandon) ? { ...options, cancelAfterMs: nextInt(this.prng, 0, deadlineMs) } : options;
   }
 
   private pickKind(): Input["op"] {
@@ -290,25 +241,11 @@ export class Client {
   }
 
   private anyServer(): number {
-    return nextInt(this.prng, 0, this.context.servers.machines.length);
+    return nextInt(this.prng, 0, this.context.servers);
   }
 
   private anotherServer(than: number): number {
-    const count = this.context.servers.machines.length;
+    const count = this.context.servers;
     return count === 1 ? than : (than + nextInt(this.prng, 1, count)) % count;
   }
-}
-
-function patienceOf(timeoutMs: number): Timeouts {
-  const server = timeoutMs * MICROS_A_MILLI;
-  return { server, client: Math.ceil(server * (1 + GRACE_SHARE)) + GRACE_MICROS };
-}
-
-/** A value's length follows from its label, so that a reader can rebuild the bytes. A few values are large. */
-function lengthOf(label: string, workload: Workload): number {
-  let hash = 7;
-  for (let at = 0; at < label.length; at++) {
-    hash = (Math.imul(hash, 31) + label.charCodeAt(at)) >>> 0;
-  }
-  return hash % LARGE_EVERY === 0 ? workload.valueBytes + ((hash >>> 8) % LARGE_BYTES_MAX) : workload.valueBytes;
 }

@@ -1,23 +1,32 @@
 /**
- * Tests that simulated clients handle each kind of failure correctly. The fake servers share one real store, and a plan says how each
- * request ends.
+ * Tests that simulated clients handle each kind of failure correctly. The fake servers share one real store behind the real gate and handlers,
+ * and a plan says how each request ends.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { kvService } from "../../src/api/etcd/kv/kv-service.js";
+import { ANONYMOUS } from "../../src/api/rpc/auth/identity.js";
+import { Gate } from "../../src/api/rpc/gate.js";
+import { sessionService } from "../../src/api/synod/session-service.js";
 import { seedPrng } from "../../src/base/prng.js";
 import { kvError } from "../../src/kv/error.js";
 import { NO_SESSION } from "../../src/kv/model.js";
 import { BatchBuilder } from "../../src/kv/operations/batch.js";
-import { encodeCommand } from "../../src/kv/operations/command.js";
+import { type Command, encodeCommand } from "../../src/kv/operations/command.js";
 import { Store } from "../../src/kv/store.js";
 import type { Input, Operation } from "../../src/linearizability/operation.js";
+import { clusterId, replicaId } from "../../src/paxos/terms/ids.js";
+import type { ReadWaiter } from "../../src/server/requests/reads.js";
 import { StoreError } from "../../src/server/requests/store-error.js";
 import type { WriteNumber, WriteWaiter } from "../../src/server/requests/write.js";
+import { ClientPort } from "../api/port.js";
+import { MachineClock } from "../cluster/machine-clock.js";
 import { Engine } from "../engine/engine.js";
+import { Host } from "../engine/host.js";
 import { Tally } from "../engine/tally.js";
 import type { Observer } from "../observer.js";
 import type { Workload } from "../scenario/scenario.js";
-import type { Target } from "./attempt.js";
+import { drain } from "../testing/drain.js";
 import { Clients, type World } from "./clients.js";
 
 /** How a request ends: done; refused unsent; nobody knows, applied or not; no answer at all. */
@@ -40,7 +49,7 @@ const WORKLOAD: Workload = {
 };
 
 class Fake implements World {
-  readonly engine = new Engine(() => Promise.resolve());
+  readonly engine = new Engine(drain);
   readonly tally = new Tally();
   readonly asked: Asked[] = [];
   readonly answered: Operation[] = [];
@@ -48,7 +57,6 @@ class Fake implements World {
   /** The numbers of writes under sessions of clients, as they were asked. */
   readonly numbers: WriteNumber[] = [];
   readonly down = new Set<number>();
-  readonly machines = [0, 1, 2].map(() => ({ host: { enter: (work: () => void) => work() } }));
   /** The fate of each request, by its number and server. */
   fate: (number: number, server: number) => Fate = () => "done";
   readonly monitor = {
@@ -62,15 +70,17 @@ class Fake implements World {
   private readonly store = Store.empty();
   private requests = 0;
 
-  server(index: number): Target | null {
-    return this.down.has(index) ? null : this.target(index);
+  private readonly ports = [0, 1, 2].map((index) => this.portOf(index));
+
+  get machines(): World["machines"] {
+    return this.ports.map((port, index) => ({ port: this.down.has(index) ? null : port }));
   }
 
   run(end: number, isDone?: () => boolean): Promise<void> {
     return this.engine.run(end, isDone);
   }
 
-  private target(index: number): Target {
+  private portOf(index: number): ClientPort {
     const write = (command: Uint8Array, waiter: WriteWaiter, number?: WriteNumber): void => {
       if (number !== undefined) {
         this.numbers.push(number);
@@ -89,17 +99,31 @@ class Fake implements World {
         }
       });
     };
-    return {
-      store: this.store,
-      nowMicros: () => this.engine.now,
-      submit: (command, waiter, number) => write(encodeCommand(command), waiter, number),
-      read: (waiter) => {
+    const { engine, store, monitor } = this;
+    const host = new Host(engine, { index, life: 1 }, () => {});
+    const clock = new MachineClock(engine, { mono: 0, wall: 0 }).portOf(host);
+    const server = {
+      store,
+      clock,
+      identity: { clusterId: clusterId(1n), lineage: { number: 0, random: 0n }, replica: replicaId(1), round: 1 },
+      nowMicros: () => engine.now,
+      ...{ coordinator: null, withoutCoordinatorMs: 0, rights: { onRightsChanged: () => () => {} } },
+      knowledge: { has: () => true, await: () => {}, isCutOff: false },
+      submit: (command: Command, waiter: WriteWaiter, number?: WriteNumber) => write(encodeCommand(command), waiter, number),
+      readStale: (waiter: ReadWaiter) => void waiter.answer(),
+      read: (waiter: ReadWaiter) => {
         const fate = this.fate(this.requests++, index);
         this.engine.after(fate === "done" ? 1000 : 300_000, () =>
           fate === "done" ? waiter.answer() : waiter.fail(new StoreError("unavailable", "not-applied", "late")),
         );
       },
     };
+    const config = { maxRequestBytes: 1 << 20, requestTimeoutMs: 5000, adminFrom: "loopback" } as const;
+    const random = { bytes: (count: number) => new Uint8Array(count).fill(1) };
+    const logins = { identify: () => ANONYMOUS, lapseOf: () => undefined, hold: () => () => {} };
+    const gate = new Gate({ server, logins, audit: { isOn: false, wantsWrites: false, record: () => {} } }, config);
+    const services = gate.handlersOf([...kvService({ server, config }), ...sessionService(server, { ...config, random })]);
+    return new ClientPort({ engine, host, clock, services, fail: monitor.fail });
   }
 
   private apply(command: Uint8Array, waiter: WriteWaiter, fate: Fate, number?: WriteNumber): void {
@@ -131,10 +155,11 @@ const writtenBy = (input: Input): string | null => (input.op === "put" || input.
 function checkManners(world: Fake): void {
   const values = world.answered.map(({ input }) => writtenBy(input)).filter((value) => value !== null);
   equal(new Set(values).size, values.length, "a value belongs to one operation");
-  const free = new Map<number, number>();
+  const last = new Map<number, Pick<Operation, "start" | "end">>();
   for (const { client, start, end } of world.answered) {
-    ok(start >= (free.get(client) ?? 0), "one operation after the other");
-    free.set(client, end ?? start);
+    const before = last.get(client) ?? { start: 0, end: 0 };
+    ok(start === before.start || start >= (before.end ?? before.start), "one request after the other");
+    last.set(client, { start, end });
   }
 }
 
@@ -212,7 +237,7 @@ test("an answer about sessions is a violation: they are the server's own", async
   world.fate = (number) => (number === 20 ? "stale" : "done");
   await runFor(world, clientsOf(world, { weights: { get: 0, put: 1, delete: 1, cas: 1 } }), 20);
   equal(world.failures.length, 1);
-  ok(String(world.failures[0]).includes("acknowledged before"), String(world.failures[0]));
+  ok(String(world.failures[0]).includes("STALE_SEQ"), String(world.failures[0]));
 });
 
 test("servers that are down fail requests at once, and for good when there is no other", async () => {

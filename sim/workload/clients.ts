@@ -3,16 +3,15 @@
  * lost. Every operation is told to the observers and kept in the history.
  */
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import { errorText } from "../../src/kv/error.js";
 import type { Operation } from "../../src/linearizability/operation.js";
+import { ApiClient, type Servers } from "../api/client.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
-import { describeOperation } from "../narrate/words.js";
-import { type Observer, Violation } from "../observer.js";
+import { type Exchange, type Observer, Violation } from "../observer.js";
 import type { Workload } from "../scenario/scenario.js";
-import type { Servers } from "./attempt.js";
-import { Client, type ClientContext, type Key } from "./client.js";
+import { Client, type ClientContext } from "./client.js";
 import { History } from "./history.js";
+import type { Key } from "./parts.js";
 import { textBytes } from "./texts.js";
 
 /** The part of a cluster that clients use. */
@@ -68,15 +67,24 @@ export class Clients {
     const { engine, monitor } = cluster;
     this.log = new History(cluster.tally);
     this.context = {
-      servers: cluster,
+      api: new ApiClient(cluster),
+      engine,
+      servers: cluster.machines.length,
+      // After a forced recovery, servers on old disks follow another log.
+      mayReadStale: after === undefined,
       workload,
       keys: after?.context.keys ?? drawKeys(splitPrng(prng), workload.keys),
-      asked: (client, server, key, input) => monitor.tell((observer) => observer.asked?.(engine.now, client, server, key, input)),
+      asked: (client, server, { key, input }) => monitor.tell((observer) => observer.asked?.(engine.now, client, server, key, input)),
       answered: (operation) => {
         this.log.add(operation);
         monitor.tell((observer) => observer.answered?.(engine.now, operation));
       },
-      odd: (operation, what) => monitor.fail(new Violation("20", `a client is told "${errorText(what)}": ${describeOperation(operation)}`)),
+      replied: (exchange) => {
+        for (const name of casesOf(exchange)) {
+          cluster.tally.add(name);
+        }
+        monitor.tell((observer) => observer.replied?.(engine.now, exchange));
+      },
     };
     this.clients = Array.from({ length: workload.clients }, () => new Client(this.nextId++, this.context, splitPrng(prng)));
     this.visitors = cluster.machines.map(() => new Client(this.nextId++, this.context, splitPrng(prng)));
@@ -104,9 +112,10 @@ export class Clients {
     return this.context.keys.map(({ name }) => name);
   }
 
-  /** Writes that may still be on their way to be decided. */
+  /** Requests that write, and may still be on their way to be decided. */
   get unknownWrites(): number {
-    return this.history.filter(({ input, outcome }) => outcome === "unknown" && input.op !== "get").length;
+    const parts = this.history.filter(({ input, outcome }) => outcome === "unknown" && input.op !== "get");
+    return new Set(parts.map(({ client, start }) => `${client} ${start}`)).size;
   }
 
   start(): void {
@@ -138,6 +147,10 @@ export class Clients {
     this.insistAs(visitor, server, () => this.cluster.engine.after(1, () => this.insistAs(visitor, server, done, "get")));
   }
 
+  private listens(server: number): boolean {
+    return (this.cluster.machines[server]?.port ?? null) !== null;
+  }
+
   /** The key for writes that must go through this server. */
   private keyFor(server: number): Key {
     const { keys } = this.context;
@@ -148,7 +161,7 @@ export class Clients {
     const { cluster } = this;
     const key = this.keyFor(server);
     const again = (): void => {
-      if (cluster.server(server) === null) {
+      if (!this.listens(server)) {
         cluster.engine.after(AGAIN_MICROS, again);
         return;
       }
@@ -196,7 +209,7 @@ export class Clients {
       done();
       return;
     }
-    if (cluster.server(server) === null) {
+    if (!this.listens(server)) {
       cluster.engine.after(AGAIN_MICROS, () => this.readFrom(server, at, done));
       return;
     }
@@ -208,6 +221,24 @@ export class Clients {
       cluster.engine.after(kind === "ok" ? 1 : AGAIN_MICROS, () => this.readFrom(server, kind === "ok" ? at + 1 : at, done));
     });
   }
+}
+
+/** What an answer counts for in the coverage. */
+function casesOf({ operation, isStale, result }: Exchange): readonly string[] {
+  if (result === "compacted") {
+    return ["range compacted"];
+  }
+  const cases = {
+    "serializable read": isStale === true,
+    "range of several keys": result.kind === "range" && result.pairs.length > 1,
+    "range cut by its limit": result.kind === "range" && result.more,
+    "range counted": operation.kind === "range" && operation.countOnly === true,
+    "range of the past": operation.kind === "range" && operation.revision !== undefined,
+    "previous value": result.kind === "put" && result.previous !== undefined,
+    "delete of several keys": result.kind === "deleteRange" && result.deleted > 1,
+    "transaction of several operations": result.kind === "txn" && result.results.length > 1,
+  };
+  return Object.entries(cases).flatMap(([name, isMet]) => (isMet ? [name] : []));
 }
 
 function drawKeys(prng: Prng, count: number): readonly Key[] {

@@ -10,6 +10,7 @@ import type { Command } from "../../src/kv/operations/command.js";
 import type { LeaseWaiter } from "../../src/server/lease/lease-calls.js";
 import type { WriteWaiter } from "../../src/server/requests/write.js";
 import { LeaseChecker } from "../checkers/store/leases.js";
+import { Replay } from "../checkers/store/replay.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { Engine } from "../engine/engine.js";
 import { Tally } from "../engine/tally.js";
@@ -62,7 +63,7 @@ test("holders count from the first sending, also of a grant that they asked for 
     ...{ machines: [{ host: { enter: (work: () => void) => work() } }], server: () => server },
   } as unknown as Cluster;
   new Holders(
-    { cluster, replay: { onLeaseGranted: () => {}, onLeaseEnded: () => {} }, checker: new Listening(), count: 4, loyalty: 0 },
+    { cluster, replay: new Replay(() => {}), checker: new Listening(), count: 4, loyalty: 0, hasShortLeases: true },
     seedPrng(3),
   ).start();
   await engine.run(60_000_000, () => failures.length > 0);

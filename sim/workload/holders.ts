@@ -3,19 +3,19 @@
  * request, on a clock up to 1 % off, and stops relying on it 2 % early (PROTOCOL §5.3, rule L5).
  */
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import { utf8Encode } from "../../src/base/utf8.js";
+import type { LeaseTiming } from "../../src/kv/leases/beats.js";
 import { type LeaseId, leaseId } from "../../src/kv/model.js";
-import type { Command } from "../../src/kv/operations/command.js";
-import type { Reply } from "../../src/kv/operations/reply.js";
 import { END_LATE_MS, END_LATE_SHARE } from "../../src/server/lease/lease-clock.js";
-import type { Server } from "../../src/server/server.js";
+import { ApiClient } from "../api/client.js";
 import { LeaseChecker } from "../checkers/store/leases.js";
 import { LOCK, type Replay } from "../checkers/store/replay.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
 import { pick } from "../scenario/random.js";
-import { type Answer, enter, type Servers } from "./attempt.js";
+import type { Scenario } from "../scenario/scenario.js";
+import { EtcdLeases, type LeaseCalls, type Visit } from "./lease-calls.js";
+import { ShortLeases } from "./short-leases.js";
 
 const MICROS_A_SECOND = 1_000_000;
 const MILLION = 1_000_000;
@@ -28,36 +28,51 @@ const RENEWALS_A_TTL = 3;
 /** The chance that a holder sleeps until its lease is being ended, and the most by which it misses that moment. */
 const OVERSLEEPS_CHANCE = 0.1;
 const OVERSLEPT_MICROS_MAX = 400_000;
+/** The chance that a holder asks for the time to live beside a renewal. */
+const INQUIRES_CHANCE = 0.2;
 const PAUSE_MICROS = 100_000;
 const GRANT_TRIES = 4;
 /** The time limit for all leases to end once the holders have stopped. */
 const ALL_ENDED_SECONDS = 20;
 
-type World = Pick<Cluster, "engine" | "machines" | "tally" | "monitor" | "server" | "run"> & Pick<Servers, "caller">;
+type World = Pick<Cluster, "engine" | "machines" | "tally" | "monitor" | "server" | "run" | "caller">;
 /** The cluster, its log and the number of holders. */
 export type HoldersOptions = {
   readonly cluster: World;
   /** Reports when leases begin and end. */
-  readonly replay: Pick<Replay, "onLeaseGranted" | "onLeaseEnded">;
+  readonly replay: Pick<Replay, "model" | "onLeaseGranted" | "onLeaseEnded">;
   readonly count: number;
   /** The chance that a holder stays with the server it has; else it takes a random one for each question. */
   readonly loyalty: number;
+  /** Whether they bypass the API, to get leases of one second. */
+  readonly hasShortLeases?: boolean;
+  /** Whether they also count from the answer to a renewal, as etcd's clients do. No server's clock may stand still then. */
+  readonly countsFromAnswer?: boolean;
+  /** If given, most of their leases are long. */
+  readonly leaseTiming?: LeaseTiming | undefined;
   readonly checker?: LeaseChecker;
 };
+
+/** The options that a scenario draws. */
+export function holdersOf({ workload, faults, leaseTiming }: Scenario): Omit<HoldersOptions, "cluster" | "replay"> {
+  const { holders: count, loyalty, hasShortLeases = false } = workload;
+  return { count, loyalty, hasShortLeases, leaseTiming, countsFromAnswer: faults.every(({ kind }) => kind !== "suspend") };
+}
 
 /** Starts and stops the holders together. */
 export class Holders {
   private readonly cluster: World;
   private readonly holders: readonly Holder[];
 
-  constructor({ cluster, replay, count, loyalty, checker = new LeaseChecker() }: HoldersOptions, prng: Prng) {
+  constructor(options: HoldersOptions, prng: Prng) {
+    const { cluster, replay, count, checker = new LeaseChecker() } = options;
     this.cluster = cluster;
     replay.onLeaseGranted = (lease) => checker.granted(lease);
     replay.onLeaseEnded = (lease, at) => {
       cluster.tally.add("lease ended");
       checker.ended(lease, at);
     };
-    this.holders = Array.from({ length: count }, (_, index) => new Holder({ cluster, checker, loyalty }, splitPrng(prng), index));
+    this.holders = Array.from({ length: count }, (_, index) => new Holder({ ...options, checker }, splitPrng(prng), index));
   }
 
   start(): void {
@@ -84,189 +99,197 @@ export class Holders {
   }
 }
 
-/** The server's answer; undefined if it said nothing of use. */
-type Response<T> = { readonly told: T | undefined };
-
-/** A lease from its first request to the moment its holder leaves it. */
-type HeldLease = { readonly id: LeaseId; readonly ttlMicros: number; readonly firstSentAt: number; leavesAt: number; until: number };
+/** A lease from its first request to the moment its holder leaves it. `lockKey` comes from the Lock service. */
+type HeldLease = {
+  readonly id: LeaseId;
+  readonly firstSentAt: number;
+  readonly leavesAt: number;
+  ttlMicros: number;
+  until: number;
+  lockKey?: Uint8Array;
+};
 
 class Holder {
   isStopped = false;
-  private readonly cluster: World;
-  private readonly checker: LeaseChecker;
+  private readonly options: HoldersOptions & { readonly checker: LeaseChecker };
   private readonly prng: Prng;
+  private readonly api: ApiClient;
+  private readonly calls: LeaseCalls;
   /** True time per unit of this holder's clock. */
   private readonly stretch: number;
-  private readonly loyalty: number;
   private nextLease: bigint;
   /** The server that answered its last question; null if none did. */
   private at: number | null = null;
 
-  constructor({ cluster, checker, loyalty }: Required<Omit<HoldersOptions, "replay" | "count">>, prng: Prng, index: number) {
-    this.cluster = cluster;
-    this.checker = checker;
-    this.loyalty = loyalty;
+  constructor(options: Holder["options"], prng: Prng, index: number) {
+    const { cluster, replay, hasShortLeases } = options;
+    this.options = options;
     this.prng = prng;
+    this.api = new ApiClient(cluster);
+    this.calls = hasShortLeases === true ? new ShortLeases(cluster) : new EtcdLeases(this.api, replay);
     this.stretch = MILLION / (MILLION + nextInt(prng, -CLOCK_PPM, CLOCK_PPM + 1));
     this.nextLease = BigInt(index + 1) << 40n;
   }
 
   private get now(): number {
-    return this.cluster.engine.now;
+    return this.options.cluster.engine.now;
   }
 
-  /** After a pause, another lease. */
+  /** Holds one lease after the other. */
   begin(): void {
-    this.after(nextInt(this.prng, 1, 5 * PAUSE_MICROS), () => {
-      const ttlMicros = pick(this.prng, [1, 1, 2, 4]) * MICROS_A_SECOND;
-      const leavesAt = this.now + nextInt(this.prng, 0, 6) * ttlMicros;
-      this.grant({ id: leaseId(this.nextLease++), ttlMicros, firstSentAt: this.now, leavesAt, until: 0 }, GRANT_TRIES);
+    const { prng } = this;
+    const long = this.options.leaseTiming?.longSeconds;
+    const ttls = long === undefined ? [1, 1, 2, 4] : [long - 1, long, 2 * long, 2 * long];
+    this.api.spawn(async () => {
+      while (await this.sleep(nextInt(prng, 1, 5 * PAUSE_MICROS))) {
+        const ttlMicros = pick(prng, ttls) * MICROS_A_SECOND;
+        const leavesAt = this.now + nextInt(prng, 0, 6) * ttlMicros;
+        const heldLease = { id: leaseId(this.nextLease++), ttlMicros, firstSentAt: this.now, leavesAt, until: 0 };
+        if (await this.grant(heldLease)) {
+          this.api.spawn(() => this.lock(heldLease));
+          await this.hold(heldLease);
+        }
+      }
     });
   }
 
-  /** Repeats an unanswered grant with the same id, because the first attempt may have succeeded. */
-  private grant(heldLease: HeldLease, tries: number): void {
-    const { id, ttlMicros, firstSentAt } = heldLease;
-    this.submit({ kind: "grantLease", lease: id, ttlSeconds: ttlMicros / MICROS_A_SECOND }, heldLease, (reply) => {
-      if (reply?.kind === "leaseGranted" || (reply?.kind === "error" && reply.error.kind === "lease-exists")) {
+  /** Repeats an unanswered grant with the same id, because the first attempt may have succeeded. The server may grant more time. */
+  private async grant(heldLease: HeldLease): Promise<boolean> {
+    for (let tries = 0; tries < GRANT_TRIES && (tries === 0 || (await this.sleep(PAUSE_MICROS))); tries++) {
+      const { id, ttlMicros, firstSentAt } = heldLease;
+      const seconds = await this.ask(heldLease, (visit) => this.calls.grant(visit, id, ttlMicros / MICROS_A_SECOND));
+      if (seconds !== undefined) {
+        heldLease.ttlMicros = Math.max(ttlMicros, seconds * MICROS_A_SECOND);
         this.believe(heldLease, firstSentAt);
-        this.cluster.tally.add("lease granted");
-        this.lock(heldLease);
-        this.hold(heldLease);
-      } else if (tries > 1) {
-        this.after(PAUSE_MICROS, () => this.grant(heldLease, tries - 1));
-      } else {
-        this.begin();
+        this.note("lease granted");
+        return true;
       }
-    });
+    }
+    return false;
   }
 
-  /** Tries once to create the key of a lock. Without a clear answer the holder does not rely on it. */
-  private lock({ id, ...heldLease }: HeldLease): void {
-    const name = `${LOCK}${nextInt(this.prng, 0, LOCKS)}`;
-    const key = utf8Encode(name);
-    const compare = { result: "equal", key, target: "create", operand: 0n } as const;
-    const put = { kind: "put", key, value: utf8Encode(`held by ${id}`), lease: id } as const;
-    this.submit({ kind: "txn", compares: [compare], success: [put], failure: [] }, heldLease, (reply) => {
-      if (reply?.kind === "txn" && reply.succeeded) {
-        this.cluster.tally.add("lock taken");
-        this.checker.took(id, name, this.now);
-      }
-    });
+  /** Tries once to take a lock: by creating its key, or by queueing at the Lock service. Without a clear answer it relies on nothing. */
+  private async lock(heldLease: HeldLease): Promise<void> {
+    const { calls, prng } = this;
+    const { id, ttlMicros } = heldLease;
+    const queues = calls instanceof EtcdLeases && nextChance(prng, 0.5);
+    const name = `${LOCK}${queues ? " queue " : ""}${nextInt(prng, 0, LOCKS)}`;
+    const taken = await this.ask<Uint8Array | boolean>(heldLease, (visit) =>
+      queues ? calls.lock({ ...visit, waitMs: ttlMicros / MICROS_A_MILLI }, id, name) : calls.create(visit, id, name),
+    );
+    if (taken instanceof Uint8Array) {
+      heldLease.lockKey = taken;
+    }
+    if (taken !== undefined && taken !== false) {
+      this.note(queues ? "lock given by the Lock service" : "lock taken");
+      this.options.checker.took(id, name, this.now);
+    }
   }
 
   /** Renews the lease until the holder leaves or the time runs out. */
-  private hold(heldLease: HeldLease): void {
-    if (nextChance(this.prng, OVERSLEEPS_CHANCE)) {
-      this.oversleep(heldLease);
-      return;
-    }
-    this.after(heldLease.ttlMicros / RENEWALS_A_TTL, () => {
-      if (this.now >= heldLease.until) {
-        this.cluster.tally.add("lease not renewed in time");
-        this.begin();
-      } else if (this.now >= heldLease.leavesAt) {
-        this.leave(heldLease);
-      } else {
-        this.renew(heldLease);
-      }
-    });
-  }
-
-  /**
-   * Sleeps until the lease has run out. The holder then either renews it anyway, or revokes it and grants the same id again without relying
-   * on it.
-   */
-  private oversleep(heldLease: HeldLease): void {
-    const { id: lease, ttlMicros } = heldLease;
-    const ttlSeconds = ttlMicros / MICROS_A_SECOND;
-    const untilEnd = ttlMicros * (1 + END_LATE_SHARE) + END_LATE_MS * MICROS_A_MILLI;
-    this.after(untilEnd + nextInt(this.prng, 0, OVERSLEPT_MICROS_MAX), () => {
-      if (nextChance(this.prng, 0.5)) {
-        this.renew(heldLease);
+  private async hold(heldLease: HeldLease): Promise<void> {
+    const { prng } = this;
+    for (;;) {
+      const { ttlMicros } = heldLease;
+      const oversleeps = nextChance(prng, OVERSLEEPS_CHANCE);
+      const untilEnd = ttlMicros * (1 + END_LATE_SHARE) + END_LATE_MS * MICROS_A_MILLI;
+      if (!(await this.sleep(oversleeps ? untilEnd + nextInt(prng, 0, OVERSLEPT_MICROS_MAX) : ttlMicros / RENEWALS_A_TTL))) {
         return;
       }
-      this.ask<Reply>(
-        heldLease,
-        () => this.begin(),
-        (server, deadline, end) => {
-          const waiter = { deadline, done: end, fail: () => end(undefined) };
-          server.submit({ kind: "revokeLease", lease }, { deadline, done: () => {}, fail: () => {} }, undefined, this.cluster.caller);
-          server.submit({ kind: "grantLease", lease, ttlSeconds }, waiter, undefined, this.cluster.caller);
-        },
-      );
+      if (oversleeps && nextChance(prng, 0.5)) {
+        return await this.grantAgain(heldLease);
+      }
+      if (!oversleeps && this.now >= heldLease.until) {
+        return this.note("lease not renewed in time");
+      }
+      if (!oversleeps && this.now >= heldLease.leavesAt) {
+        return await this.leave(heldLease);
+      }
+      if (nextChance(prng, INQUIRES_CHANCE)) {
+        this.api.spawn(() => this.inquire(heldLease));
+      }
+      await this.renew(heldLease);
+    }
+  }
+
+  /** Revokes a lease that has run out, and at once grants the same id again, without relying on it. */
+  private async grantAgain(heldLease: HeldLease): Promise<void> {
+    const { id, ttlMicros } = heldLease;
+    heldLease.until = Math.min(heldLease.until, this.now); // a renewal may have named more time than the grant
+    this.options.checker.gaveUp(id, this.now);
+    await this.ask(heldLease, (visit) => {
+      void this.calls.revoke(visit, id);
+      return this.calls.grant(visit, id, ttlMicros / MICROS_A_SECOND);
     });
   }
 
-  private renew(heldLease: HeldLease): void {
+  private async renew(heldLease: HeldLease): Promise<void> {
     const sentAt = this.now;
-    const settle = (left: number | null | undefined): void => {
-      if (typeof left === "number") {
-        this.believe(heldLease, sentAt);
-        this.cluster.tally.add("lease renewed");
+    const seconds = await this.ask(heldLease, (visit) => this.calls.renew(visit, heldLease.id));
+    if (seconds === 0) {
+      this.demandRunOut(heldLease);
+    } else if (seconds !== undefined) {
+      this.believe(heldLease, sentAt);
+      if (this.options.countsFromAnswer === true && this.calls instanceof EtcdLeases) {
+        this.believe(heldLease, this.now, seconds * MICROS_A_SECOND);
       }
-      this.hold(heldLease);
-    };
-    this.ask<number | null>(heldLease, settle, (server, deadline, end) =>
-      server.leases.renew(heldLease.id, { deadline, done: end, fail: () => end(undefined) }),
-    );
+      this.note("lease renewed");
+    }
   }
 
-  /** Half of them revoke their lease, the others are simply gone. */
-  private leave(heldLease: HeldLease): void {
-    if (nextChance(this.prng, 0.5)) {
-      this.begin();
+  private async inquire(heldLease: HeldLease): Promise<void> {
+    const { calls } = this;
+    const isAlive = calls instanceof EtcdLeases ? await this.ask(heldLease, (visit) => calls.isAlive(visit, heldLease.id)) : undefined;
+    if (isAlive === false) {
+      this.demandRunOut(heldLease);
+    } else if (isAlive === true) {
+      this.note("time to live told");
+    }
+  }
+
+  /** A server says that the lease is gone. */
+  private demandRunOut({ id, until }: HeldLease): void {
+    if (until > this.now) {
+      throw new Violation("27", `the holder of lease ${id} is told that it is gone, and may believe in it for ${until - this.now} µs more`);
+    }
+  }
+
+  /** Half of them unlock or revoke, the others are simply gone. */
+  private async leave(heldLease: HeldLease): Promise<void> {
+    const { calls, prng } = this;
+    const { id, lockKey } = heldLease;
+    if (nextChance(prng, 0.5)) {
       return;
     }
-    this.checker.gaveUp(heldLease.id, this.now);
-    this.submit({ kind: "revokeLease", lease: heldLease.id }, heldLease, () => this.begin());
-  }
-
-  private believe(heldLease: HeldLease, since: number): void {
-    heldLease.until = Math.max(heldLease.until, since + Math.floor(heldLease.ttlMicros * BELIEVED_SHARE * this.stretch));
-    this.checker.believes(heldLease.id, heldLease.until, this.now);
-  }
-
-  private submit(command: Command, heldLease: Pick<HeldLease, "ttlMicros">, settle: (reply: Reply | undefined) => void): void {
-    this.ask<Reply>(heldLease, settle, (server, deadline, end) =>
-      server.submit(command, { deadline, done: (reply) => end(reply), fail: () => end(undefined) }, undefined, this.cluster.caller),
-    );
-  }
-
-  /** Asks any server; undefined if no answer came in a part of the lease's time. */
-  private ask<T>(
-    { ttlMicros }: Pick<HeldLease, "ttlMicros">,
-    settle: (answer: T | undefined) => void,
-    run: (server: Server, deadline: number, end: (answer: T | undefined) => void) => void,
-  ): void {
-    const { cluster } = this;
-    const index = this.at !== null && nextChance(this.prng, this.loyalty) ? this.at : nextInt(this.prng, 0, cluster.machines.length);
-    const server = cluster.server(index);
-    const timeouts = { server: ttlMicros / RENEWALS_A_TTL, client: ttlMicros / RENEWALS_A_TTL };
-    const settled = (answer: Answer | Response<T>): void => {
-      const told = "told" in answer ? answer.told : undefined;
-      this.at = told === undefined ? null : index;
-      this.guard(() => settle(told));
-    };
-    enter<Response<T>>(cluster, { server: index, timeouts, number: null }, settled, (_, { deadline }, end) =>
-      server === null ? end({ told: undefined }) : run(server, deadline, (told) => end({ told })),
-    );
-  }
-
-  private after(micros: number, work: () => void): void {
-    this.cluster.engine.after(micros, () => {
-      if (!this.isStopped) {
-        this.guard(work);
-      }
-    });
-  }
-
-  /** A finding of the checker must not reach the server in whose turn the answer came. */
-  private guard(work: () => void): void {
-    try {
-      work();
-    } catch (error) {
-      this.cluster.monitor.fail(error);
+    heldLease.until = this.now;
+    this.options.checker.gaveUp(id, this.now);
+    const unlocks = calls instanceof EtcdLeases && lockKey !== undefined && nextChance(prng, 0.5);
+    if (await this.ask(heldLease, (visit) => (unlocks ? calls.unlock(visit, lockKey) : calls.revoke(visit, id)))) {
+      this.note(unlocks ? "lock released" : "lease revoked");
     }
+  }
+
+  private believe(heldLease: HeldLease, since: number, micros = heldLease.ttlMicros): void {
+    heldLease.until = Math.max(heldLease.until, since + Math.floor(micros * BELIEVED_SHARE * this.stretch));
+    this.options.checker.believes(heldLease.id, heldLease.until, this.now);
+  }
+
+  /** Asks any server, and waits for a part of the lease's time. */
+  private async ask<T>({ ttlMicros }: HeldLease, call: (visit: Visit) => Promise<T | undefined>): Promise<T | undefined> {
+    const { cluster, loyalty } = this.options;
+    const server = this.at !== null && nextChance(this.prng, loyalty) ? this.at : nextInt(this.prng, 0, cluster.machines.length);
+    const answer = await call({ server, waitMs: Math.floor(ttlMicros / RENEWALS_A_TTL / MICROS_A_MILLI) });
+    this.at = answer === undefined ? null : server;
+    return answer;
+  }
+
+  /** False if the holder was stopped meanwhile. */
+  private async sleep(micros: number): Promise<boolean> {
+    await this.api.sleep(micros / MICROS_A_MILLI);
+    return !this.isStopped;
+  }
+
+  private note(what: string): void {
+    this.options.cluster.tally.add(what);
   }
 }

@@ -1,67 +1,81 @@
 /**
- * A client that watches keys and resumes after its last revision, as etcd's clients do. It stalls, changes servers, requests progress, and
- * starts in the past or the future. Every answer is checked against the log.
+ * A client with a few watchers on one stream of etcd's Watch service. Each resumes after its last revision, as in etcd's clients. The client
+ * stalls, changes servers, cancels watchers and requests progress. Every response is checked against the log.
  */
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { EMPTY_BYTES } from "../../src/base/bytes.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { KvStore } from "../../src/kv/kv-store.js";
-import { type HistoryEvent, OPEN_END, type Revision } from "../../src/kv/model.js";
-import type { Server } from "../../src/server/server.js";
-import type { Interest } from "../../src/server/watch/interest.js";
-import { type WatchClient, Watcher } from "../../src/server/watch/watcher.js";
+import { Event_EventType, type Event as WireEvent } from "../../src/gen/etcd/data_pb.js";
+import { WatchCreateRequest_FilterType as Filter, Watch, type WatchRequestSchema, type WatchResponse } from "../../src/gen/etcd/rpc_pb.js";
+import { type HistoryEvent, OPEN_END, prefixEnd } from "../../src/kv/model.js";
+import { ApiClient, demandShown, revisionOf, type Stream } from "../api/client.js";
 import type { Replay } from "../checkers/store/replay.js";
 import { demandExact, demandProgress, type WatchPosition } from "../checkers/store/watches.js";
-import type { Host } from "../engine/host.js";
+import type { Cluster } from "../cluster/cluster.js";
+import type { Keys } from "../model/versions.js";
 import { Violation } from "../observer.js";
-import type { Key } from "./client.js";
-import type { World } from "./clients.js";
+import { pick } from "../scenario/random.js";
+import { pairOf } from "./kv-messages.js";
+import type { Key } from "./parts.js";
+import { textBytes } from "./texts.js";
 
 /** The mean time between two of its decisions, and its longest stall. */
 const LOOK_MICROS = 200_000;
 const STALL_MICROS = 3_000_000;
-/** Chances per answer and per decision. */
+/** Chances per response and per decision. */
 const STALL_CHANCE = 0.02;
 const LEAVE_CHANCE = 0.04;
+const REPLACE_CHANCE = 0.03;
 const ASK_CHANCE = 0.2;
+/** Small windows let the server feel a stall at once. */
+const WINDOWS_BYTES = [1, 1, 500, 64 * 1024];
+/** The id in a response that is about no single watcher. */
+const NO_WATCHER = -1n;
 
 /** The state that all watch clients share. */
 export type WatchContext = {
-  readonly cluster: Omit<World, "server" | "machines"> & {
-    readonly machines: readonly { readonly host: Host | null }[];
-    server(index: number): Pick<Server, "watches" | "store"> | null;
-  };
+  readonly cluster: Pick<Cluster, "engine" | "machines" | "tally" | "monitor" | "server" | "run">;
   readonly replay: Replay;
   readonly keys: readonly Key[];
 };
 
-/** One watcher, across its connections. */
+/** `next` is 0 until a watcher from now on has begun. */
+type Watcher = Omit<WatchPosition, "next"> & { readonly keys: Keys; next: number };
+
+/** One stream to one life of a server. */
+type Visit = {
+  readonly server: number;
+  readonly stream: Stream<MessageInitShape<typeof WatchRequestSchema>>;
+  /** The server's store when the stream began; a snapshot replaces it. */
+  readonly store: unknown;
+  /** The watchers that were asked for, in order, each with the revision that the server had shown by then. */
+  readonly asked: { readonly watcher: Watcher; readonly shown: number }[];
+  readonly created: Map<bigint, Watcher>;
+};
+
 export class SimWatchClient {
   readonly name: string;
   private readonly context: WatchContext;
+  private readonly api: ApiClient;
   private readonly prng: Prng;
-  private readonly interest: Interest;
-  private readonly wants: (key: string) => boolean;
-  /** The first revision that it has not heard of; 0 before it began. */
-  private next: number;
-  private visit: WatchConnection | null = null;
+  private readonly watchers: readonly Watcher[];
+  private visit: Visit | null = null;
   private stopped = true;
   /** The final server, and the revision that it must reach there. */
   private last: { readonly server: number; readonly revision: number } | null = null;
 
-  constructor(id: number, context: WatchContext, prng: Prng) {
+  constructor(id: number, watchers: number, context: WatchContext, prng: Prng) {
     this.name = `onlooker ${id}`;
     this.context = context;
+    this.api = new ApiClient(context.cluster);
     this.prng = prng;
-    const key = context.keys[nextInt(prng, 0, context.keys.length)] as Key;
-    const kinds = { puts: true, deletes: true, withPrevious: nextChance(prng, 0.5) };
-    const isAll = nextChance(prng, 0.5);
-    this.interest = isAll ? { key: OPEN_END, rangeEnd: OPEN_END, ...kinds } : { key: key.bytes, ...kinds };
-    this.wants = isAll ? () => true : (name) => name === key.name;
-    this.next = nextChance(prng, 0.5) ? 0 : nextInt(prng, 1, 30);
+    this.watchers = Array.from({ length: watchers }, (_, at) => drawWatcher(`watcher ${at} of ${this.name}`, context.keys, prng));
   }
 
   /** Whether it has reached the final revision. */
   get isDone(): boolean {
-    return this.last !== null && this.next > this.last.revision;
+    const { last } = this;
+    return last !== null && this.watchers.every(({ next }) => next > last.revision);
   }
 
   start(): void {
@@ -71,13 +85,13 @@ export class SimWatchClient {
 
   stop(): void {
     this.stopped = true;
-    this.leave();
+    this.visit?.stream.cancel();
   }
 
   /** From now on it stays at `server`, reads at once, and wants to hear of everything up to `revision`. */
   conclude(server: number, revision: number): void {
     this.last = { server, revision };
-    this.leave();
+    this.visit?.stream.cancel();
   }
 
   private later(): void {
@@ -90,189 +104,135 @@ export class SimWatchClient {
   }
 
   private look(): void {
-    if (this.visit?.isOver === false && this.last === null && nextChance(this.prng, LEAVE_CHANCE)) {
-      this.leave();
+    const { visit, prng, last } = this;
+    if (visit === null || !visit.stream.isOpen || (last === null && nextChance(prng, LEAVE_CHANCE))) {
+      visit?.stream.cancel();
+      this.go(last?.server ?? nextInt(prng, 0, this.context.cluster.machines.length));
+    } else if (last !== null || nextChance(prng, ASK_CHANCE)) {
+      visit.stream.send({ requestUnion: { case: "progressRequest", value: {} } });
+    } else if (visit.created.size > 0 && nextChance(prng, REPLACE_CHANCE)) {
+      visit.stream.send({ requestUnion: { case: "cancelRequest", value: { watchId: pick(prng, [...visit.created.keys()]) } } });
     }
-    if (this.visit === null || this.visit.isOver) {
-      this.go(this.last?.server ?? nextInt(this.prng, 0, this.context.cluster.machines.length));
-    } else if (this.last !== null || nextChance(this.prng, ASK_CHANCE)) {
-      this.visit.askProgress();
+  }
+
+  private go(server: number): void {
+    const stream = this.api.open(server, Watch.method.watch, {
+      windowBytes: pick(this.prng, WINDOWS_BYTES),
+      onMessage: (response) => this.onResponse(visit, response),
+      onEnd: () => {},
+    });
+    const visit: Visit = { server, stream, store: this.context.cluster.server(server)?.store, asked: [], created: new Map() };
+    this.visit = visit;
+    // A watcher of a revision that never comes would keep the stream from reporting progress.
+    for (const watcher of this.watchers.filter(({ next }) => this.last === null || next <= this.last.revision)) {
+      this.create(visit, watcher);
     }
   }
 
-  private go(index: number): void {
-    const { cluster } = this.context;
-    const server = cluster.server(index);
-    const host = cluster.machines[index]?.host ?? null;
-    this.visit = server === null || host === null ? null : new WatchConnection(this, server, host);
-    this.visit?.begin(this.interest, this.next);
+  private create({ server, stream, asked }: Visit, watcher: Watcher): void {
+    const { keys, next, kinds, withPrevious } = watcher;
+    const filters = [...(kinds.includes("put") ? [] : [Filter.NOPUT]), ...(kinds.includes("delete") ? [] : [Filter.NODELETE])];
+    const value = { key: keys.key, rangeEnd: keys.rangeEnd ?? EMPTY_BYTES, startRevision: BigInt(next), prevKv: withPrevious, filters };
+    asked.push({ watcher, shown: this.context.cluster.machines[server]?.port?.shownRevision ?? 0 });
+    stream.send({ requestUnion: { case: "createRequest", value } });
   }
 
-  private leave(): void {
-    this.visit?.leave();
-    this.visit = null;
+  private onResponse(visit: Visit, response: WatchResponse): void {
+    const { cluster, replay } = this.context;
+    const revision = revisionOf(response);
+    const watcher = visit.created.get(response.watchId);
+    if (response.created) {
+      this.onCreated(visit, response);
+    } else if (response.watchId === NO_WATCHER) {
+      for (const each of visit.created.values()) {
+        demandProgress(replay, each, revision);
+        each.next = revision + 1;
+      }
+      this.note("watch progress");
+    } else if (watcher !== undefined && response.canceled) {
+      this.onCancelled(visit, watcher, response);
+    } else if (watcher !== undefined) {
+      demandExact(replay, watcher, response.events.map(eventOf), revision);
+      watcher.next = revision + 1;
+      this.note(visit.store === cluster.server(visit.server)?.store ? "watch event" : "watch over a snapshot");
+      this.maybeStall(visit);
+    } else if (!response.canceled) {
+      throw new Violation("48", `${this.name} is told of revision ${revision} for watcher ${response.watchId}, which it does not have`);
+    }
   }
 
-  // The connection calls the methods below.
-
-  onBegun(since: number): void {
+  private onCreated({ server, stream, asked, created }: Visit, response: WatchResponse): void {
+    const since = revisionOf(response);
+    const { watcher, shown = 0 } = asked.shift() ?? {};
+    if (watcher === undefined || created.has(response.watchId)) {
+      throw new Violation("48", `${this.name} is told that watcher ${response.watchId} is created, which it has not asked for`);
+    }
     if (since > this.context.replay.revision) {
-      this.fail(new Violation("48", `${this.name} is told that revision ${since} is applied, and the log ends before it`));
+      throw new Violation("48", `${watcher.who} is told that revision ${since} is applied, and the log ends before it`);
     }
-    if (this.next === 0) {
-      this.next = since + 1;
+    demandShown(`n${server + 1} begins a watch`, since, shown);
+    if (response.canceled) {
+      stream.cancel();
+      return;
     }
-    this.note(this.next <= since ? "watch from the past" : "watch from now on");
+    created.set(response.watchId, watcher);
+    watcher.next ||= since + 1;
+    this.note(watcher.next <= since ? "watch from the past" : "watch from now on");
+    if (created.size > 1) {
+      this.note("watches on one stream");
+    }
   }
 
-  onEvents(events: readonly HistoryEvent[], revision: number): void {
-    this.check(() => demandExact(this.context.replay, this.position, events, revision));
-    this.next = revision + 1;
-    this.note("watch event");
-  }
-
-  onProgress(revision: number): void {
-    this.check(() => demandProgress(this.context.replay, this.position, revision));
-    this.next = revision + 1;
-    this.note("watch progress");
-  }
-
-  onCompacted(lowest: number): void {
+  /** The watcher was cancelled by its client, or has fallen behind a compaction. A new one takes its place. */
+  private onCancelled(visit: Visit, watcher: Watcher, { watchId, compactRevision }: WatchResponse): void {
+    const lowest = Number(compactRevision);
     const { compacted } = this.context.replay.model.versions;
-    if (lowest <= this.next || lowest > compacted + 1) {
-      const text = `that history begins at ${lowest}; it wants ${this.next}, and the log is compacted up to ${compacted}`;
-      this.fail(new Violation("48", `${this.name} is told ${text}`));
+    if (lowest !== 0) {
+      if (lowest <= watcher.next || lowest > compacted + 1) {
+        const text = `that history begins at ${lowest}; it wants ${watcher.next}, and the log is compacted up to ${compacted}`;
+        throw new Violation("48", `${watcher.who} is told ${text}`);
+      }
+      watcher.next = lowest;
+      visit.stream.send({ requestUnion: { case: "cancelRequest", value: { watchId } } });
     }
-    this.next = lowest;
-    this.note("watch compacted");
+    this.note(lowest === 0 ? "watch cancelled" : "watch compacted");
+    visit.created.delete(watchId);
+    this.create(visit, watcher);
   }
 
-  /** Draws the time for which it stops reading; usually 0. */
-  stall(): number {
-    return this.last === null && nextChance(this.prng, STALL_CHANCE) ? nextInt(this.prng, 1, STALL_MICROS) : 0;
+  private maybeStall({ stream }: Visit): void {
+    if (this.last === null && nextChance(this.prng, STALL_CHANCE)) {
+      this.note("watch stalled");
+      stream.pause();
+      this.context.cluster.engine.after(nextInt(this.prng, 1, STALL_MICROS), () => stream.resume());
+    }
   }
 
-  after(micros: number, work: () => void): void {
-    this.context.cluster.engine.after(micros, work);
-  }
-
-  note(what: string): void {
+  private note(what: string): void {
     this.context.cluster.tally.add(what);
-  }
-
-  private get position(): WatchPosition {
-    return { who: this.name, wants: this.wants, next: this.next };
-  }
-
-  /** A violation that is thrown here must not reach the server, whose turn it is. */
-  private check(demand: () => void): void {
-    try {
-      demand();
-    } catch (error) {
-      this.fail(error);
-    }
-  }
-
-  private fail(error: unknown): void {
-    this.context.cluster.monitor.fail(error);
   }
 }
 
-/** One connection to one life of one server, with one watcher. */
-class WatchConnection implements WatchClient {
-  private readonly watchClient: SimWatchClient;
-  private readonly server: Pick<Server, "watches" | "store">;
-  private readonly host: Host;
-  private readonly store: KvStore;
-  private readonly monitor = new Set<Watcher>();
-  private isEnded = false;
-  private isFull = false;
+/** It watches one key, a prefix or everything, from now on or from an early revision. */
+function drawWatcher(who: string, all: readonly Key[], prng: Prng): Watcher {
+  const { name, bytes } = pick(prng, all);
+  const prefix = textBytes(name, 0);
+  const [keys, wants] = pick<readonly [Keys, Watcher["wants"]]>(prng, [
+    [{ key: bytes }, (key) => key === name],
+    [{ key: prefix, rangeEnd: prefixEnd(prefix) }, (key) => key.startsWith(name)],
+    [{ key: OPEN_END, rangeEnd: OPEN_END }, () => true],
+  ]);
+  const kinds: Watcher["kinds"] = nextChance(prng, 0.8) ? ["put", "delete"] : [pick(prng, ["put", "delete"] as const)];
+  return { who, keys, wants, kinds, withPrevious: nextChance(prng, 0.5), next: nextChance(prng, 0.5) ? 0 : nextInt(prng, 1, 30) };
+}
 
-  constructor(watchClient: SimWatchClient, server: WatchConnection["server"], host: Host) {
-    this.watchClient = watchClient;
-    this.server = server;
-    this.store = server.store;
-    this.host = host;
+function eventOf({ type, kv, prevKv }: WireEvent): HistoryEvent {
+  if (kv === undefined) {
+    throw new Violation("48", "an event names no key");
   }
-
-  get isOver(): boolean {
-    return this.isEnded || !this.host.alive;
-  }
-
-  begin(interest: Interest, from: number): void {
-    this.enter(() => {
-      const watcher = this.server.watches.watch(interest, from, this);
-      if (watcher instanceof Watcher) {
-        this.monitor.add(watcher);
-        this.watchClient.onBegun(watcher.since);
-      } else {
-        this.isEnded = true;
-      }
-    });
-  }
-
-  leave(): void {
-    this.isEnded = true;
-    this.host.enter(() => {
-      for (const watcher of this.monitor) {
-        this.server.watches.end(watcher);
-      }
-      this.monitor.clear();
-    });
-  }
-
-  askProgress(): void {
-    this.enter(() =>
-      this.server.watches.askProgress(this.monitor, (revision) => {
-        if (!this.isEnded && revision !== null) {
-          this.watchClient.onProgress(revision);
-        }
-      }),
-    );
-  }
-
-  onEvents(events: readonly HistoryEvent[], revision: Revision): boolean {
-    if (this.isFull || this.isEnded) {
-      return this.isEnded;
-    }
-    const stall = this.watchClient.stall();
-    if (stall > 0) {
-      this.isFull = true;
-      this.watchClient.note("watch stalled");
-      this.watchClient.after(stall, () => this.enter(() => this.goOn()));
-      return false;
-    }
-    this.watchClient.onEvents(events, revision);
-    if (this.store !== this.server.store) {
-      this.watchClient.note("watch over a snapshot");
-    }
-    return true;
-  }
-
-  onCompacted(lowest: Revision): void {
-    if (!this.isEnded) {
-      this.watchClient.onCompacted(lowest);
-      this.leave();
-    }
-  }
-
-  onEnd(): void {
-    this.isEnded = true;
-  }
-
-  private goOn(): void {
-    this.isFull = false;
-    for (const watcher of this.monitor) {
-      this.server.watches.resume(watcher);
-    }
-  }
-
-  /** Runs `work` in the server's process, unless the connection is gone by then. */
-  private enter(work: () => void): void {
-    this.host.enter(() => {
-      if (!this.isEnded) {
-        work();
-      }
-    });
-  }
+  const pair = pairOf(kv);
+  const previous = prevKv && { previous: pairOf(prevKv) };
+  return type === Event_EventType.PUT
+    ? { kind: "put", pair, ...previous }
+    : { kind: "delete", key: pair.key, modRevision: pair.modRevision, ...previous };
 }

@@ -4,7 +4,8 @@ import { MICROS_A_MILLI } from "../engine/engine.js";
 import { Violation } from "../observer.js";
 import { SimWatchClient, type WatchContext } from "./watch-client.js";
 
-const WATCH_CLIENTS = 3;
+/** The watchers on the stream of each client. */
+const WATCHERS = [1, 2];
 /** How long the last of them may take at the end. Virtual milliseconds. */
 const CONCLUDE_MS = 30_000;
 
@@ -15,7 +16,7 @@ export class WatchClients {
 
   constructor(context: WatchContext, prng: Prng) {
     this.context = context;
-    this.all = Array.from({ length: WATCH_CLIENTS }, (_, id) => new SimWatchClient(id, context, splitPrng(prng)));
+    this.all = WATCHERS.map((watchers, id) => new SimWatchClient(id, watchers, context, splitPrng(prng)));
   }
 
   start(): void {

@@ -3,8 +3,8 @@
  * A message for several peers is encoded once. It must never repeat or judge a message, and lets small ones pass only large batches.
  */
 import { MalformedBytes } from "../base/bytes.js";
-import type { ServerStream, StreamHandler } from "../grpc/service.js";
-import { GRPC_STATUS } from "../grpc/status.js";
+import type { ServerStream, StreamHandler } from "../grpc/terms/service.js";
+import { GRPC_STATUS } from "../grpc/terms/status.js";
 import { decodeEnvelope } from "../paxos/codec/message-codec.js";
 import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";

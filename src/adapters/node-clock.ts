@@ -13,8 +13,11 @@ export class NodeClock implements Clock {
     return Date.now();
   }
 
-  after(millis: number, callback: () => void): TimerHandle {
+  after(millis: number, callback: () => void, kind?: "background"): TimerHandle {
     const timer = setTimeout(callback, millis);
+    if (kind === "background") {
+      timer.unref();
+    }
     return { cancel: () => clearTimeout(timer) };
   }
 

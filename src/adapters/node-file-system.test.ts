@@ -181,16 +181,6 @@ function refusalOf(directory: string): Promise<{ readonly kind: string; readonly
   );
 }
 
-test("a directory with other files", async () => {
-  const directory = place();
-  await (await open(directory)).close();
-  const foreign = place();
-  await new NodeFileSystem().makeDirectory(foreign);
-  writeFileSync(join(foreign, "thesis.txt"), "x");
-  await assert.rejects(open(foreign), (error: unknown) => error instanceof StorageFailure && error.kind === "foreign");
-  assert.deepEqual(readdirSync(foreign), ["thesis.txt"]);
-});
-
 test("a data_dir that cannot be one: a file, something below a file, a link that leads nowhere", async () => {
   const above = place();
   await new NodeFileSystem().makeDirectory(above);

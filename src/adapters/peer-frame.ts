@@ -1,12 +1,14 @@
 /** PeerFrame, the protobuf message around each protocol message between servers: one bytes field. By hand, since every batch passes here. */
 import { ByteReader, ByteWriter, EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
+import { bytesTag } from "../base/field-reader.js";
+import { FieldWriter, fieldBytes } from "../base/field-writer.js";
 import { uncleared } from "../base/native.js";
 import { encodeHead } from "../paxos/codec/message-codec.js";
 import { BATCH_PAYLOAD_MAX } from "../paxos/terms/batch.js";
 import type { Header, Message } from "../paxos/terms/message.js";
 
-/** Field 1, length-delimited. */
-const TAG = 0x0a;
+const PAYLOAD_FIELD = 1;
+const TAG = bytesTag(PAYLOAD_FIELD);
 const LENGTH_BYTES_MAX = 5;
 /** The most bytes that stand before the payload. */
 const HEAD_BYTES_MAX = 1 + LENGTH_BYTES_MAX;
@@ -27,15 +29,10 @@ export type PeerFrame = readonly [Uint8Array, Uint8Array];
 export function encodePeerFrame(header: Header, message: Message): PeerFrame {
   const bytes = encodeHead(header, message, HEAD_BYTES_MAX);
   const payload = message.kind === "propose" ? message.batch.payload : EMPTY_BYTES;
-  const head = [TAG];
-  let rest = bytes.length - HEAD_BYTES_MAX + payload.length;
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) {
-    head.push((rest % 0x80) | 0x80);
-  }
-  head.push(rest);
-  const from = HEAD_BYTES_MAX - head.length;
-  bytes.set(head, from);
-  return [bytes.subarray(from), payload];
+  const length = bytes.length - HEAD_BYTES_MAX + payload.length;
+  const frame = bytes.subarray(HEAD_BYTES_MAX - (fieldBytes(length) - length));
+  new FieldWriter().begin(frame).head(PAYLOAD_FIELD, length);
+  return [frame, payload];
 }
 
 /** The payload as a view into `frame`; throws MalformedBytes. A frame with any other field is refused. */
@@ -43,22 +40,12 @@ export function decodePeerFrame(frame: Uint8Array): Uint8Array {
   if (frame[0] !== TAG) {
     throw new MalformedBytes("a frame between servers begins with its payload");
   }
-  let length = 0;
-  let at = 1;
-  for (; at <= LENGTH_BYTES_MAX; at++) {
-    const byte = frame[at];
-    if (byte === undefined) {
-      break;
-    }
-    length += (byte & 0x7f) * 2 ** (7 * (at - 1));
-    if (byte < 0x80) {
-      if (at + 1 + length !== frame.length) {
-        break;
-      }
-      return frame.subarray(at + 1);
-    }
+  const reader = new ByteReader(frame);
+  reader.take(1);
+  if (reader.varint() !== reader.remaining) {
+    throw new MalformedBytes(`frame of ${frame.length} bytes whose payload length does not match`);
   }
-  throw new MalformedBytes(`frame of ${frame.length} bytes whose payload length does not match`);
+  return reader.raw(reader.remaining);
 }
 
 /** A part of a large frame, and how many bytes of that frame follow it. */

@@ -1,34 +1,36 @@
 /** The calls and limits of each of the two ports of a server. */
 
 import { KeyValueStore, MultiPaxos } from "../gen/keyvaluestore_pb.js";
-import { CallCounts } from "../grpc/call-counts.js";
-import type { GrpcServices, StreamHandler, Unhandled } from "../grpc/service.js";
+import { CallCounts } from "../grpc/terms/call-counts.js";
+import type { GrpcServices, StreamHandler, Unhandled } from "../grpc/terms/service.js";
+import { SharedIntake } from "../grpc/terms/shared-intake.js";
 import { address as addressOf } from "../paxos/terms/ids.js";
 import type { Random } from "../ports/random.js";
 import { REPLICAS_MAX, type ServerConfig } from "../server/config.js";
 import { bufferBytes } from "../server/memory.js";
 import type { Server } from "../server/server.js";
-import { type Admission, type BarOptions, barAt } from "./access.js";
-import { statusService } from "./admin-service.js";
-import { SECRET_HOLDER } from "./auth/identity.js";
-import type { Users } from "./auth/users.js";
-import { backupService } from "./backup/backup-service.js";
-import { BackupStreams } from "./backup/backup-streams.js";
-import { clientsService } from "./clients/clients-service.js";
-import type { ElectOptions } from "./elect.js";
-import { OUTCOME_TRAILERS, tooLargeRequest } from "./errors.js";
 import { etcdServices } from "./etcd/services.js";
-import { Gate } from "./gate.js";
-import { keyValueHandlers } from "./key-value-service.js";
-import { keyspaceService } from "./keyspace/keyspace-service.js";
-import { noteTimes } from "./keyspace/revision-times.js";
-import { fitLongAnswers } from "./long/long-answer.js";
-import { memberService } from "./member-service.js";
-import { multiPaxosHandlers } from "./multi-paxos-service.js";
-import { recordingService } from "./recording/recording-service.js";
-import { type Rpc, raw, streaming } from "./rpc.js";
-import { sessionService } from "./session-service.js";
-import { type TrialCall, trialService } from "./trial-service.js";
+import { type Admission, type BarOptions, barAt } from "./rpc/access.js";
+import { SECRET_HOLDER } from "./rpc/auth/identity.js";
+import type { Users } from "./rpc/auth/users.js";
+import { Gate } from "./rpc/gate.js";
+import { BackupStreams } from "./rpc/long/backup-streams.js";
+import { fitLongAnswers } from "./rpc/long/long-answer.js";
+import { type Rpc, raw, streaming } from "./rpc/rpc.js";
+import { OUTCOME_TRAILERS, tooLargeRequest } from "./rpc/synod-errors.js";
+import { trafficOf } from "./rpc/traffic/traffic.js";
+import { type Proofs, statusService } from "./synod/admin-service.js";
+import { backupService } from "./synod/backup-service.js";
+import { clientsService } from "./synod/clients/clients-service.js";
+import type { ElectOptions } from "./synod/elect.js";
+import { keyValueHandlers } from "./synod/key-value-service.js";
+import { keyspaceService } from "./synod/keyspace/keyspace-service.js";
+import { noteTimes } from "./synod/keyspace/revision-times.js";
+import { memberService } from "./synod/member-service.js";
+import { multiPaxosService } from "./synod/multi-paxos-service.js";
+import { recordingService } from "./synod/recording/recording-service.js";
+import { sessionService } from "./synod/session-service.js";
+import { type TrialCall, trialService } from "./synod/trial-service.js";
 
 const KEY_VALUE_STORE = "/keyvaluestore.KeyValueStore";
 const MULTI_PAXOS = "/keyvaluestore.MultiPaxos";
@@ -54,6 +56,7 @@ export type ServicesOptions = {
   readonly call: ElectOptions["call"];
   /** Hands calls of synod.Trial to `synod up`; null where it did not start this server. */
   readonly trial: TrialCall | null;
+  readonly proofs?: Proofs;
 };
 
 /**
@@ -80,7 +83,7 @@ function remedyFor(path: string): string | undefined {
   return remedy && `no method ${path}; ${remedy}`;
 }
 
-function admissionOf({ clientCertificate, plainText }: ServerConfig): Admission {
+export function admissionOf({ clientCertificate, plainText }: ServerConfig): Admission {
   if (typeof clientCertificate?.ca === "string") {
     return "proved";
   }
@@ -108,18 +111,18 @@ const PEER_FIRST_BYTES_MS = 120_000;
 export type ClientServices = GrpcServices & { readonly counts: CallCounts; readonly rpcs: readonly Rpc[] };
 
 /** The calls on my_addr. */
-export function clientRpcs({ server, config, random, users, memoryBytes, call, trial }: ServicesOptions): readonly Rpc[] {
+export function clientRpcs({ server, config, random, users, memoryBytes, call, trial, proofs }: ServicesOptions): readonly Rpc[] {
   const { get, put, del, compareAndSet } = keyValueHandlers(server, config);
   const { method } = KeyValueStore;
   const backups = new BackupStreams(server);
   return [
     ...etcdServices({ backups, server, config, random, users }),
-    raw(method.getValue, { access: "reader" }, get),
-    raw(method.putPair, { access: "writer" }, put),
-    raw(method.deletePair, { access: "writer" }, del),
-    raw(method.compareAndSet, { access: "writer" }, compareAndSet),
+    raw(method.getValue, { access: "reader", needs: "caught-up" }, get),
+    raw(method.putPair, { access: "writer", needs: "caught-up" }, put),
+    raw(method.deletePair, { access: "writer", needs: "caught-up" }, del),
+    raw(method.compareAndSet, { access: "writer", needs: "caught-up" }, compareAndSet),
     ...sessionService(server, { random, requestTimeoutMs: config.requestTimeoutMs }),
-    ...statusService(() => server.status(), { memoryBytes, isBreakable: trial !== null }),
+    ...statusService(() => server.status(), { memoryBytes, isBreakable: trial !== null, proofs }),
     ...memberService({ server, call, self: addressOf(config.paxosAddress), waitMsMax: config.requestTimeoutMs }),
     ...backupService(server, backups, config.requestTimeoutMs),
     ...recordingService(server),
@@ -138,12 +141,13 @@ export function clientServices(options: ServicesOptions): ClientServices {
   } = options;
   const rpcs = clientRpcs(options);
   const heldBytesMax = Math.max(bufferBytes(config.maxMemoryBytes, 1 / 8, HELD_BYTES_MAX), REQUESTS_HELD_MIN * config.maxRequestBytes);
-  fitLongAnswers(config.maxMemoryBytes);
+  fitLongAnswers(server, config.maxMemoryBytes);
   const forServers = elsewhere([MULTI_PAXOS], `this port is for clients (my_addr); servers use ${config.paxosAddress} (my_paxos)`);
   return {
-    ...new Gate({ server, logins, audit }, config.adminFrom).handlersOf(rpcs),
+    ...new Gate({ server, logins, audit }, config, trafficOf(server)).handlersOf(rpcs),
     rpcs,
     counts: new CallCounts(),
+    intake: new SharedIntake(heldBytesMax / 8),
     limits: {
       messageBytesMax: config.maxRequestBytes + ENVELOPE_BYTES,
       connectionsMax: config.maxConnections,
@@ -163,16 +167,13 @@ export function clientServices(options: ServicesOptions): ClientServices {
 /** The calls on my_paxos; `exchange` is the network adapter's. */
 export function paxosRpcs({ server, config, call }: ServicesOptions, exchange: StreamHandler): readonly Rpc[] {
   const { get, put, del } = keyValueHandlers(server, config);
-  const { ping, getCoordinator, elect } = multiPaxosHandlers({ server, call, self: addressOf(config.paxosAddress) });
   const { method } = MultiPaxos;
   return [
-    raw(method.ping, { access: "everybody" }, ping),
-    raw(method.getCoordinator, { access: "everybody" }, getCoordinator),
-    raw(method.electCoordinator, { access: "server" }, elect),
-    raw(method.getValue, { access: "server" }, get),
-    raw(method.putPair, { access: "server" }, put),
-    raw(method.deletePair, { access: "server" }, del),
-    streaming(method.exchange, { access: "server" }, exchange),
+    ...multiPaxosService({ server, call, self: addressOf(config.paxosAddress) }),
+    raw(method.getValue, { access: "server", needs: "caught-up" }, get),
+    raw(method.putPair, { access: "server", needs: "caught-up" }, put),
+    raw(method.deletePair, { access: "server", needs: "caught-up" }, del),
+    streaming(method.exchange, { access: "server", needs: "nothing" }, exchange),
   ];
 }
 
@@ -190,7 +191,7 @@ export function paxosServices(
   // Only servers pass the rules of this port. They are root, whatever name their certificates have.
   const logins = { identify: () => SECRET_HOLDER, lapseOf: () => undefined, hold: () => () => {} };
   return {
-    ...new Gate({ server, logins, audit }, "loopback").handlersOf(rpcs),
+    ...new Gate({ server, logins, audit }, { ...config, adminFrom: "loopback" }).handlersOf(rpcs),
     limits: { messageBytesMax: peers.messageBytesMax, connectionsMax: REPLICAS_MAX, firstBytesMsMax: PEER_FIRST_BYTES_MS },
     unhandled: unhandled(config),
     bar: barAt("anybody", rpcs, barOptionsOf(options)),

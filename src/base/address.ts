@@ -120,6 +120,21 @@ export function isSameAddress(one: string, other: string): boolean {
   return a.port === b.port && plainHost(a.host) === plainHost(b.host);
 }
 
+/** Whether two addresses look like spellings of one: on one port, a name and an IP address, or a name with and without its domain. */
+export function mayBeSameAddress(one: string, other: string): boolean {
+  const [a, b] = [splitAddress(one), splitAddress(other)];
+  const names = [a.host, b.host].filter((host) => !isIpv4(host) && !isIpv6(host)).sort();
+  const isAlike = names.length === 1 || names[1]?.startsWith(`${names[0]}.`) === true;
+  return isSameAddress(one, other) || (a.port === b.port && isAlike);
+}
+
+/** The Paxos address for a member's peer URLs: the lowest, which every server picks alike. Undefined if one is no URL. */
+export function lowestAddress(urls: readonly string[]): string | undefined {
+  const parsed = urls.map((url) => parseAddress(url, { allowScheme: true }));
+  const addresses = parsed.flatMap((address) => ("canonical" in address ? address.canonical : []));
+  return addresses.length === urls.length ? addresses.sort()[0] : undefined;
+}
+
 /** Whether `host` (as in `Address.host`) means every interface. A server can listen on it, but it cannot be dialled. */
 export function isWildcard(host: string): boolean {
   return host === "0.0.0.0" || plainHost(host) === "::";

@@ -29,6 +29,15 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && compareBytes(a, b) === 0;
 }
 
+/** For secrets: its time does not tell where they differ. */
+export function equalInConstantTime(a: Uint8Array, b: Uint8Array): boolean {
+  let difference = a.length ^ b.length;
+  for (let at = 0; at < a.length; at++) {
+    difference |= (a[at] as number) ^ (b[at] ?? 0);
+  }
+  return difference === 0;
+}
+
 /** A new array with the bytes of all parts in order. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;

@@ -8,7 +8,7 @@ import { present } from "./assert.js";
 export type LevelRules = {
   /** The first release that knows the level. */
   readonly release: string;
-  /** The format that data directories and snapshot files bear, so that releases which do not know the level refuse them. */
+  /** The format that data directories and snapshot files bear. Each level has its own, so that older releases refuse them. */
   readonly format: number;
   /** The most compares, and the most operations in either branch, of one transaction. A nested one has what its parent leaves. */
   readonly txnOperationsMax: number;
@@ -30,45 +30,73 @@ export type LevelRules = {
   readonly hasEtcdSnapshots: boolean;
   /** Whether a voter's request for a read may count as its support of the coordinator. */
   readonly hasSupportedReads: boolean;
+  /** Whether a full table of sessions evicts from the user who holds the most. Otherwise it evicts the least recently used of all. */
+  readonly sharesSessions: boolean;
+  /** Whether turning users off raises each user's password revision, and so ends JWTs as it ends simple tokens. */
+  readonly disablingEndsJwts: boolean;
+  /** Whether servers announce their `coordinator_priority`. */
+  readonly hasPriorities: boolean;
+  /** Whether the log counts beats, so that long leases keep their age when the coordinator changes. */
+  readonly hasBeats: boolean;
 };
 
 /** The level of a configuration that names none. */
 export const LEVEL_MIN = 9;
 /** The newest level that this build knows. */
-export const LEVEL_MAX = 10;
+export const LEVEL_MAX = 11;
+/** The lowest level of a cluster with an origin, or with restored founders. */
+export const ORIGIN_LEVEL = 10;
+/** The lowest level at which a member may change its address. */
+export const MOVE_LEVEL = 10;
 
 const MIB = 1024 * 1024;
 
-const LEVELS: readonly LevelRules[] = [
-  {
-    release: "0.1.0",
-    format: 7,
-    txnOperationsMax: 128,
-    keyBytesMax: 64 * 1024,
-    batchBytesMax: 4 * MIB,
-    skipsUnreadable: true,
-    hasUsers: false,
-    hasAlarms: false,
-    refusesLongReplies: true,
-    sendsCrc32: false,
-    hasEtcdSnapshots: false,
-    hasSupportedReads: false,
-  },
-  {
-    release: "0.2.0",
-    format: 8,
-    txnOperationsMax: 65_536,
-    keyBytesMax: 1.5 * MIB,
-    batchBytesMax: 68 * MIB,
-    skipsUnreadable: false,
-    hasUsers: true,
-    hasAlarms: true,
-    refusesLongReplies: false,
-    sendsCrc32: true,
-    hasEtcdSnapshots: true,
-    hasSupportedReads: true,
-  },
-];
+const LEVEL_9: LevelRules = {
+  release: "0.1.0",
+  format: 7,
+  txnOperationsMax: 128,
+  keyBytesMax: 64 * 1024,
+  batchBytesMax: 4 * MIB,
+  skipsUnreadable: true,
+  hasUsers: false,
+  hasAlarms: false,
+  refusesLongReplies: true,
+  sendsCrc32: false,
+  hasEtcdSnapshots: false,
+  hasSupportedReads: false,
+  sharesSessions: false,
+  disablingEndsJwts: false,
+  hasPriorities: false,
+  hasBeats: false,
+};
+
+const LEVEL_10: LevelRules = {
+  ...LEVEL_9,
+  release: "0.2.0",
+  format: 8,
+  txnOperationsMax: 65_536,
+  keyBytesMax: 1.5 * MIB,
+  batchBytesMax: 68 * MIB,
+  skipsUnreadable: false,
+  hasUsers: true,
+  hasAlarms: true,
+  refusesLongReplies: false,
+  sendsCrc32: true,
+  hasEtcdSnapshots: true,
+  hasSupportedReads: true,
+};
+
+const LEVEL_11: LevelRules = {
+  ...LEVEL_10,
+  release: "0.3.0",
+  format: 9,
+  sharesSessions: true,
+  disablingEndsJwts: true,
+  hasPriorities: true,
+  hasBeats: true,
+};
+
+const LEVELS: readonly LevelRules[] = [LEVEL_9, LEVEL_10, LEVEL_11];
 
 export function rulesOf(level: number): LevelRules {
   return present(LEVELS[level - LEVEL_MIN], "the level is one that this build knows");

@@ -3,13 +3,19 @@
  * pure layers may use it, and why this is the one file below the I/O line that looks for Node.
  */
 import { present } from "./assert.js";
+import { utf8Decode } from "./utf8.js";
 
 declare const Buffer: { allocUnsafeSlow(length: number): Uint8Array } | undefined;
 type Builtins = {
+  readonly "node:buffer": { isUtf8(bytes: Uint8Array): boolean };
   readonly "node:zlib": { readonly crc32?: (bytes: Uint8Array) => number };
   readonly "node:crypto": { createHash(name: "sha256"): Digest };
+  readonly "node:v8": { setFlagsFromString(flags: string): void; getHeapStatistics(): { readonly used_heap_size: number } };
+  readonly "node:vm": { runInNewContext(code: "gc"): () => void };
 };
 declare const process: { getBuiltinModule?<Name extends keyof Builtins>(name: Name): Builtins[Name] } | undefined;
+
+const host = typeof process === "undefined" ? undefined : process;
 
 type Digest = { update(bytes: Uint8Array): unknown; digest(): Uint8Array };
 
@@ -35,6 +41,25 @@ export function promptCollection(): void {
   uncleared(COLLECTION_BYTES);
 }
 
+/** A larger heap would stand still for too long. */
+const PAUSED_HEAP_BYTES_MAX = 64 * 1024 * 1024;
+let gc: (() => void) | undefined;
+
+/** Collects garbage at once if the heap is small, and otherwise soon. Large requests leave it faster than small steps free it. */
+export function collectGarbage(): void {
+  const v8 = host?.getBuiltinModule?.("node:v8");
+  if (v8 === undefined || v8.getHeapStatistics().used_heap_size > PAUSED_HEAP_BYTES_MAX) {
+    promptCollection();
+    return;
+  }
+  if (gc === undefined) {
+    v8.setFlagsFromString("--expose-gc");
+    gc = host?.getBuiltinModule?.("node:vm").runInNewContext("gc");
+    v8.setFlagsFromString("--no-expose-gc");
+  }
+  gc?.();
+}
+
 const POLYNOMIAL = 0xedb88320;
 
 const table = Int32Array.from({ length: 256 }, (_, byte) => {
@@ -54,13 +79,14 @@ export function crc32Portable(bytes: Uint8Array): number {
   return ~crc >>> 0;
 }
 
-const zlib = typeof process === "undefined" ? undefined : process.getBuiltinModule?.("node:zlib");
+export const isUtf8: (bytes: Uint8Array) => boolean =
+  host?.getBuiltinModule?.("node:buffer").isUtf8 ?? ((bytes) => utf8Decode(bytes) !== undefined);
 
 /**
  * The CRC-32 of zlib, as an unsigned number: the checksum of what may be large. It detects damage and is not an identity: see hash64. Short
  * headers have CRC-32C.
  */
-export const crc32: (bytes: Uint8Array) => number = zlib?.crc32 ?? crc32Portable;
+export const crc32: (bytes: Uint8Array) => number = host?.getBuiltinModule?.("node:zlib").crc32 ?? crc32Portable;
 
 /** The checksum of etcd's snapshots. It alone has no form without Node: no server state depends on it. */
 export function sha256(): Digest {

@@ -81,6 +81,13 @@ test("--help of every command succeeds", async () => {
   }
 });
 
+test("completion knows the commands of archive, their flags, and that an archive may be a directory", async () => {
+  const complete = (line: string): Promise<Run> => synod(["__complete", line]);
+  assert.equal((await complete("synod archive ")).stdout, "run\nlist\nchanges\nverify\nextract\nrevert\n");
+  assert.equal((await complete("synod archive revert --o")).stdout, "--only-deleted\n");
+  assert.equal((await complete("synod archive revert ")).code, 10);
+});
+
 test("put, get and del: outputs of etcdctl", async () => {
   const server = await fake();
   const at = ["--endpoints", server.endpoint];
@@ -301,7 +308,7 @@ test("status: a healthy server is 0, a missing one 5", async () => {
   assert.equal(well.code, 0);
   assert.match(
     well.stdout,
-    /^ID {2}ENDPOINT[\s\S]*coordinator[\s\S]*\nhealthy: 1 of 1 server answers, 127\.0\.0\.1:9000 coordinates; no further server may fail; one disk is a quorum\n$/,
+    /^ID {2}ENDPOINT[\s\S]*coordinator[\s\S]*\nhealthy: 1 of 1 server answers, server 1 coordinates; no further server may fail; one disk is a quorum\n$/,
   );
   const missing = await synod(["status", "--endpoints", `${healthy.endpoint},127.0.0.1:${await freePort()}`]);
   assert.equal(missing.code, 5);
@@ -317,6 +324,9 @@ test("config show prints origins, and says why a server would not start", async 
   assert.match(good.stdout, /^my_addr +127\.0\.0\.1:8000 +argument 1:9$/m);
   assert.match(good.stdout, /^grant_ms +600 +default$/m);
   assert.match(good.stdout, /^join +\(none, there is replica\) +default$/m, "one of the two is enough");
+  const lacking = await synod(["config", "show", text, "--cert", "/no/cert", "--key", "/no/key", "--root-password-file", "/no/password"]);
+  assert.equal(lacking.code, 128);
+  assert.match(lacking.stderr, /files are missing:\n {2}cert \(--cert\): \/no\/cert\n {2}key .*\n {2}root_password_file /);
   const none = await synod(["config", "show"]);
   assert.equal(none.code, 128);
   assert.match(none.stdout, /^my_addr +\(required\)/m);

@@ -4,10 +4,7 @@
  */
 import { once } from "node:events";
 import { createConnection } from "node:net";
-import { Caller } from "../../packages/client/src/calls/caller.js";
-import { type CallerOptions, dialled } from "../../packages/client/src/calls/settings.js";
-import type { Given } from "../../packages/client/src/ctl/connect/options.js";
-import { Cluster } from "../../packages/client/src/wire/etcd.js";
+import { Caller, type CallerOptions, Cluster, dialled, type Given } from "#client";
 
 /** The data directory of `synod up`. */
 export const DEFAULT_DATA_DIR = "./synod-data";

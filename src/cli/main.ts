@@ -1,5 +1,5 @@
 /** The entry of the command `synod`. It must import nothing heavy, so that `synod get` starts fast. */
-import { runProgram } from "../../packages/client/src/ctl/frame/run.js";
+import { runProgram } from "#client";
 import { SYNOD } from "./program.js";
 
 /** Runs `argv`, which has the form of `process.argv`, and ends the process. */

@@ -2,16 +2,15 @@
  * The commands of `synod`: its own, and those that it shares with `synodctl`.
  * It must never import the code of its own commands at the top: that code is large, and loads when the command runs.
  */
-import { COMMANDS } from "../../packages/client/src/ctl/commands.js";
-import { CONNECTION_FLAGS } from "../../packages/client/src/ctl/connect/options.js";
-import type { Command, Group, Program, Terms } from "../../packages/client/src/ctl/frame/command.js";
-import { badArgument } from "../../packages/client/src/ctl/frame/errors.js";
-import { flagOf, SETTINGS } from "../main/config/settings.js";
+import { badArgument, COMMANDS, CONNECTION_FLAGS, type Command, type Group, type Program, type Terms } from "#client";
 import { readVersion } from "../main/package.js";
+import { flagOf, SETTINGS } from "../settings/settings.js";
+import { ETCD_FLAGS, spellingsOf } from "../settings/sources/etcd/flags.js";
+import { archive } from "./archive/group.js";
 import { clientOptions } from "./client-options.js";
-import { ETCD_FLAGS, spellingsOf } from "./config/etcd/flags.js";
 import { explain } from "./failures.js";
 import { DEFAULT_DATA_DIR } from "./local-cluster.js";
+import { du, top } from "./top/commands.js";
 
 const tools = () => import("./commands/tools.js");
 
@@ -86,7 +85,7 @@ docs/MEMBERSHIP.md has examples.
 
 const CERTS_HELP = `
 The first run also makes the user root with a password, and prints the commands that start the servers.
-Without --server, they are for a cluster on this machine.
+Without --server, they are for a cluster on this machine. With it, the first run also makes the cluster's secret.
 Later runs add servers and users to the same CA, or renew their certificates. No key is ever overwritten.
 
   synod certs --server db1,10.0.0.1 --server db2,10.0.0.2 --server db3,10.0.0.3
@@ -119,6 +118,7 @@ const up: Command = {
     "--etcd": "default to --port 2379, where clients of etcd connect, and to --quorum majority",
     "--quorum <policy>": "shrinking: dead servers lose their vote (default); majority: any majority serves",
     "--paxos-port <port>": "first port for traffic between servers (default 9000)",
+    "--forget": "do not keep the last start's settings for TLS, logins and the audit log",
   },
   run: async ({ args: [count], flags }) => (await tools()).runUp(count, flags),
 };
@@ -263,7 +263,7 @@ const upgrade: Group = {
 const backup: Command = {
   name: "backup",
   summary: "save the whole store to a file, or verify such a file",
-  args: { "<file>": "a new file; with --verify an existing backup" },
+  args: { "<file>": "a new file, or - for stdout; with --verify a backup, or - for stdin" },
   flags: { "--verify": "verify the file and show what it holds" },
   connects: true,
   notes: "Here --command-timeout is an idle timeout: how long to wait for more data.",
@@ -278,18 +278,18 @@ const NEW_SERVER_FLAGS: Terms = {
 const restore: Command = {
   name: "restore",
   summary: "start a new cluster from a backup",
-  args: { "<file>": "the backup" },
+  args: { "<file>": "the backup, also in gzip or zip; - is stdin" },
   flags: NEW_SERVER_FLAGS,
   run: async ({ args: [file = ""], flags }) => (await tools()).runRestore(file, flags),
 };
 
 /** Scripts pass them to every command of etcdctl. */
-const IGNORED_CONNECTION_FLAGS = Object.fromEntries(Object.keys(CONNECTION_FLAGS).map((flag) => [flag, ""]));
+const IGNORED_CONNECTION_FLAGS = Object.fromEntries([...Object.keys(CONNECTION_FLAGS), "--hex"].map((flag) => [flag, ""]));
 
 const snapshotRestore: Command = {
   name: "restore",
   summary: "make a member's data directory from a snapshot of etcd or a backup of Synod",
-  args: { "<file>": "the snapshot or backup, or member/snap/db of a stopped etcd" },
+  args: { "<file>": "a snapshot, a backup, or member/snap/db of a stopped etcd; gzip, zip and - (stdin) work too" },
   flags: {
     "--data-dir <dir>": "the new data directory (default NAME.etcd)",
     "--name <name>": "this member's name in --initial-cluster (default 'default')",
@@ -303,6 +303,7 @@ const snapshotRestore: Command = {
     "--initial-memory-map-size <bytes>": "",
     ...IGNORED_CONNECTION_FLAGS,
   },
+  formats: ["simple"],
   notes: "Run it on each member, with the same file. Keys, history, leases and users are kept. See docs/RECOVERY.md.",
   run: async ({ args: [file = ""], flags }) => (await tools()).runSnapshotRestore(file, flags),
 };
@@ -310,7 +311,7 @@ const snapshotRestore: Command = {
 const snapshotStatus: Command = {
   name: "status",
   summary: "verify a snapshot or a backup, and show its hash, revision, keys and size",
-  args: { "<file>": "a snapshot of etcd or of Synod, or a backup" },
+  args: { "<file>": "a snapshot or a backup, also in gzip or zip; - is stdin" },
   flags: IGNORED_CONNECTION_FLAGS,
   formats: ["simple", "json", "fields", "table"],
   run: async ({ args: [file = ""], flags }) => (await tools()).runSnapshotStatus(file, flags),
@@ -340,7 +341,7 @@ const certs: Command = {
   flags: {
     "--server <hosts...>": "names and IP addresses of one server, separated by commas; repeat it for each server",
     "--user <names...>": "a user's name; repeat it for each user",
-    "--dir <dir>": "folder for the files (default synod-certs)",
+    "--dir <dir>": "folder for the files (default synod-certs; inside such a folder, that one)",
     "--days <n>": "how long the certificates are valid (default 365)",
   },
   notes: CERTS_HELP,
@@ -377,6 +378,8 @@ export const SYNOD: Program = {
     "Browse and edit": COMMANDS.browse,
     "Operate servers": [
       status,
+      top,
+      du,
       webConsole,
       server,
       config,
@@ -385,6 +388,7 @@ export const SYNOD: Program = {
       upgrade,
       backup,
       restore,
+      archive,
       recover,
       ...COMMANDS.operate.map(withFileCommands),
     ],

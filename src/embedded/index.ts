@@ -8,13 +8,24 @@ import type { ClusterOptions, EmbeddedCluster, EmbeddedServer, ServerOptions } f
 
 export type * from "./types.js";
 
-/** Starts one server. Rejects, and holds nothing, if an option is wrong or a port or the data directory cannot be used. */
+/**
+ * Starts one server. Give `dataDir` or `inMemory: true`.
+ * Rejects, and holds nothing, if an option is wrong or a port or the data directory cannot be used.
+ * @example
+ * await using server = await startServer({ inMemory: true });
+ * await using db = connect(server.endpoint);
+ */
 export async function startServer(options: ServerOptions): Promise<EmbeddedServer> {
   const [server] = await launch([{ ...options }]);
   return server as EmbeddedServer;
 }
 
-/** Starts `count` servers as one cluster. With `dataDir`, each gets a directory inside it. If one cannot start, none is left running. */
+/**
+ * Starts `count` servers as one cluster. With `dataDir`, each gets a directory inside it. If one cannot start, none is left running.
+ * @example
+ * await using cluster = await startCluster(3, { dataDir: "data" });
+ * await using db = connect(cluster.endpoints);
+ */
 export async function startCluster(count: number, options: ClusterOptions): Promise<EmbeddedCluster> {
   const servers = await launch(optionsOfEach(count, { ...options }));
   const stop = (): Promise<void> => stopAll(servers);

@@ -15,6 +15,7 @@ import { provideSelfSigned } from "../main/self-signed.js";
 import type { ServerConfig } from "../server/config.js";
 import { SILENT_LOGGER } from "../server/logger.js";
 import { configOf } from "./options.js";
+import { checkTimersRun } from "./real-timers.js";
 import type { EmbeddedServer, ServerOptions } from "./types.js";
 
 const HOST = "127.0.0.1";
@@ -33,6 +34,7 @@ type Undo = Map<object, () => unknown>;
 
 /** Starts one server for each element of `all`. Those without `replica` and `join` form a cluster, and get time to elect its coordinator. */
 export async function launch(all: readonly ServerOptions[]): Promise<readonly EmbeddedServer[]> {
+  await checkTimersRun();
   const undo: Undo = new Map();
   try {
     const prepared = await allOf(all.map((options) => prepare(options, undo)));

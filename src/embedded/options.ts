@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { inspect } from "node:util";
 import { nearest } from "../base/suggest.js";
 import { SECRET_BYTES } from "../grpc/secret.js";
-import { type RawSettings, type RawValue, SettingError } from "../main/config/raw-settings.js";
-import { resolveServerConfig } from "../main/config/server-config.js";
-import { allowedFor, optionOf, SETTINGS, type Setting } from "../main/config/settings.js";
 import { readVersion } from "../main/package.js";
 import { REPLICAS_MAX, type SETTING_TABLE, type ServerConfig } from "../server/config.js";
+import { type RawSettings, type RawValue, SettingError } from "../settings/raw-settings.js";
+import { resolveServerConfig } from "../settings/server-config.js";
+import { allowedFor, optionOf, SETTINGS, type Setting } from "../settings/settings.js";
 import type { ServerOptions } from "./types.js";
 
 const VERSION = readVersion();
@@ -26,6 +26,7 @@ const OF_ONE_SERVER = [
   "metricsListen",
   "metricsTlsListen",
   "clientUrls",
+  "peerUrls",
   "replica",
   "join",
   "electable",
@@ -52,7 +53,8 @@ export type DefaultAddresses = Required<Pick<ServerOptions, "myAddr" | "myPaxos"
 
 /** Throws `SettingError`. */
 export function configOf({ inMemory, onLog, rootPassword, ...settings }: ServerOptions, defaults: DefaultAddresses): ServerConfig {
-  const layers = [layerOf(settings), layerOf(settings.join === undefined ? defaults : { ...defaults, replica: [] })];
+  const usual = { ...defaults, foundingWaitMs: 0 };
+  const layers = [layerOf(settings), layerOf(settings.join === undefined ? usual : { ...usual, replica: [] })];
   if ((inMemory === true) === (settings.dataDir !== undefined)) {
     throw new SettingError("give exactly one of the options dataDir (keeps the data on disk) and inMemory: true (keeps nothing)");
   }

@@ -24,10 +24,13 @@ export type ClusterOptions = {
   readonly inMemory?: boolean;
   /** The directory for the log and the snapshots; made if it is missing. */
   readonly dataDir?: string;
+  /** Where a new `dataDir` keeps its files; member: in that folder, as etcd does. */
+  readonly dataLayout?: "flat" | "member";
   /** Receives the log. It must not throw. */
   readonly onLog?: (entry: LogEntry) => void;
   /** Default `info`. Without `onLog`, this or `logFormat` turns on the log on stderr. */
   readonly logLevel?: LogLevel;
+  /** Default `auto`: pretty on a terminal, json elsewhere. */
   readonly logFormat?: "auto" | "json" | "pretty";
   /** Further host names by which browsers may ask. */
   readonly allowedHosts?: readonly string[];
@@ -35,73 +38,135 @@ export type ClusterOptions = {
   readonly logFile?: string;
   /** The file with the cluster's secret; made if it is missing. Default: a random secret that only this process knows. */
   readonly secretFile?: string;
-  /** The path of a PEM file, like the five options after it. */
+  /** Path of the certificate of this server for clients, PEM: turns on TLS on `myAddr` (with key). */
   readonly cert?: string;
+  /** Path of the private key of cert, PEM. */
   readonly key?: string;
+  /** Path of the CA certificates, PEM; if set, clients need a certificate signed by one of them. */
   readonly clientCa?: string;
+  /** Path of the certificate shown to other servers, PEM; replaces the secret (set on all servers or none). */
   readonly peerCert?: string;
+  /** Path of the private key of `peerCert`, PEM. */
   readonly peerKey?: string;
+  /** Path of the CA certificates that verify `peerCert`, PEM; use these CAs for this cluster's servers only. */
   readonly peerCa?: string;
   /** The common names that the certificates of other servers may have, separated by commas. */
   readonly peerNames?: string;
+  /** Hosts, with commas: another server's certificate must be valid for one; default: any. */
   readonly peerCertHosts?: string;
+  /** Path of the revocation lists for the certificates of other servers, PEM or DER. */
   readonly peerCrl?: string;
+  /** Path of the certificate shown when calling other servers, PEM; default: `peerCert`. */
   readonly peerClientCert?: string;
+  /** Path of the private key of `peerClientCert`, PEM. */
   readonly peerClientKey?: string;
+  /** Path of the revocation lists for the certificates of clients, PEM or DER. */
   readonly clientCrl?: string;
+  /** Hosts, with commas: a client's certificate must be valid for one; default: any. */
   readonly clientCertHosts?: string;
   /** Needs `dataDir`. */
   readonly selfSigned?: boolean;
+  /** How long a certificate of `selfSigned` is valid. */
   readonly selfSignedYears?: number;
+  /** Oldest version of TLS, on every port. */
   readonly tlsMinVersion?: "TLS1.2" | "TLS1.3";
+  /** Newest version of TLS, on every port. */
   readonly tlsMaxVersion?: "TLS1.2" | "TLS1.3";
+  /** Suites of TLS 1.2, with commas; default: ECDHE with GCM or ChaCha20. */
   readonly cipherSuites?: string;
+  /** Whether clients may connect without TLS; auto: only while cert is not set. */
   readonly plainText?: boolean | "auto";
   /** The password of user root: a new cluster then starts with users on. */
   readonly rootPassword?: string;
   /** A file with that password. */
   readonly rootPasswordFile?: string;
+  /** Cost of new password hashes; each step doubles the time of a login. */
   readonly bcryptCost?: number;
+  /** A token ends after this time without use; a JWT, after its login. */
   readonly tokenTtlMs?: Duration;
+  /** Signature method that turns tokens into JWTs (same value on every server). */
   readonly jwtMethod?: "none" | `${"RS" | "PS" | "ES" | "HS"}${256 | 384 | 512}` | "EdDSA";
+  /** Path of the private key that signs JWTs, PEM; for the HS methods, the shared secret. */
   readonly jwtKey?: string;
+  /** Path of the public key that verifies JWTs, PEM; default: derived from `jwtKey`. */
   readonly jwtPublicKey?: string;
+  /** After the quorum is lost for good: make this server the only member; acts once. */
   readonly forceNewCluster?: boolean;
+  /** Whether a client without a token is the user that its certificate names. */
   readonly certUsers?: boolean;
+  /** Whether etcd's MemberList needs no login while users are on, for older Patroni. */
   readonly openMemberList?: boolean;
+  /** While users are off: who may change members, move the leader and save snapshots by etcd's API; certificate: also verified clients. */
   readonly adminFrom?: "loopback" | "certificate" | "anywhere";
+  /** File for the audit log: logins, refusals, changes of users and members. */
   readonly auditLog?: string;
+  /** Whether `auditLog` also gets a line for each write of keys. */
   readonly auditWrites?: boolean;
+  /** For tests: share of messages that this server refuses or ignores. */
   readonly failRate?: number;
+  /** Heartbeat interval. */
   readonly pingMs?: Duration;
+  /** Coordinator lease: no other server takes over within this time after a heartbeat. */
   readonly grantMs?: Duration;
+  /** Heartbeat timeout: a silent server counts as down after this time; grows for a slow one. */
   readonly suspectMs?: Duration;
+  /** Time without a coordinator after which calls of etcd's API fail; default timeout of Synod's own API. */
   readonly requestTimeoutMs?: Duration;
+  /** Maximum size of a key in the KeyValueStore service. */
   readonly maxKeyBytes?: Size;
+  /** Maximum size of a request. */
   readonly maxRequestBytes?: Size;
+  /** Maximum number of operations in a transaction. */
   readonly maxTxnOps?: number;
+  /** Maximum size of a batch. */
   readonly batchMaxBytes?: Size;
+  /** Maximum number of commands in a batch. */
   readonly batchMaxCommands?: number;
+  /** Maximum number of slots in flight. */
   readonly windowSlots?: number;
+  /** Maximum number of bytes in flight. */
   readonly windowBytes?: Size;
+  /** Memory that this server may use; 0: that of the container or machine. */
   readonly maxMemoryBytes?: Size;
+  /** Maximum size of keys and values, without history; if unset, a new cluster takes less where memory is short. */
   readonly quotaBytes?: Size;
+  /** Maximum age of old versions. */
   readonly historyMaxAgeMs?: Duration;
+  /** Number of revisions to keep in the history; 0: no limit. */
   readonly historyMaxRevisions?: number;
+  /** Maximum size of old versions; if unset, a retention may take more. */
   readonly historyMaxBytes?: Size;
+  /** Size of one log file. */
   readonly segmentBytes?: Size;
+  /** Least slots between two snapshots; more with a large state. */
   readonly snapshotEverySlots?: number;
+  /** Least log bytes between two snapshots; more with a large state. */
   readonly snapshotEveryBytes?: Size;
+  /** Slots kept in the log for slow servers. */
   readonly keepSlots?: number;
+  /** Bytes kept in the log for slow servers. */
   readonly keepBytes?: Size;
+  /** `majority`: any majority serves, as in etcd. `shrinking`, the default: dead servers lose their vote. */
   readonly quorum?: "majority" | "shrinking";
+  /** With `quorum: "shrinking"`: a server that is down loses its vote after this time; 0: never. */
   readonly removeAfterMs?: Duration;
+  /** A server that is back gets its vote after this time. */
   readonly stableMs?: Duration;
+  /** Default for an embedded server: 0. */
+  readonly foundingWaitMs?: Duration;
+  /** With `quorum: "shrinking"`: minimum number of voters that `removeAfterMs` leaves. */
   readonly minVoters?: number;
+  /** The coordinator hands over to a voter with a higher number that keeps up. Default 0. */
+  readonly coordinatorPriority?: number;
+  /** Maximum number of client connections; the limit of open files may allow less. */
   readonly maxConnections?: number;
+  /** Calls that one client connection may have open; further ones wait. */
   readonly maxConcurrentStreams?: number;
+  /** Idle timeout of client connections; 0: none until `maxConnections` is reached. */
   readonly idleTimeoutMs?: Duration;
+  /** Interval of progress notifications for idle watchers. */
   readonly watchProgressMs?: Duration;
+  /** Time for running requests to finish when the server stops. */
   readonly drainMs?: Duration;
 };
 
@@ -123,6 +188,8 @@ export type ServerOptions = ClusterOptions & {
   readonly metricsTlsListen?: readonly string[];
   /** The URLs that this server lists for itself in etcd's MemberList. Default: `myAddr`. */
   readonly clientUrls?: readonly string[];
+  /** How etcd's MemberList spells members. All get the scheme of the first. */
+  readonly peerUrls?: readonly string[];
   /** `myPaxos` of every server of a new cluster, this one included. */
   readonly replica?: readonly string[];
   /** `peerAddress` of one or more servers of a running cluster, to join it. */

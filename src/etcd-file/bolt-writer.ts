@@ -2,8 +2,10 @@
  * Writes a bbolt database as a stream, holding only one unfinished page for each level of a tree. A page follows the pages below it.
  * The meta pages come first, but name the last page: so the buckets are gone through twice, to measure and to write.
  */
+
 import { assert } from "../base/assert.js";
 import { ByteWriter, EMPTY_BYTES } from "../base/bytes.js";
+import { SLICE_UNITS } from "../base/slices.js";
 import { utf8Encode } from "../base/utf8.js";
 import {
   BUCKET_FLAG,
@@ -23,8 +25,6 @@ export const PAGE_BYTES = 4096;
 const EMPTY_SHARE_MAX = 1 / 8;
 /** bbolt panics when it deletes below a branch with fewer children. */
 const CHILDREN_MIN = 2;
-/** The work between two pauses, in units of about a microsecond. */
-const SLICE_UNITS = 1000;
 const BYTES_A_UNIT = 256;
 
 /** Names in ascending order, with their entries in ascending order. An entry is valid until the next, and undefined is a pause. */

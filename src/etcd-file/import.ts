@@ -45,32 +45,45 @@ export type ImportOptions = {
 /** `missingRevision`: the first revision after the last compaction that has lost writes. etcd leaves no such gap. */
 export type Imported = { readonly store: KvStore; readonly warnings: readonly string[]; readonly missingRevision: number | undefined };
 
+/** Takes the leases of a database, and then its versions. */
+export type Load = Pick<HistoryLoad, "addLease" | "addVersion" | "memoryBytes">;
+
 export async function importStore(bolt: BoltReader, options: ImportOptions): Promise<Imported> {
+  const load = Store.load();
+  const { users, warnings, missingRevision, ...revisions } = await readDatabase(bolt, load, options);
+  const { store, orphans } = load.finish(revisions);
+  store.loadUsers(users);
+  const orphaned = `The leases of ${orphans} keys are not in the file. As in etcd, these keys stay until they are deleted.`;
+  return { store, warnings: orphans > 0 ? [orphaned, ...warnings] : warnings, missingRevision };
+}
+
+/** Fills `load`, and returns the rest of the database. */
+export async function readDatabase(bolt: BoltReader, load: Load, options: ImportOptions) {
   if (!bolt.bucketNames.includes("key") || !bolt.bucketNames.includes("meta")) {
     throw new EtcdFileRefused("this is a bbolt database, but not one of etcd", "Check the path.");
   }
   const meta = new Map(await listOf(bolt, "meta", named));
   const marks = COMPACTION_MARKS.map((name) => meta.get(name)).map((mark) => (mark === undefined ? 0 : readStamp(mark).revision));
   const mark = checkRevision(Math.max(...marks));
-  const load = Store.load();
   await loadLeases(bolt, load);
   const { lastRevision, missingRevision } = await loadHistory(bolt, load, { ...options, mark });
-  // etcd keeps the events at its mark, and Synod drops those at its compacted revision.
-  const { store, orphans } = load.finish({
-    revision: Math.max(EMPTY_REVISION, lastRevision, mark),
-    compactedRevision: Math.max(0, mark - 1),
-  });
-  store.loadUsers(await usersOf(bolt));
+  const users = await usersOf(bolt);
   const version = byteString(meta.get(STORAGE_VERSION) ?? new Uint8Array());
   const foreign = bolt.bucketNames.filter((name) => !BUCKETS.some((known) => known === name));
   const warnings = [
-    orphans > 0 && `The leases of ${orphans} keys are not in the file. As in etcd, these keys stay until they are deleted.`,
     (await listOf(bolt, "alarm", isCorruptionAlarm)).includes(true) &&
       "etcd had raised its alarm CORRUPT, so its members disagreed. Make sure that this file is from one that was right.",
     !KNOWN_STORAGE_VERSION.test(version) && "The file is from an etcd after 3.7. Whatever that release has added to it is left out.",
     foreign.length > 0 && `Buckets that etcd 3.7 does not have are left out: ${foreign.map(encodeURIComponent).join(", ")}.`,
   ];
-  return { store, warnings: warnings.filter((warning) => warning !== false), missingRevision };
+  return {
+    revision: Math.max(EMPTY_REVISION, lastRevision, mark),
+    // etcd keeps the events at its mark, and Synod drops those at its compacted revision.
+    compactedRevision: Math.max(0, mark - 1),
+    users,
+    warnings: warnings.filter((warning) => warning !== false),
+    missingRevision,
+  };
 }
 
 function named({ key, value }: Entry): readonly [string, Uint8Array] {
@@ -85,22 +98,22 @@ async function listOf<T>(bolt: BoltReader, bucket: BucketName, read: (entry: Ent
   return list;
 }
 
-async function loadLeases(bolt: BoltReader, load: HistoryLoad): Promise<void> {
+async function loadLeases(bolt: BoltReader, load: Load): Promise<void> {
   let count = 0;
   for await (const entries of bolt.leavesOf("lease")) {
     count += entries.length;
     if (count > LEASES_MAX) {
       throw new EtcdFileRefused(`it has more than ${LEASES_MAX} leases`, "Revoke those that etcd does not need, and save a new snapshot.");
     }
-    for (const { id, ttlSeconds } of entries.map(readLease)) {
-      load.addLease(id, ttlSeconds);
+    for (const { id, ttlSeconds, secondsPassed } of entries.map(readLease)) {
+      load.addLease(id, ttlSeconds, secondsPassed);
     }
   }
 }
 
 async function loadHistory(
   bolt: BoltReader,
-  load: HistoryLoad,
+  load: Load,
   { mark, memoryBytesMax, onLeaf }: ImportOptions & { readonly mark: number },
 ): Promise<{ readonly lastRevision: number; readonly missingRevision: number | undefined }> {
   let last = { revision: 0, position: 0 };

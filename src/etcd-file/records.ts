@@ -2,8 +2,9 @@
 import { MalformedBytes } from "../base/bytes.js";
 import { utf8Decode, utf8Encode } from "../base/utf8.js";
 import type { Account, Permission, Role } from "../kv/auth/model.js";
+import type { PortableLease } from "../kv/kv-store.js";
 import { LEASE_TTL_SECONDS_MAX } from "../kv/limits.js";
-import { type LeaseId, leaseId, type Pair, revision } from "../kv/model.js";
+import { leaseId, type Pair, revision } from "../kv/model.js";
 import type { Entry } from "./bolt-format.js";
 import { encodeFields, Fields } from "./fields.js";
 
@@ -104,21 +105,22 @@ export function readVersion(stamp: Stamp, bytes: Uint8Array): Pair {
   return pair;
 }
 
-type Grant = { readonly id: LeaseId; readonly ttlSeconds: number };
-
-export function writeLease({ id, ttlSeconds }: Grant): Entry {
+/** The third field is RemainingTTL. To etcd, 0 there means the full time. */
+export function writeLease({ id, ttlSeconds, secondsPassed }: PortableLease): Entry {
   const key = new Uint8Array(8);
   new DataView(key.buffer).setBigInt64(0, id);
-  return { key, value: encodeFields([id, ttlSeconds]) };
+  return { key, value: encodeFields([id, ttlSeconds, secondsPassed > 0 ? Math.max(1, ttlSeconds - secondsPassed) : 0]) };
 }
 
-export function readLease({ key, value }: Entry): Grant {
+export function readLease({ key, value }: Entry): PortableLease {
   const fields = new Fields(value);
   const id = leaseId(fields.int64(1));
   if (id === 0n || key.length !== 8 || new DataView(key.buffer, key.byteOffset).getBigInt64(0) !== id) {
     throw new MalformedBytes(`lease ${id} is filed under another id`);
   }
-  return { id, ttlSeconds: fields.upTo(2, LEASE_TTL_SECONDS_MAX, "the time to live of a lease") };
+  const ttlSeconds = fields.upTo(2, LEASE_TTL_SECONDS_MAX, "the time to live of a lease");
+  const secondsLeft = Number(fields.int64(3));
+  return { id, ttlSeconds, secondsPassed: secondsLeft > 0 ? Math.max(0, ttlSeconds - secondsLeft) : 0 };
 }
 
 export function writeUser({ name, passwordHash, roles, noPassword }: Account): Entry {

@@ -139,7 +139,9 @@ test("a compaction that etcd has only begun is finished, as after --bump-revisio
 
 test("a key whose lease is missing stays, and a later lease with that id does not get it", async () => {
   const key = [write(2, "a", { lease: 7n }), write(3, "b", { lease: -8n })];
-  const { store, warnings } = await importOf(boltOf({ key, lease: [writeLease({ id: leaseId(-8n), ttlSeconds: 60 })], meta: [] }));
+  const { store, warnings } = await importOf(
+    boltOf({ key, lease: [writeLease({ id: leaseId(-8n), ttlSeconds: 60, secondsPassed: 0 })], meta: [] }),
+  );
   assert.match(warnings.join(), /leases of 1 keys are not in the file/);
   run(store, { kind: "grantLease", lease: leaseId(7n), ttlSeconds: 5 });
   const copy = restoreFrom(chunksOf(store.openReadView()));
@@ -204,4 +206,17 @@ test("a file with random damage is refused, or gives a store that works", async 
     }
   }
   assert.ok(outcomes.refused > 100 && outcomes.taken > 20, JSON.stringify(outcomes));
+});
+
+test("a long lease keeps its remaining time, rounded up to whole beats; a short one begins anew", async () => {
+  const leaseOf = (ttlSeconds: number, secondsPassed: number) => ({ id: leaseId(BigInt(ttlSeconds)), ttlSeconds, secondsPassed });
+  const passedIn = (store: KvStore) => [...store.openHistoryImage().leases()].flatMap((lease) => lease?.secondsPassed ?? []);
+  const lease = [leaseOf(299, 100), leaseOf(300, 129), leaseOf(400, 0), leaseOf(500, 499)].map(writeLease);
+  const { store } = await importOf(boltOf({ key: [], lease, meta: [] }));
+  assert.deepEqual(passedIn(store), [0, 120, 0, 490]);
+  assertUsable((await importOf(fileOf(store))).store);
+  run(store, { kind: "beat", number: 2 }, 11);
+  run(store, { kind: "beat", number: 3 }, 11);
+  const file = fileOf(store, () => void run(store, { kind: "renewLease", lease: leaseId(300n) }, 11));
+  assert.deepEqual(passedIn((await importOf(file)).store), [0, 140, 20, 490]);
 });

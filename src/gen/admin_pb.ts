@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file admin.proto.
  */
 export const file_admin: GenFile = /*@__PURE__*/
-  fileDesc("CgthZG1pbi5wcm90bxIFc3lub2QiDwoNU3RhdHVzUmVxdWVzdCKABgoOU3RhdHVzUmVzcG9uc2USDwoHdmVyc2lvbhgBIAEoCRIWCg5jbGllbnRfYWRkcmVzcxgCIAEoCRIVCg1wYXhvc19hZGRyZXNzGAMgASgJEhIKCnJlcGxpY2FfaWQYBCABKAQSEgoKY2x1c3Rlcl9pZBgFIAEoCRIMCgRyb2xlGAYgASgJEg4KBmJhbGxvdBgHIAEoCRITCgtjb29yZGluYXRvchgIIAEoCRIUCgxkZWNpZGVkX3Nsb3QYCSABKAQSFAoMYXBwbGllZF9zbG90GAogASgEEgsKA2xhZxgLIAEoBBIMCgRsaXZlGAwgAygJEhwKBnZvdGVycxgNIAMoCzIMLnN5bm9kLlZvdGVyEhAKCHJldmlzaW9uGA4gASgEEhoKEmNvbXBhY3RlZF9yZXZpc2lvbhgPIAEoBBIMCgRrZXlzGBAgASgEEhIKCmRhdGFfYnl0ZXMYESABKAQSEwoLcXVvdGFfYnl0ZXMYEiABKAQSDAoEZnVsbBghIAEoCBISCgpkaXNrX2J5dGVzGBMgASgEEhQKDG1lbW9yeV9ieXRlcxgUIAEoBBIRCgl1cHRpbWVfbXMYFSABKAQSEAoIZGF0YV9kaXIYFiABKAkSDwoHYmxvY2tlZBgXIAEoCRIQCgh3YXJuaW5ncxgYIAMoCRIVCg1zbmFwc2hvdF9zbG90GBkgASgEEhIKCnN0YXRlX2hhc2gYGiABKAkSHgoHbWVtYmVycxgbIAMoCzINLnN5bm9kLk1lbWJlchIMCgRib290GBwgASgEEhEKCWZhaWxfcmF0ZRgdIAEoARIrCg1jb25maWd1cmF0aW9uGB4gASgLMhQuc3lub2QuQ29uZmlndXJhdGlvbhIXCg9yZW1vdmVfYWZ0ZXJfbXMYHyABKAQSEQoJYnJlYWthYmxlGCAgASgIEg4KBnF1b3J1bRgiIAEoCRISCgpkaXZlcmdlbmNlGCMgASgJEg0KBWxldmVsGCQgASgNEhEKCWxldmVsX21heBglIAEoDSJ0Cg1Db25maWd1cmF0aW9uEg0KBWVwb2NoGAEgASgEEgwKBHNsb3QYAiABKAQSEQoJdGllX2JyZWFrGAMgASgEEhQKB3NldHRsZWQYBCABKAhIAIgBARIRCgl1bnNldHRsZWQYBSADKARCCgoIX3NldHRsZWQiQAoFVm90ZXISEgoKcmVwbGljYV9pZBgBIAEoBBIVCg1wYXhvc19hZGRyZXNzGAIgASgJEgwKBGxpdmUYAyABKAgi1AEKBk1lbWJlchISCgpyZXBsaWNhX2lkGAEgASgEEhUKDXBheG9zX2FkZHJlc3MYAiABKAkSFgoOY2xpZW50X2FkZHJlc3MYAyABKAkSDAoEa2luZBgEIAEoCRIRCgllbGVjdGFibGUYBSABKAgSDAoEbGl2ZRgGIAEoCBIQCgNsYWcYByABKARIAIgBARIMCgRkaXNrGAggASgJEgwKBG5hbWUYCSABKAkSDwoHdmVyc2lvbhgKIAEoCRIRCglsZXZlbF9tYXgYCyABKA1CBgoEX2xhZyIrCgZUYXJnZXQSEgoKY2x1c3Rlcl9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCKVAQoUQ2hhbmdlTWVtYmVyc1JlcXVlc3QSEQoHcHJvbW90ZRgBIAEoBEgAEhAKBnJlbW92ZRgCIAEoBEgAEhgKDm1vdmVfdGllX2JyZWFrGAMgASgESAASFQoLcmFpc2VfbGV2ZWwYBSABKARIABIdCgZ0YXJnZXQYBCABKAsyDS5zeW5vZC5UYXJnZXRCCAoGY2hhbmdlIiUKFUNoYW5nZU1lbWJlcnNSZXNwb25zZRIMCgRzbG90GAEgASgEIkMKD0hhbmRvdmVyUmVxdWVzdBIRCglzdWNjZXNzb3IYASABKAkSHQoGdGFyZ2V0GAIgASgLMg0uc3lub2QuVGFyZ2V0IicKEEhhbmRvdmVyUmVzcG9uc2USEwoLY29vcmRpbmF0b3IYASABKAkiPwoNQmFja3VwUmVxdWVzdBIPCgd3YWl0X21zGAEgASgEEh0KBnRhcmdldBgCIAEoCzINLnN5bm9kLlRhcmdldCJpCgpCYWNrdXBQYXJ0EiEKBGhlYWQYASABKAsyES5zeW5vZC5CYWNrdXBIZWFkSAASDwoFY2h1bmsYAiABKAxIABIfCgNlbmQYAyABKAsyEC5zeW5vZC5CYWNrdXBFbmRIAEIGCgRwYXJ0IosBCgpCYWNrdXBIZWFkEhIKCmNsdXN0ZXJfaWQYASABKAkSDwoHbGluZWFnZRgCIAEoBBIMCgRzbG90GAMgASgEEhAKCHJldmlzaW9uGAQgASgEEg0KBWNoYWluGAUgASgJEhIKCnN0YXRlX2hhc2gYBiABKAkSFQoNY29uZmlndXJhdGlvbhgHIAEoDCI4CglCYWNrdXBFbmQSDgoGY2h1bmtzGAEgASgEEg0KBWJ5dGVzGAIgASgEEgwKBGhhc2gYAyABKAky/AEKBUFkbWluEjUKBlN0YXR1cxIULnN5bm9kLlN0YXR1c1JlcXVlc3QaFS5zeW5vZC5TdGF0dXNSZXNwb25zZRJKCg1DaGFuZ2VNZW1iZXJzEhsuc3lub2QuQ2hhbmdlTWVtYmVyc1JlcXVlc3QaHC5zeW5vZC5DaGFuZ2VNZW1iZXJzUmVzcG9uc2USOwoISGFuZG92ZXISFi5zeW5vZC5IYW5kb3ZlclJlcXVlc3QaFy5zeW5vZC5IYW5kb3ZlclJlc3BvbnNlEjMKBkJhY2t1cBIULnN5bm9kLkJhY2t1cFJlcXVlc3QaES5zeW5vZC5CYWNrdXBQYXJ0MAFiBnByb3RvMw");
+  fileDesc("CgthZG1pbi5wcm90bxIFc3lub2QiDwoNU3RhdHVzUmVxdWVzdCKwBgoOU3RhdHVzUmVzcG9uc2USDwoHdmVyc2lvbhgBIAEoCRIWCg5jbGllbnRfYWRkcmVzcxgCIAEoCRIVCg1wYXhvc19hZGRyZXNzGAMgASgJEhIKCnJlcGxpY2FfaWQYBCABKAQSEgoKY2x1c3Rlcl9pZBgFIAEoCRIMCgRyb2xlGAYgASgJEg4KBmJhbGxvdBgHIAEoCRITCgtjb29yZGluYXRvchgIIAEoCRIUCgxkZWNpZGVkX3Nsb3QYCSABKAQSFAoMYXBwbGllZF9zbG90GAogASgEEgsKA2xhZxgLIAEoBBIMCgRsaXZlGAwgAygJEhwKBnZvdGVycxgNIAMoCzIMLnN5bm9kLlZvdGVyEhAKCHJldmlzaW9uGA4gASgEEhoKEmNvbXBhY3RlZF9yZXZpc2lvbhgPIAEoBBIMCgRrZXlzGBAgASgEEhIKCmRhdGFfYnl0ZXMYESABKAQSEwoLcXVvdGFfYnl0ZXMYEiABKAQSDAoEZnVsbBghIAEoCBISCgpkaXNrX2J5dGVzGBMgASgEEhQKDG1lbW9yeV9ieXRlcxgUIAEoBBIRCgl1cHRpbWVfbXMYFSABKAQSEAoIZGF0YV9kaXIYFiABKAkSDwoHYmxvY2tlZBgXIAEoCRIQCgh3YXJuaW5ncxgYIAMoCRIVCg1zbmFwc2hvdF9zbG90GBkgASgEEhIKCnN0YXRlX2hhc2gYGiABKAkSHgoHbWVtYmVycxgbIAMoCzINLnN5bm9kLk1lbWJlchIMCgRib290GBwgASgEEhEKCWZhaWxfcmF0ZRgdIAEoARIrCg1jb25maWd1cmF0aW9uGB4gASgLMhQuc3lub2QuQ29uZmlndXJhdGlvbhIXCg9yZW1vdmVfYWZ0ZXJfbXMYHyABKAQSEQoJYnJlYWthYmxlGCAgASgIEg4KBnF1b3J1bRgiIAEoCRISCgpkaXZlcmdlbmNlGCMgASgJEg0KBWxldmVsGCQgASgNEhEKCWxldmVsX21heBglIAEoDRIbChNzZWNyZXRfZmluZ2VycHJpbnRzGCYgAygJEhEKCXRva2VuX2tleRgnIAEoCSJ0Cg1Db25maWd1cmF0aW9uEg0KBWVwb2NoGAEgASgEEgwKBHNsb3QYAiABKAQSEQoJdGllX2JyZWFrGAMgASgEEhQKB3NldHRsZWQYBCABKAhIAIgBARIRCgl1bnNldHRsZWQYBSADKARCCgoIX3NldHRsZWQiQAoFVm90ZXISEgoKcmVwbGljYV9pZBgBIAEoBBIVCg1wYXhvc19hZGRyZXNzGAIgASgJEgwKBGxpdmUYAyABKAgi8gEKBk1lbWJlchISCgpyZXBsaWNhX2lkGAEgASgEEhUKDXBheG9zX2FkZHJlc3MYAiABKAkSFgoOY2xpZW50X2FkZHJlc3MYAyABKAkSDAoEa2luZBgEIAEoCRIRCgllbGVjdGFibGUYBSABKAgSDAoEbGl2ZRgGIAEoCBIQCgNsYWcYByABKARIAIgBARIMCgRkaXNrGAggASgJEgwKBG5hbWUYCSABKAkSDwoHdmVyc2lvbhgKIAEoCRIRCglsZXZlbF9tYXgYCyABKA0SHAoUY29vcmRpbmF0b3JfcHJpb3JpdHkYDCABKA1CBgoEX2xhZyIrCgZUYXJnZXQSEgoKY2x1c3Rlcl9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCKVAQoUQ2hhbmdlTWVtYmVyc1JlcXVlc3QSEQoHcHJvbW90ZRgBIAEoBEgAEhAKBnJlbW92ZRgCIAEoBEgAEhgKDm1vdmVfdGllX2JyZWFrGAMgASgESAASFQoLcmFpc2VfbGV2ZWwYBSABKARIABIdCgZ0YXJnZXQYBCABKAsyDS5zeW5vZC5UYXJnZXRCCAoGY2hhbmdlIiUKFUNoYW5nZU1lbWJlcnNSZXNwb25zZRIMCgRzbG90GAEgASgEIkMKD0hhbmRvdmVyUmVxdWVzdBIRCglzdWNjZXNzb3IYASABKAkSHQoGdGFyZ2V0GAIgASgLMg0uc3lub2QuVGFyZ2V0IicKEEhhbmRvdmVyUmVzcG9uc2USEwoLY29vcmRpbmF0b3IYASABKAkiUgoNQmFja3VwUmVxdWVzdBIPCgd3YWl0X21zGAEgASgEEh0KBnRhcmdldBgCIAEoCzINLnN5bm9kLlRhcmdldBIRCglsZXZlbF9tYXgYAyABKA0iowEKCkJhY2t1cFBhcnQSIQoEaGVhZBgBIAEoCzIRLnN5bm9kLkJhY2t1cEhlYWRIABIPCgVjaHVuaxgCIAEoDEgAEh8KA2VuZBgDIAEoCzIQLnN5bm9kLkJhY2t1cEVuZEgAEg4KBGZpbGUYBCABKAxIABIoCghmaWxlX2VuZBgFIAEoCzIULnN5bm9kLkJhY2t1cEZpbGVFbmRIAEIGCgRwYXJ0Ii0KDUJhY2t1cEZpbGVFbmQSDAoEc2xvdBgBIAEoBBIOCgZzaGEyNTYYAiABKAwiiwEKCkJhY2t1cEhlYWQSEgoKY2x1c3Rlcl9pZBgBIAEoCRIPCgdsaW5lYWdlGAIgASgEEgwKBHNsb3QYAyABKAQSEAoIcmV2aXNpb24YBCABKAQSDQoFY2hhaW4YBSABKAkSEgoKc3RhdGVfaGFzaBgGIAEoCRIVCg1jb25maWd1cmF0aW9uGAcgASgMIjgKCUJhY2t1cEVuZBIOCgZjaHVua3MYASABKAQSDQoFYnl0ZXMYAiABKAQSDAoEaGFzaBgDIAEoCTL8AQoFQWRtaW4SNQoGU3RhdHVzEhQuc3lub2QuU3RhdHVzUmVxdWVzdBoVLnN5bm9kLlN0YXR1c1Jlc3BvbnNlEkoKDUNoYW5nZU1lbWJlcnMSGy5zeW5vZC5DaGFuZ2VNZW1iZXJzUmVxdWVzdBocLnN5bm9kLkNoYW5nZU1lbWJlcnNSZXNwb25zZRI7CghIYW5kb3ZlchIWLnN5bm9kLkhhbmRvdmVyUmVxdWVzdBoXLnN5bm9kLkhhbmRvdmVyUmVzcG9uc2USMwoGQmFja3VwEhQuc3lub2QuQmFja3VwUmVxdWVzdBoRLnN5bm9kLkJhY2t1cFBhcnQwAWIGcHJvdG8z");
 
 /**
  * @generated from message synod.StatusRequest
@@ -261,6 +261,20 @@ export type StatusResponse = Message<"synod.StatusResponse"> & {
    * @generated from field: uint32 level_max = 37;
    */
   levelMax: number;
+
+  /**
+   * The fingerprints of the secrets that this server accepts, as it tells them in a TLS handshake.
+   *
+   * @generated from field: repeated string secret_fingerprints = 38;
+   */
+  secretFingerprints: string[];
+
+  /**
+   * How this server checks tokens: "simple tokens", or its jwt_method and a fingerprint of the key. Told only to root and to the secret.
+   *
+   * @generated from field: string token_key = 39;
+   */
+  tokenKey: string;
 };
 
 /**
@@ -418,6 +432,13 @@ export type Member = Message<"synod.Member"> & {
    * @generated from field: uint32 level_max = 11;
    */
   levelMax: number;
+
+  /**
+   * Its setting `coordinator_priority`, as last announced.
+   *
+   * @generated from field: uint32 coordinator_priority = 12;
+   */
+  coordinatorPriority: number;
 };
 
 /**
@@ -586,6 +607,14 @@ export type BackupRequest = Message<"synod.BackupRequest"> & {
    * @generated from field: synod.Target target = 2;
    */
   target?: Target | undefined;
+
+  /**
+   * The newest level whose format the caller can write. A cluster above it sends a finished file: `file` parts, then `file_end`.
+   * 0, as from versions 0.1 and 0.2: the head states the lowest level that holds the data.
+   *
+   * @generated from field: uint32 level_max = 3;
+   */
+  levelMax: number;
 };
 
 /**
@@ -624,6 +653,22 @@ export type BackupPart = Message<"synod.BackupPart"> & {
      */
     value: BackupEnd;
     case: "end";
+  } | {
+    /**
+     * The next bytes of a finished file.
+     *
+     * @generated from field: bytes file = 4;
+     */
+    value: Uint8Array;
+    case: "file";
+  } | {
+    /**
+     * The last part after those.
+     *
+     * @generated from field: synod.BackupFileEnd file_end = 5;
+     */
+    value: BackupFileEnd;
+    case: "fileEnd";
   } | { case: undefined; value?: undefined };
 };
 
@@ -633,6 +678,32 @@ export type BackupPart = Message<"synod.BackupPart"> & {
  */
 export const BackupPartSchema: GenMessage<BackupPart> = /*@__PURE__*/
   messageDesc(file_admin, 11);
+
+/**
+ * @generated from message synod.BackupFileEnd
+ */
+export type BackupFileEnd = Message<"synod.BackupFileEnd"> & {
+  /**
+   * The file holds the state after this slot.
+   *
+   * @generated from field: uint64 slot = 1;
+   */
+  slot: bigint;
+
+  /**
+   * Of all its bytes.
+   *
+   * @generated from field: bytes sha256 = 2;
+   */
+  sha256: Uint8Array;
+};
+
+/**
+ * Describes the message synod.BackupFileEnd.
+ * Use `create(BackupFileEndSchema)` to create a new message.
+ */
+export const BackupFileEndSchema: GenMessage<BackupFileEnd> = /*@__PURE__*/
+  messageDesc(file_admin, 12);
 
 /**
  * @generated from message synod.BackupHead
@@ -687,7 +758,7 @@ export type BackupHead = Message<"synod.BackupHead"> & {
  * Use `create(BackupHeadSchema)` to create a new message.
  */
 export const BackupHeadSchema: GenMessage<BackupHead> = /*@__PURE__*/
-  messageDesc(file_admin, 12);
+  messageDesc(file_admin, 13);
 
 /**
  * @generated from message synod.BackupEnd
@@ -716,7 +787,7 @@ export type BackupEnd = Message<"synod.BackupEnd"> & {
  * Use `create(BackupEndSchema)` to create a new message.
  */
 export const BackupEndSchema: GenMessage<BackupEnd> = /*@__PURE__*/
-  messageDesc(file_admin, 13);
+  messageDesc(file_admin, 14);
 
 /**
  * @generated from service synod.Admin

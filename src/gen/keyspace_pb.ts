@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file keyspace.proto.
  */
 export const file_keyspace: GenFile = /*@__PURE__*/
-  fileDesc("Cg5rZXlzcGFjZS5wcm90bxIFc3lub2QiaQoRTGlzdFByZWZpeFJlcXVlc3QSDgoGcHJlZml4GAEgASgMEgwKBGZyb20YAiABKAwSDQoFbGltaXQYAyABKA0SDwoHZGVsZXRlZBgEIAEoCBIWCg5rbm93bl9yZXZpc2lvbhgFIAEoBCJ9ChJMaXN0UHJlZml4UmVzcG9uc2USEAoIcmV2aXNpb24YASABKAQSIAoHZW50cmllcxgCIAMoCzIPLnN5bm9kLktleUVudHJ5EgwKBG5leHQYAyABKAwSEQoJdW5jaGFuZ2VkGAQgASgIEhIKCm1heV9iZV9vbGQYBSABKAgifwoIS2V5RW50cnkSDAoEbmFtZRgBIAEoDBIMCgRrZXlzGAIgASgEEhAKCGF0X2xlYXN0GAMgASgIEhMKC3ZhbHVlX2J5dGVzGAQgASgEEhAKCHJldmlzaW9uGAUgASgEEg0KBWxlYXNlGAYgASgDEg8KB2RlbGV0ZWQYByABKAgiTQoPRmluZEtleXNSZXF1ZXN0EgwKBHRleHQYASABKAwSDAoEZnJvbRgCIAEoDBINCgVsaW1pdBgDIAEoDRIPCgdkZWxldGVkGAQgASgIInoKEEZpbmRLZXlzUmVzcG9uc2USEAoIcmV2aXNpb24YASABKAQSIAoHZW50cmllcxgCIAMoCzIPLnN5bm9kLktleUVudHJ5EgwKBG5leHQYAyABKAwSEAoIc2VhcmNoZWQYBCABKAQSEgoKbWF5X2JlX29sZBgFIAEoCCI8Cg5IaXN0b3J5UmVxdWVzdBILCgNrZXkYASABKAwSDgoGYmVmb3JlGAIgASgEEg0KBWxpbWl0GAMgASgNIoYBCg9IaXN0b3J5UmVzcG9uc2USEAoIcmV2aXNpb24YASABKAQSIwoIdmVyc2lvbnMYAiADKAsyES5zeW5vZC5LZXlWZXJzaW9uEgwKBG1vcmUYAyABKAgSGgoSY29tcGFjdGVkX3JldmlzaW9uGAQgASgEEhIKCm1heV9iZV9vbGQYBSABKAgigwEKCktleVZlcnNpb24SEAoIcmV2aXNpb24YASABKAQSDQoFdmFsdWUYAiABKAwSDwoHZGVsZXRlZBgDIAEoCBINCgVsZWFzZRgEIAEoAxIPCgd2ZXJzaW9uGAUgASgEEhAKCGFmdGVyX21zGAYgASgEEhEKCWJlZm9yZV9tcxgHIAEoBDLEAQoIS2V5c3BhY2USQQoKTGlzdFByZWZpeBIYLnN5bm9kLkxpc3RQcmVmaXhSZXF1ZXN0Ghkuc3lub2QuTGlzdFByZWZpeFJlc3BvbnNlEjsKCEZpbmRLZXlzEhYuc3lub2QuRmluZEtleXNSZXF1ZXN0Ghcuc3lub2QuRmluZEtleXNSZXNwb25zZRI4CgdIaXN0b3J5EhUuc3lub2QuSGlzdG9yeVJlcXVlc3QaFi5zeW5vZC5IaXN0b3J5UmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("Cg5rZXlzcGFjZS5wcm90bxIFc3lub2QiaQoRTGlzdFByZWZpeFJlcXVlc3QSDgoGcHJlZml4GAEgASgMEgwKBGZyb20YAiABKAwSDQoFbGltaXQYAyABKA0SDwoHZGVsZXRlZBgEIAEoCBIWCg5rbm93bl9yZXZpc2lvbhgFIAEoBCJ9ChJMaXN0UHJlZml4UmVzcG9uc2USEAoIcmV2aXNpb24YASABKAQSIAoHZW50cmllcxgCIAMoCzIPLnN5bm9kLktleUVudHJ5EgwKBG5leHQYAyABKAwSEQoJdW5jaGFuZ2VkGAQgASgIEhIKCm1heV9iZV9vbGQYBSABKAgipQEKCEtleUVudHJ5EgwKBG5hbWUYASABKAwSDAoEa2V5cxgCIAEoBBIQCghhdF9sZWFzdBgDIAEoCBITCgt2YWx1ZV9ieXRlcxgEIAEoBBIQCghyZXZpc2lvbhgFIAEoBBINCgVsZWFzZRgGIAEoAxIPCgdkZWxldGVkGAcgASgIEhYKCWtleV9ieXRlcxgIIAEoBEgAiAEBQgwKCl9rZXlfYnl0ZXMiOwoMVXNhZ2VSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBIMCgRmcm9tGAIgASgMEg0KBWRlcHRoGAMgASgNIlMKDVVzYWdlUmVzcG9uc2USIAoHZW50cmllcxgBIAMoCzIPLnN5bm9kLktleUVudHJ5EgwKBG5leHQYAiABKAwSEgoKbWF5X2JlX29sZBgDIAEoCCJNCg9GaW5kS2V5c1JlcXVlc3QSDAoEdGV4dBgBIAEoDBIMCgRmcm9tGAIgASgMEg0KBWxpbWl0GAMgASgNEg8KB2RlbGV0ZWQYBCABKAgiegoQRmluZEtleXNSZXNwb25zZRIQCghyZXZpc2lvbhgBIAEoBBIgCgdlbnRyaWVzGAIgAygLMg8uc3lub2QuS2V5RW50cnkSDAoEbmV4dBgDIAEoDBIQCghzZWFyY2hlZBgEIAEoBBISCgptYXlfYmVfb2xkGAUgASgIIjwKDkhpc3RvcnlSZXF1ZXN0EgsKA2tleRgBIAEoDBIOCgZiZWZvcmUYAiABKAQSDQoFbGltaXQYAyABKA0ihgEKD0hpc3RvcnlSZXNwb25zZRIQCghyZXZpc2lvbhgBIAEoBBIjCgh2ZXJzaW9ucxgCIAMoCzIRLnN5bm9kLktleVZlcnNpb24SDAoEbW9yZRgDIAEoCBIaChJjb21wYWN0ZWRfcmV2aXNpb24YBCABKAQSEgoKbWF5X2JlX29sZBgFIAEoCCKDAQoKS2V5VmVyc2lvbhIQCghyZXZpc2lvbhgBIAEoBBINCgV2YWx1ZRgCIAEoDBIPCgdkZWxldGVkGAMgASgIEg0KBWxlYXNlGAQgASgDEg8KB3ZlcnNpb24YBSABKAQSEAoIYWZ0ZXJfbXMYBiABKAQSEQoJYmVmb3JlX21zGAcgASgEMvgBCghLZXlzcGFjZRJBCgpMaXN0UHJlZml4Ehguc3lub2QuTGlzdFByZWZpeFJlcXVlc3QaGS5zeW5vZC5MaXN0UHJlZml4UmVzcG9uc2USMgoFVXNhZ2USEy5zeW5vZC5Vc2FnZVJlcXVlc3QaFC5zeW5vZC5Vc2FnZVJlc3BvbnNlEjsKCEZpbmRLZXlzEhYuc3lub2QuRmluZEtleXNSZXF1ZXN0Ghcuc3lub2QuRmluZEtleXNSZXNwb25zZRI4CgdIaXN0b3J5EhUuc3lub2QuSGlzdG9yeVJlcXVlc3QaFi5zeW5vZC5IaXN0b3J5UmVzcG9uc2ViBnByb3RvMw");
 
 /**
  * @generated from message synod.ListPrefixRequest
@@ -161,6 +161,13 @@ export type KeyEntry = Message<"synod.KeyEntry"> & {
    * @generated from field: bool deleted = 7;
    */
   deleted: boolean;
+
+  /**
+   * Only from Usage: the size of the folder's keys.
+   *
+   * @generated from field: optional uint64 key_bytes = 8;
+   */
+  keyBytes?: bigint | undefined;
 };
 
 /**
@@ -169,6 +176,69 @@ export type KeyEntry = Message<"synod.KeyEntry"> & {
  */
 export const KeyEntrySchema: GenMessage<KeyEntry> = /*@__PURE__*/
   messageDesc(file_keyspace, 2);
+
+/**
+ * @generated from message synod.UsageRequest
+ */
+export type UsageRequest = Message<"synod.UsageRequest"> & {
+  /**
+   * As in ListPrefix.
+   *
+   * @generated from field: bytes prefix = 1;
+   */
+  prefix: Uint8Array;
+
+  /**
+   * @generated from field: bytes from = 2;
+   */
+  from: Uint8Array;
+
+  /**
+   * The levels of folders below the prefix to tell apart. 0: none.
+   *
+   * @generated from field: uint32 depth = 3;
+   */
+  depth: number;
+};
+
+/**
+ * Describes the message synod.UsageRequest.
+ * Use `create(UsageRequestSchema)` to create a new message.
+ */
+export const UsageRequestSchema: GenMessage<UsageRequest> = /*@__PURE__*/
+  messageDesc(file_keyspace, 3);
+
+/**
+ * @generated from message synod.UsageResponse
+ */
+export type UsageResponse = Message<"synod.UsageResponse"> & {
+  /**
+   * `name` is the rest behind the prefix; it is empty for the keys that are in no further folder. A name may come more than once, in this
+   * answer or the next: add these up.
+   *
+   * @generated from field: repeated synod.KeyEntry entries = 1;
+   */
+  entries: KeyEntry[];
+
+  /**
+   * As in ListPrefix.
+   *
+   * @generated from field: bytes next = 2;
+   */
+  next: Uint8Array;
+
+  /**
+   * @generated from field: bool may_be_old = 3;
+   */
+  mayBeOld: boolean;
+};
+
+/**
+ * Describes the message synod.UsageResponse.
+ * Use `create(UsageResponseSchema)` to create a new message.
+ */
+export const UsageResponseSchema: GenMessage<UsageResponse> = /*@__PURE__*/
+  messageDesc(file_keyspace, 4);
 
 /**
  * @generated from message synod.FindKeysRequest
@@ -204,7 +274,7 @@ export type FindKeysRequest = Message<"synod.FindKeysRequest"> & {
  * Use `create(FindKeysRequestSchema)` to create a new message.
  */
 export const FindKeysRequestSchema: GenMessage<FindKeysRequest> = /*@__PURE__*/
-  messageDesc(file_keyspace, 3);
+  messageDesc(file_keyspace, 5);
 
 /**
  * @generated from message synod.FindKeysResponse
@@ -249,7 +319,7 @@ export type FindKeysResponse = Message<"synod.FindKeysResponse"> & {
  * Use `create(FindKeysResponseSchema)` to create a new message.
  */
 export const FindKeysResponseSchema: GenMessage<FindKeysResponse> = /*@__PURE__*/
-  messageDesc(file_keyspace, 4);
+  messageDesc(file_keyspace, 6);
 
 /**
  * @generated from message synod.HistoryRequest
@@ -280,7 +350,7 @@ export type HistoryRequest = Message<"synod.HistoryRequest"> & {
  * Use `create(HistoryRequestSchema)` to create a new message.
  */
 export const HistoryRequestSchema: GenMessage<HistoryRequest> = /*@__PURE__*/
-  messageDesc(file_keyspace, 5);
+  messageDesc(file_keyspace, 7);
 
 /**
  * @generated from message synod.HistoryResponse
@@ -325,7 +395,7 @@ export type HistoryResponse = Message<"synod.HistoryResponse"> & {
  * Use `create(HistoryResponseSchema)` to create a new message.
  */
 export const HistoryResponseSchema: GenMessage<HistoryResponse> = /*@__PURE__*/
-  messageDesc(file_keyspace, 6);
+  messageDesc(file_keyspace, 8);
 
 /**
  * @generated from message synod.KeyVersion
@@ -383,7 +453,7 @@ export type KeyVersion = Message<"synod.KeyVersion"> & {
  * Use `create(KeyVersionSchema)` to create a new message.
  */
 export const KeyVersionSchema: GenMessage<KeyVersion> = /*@__PURE__*/
-  messageDesc(file_keyspace, 7);
+  messageDesc(file_keyspace, 9);
 
 /**
  * @generated from service synod.Keyspace
@@ -398,6 +468,16 @@ export const Keyspace: GenService<{
     methodKind: "unary";
     input: typeof ListPrefixRequestSchema;
     output: typeof ListPrefixResponseSchema;
+  },
+  /**
+   * The number and size of the keys below a prefix, by folder. Unlike ListPrefix, it counts every key.
+   *
+   * @generated from rpc synod.Keyspace.Usage
+   */
+  usage: {
+    methodKind: "unary";
+    input: typeof UsageRequestSchema;
+    output: typeof UsageResponseSchema;
   },
   /**
    * The keys that contain a text anywhere.

@@ -252,7 +252,7 @@ export type Cost = Message<"synod.Cost"> & {
   result: string;
 
   /**
-   * The longest period without an answered write.
+   * The longest period without an answered write that began with the fault.
    *
    * @generated from field: uint64 gap_from_ms = 5;
    */

@@ -3,8 +3,8 @@
  * A channel is one connection: it never dials again, never retries and never balances; its owner decides that.
  */
 import type { LookupAddress } from "node:dns";
-import type { Metadata } from "./metadata.js";
-import type { GrpcStatus } from "./status.js";
+import type { Metadata } from "./terms/metadata.js";
+import type { GrpcStatus } from "./terms/status.js";
 import type { Security } from "./tls-client.js";
 
 /**

@@ -10,8 +10,8 @@ import { RECEIVE_STREAM_WINDOW, type Session } from "../http2/session.js";
 import { onAbort } from "./abort.js";
 import type { CallEnding, CallOptions, CallStatus, ClientStream, ClientStreamEvents } from "./channel.js";
 import { MessageReader } from "./message-reader.js";
-import { EMPTY_METADATA, metadataFromFields } from "./metadata.js";
-import { decodeStatusMessage, GRPC_STATUS, type GrpcStatus } from "./status.js";
+import { EMPTY_METADATA, metadataFromFields } from "./terms/metadata.js";
+import { decodeStatusMessage, GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
 
 /** The part of its connection that a call uses. */
 export interface ClientCallHost {

@@ -10,8 +10,8 @@ import { Session, type SessionPort, type SessionRole } from "../http2/session.js
 import type { CallOptions, CallStatus, ClientStream, ClientStreamEvents, UnaryReply } from "./channel.js";
 import { ClientCall, type ClientCallHost, localEnd } from "./client-call.js";
 import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
-import { appendMetadata } from "./metadata.js";
-import { GRPC_STATUS } from "./status.js";
+import { appendMetadata } from "./terms/metadata.js";
+import { GRPC_STATUS } from "./terms/status.js";
 import { formatTimeout } from "./timeout.js";
 
 /** Response headers of one call (name + value + 32 each). */

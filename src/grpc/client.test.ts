@@ -14,7 +14,7 @@ import { HpackEncoder } from "../http2/hpack-encoder.js";
 import type { CallStatus, Channel, ClientStreamEvents, ConnectOptions } from "./channel.js";
 import { connect } from "./client.js";
 import { GrpcServer } from "./server.js";
-import { GRPC_STATUS } from "./status.js";
+import { GRPC_STATUS } from "./terms/status.js";
 import { type ServiceLog, testServices } from "./testing/services.js";
 import { dataFrame, grpcMessage, u32 } from "./testing/wire.js";
 

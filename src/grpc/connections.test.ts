@@ -2,6 +2,7 @@
  * The limits on all connections of a server together, over real sockets: a full house of idle ones, clients that never read, clients that
  * never finish a request. Each time the one that costs most pays, and a client that behaves is served.
  */
+
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createConnection, type Socket } from "node:net";
@@ -11,13 +12,13 @@ import { RESET_BUDGET } from "../http2/flood-guard.js";
 import { ERROR, encodeFrame, encodeSettings, FLAG, FRAME, PREFACE, readU32, SETTING } from "../http2/frames.js";
 import { HpackDecoder } from "../http2/hpack-decoder.js";
 import { HpackEncoder } from "../http2/hpack-encoder.js";
-import type { Caller } from "./caller.js";
 import type { Channel } from "./channel.js";
 import { connect } from "./client.js";
 import type { Pressure } from "./connections.js";
-import type { GrpcLimits } from "./limits.js";
 import { secretOf } from "./secret.js";
 import { GrpcServer, type GrpcServerOptions } from "./server.js";
+import type { Caller } from "./terms/caller.js";
+import type { GrpcLimits } from "./terms/limits.js";
 import { type ServiceLog, testServices } from "./testing/services.js";
 import { dataFrame, grpcMessage, parseFrames, requestFields, u32 } from "./testing/wire.js";
 import { TlsServer } from "./tls-server.js";

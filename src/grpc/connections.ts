@@ -4,11 +4,12 @@
  * takes one from an address that has more than its share, or else lets the newcomer in as a guest.
  * Near the memory limit it slows streams down, and at the limit it closes the connection that holds the most. It never evicts the newcomer or another server of the cluster.
  */
+
 import type { Socket } from "node:net";
 import { ERROR } from "../http2/frames.js";
 import type { LinkWatcher } from "../http2/socket-link.js";
-import { type Caller, originOf } from "./caller.js";
-import type { GrpcLimits } from "./limits.js";
+import { type Caller, originOf } from "./terms/caller.js";
+import type { GrpcLimits } from "./terms/limits.js";
 
 /** One connection's protocol state, as the limits see it: a ServerConnection for HTTP/2, or the hook's object for HTTP/1. */
 export interface Conversation {

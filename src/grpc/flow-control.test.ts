@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { ERROR, encodeFrame, encodeSettings, FRAME, readU32, SETTING } from "../http2/frames.js";
 import { OUTPUT_BYTES_HIGH } from "../http2/sender.js";
 import { RECEIVE_STREAM_WINDOW } from "../http2/session.js";
-import { GRPC_STATUS } from "./status.js";
+import { GRPC_STATUS } from "./terms/status.js";
 import { testServices } from "./testing/services.js";
 import { dataFrame, grpcMessage, messagesOf, requestFields, type SeenFrame, u32, WireClient } from "./testing/wire.js";
 

@@ -2,12 +2,9 @@
  * Rate-limits TLS handshakes per address. Each costs the one thread of a server about a millisecond before the caller has proved anything,
  * so an address that asks for many has to wait, and for too many is turned away. Other addresses must not wait for it.
  */
+
 import { MILLIS_A_SECOND } from "../base/time.js";
-export type HandshakeLimits = {
-  /** Handshakes that one address may begin at once, and each second after that. */
-  readonly handshakesAtOnce: number;
-  readonly handshakesPerSecond: number;
-};
+import type { HandshakeLimits } from "./terms/limits.js";
 
 /** A caller that would wait longer has given up by then. */
 const WAIT_MS_MAX = 5000;

@@ -2,26 +2,30 @@
  * Lets the large requests of one connection in a few at a time, in order. The others wait in their client, behind a closed window, so a
  * connection with many writes in flight neither fills the server's memory nor pushes other connections back. Small requests pass them.
  */
+import { WINDOW_DEFAULT } from "../http2/frames.js";
 import type { SessionPort } from "../http2/session.js";
+import { SHARE_MS, type Share, type SharedIntake } from "./terms/shared-intake.js";
 
 /** A request up to this size is never held back. */
 export const SMALL_REQUEST_BYTES = 2048;
-/** Calls that take longer give up their share: they may wait for a lock that a call behind them would release. */
-const SHARE_MS = 1000;
+/** No request waits longer for other connections, so that clients that stall on purpose cannot keep it out. */
+export const SHARED_WAIT_MS_MAX = 5000;
 
-type Waiting = { readonly bytes: number; readonly letIn: () => void };
+type Waiting = { readonly bytes: number; readonly since: number; readonly letIn: () => void };
 
 export class Intake {
   private readonly bytesMax: number;
   private readonly port: Pick<SessionPort, "now" | "defer" | "wakeAt">;
-  /** The bytes of requests that were let in and are not answered, by stream. */
-  private readonly shares = new Map<number, number>();
+  private readonly shared: SharedIntake | undefined;
+  /** The requests that were let in and are not answered, by stream. */
+  private readonly shares = new Map<number, Share>();
   private readonly waiting = new Map<number, Waiting>();
   private bytes = 0;
   private enteredAt = 0;
   private isDue = false;
 
-  constructor(bytesMax: number, port: Intake["port"]) {
+  constructor(bytesMax: number, port: Intake["port"], shared?: SharedIntake) {
+    this.shared = shared;
     this.bytesMax = bytesMax;
     this.port = port;
   }
@@ -33,8 +37,8 @@ export class Intake {
 
   /** Calls `letIn` when a request that did not enter has got its share. */
   wait(stream: number, bytes: number, letIn: () => void): void {
-    this.waiting.set(stream, { bytes, letIn });
-    this.port.wakeAt(this.enteredAt + SHARE_MS);
+    this.waiting.set(stream, { bytes, since: this.port.now(), letIn });
+    this.wakeLater();
   }
 
   /** The call is over. */
@@ -42,12 +46,22 @@ export class Intake {
     if (this.shares.size === 0 && this.waiting.size === 0) {
       return;
     }
-    this.bytes -= this.shares.get(stream) ?? 0;
+    const { shared } = this;
+    const share = this.shares.get(stream);
+    if (share !== undefined) {
+      this.bytes -= share.bytes;
+      shared?.release(share);
+    }
     this.shares.delete(stream);
     this.waiting.delete(stream);
-    if (this.waiting.size > 0 && !this.isDue) {
+    if ((this.waiting.size > 0 || shared?.hasWaiting === true) && !this.isDue) {
       this.isDue = true;
-      this.port.defer(() => this.next()); // no handler runs in the middle of another's answer
+      // No handler runs in the middle of another's answer.
+      this.port.defer(() => {
+        this.isDue = false;
+        shared?.serve();
+        this.next();
+      });
     }
   }
 
@@ -59,25 +73,34 @@ export class Intake {
     this.next();
   }
 
-  private next(): void {
-    this.isDue = false;
-    for (const [stream, { bytes, letIn }] of this.waiting) {
-      if (!this.takeShare(stream, bytes)) {
-        this.port.wakeAt(this.enteredAt + SHARE_MS);
+  private readonly next = (): void => {
+    for (const [stream, { bytes, since, letIn }] of this.waiting) {
+      if (!this.takeShare(stream, bytes, this.port.now() >= since + SHARED_WAIT_MS_MAX)) {
+        this.wakeLater();
         return;
       }
       this.waiting.delete(stream);
       letIn();
     }
+  };
+
+  /** When our own shares run out, or else those of the other connections. */
+  private wakeLater(): void {
+    this.port.wakeAt((this.bytes > 0 ? this.enteredAt : this.port.now()) + SHARE_MS);
   }
 
-  private takeShare(stream: number, bytes: number): boolean {
+  private takeShare(stream: number, bytes: number, isOverdue = false): boolean {
     if (this.bytes > 0 && this.bytes + bytes > this.bytesMax) {
       return false;
     }
-    this.shares.set(stream, bytes);
+    const share = { bytes, at: this.port.now() };
+    // A request within the first window comes whether or not we let it in.
+    if (bytes > WINDOW_DEFAULT && this.shared?.take(share, this.next) === false && !isOverdue) {
+      return false;
+    }
+    this.shares.set(stream, share);
     this.bytes += bytes;
-    this.enteredAt = this.port.now();
+    this.enteredAt = share.at;
     return true;
   }
 }

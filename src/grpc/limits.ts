@@ -2,39 +2,9 @@
  * Every bound of the HTTP/2 and gRPC layer, by name. Nothing here may grow without one of these: what a peer can make us hold
  * or do is bounded for each connection, and for all connections of a server together.
  */
-import { totalmem } from "node:os";
-import type { HandshakeLimits } from "./handshake-pace.js";
 
-/** The bounds that a server's owner may set. Bytes unless the name says otherwise. */
-export interface GrpcLimits extends HandshakeLimits {
-  /** Largest message received; a larger one ends its call with RESOURCE_EXHAUSTED, naming limit and size. Default 2 MiB: requests of 1.5 MiB and their envelope. */
-  readonly messageBytesMax: number;
-  /** Sum of name + value + 32 over the headers of one request (RFC 9113 §6.5.2); more ends the call with HTTP 431. Default 16 KiB. */
-  readonly headerListBytesMax: number;
-  /** Calls open at once on a connection; more are answered with REFUSED_STREAM, which clients may repeat safely. Default 65,536. */
-  readonly concurrentStreamsMax: number;
-  /** Connections of a server. A new one beyond them takes the place of the one that was idle longest. Default 16,384. */
-  readonly connectionsMax: number;
-  /** Places beyond connectionsMax, for callers that `isGuest` marks and that are soon asked to leave. Default 0. */
-  readonly guestsMax: number;
-  /** Milliseconds without a call after which a connection is ended; its client dials again when it has one. Default 0: never. */
-  readonly idleMsMax: number;
-  /** Bytes held for all connections together, requests and answers; beyond them the connection that holds most is ended. Default: an eighth of the memory that this process may use, at most 256 MiB. */
-  readonly heldBytesMax: number;
-  /** Milliseconds within which a new connection must have revealed its protocol; else it is closed. Default 10,000. */
-  readonly firstBytesMsMax: number;
-  /** Bytes of incomplete or paused messages held for one connection, besides one of the largest; the call that exceeds it ends with RESOURCE_EXHAUSTED. Default 64 MiB. */
-  readonly receiveHeldBytesMax: number;
-  /** Bytes of large requests of one connection that are arriving or with their handlers; further ones wait. Default: no bound. */
-  readonly intakeBytesMax: number;
-  /** Bytes queued on one streaming call above which `send` refuses the next message. Default 4 MiB. */
-  readonly streamQueueBytesMax: number;
-}
-
-/** The memory of this machine, or of the container where that has less. */
-function memoryBytes(): number {
-  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
-}
+import { machineMemoryBytes } from "./machine-memory.js";
+import type { GrpcLimits } from "./terms/limits.js";
 
 export const DEFAULT_LIMITS: GrpcLimits = {
   messageBytesMax: 2 * 1024 * 1024,
@@ -43,7 +13,7 @@ export const DEFAULT_LIMITS: GrpcLimits = {
   connectionsMax: 16_384,
   guestsMax: 0,
   idleMsMax: 0,
-  heldBytesMax: Math.min(256 * 1024 * 1024, Math.floor(memoryBytes() / 8)),
+  heldBytesMax: Math.min(256 * 1024 * 1024, Math.floor(machineMemoryBytes() / 8)),
   firstBytesMsMax: 10_000,
   handshakesAtOnce: 1000,
   handshakesPerSecond: 250,

@@ -2,9 +2,10 @@
  * Cuts gRPC messages (flag, length, bytes) out of the DATA of one stream. A message that lies whole in one frame is delivered as a view of it;
  * one that spans frames is gathered. Must never hold more than the limit, whatever the prefix announces.
  */
+
+import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
 import { Gather } from "../http2/gather.js";
-import { MESSAGE_PREFIX_BYTES } from "../http2/sender.js";
-import { GRPC_STATUS, type GrpcStatus } from "./status.js";
+import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
 
 /** Why a stream's bytes are refused, as the status that says so. */
 export interface ReadFault {

@@ -4,14 +4,19 @@
  */
 import type { Deadlines } from "./deadlines.js";
 import type { Intake } from "./intake.js";
-import { EMPTY_METADATA, type Metadata } from "./metadata.js";
 import { type RequestHead, requestMetadata } from "./request.js";
-import type { CancelReason } from "./service.js";
-import { GRPC_STATUS, type GrpcStatus } from "./status.js";
+import { EMPTY_METADATA, type Metadata } from "./terms/metadata.js";
+import type { CancelReason, Tally } from "./terms/service.js";
+import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
 
 type OnCancel = (reason: CancelReason) => void;
 
 export class OpenCalls {
+  /** The tally that was charged last. */
+  lastTally: Tally | undefined;
+  /** Nearly every connection has one tally for all calls. Only calls with another one need an entry. */
+  private usualTally: Tally | undefined;
+  private readonly otherTallies = new Map<number, Tally>();
   private readonly heads = new Map<number, RequestHead>();
   private readonly cancels = new Map<number, OnCancel>();
   private readonly deadlines: Deadlines;
@@ -46,14 +51,34 @@ export class OpenCalls {
     head.counts.started++;
   }
 
-  /** False where the call has ended before. */
-  end(stream: number, status: GrpcStatus): boolean {
+  charge(stream: number, tally: Tally): void {
+    this.lastTally = tally;
+    if (this.otherTallies.size === this.heads.size - 1) {
+      this.usualTally = tally; // no open call has the former one
+    } else if (tally !== this.usualTally) {
+      this.otherTallies.set(stream, tally);
+    }
+  }
+
+  /** Fetch it before ending the call. */
+  tallyOf(stream: number): Tally | undefined {
+    return this.otherTallies.size === 0 ? this.usualTally : (this.otherTallies.get(stream) ?? this.usualTally);
+  }
+
+  /** False where the call has ended before. `bytes` is the size of its answer. */
+  end(stream: number, status: GrpcStatus, bytes = 0): boolean {
     const head = this.heads.get(stream);
     if (head === undefined) {
       return false;
     }
     this.heads.delete(stream);
     head.counts.end(status);
+    const tally = this.tallyOf(stream);
+    tally?.sent(bytes);
+    tally?.end(status);
+    if (this.otherTallies.size > 0) {
+      this.otherTallies.delete(stream);
+    }
     this.deadlines.delete(stream);
     this.intake.leave(stream);
     if (this.cancels.size > 0) {
@@ -76,9 +101,11 @@ export class OpenCalls {
   /** Ends all calls because the connection is gone. Returns their cancel callbacks. */
   clear(): readonly OnCancel[] {
     const callbacks = [...this.cancels.values()];
-    for (const { counts } of this.heads.values()) {
+    for (const [stream, { counts }] of this.heads) {
       counts.end(GRPC_STATUS.CANCELLED);
+      this.tallyOf(stream)?.end(GRPC_STATUS.CANCELLED);
     }
+    this.otherTallies.clear();
     this.heads.clear();
     this.cancels.clear();
     return callbacks;

@@ -5,8 +5,8 @@ import fc from "fast-check";
 import { concatBytes } from "../base/bytes.js";
 import { Deadlines } from "./deadlines.js";
 import { MessageReader } from "./message-reader.js";
-import { appendMetadata, metadataFromFields, metadataGet } from "./metadata.js";
-import { decodeStatusMessage, encodeStatusMessage, GRPC_STATUS } from "./status.js";
+import { appendMetadata, metadataFromFields, metadataGet } from "./terms/metadata.js";
+import { decodeStatusMessage, encodeStatusMessage, GRPC_STATUS } from "./terms/status.js";
 import { grpcMessage } from "./testing/wire.js";
 import { formatTimeout, parseTimeout } from "./timeout.js";
 

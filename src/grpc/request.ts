@@ -3,11 +3,11 @@
  * One such value serves every call with the same block, so it must never hold anything of a single call.
  */
 import type { HeaderFields } from "../http2/hpack-decoder.js";
-import { MethodCounts } from "./call-counts.js";
-import type { Caller } from "./caller.js";
-import { EMPTY_METADATA, type Metadata, metadataFromFields } from "./metadata.js";
-import type { GrpcServices, StreamHandler, UnaryHandler } from "./service.js";
-import { GRPC_STATUS, type GrpcStatus } from "./status.js";
+import { MethodCounts } from "./terms/call-counts.js";
+import type { Caller } from "./terms/caller.js";
+import { EMPTY_METADATA, type Metadata, metadataFromFields } from "./terms/metadata.js";
+import type { GrpcServices, StreamHandler, UnaryHandler } from "./terms/service.js";
+import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
 import { parseTimeout } from "./timeout.js";
 
 /** An answer that needs no handler. */

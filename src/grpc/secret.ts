@@ -3,11 +3,9 @@
  * two. Reads their text and compares fingerprints; must never put a key itself into a text or onto a wire.
  */
 
-export type Secret = {
-  readonly key: Uint8Array;
-  /** Identifies the secret without revealing it: on the wire, in logs and in errors. */
-  readonly fingerprint: string;
-};
+import type { Secret } from "./terms/caller.js";
+
+export type { Secret };
 
 /** The only pre-shared-key suite with forward secrecy. TLS 1.3 could not send the caller our hint. */
 export const SECRET_CIPHER = "ECDHE-PSK-CHACHA20-POLY1305";

@@ -2,17 +2,19 @@
  * One call that needs state of its own on the server: every streaming call, and a unary one until its request is complete. Owns the stream's
  * receive window, its reader and its send queue. Must never call a handler back after the call has ended.
  */
+
+import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
 import { ERROR, readU32 } from "../http2/frames.js";
-import { MESSAGE_PREFIX_BYTES, SendQueue } from "../http2/sender.js";
+import { SendQueue } from "../http2/sender.js";
 import { RECEIVE_STREAM_WINDOW, type Session } from "../http2/session.js";
-import type { Caller } from "./caller.js";
 import type { Intake } from "./intake.js";
 import { MessageReader } from "./message-reader.js";
-import { EMPTY_METADATA, type Metadata } from "./metadata.js";
 import { type RequestHead, requestMetadata } from "./request.js";
 import { type End, headerFields, trailerFields, trailersOnlyFields } from "./response-fields.js";
-import type { CancelReason, Outflow, ServerStream, Unhandled } from "./service.js";
-import { GRPC_STATUS, type GrpcStatus } from "./status.js";
+import type { Caller } from "./terms/caller.js";
+import { EMPTY_METADATA, type Metadata } from "./terms/metadata.js";
+import type { CancelReason, Outflow, ServerStream, Tally, Unhandled } from "./terms/service.js";
+import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
 
 /** The memory charged for a call, besides its messages and headers. */
 const CALL_BYTES = 1024;
@@ -50,6 +52,7 @@ export interface CallHost {
 export class ServerCall implements ServerStream {
   readonly stream: number;
   readonly head: RequestHead;
+  tally: Tally | undefined;
   readonly queue: SendQueue;
   readonly openedAt: number;
   private readonly host: CallHost;
@@ -122,6 +125,7 @@ export class ServerCall implements ServerStream {
       return false;
     }
     this.sendHeaders();
+    this.tally?.sent(message.length + (rest?.length ?? 0));
     this.host.session.sender.send(this.queue, rest === undefined ? [message] : [message, rest]);
     return true;
   }
@@ -135,7 +139,10 @@ export class ServerCall implements ServerStream {
     }
     this.sendHeaders();
     outflow.begin({
-      take: (piece, isLast) => sender.supply(queue, piece, isLast),
+      take: (piece, isLast) => {
+        this.tally?.sent(piece.length);
+        sender.supply(queue, piece, isLast);
+      },
       fail: (status, message, trailers) => this.abort({ status, message, trailers }, "cancelled"),
     });
     sender.pour(queue, outflow);

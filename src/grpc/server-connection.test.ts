@@ -8,7 +8,7 @@ import { concatBytes } from "../base/bytes.js";
 import { ERROR, encodeFrame, FLAG, FRAME, readU32 } from "../http2/frames.js";
 import { RECENT_STREAMS_MAX } from "../http2/recent-streams.js";
 import { STATUS_MESSAGE_CHARACTERS_MAX } from "./response-fields.js";
-import { GRPC_STATUS } from "./status.js";
+import { GRPC_STATUS } from "./terms/status.js";
 import { testServices } from "./testing/services.js";
 import { dataFrame, grpcMessage, messagesOf, REQUEST_FIELDS, requestFields, type SeenFrame, u32, WireClient } from "./testing/wire.js";
 

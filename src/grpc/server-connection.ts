@@ -5,6 +5,7 @@
  */
 
 import { assert } from "../base/assert.js";
+import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
 import { frameFlags, frameStream, frameType } from "../http2/frame-reader.js";
 import {
   ERROR,
@@ -20,20 +21,20 @@ import {
 } from "../http2/frames.js";
 import type { HeaderFields } from "../http2/hpack-decoder.js";
 import { RecentStreams } from "../http2/recent-streams.js";
-import { MESSAGE_PREFIX_BYTES } from "../http2/sender.js";
 import { RECEIVE_FRAME_BYTES_MAX, RECEIVE_STREAM_WINDOW, Session, type SessionPort, type SessionRole } from "../http2/session.js";
-import type { Caller } from "./caller.js";
 import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
 import { Intake } from "./intake.js";
-import type { GrpcLimits } from "./limits.js";
-import { EMPTY_METADATA, type Metadata } from "./metadata.js";
 import { OpenCalls } from "./open-calls.js";
 import { checkTrailers, type RequestHead, readRequest } from "./request.js";
 import { RequestCache } from "./request-cache.js";
 import type { End } from "./response-fields.js";
 import { type CallHost, ServerCall } from "./server-call.js";
-import type { CancelReason, GrpcServices, Outflow, Responder, Unhandled } from "./service.js";
-import { GRPC_STATUS, type GrpcStatus } from "./status.js";
+import type { Caller } from "./terms/caller.js";
+import type { GrpcLimits } from "./terms/limits.js";
+import { EMPTY_METADATA, type Metadata } from "./terms/metadata.js";
+import type { CancelReason, GrpcServices, Outflow, Responder, Tally, Unhandled } from "./terms/service.js";
+import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
+import { tallied } from "./terms/tallied.js";
 import { UnaryReplies } from "./unary-replies.js";
 
 /** HEADERS flags of the fast path: nothing but the priority that some clients send. */
@@ -93,7 +94,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     this.cache = new RequestCache(this.session.decoder);
     this.replies = new UnaryReplies(this.session, () => this.leaveIfIdle());
     this.deadlines = new Deadlines((at) => port.wakeAt(at));
-    this.intake = new Intake(limits.intakeBytesMax, port);
+    this.intake = new Intake(limits.intakeBytesMax, port, services.intake);
     this.calls = new OpenCalls(this.deadlines, this.intake);
     this.streamWindow = Number.isFinite(limits.intakeBytesMax) ? WINDOW_DEFAULT : RECEIVE_STREAM_WINDOW;
     this.session.start(
@@ -138,15 +139,16 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   // --- what handlers do -------------------------------------------------------------------------------------------
 
   reply(stream: number, message: Uint8Array): void {
-    if (this.calls.end(stream, GRPC_STATUS.OK)) {
+    if (this.calls.end(stream, GRPC_STATUS.OK, message.length)) {
       this.replies.reply(stream, message);
       this.leaveIfIdle();
     }
   }
 
   replyLong(stream: number, outflow: Outflow): void {
+    const tally = this.calls.tallyOf(stream);
     if (this.calls.end(stream, GRPC_STATUS.OK)) {
-      this.replies.replyLong(stream, outflow);
+      this.replies.replyLong(stream, tallied(outflow, tally));
     } else {
       outflow.close();
     }
@@ -158,6 +160,14 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
       this.replies.fail(stream, { status, message, trailers });
       this.leaveIfIdle();
     }
+  }
+
+  charge(stream: number, tally: Tally): void {
+    this.calls.charge(stream, tally);
+  }
+
+  get tally(): Tally | undefined {
+    return this.calls.lastTally;
   }
 
   metadata(stream: number): Metadata {

@@ -9,13 +9,14 @@ import { PREFACE } from "../http2/frames.js";
 import { sniffProtocol } from "../http2/sniff.js";
 import { SocketLink } from "../http2/socket-link.js";
 import { bind } from "./bind.js";
-import { type Caller, callerOf, originOf } from "./caller.js";
 import { Connections, type Conversation, type Pressure } from "./connections.js";
 import { HandshakePace } from "./handshake-pace.js";
-import { DEFAULT_LIMITS, type GrpcLimits } from "./limits.js";
+import { DEFAULT_LIMITS } from "./limits.js";
 import { whenLate } from "./patience.js";
 import { ServerConnection } from "./server-connection.js";
-import type { GrpcServices } from "./service.js";
+import { type Caller, callerOf, originOf } from "./terms/caller.js";
+import type { GrpcLimits } from "./terms/limits.js";
+import type { GrpcServices } from "./terms/service.js";
 import type { TlsServer } from "./tls-server.js";
 
 export interface GrpcServerOptions extends GrpcServices {
@@ -25,6 +26,8 @@ export interface GrpcServerOptions extends GrpcServices {
   readonly onPressure?: (pressure: Pressure) => void;
   /** Takes connections that begin with TLS. Read for each of them, so that new secrets and certificates hold from then on. Without it they are closed. */
   readonly tls?: () => TlsServer;
+  /** Whether a caller may speak HTTP/2; otherwise its connection is closed before any answer. Default: every caller may. */
+  readonly takesGrpc?: (caller: Caller) => boolean;
   /** Takes connections that begin with neither HTTP/2 nor TLS. Default: HTTP/1 is answered with 505, and the connection is closed. */
   readonly onOtherProtocol?: (newcomer: Newcomer) => Conversation;
   /** The system could not give us a new connection (no file descriptors, say); we go on listening. */
@@ -193,6 +196,8 @@ export class GrpcServer {
       const tlsServer = protocol === "tls" && socket === wire ? current : undefined;
       if (securedBy !== undefined && securedBy !== current) {
         socket.destroy(); // the credentials changed meanwhile, so the caller must reconnect
+      } else if (protocol === "http2" && this.options.takesGrpc?.(caller) === false) {
+        socket.destroy();
       } else if (protocol === "http2") {
         this.attach(new SocketLink(socket, this.open.watch(wire)), wire, caller).onData(first.subarray(PREFACE.length));
       } else if (tlsServer !== undefined) {

@@ -1,10 +1,9 @@
 /**
- * Makes every certificate in a server's file of authorities an anchor, as it is in Go. OpenSSL wants a self-signed root above an issuing
- * authority, and that root would admit its other authorities too. Node's `allowPartialTrustChain` has no effect on servers.
+ * Makes every certificate in a server's file of authorities an anchor for OpenSSL, as it is in Go. OpenSSL wants a self-signed root above
+ * an issuing authority, and that root would admit its other authorities too. Node's `allowPartialTrustChain` has no effect on servers.
  */
 import { X509Certificate } from "node:crypto";
-
-export const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+import { PEM_CERTIFICATE } from "./tls-chain.js";
 
 /** The extended key usages that allow a caller: clientAuth, and any. */
 const CALLER_USAGES = ["1.3.6.1.5.5.7.3.2", "2.5.29.37.0"];
@@ -21,12 +20,6 @@ export function anchorsOf(ca: string): string {
     const trusted = Buffer.concat([certificate.raw, TRUSTED_FOR_CALLERS]).toString("base64");
     return `-----BEGIN TRUSTED CERTIFICATE-----\n${trusted.replace(/.{1,64}/g, "$&\n")}-----END TRUSTED CERTIFICATE-----`;
   });
-}
-
-/** Whether a caller may show a certificate that is itself in the file. OpenSSL refuses it unless it is self-signed. */
-export function isValidAsItIs(der: Buffer): boolean {
-  const certificate = new X509Certificate(der);
-  return isForCallers(certificate) && Date.parse(certificate.validFrom) <= Date.now() && Date.now() <= Date.parse(certificate.validTo);
 }
 
 function isForCallers({ keyUsage = CALLER_USAGES }: X509Certificate): boolean {

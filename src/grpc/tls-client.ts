@@ -1,10 +1,13 @@
 /** Opens the socket to a server: in plain text, with a secret that both know, or by certificates. Must never send a byte to a server that failed to prove itself. */
 import { createConnection, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
-import type { DetailedPeerCertificate, PeerCertificate } from "node:tls";
+import type { TLSSocket } from "node:tls";
 import { isLoopback, socketPathOf } from "../base/address.js";
 import { commonSecret, differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.js";
+import { commonNameOf, hostNamesOf, namesHost } from "./tls-certificate.js";
+import { certificatesIn, shownOn, verify } from "./tls-chain.js";
 import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./tls-policy.js";
 import { handshakeProblem, OTHER_VERSION } from "./tls-reasons.js";
+import type { Revoked } from "./tls-revocation.js";
 
 /** A certificate and its private key, as PEM text. */
 export type KeyPair = { readonly cert: string; readonly key: string };
@@ -24,7 +27,7 @@ export type Security =
       readonly trustsAnyone?: boolean | undefined;
       /** Default: what Node offers, from TLS 1.2 on. */
       readonly policy?: TlsPolicy | undefined;
-      readonly isRevoked?: ((certificate: DetailedPeerCertificate) => boolean) | undefined;
+      readonly revoked?: Revoked | undefined;
     };
 
 /** The code of a connection that failed because one side did not accept the proof of the other; the message says why. */
@@ -63,28 +66,47 @@ export function openSocket(host: string, port: number, security: Security | unde
 }
 
 function withCertificate(target: Target, security: Security & { readonly kind: "certificate" }): Socket {
-  const { checkServerIdentity, connect } = tls();
-  const { ca, own, serverName, trustsAnyone = false, policy, isRevoked } = security;
+  const { ca, own, serverName, trustsAnyone = false, policy, revoked } = security;
   const expected = serverName ?? target.host;
   const servername = isIP(expected) === 0 ? expected : undefined;
   const { minVersion, maxVersion } = policy ?? USUAL_POLICY;
   const offer = { minVersion, maxVersion, ciphers: policy && ciphersOf(policy) };
   const trust = { ca, allowPartialTrustChain: ca !== undefined }; // each certificate in `ca` is an anchor, as in Go
-  const options = { ...target, ...offer, ...trust, servername, ...own, rejectUnauthorized: !trustsAnyone };
-  const identity = (_name: string, certificate: PeerCertificate): Error | undefined => {
-    if (isRevoked?.(certificate as DetailedPeerCertificate) === true) {
-      return Object.assign(new Error("revoked"), { code: "CERT_REVOKED" });
+  const options = { ...target, ...offer, ...trust, servername, ...own, ALPNProtocols: ["h2"] };
+  const socket = explained(
+    tls().connect({ ...options, rejectUnauthorized: false, checkServerIdentity: () => undefined }),
+    handshakeProblem,
+  );
+  // Node emits this where it would itself reject the server: before any byte that waits is sent.
+  socket.once("secureConnect", () => {
+    const flaw = trustsAnyone ? undefined : flawOfServer(socket, expected, ca, revoked);
+    if (flaw !== undefined) {
+      socket.destroy(Object.assign(new Error(`its certificate ${flaw}`), { code: NOT_PROVED }));
     }
-    const problem = checkServerIdentity(expected, certificate);
-    // An endpoint localhost is dialled as 127.0.0.1, and its certificate may have the name alone.
-    return problem !== undefined && isLoopback(expected) ? checkServerIdentity("localhost", certificate) : problem;
-  };
-  const socket = explained(connect({ ...options, ALPNProtocols: ["h2"], checkServerIdentity: identity }), handshakeProblem);
+  });
   return socket.on("error", (error) => {
     if (CLOSED_EARLY.test(error.message)) {
       error.message = "it closed the connection before that was encrypted: perhaps it speaks no TLS";
     }
   });
+}
+
+function flawOfServer(socket: TLSSocket, expected: string, ca: string | undefined, revoked: Revoked | undefined): string | undefined {
+  const anchors = certificatesIn(ca);
+  const shown = shownOn(socket, anchors);
+  const chain = shown === undefined ? "is missing" : verify(socket, shown, { anchors, use: "serverAuth", revoked });
+  if (typeof chain === "string") {
+    return chain;
+  }
+  const [certificate] = chain;
+  // Unlike Go, Node takes the common name if there is no other host name. Released clients and servers rely on that.
+  const isNamed = (host: string): boolean =>
+    namesHost(certificate, host) ||
+    (hostNamesOf(certificate).length === 0 && tls().checkServerIdentity(host, certificate.toLegacyObject()) === undefined);
+  // An endpoint localhost is dialled as 127.0.0.1, and its certificate may have the name alone.
+  return isNamed(expected) || (isLoopback(expected) && isNamed("localhost"))
+    ? undefined
+    : `is for ${certificate.subjectAltName ?? (commonNameOf(certificate) || "no address at all")}, not for this address`;
 }
 
 /**
@@ -134,7 +156,7 @@ function withSecret(target: Target, secrets: readonly Secret[], policy: TlsPolic
 }
 
 /** Rewrites authentication errors with the text from `problemOf`. It listens first, so all later listeners see that text. */
-function explained(socket: Socket, problemOf: (error: NodeJS.ErrnoException) => string | undefined): Socket {
+function explained(socket: TLSSocket, problemOf: (error: NodeJS.ErrnoException) => string | undefined): TLSSocket {
   return socket.on("error", (error: NodeJS.ErrnoException) => {
     const problem = problemOf(error);
     if (problem !== undefined) {

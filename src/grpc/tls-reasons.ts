@@ -37,15 +37,11 @@ const REASONS: Readonly<Record<string, string>> = {
 const SAID_BY_OPENSSL = /SSL routines:[^:]*:([^:]+):/;
 
 /** The problem with a certificate. The text completes a sentence that begins "The certificate". */
-export function certificateFlaw(code: string): string {
-  return FLAWS[code] ?? `is not accepted (${code})`;
+export function certificateFlaw(code: string, reason = code): string {
+  return FLAWS[code] ?? `is not accepted (${reason})`;
 }
 
 /** Why the other side, or we, did not accept the proof that was given; undefined where the connection failed for another reason. */
 export function handshakeProblem({ code = "", message }: NodeJS.ErrnoException): string | undefined {
-  if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
-    const names = message.replace(/^.*(altnames|list|CN): /, "");
-    return `its certificate is for ${names === "" ? "no address at all" : names}, not for this address`;
-  }
   return REASONS[SAID_BY_OPENSSL.exec(message)?.[1] ?? ""] ?? (code in FLAWS ? `its certificate ${certificateFlaw(code)}` : undefined);
 }

@@ -2,16 +2,18 @@
  * The TLS side of a port: runs the handshake and determines what the caller proved. The services decide which calls that allows.
  * It is immutable: new secrets or certificates need a new instance.
  */
-import { constants, X509Certificate } from "node:crypto";
-import { isIP, type Socket } from "node:net";
-import { createServer, type DetailedPeerCertificate, type Server, type TLSSocket, type TlsOptions } from "node:tls";
-import { type Caller, callerOf } from "./caller.js";
+import { constants, type X509Certificate } from "node:crypto";
+import type { Socket } from "node:net";
+import { createServer, type Server, type TLSSocket, type TlsOptions } from "node:tls";
 import { differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.js";
-import { anchorsOf, isValidAsItIs, PEM_CERTIFICATE } from "./tls-anchors.js";
+import { type Caller, callerOf } from "./terms/caller.js";
+import { anchorsOf } from "./tls-anchors.js";
+import { commonNameOf, namesHost } from "./tls-certificate.js";
+import { type Chain, certificatesIn, shownOn, verify } from "./tls-chain.js";
 import type { KeyPair } from "./tls-client.js";
 import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./tls-policy.js";
-import { certificateFlaw, handshakeProblem } from "./tls-reasons.js";
-import { chainOf, idOf, isRevoked, type Revoked } from "./tls-revocation.js";
+import { handshakeProblem } from "./tls-reasons.js";
+import { idOf, type Revoked } from "./tls-revocation.js";
 
 export type TlsServerOptions = {
   /** Callers that know one of them prove it by the handshake. */
@@ -38,6 +40,9 @@ export type TlsServerOptions = {
 type Finding = Pick<Caller, "proof" | "flaw">;
 type Admit = (socket: TLSSocket, finding: Finding) => void;
 
+/** How many callers' chains are remembered. One that is forgotten and resumes its session is judged by OpenSSL alone. */
+const CHAINS_MAX = 1000;
+
 export class TlsServer {
   private readonly options: TlsServerOptions;
   /** Never listens: it is given connections. */
@@ -48,8 +53,10 @@ export class TlsServer {
   private readonly named = new WeakMap<TLSSocket, Secret>();
   /** The fingerprints of secrets that are not ours. */
   private readonly unknown = new WeakMap<TLSSocket, string>();
-  /** The SHA-256 fingerprints of the certificates in `callerCa`. */
-  private readonly authorities: readonly string[];
+  /** The certificates in `callerCa`. */
+  private readonly anchors: readonly X509Certificate[];
+  /** What callers showed, by the fingerprints of their certificates: a resumed session has no issuers. Strangers get no entry. */
+  private readonly chains = new Map<string, Chain>();
   /**
    * Whether callers get tickets to resume a session. Not where the secret is used in TLS 1.3, which looks the same. Nor with a revocation
    * list: a ticket omits the issuers of a certificate.
@@ -59,7 +66,7 @@ export class TlsServer {
   constructor(options: TlsServerOptions) {
     this.options = options;
     const { secrets, certificate, callerCa, revoked, policy = USUAL_POLICY, handshakeMsMax } = options;
-    this.authorities = (callerCa?.match(PEM_CERTIFICATE) ?? []).map((text) => new X509Certificate(text).fingerprint256);
+    this.anchors = certificatesIn(callerCa);
     this.resumes = certificate !== undefined && policy.minVersion === "TLSv1.2" && revoked === undefined;
     const settings: TlsOptions = {
       ciphers: `${SECRET_CIPHER}:${ciphersOf(policy)}`,
@@ -67,8 +74,11 @@ export class TlsServer {
       minVersion: policy.minVersion,
       maxVersion: policy.maxVersion,
       secureOptions: this.resumes ? 0 : constants.SSL_OP_NO_TICKET,
-      // Programs for gRPC offer HTTP/2 alone. Those that offer HTTP/1 as well want the JSON gateway, which speaks nothing else.
-      ALPNCallback: ({ protocols }) => ["http/1.1", "h2"].find((protocol) => protocols.includes(protocol)),
+      ALPNCallback(this: TLSSocket, { protocols }) {
+        passOverChainErrors(this); // no other callback gives the socket before the caller's certificate comes
+        // Programs for gRPC offer HTTP/2 alone. Those that offer HTTP/1 as well want the JSON gateway, which speaks nothing else.
+        return ["http/1.1", "h2"].find((protocol) => protocols.includes(protocol));
+      },
       handshakeTimeout: handshakeMsMax,
       ...(certificate ?? { ca: [] }), // otherwise Node parses all public authorities, which only complete a certificate's chain
       ...(callerCa === undefined ? {} : { ca: anchorsOf(callerCa), requestCert: true, rejectUnauthorized: false }),
@@ -127,22 +137,43 @@ export class TlsServer {
     if (callerCa === undefined) {
       return { proof: null };
     }
-    const certificate = socket.getPeerCertificate(true);
-    // Without a certificate there is no subject, and `authorized` alone says nothing: Node sets it for every TLS 1.3 session that is resumed.
-    if (certificate.subject === undefined) {
+    const shown = shownOn(socket, this.anchors);
+    // `authorized` says nothing without a certificate: Node sets it for every TLS 1.3 session that is resumed.
+    if (shown === undefined) {
       onRefused?.(address, "it showed no certificate");
       return { proof: null };
     }
-    const isTrusted = socket.authorized || (this.authorities.includes(certificate.fingerprint256) && isValidAsItIs(certificate.raw));
-    const flaw = isTrusted ? this.flawOf(certificate) : certificateFlaw(String(socket.authorizationError));
-    if (flaw !== undefined) {
-      onRefused?.(address, `its certificate ${flaw}`);
-      return { proof: null, flaw };
+    const [certificate] = shown;
+    const known = (socket.isSessionReused() && this.chains.get(certificate.fingerprint256)) || shown;
+    const chain = verify(socket, known, { anchors: this.anchors, use: "clientAuth", revoked });
+    if (socket.authorized || typeof chain !== "string") {
+      this.remember(known);
     }
-    const chain = chainOf(certificate);
-    const authority = chain.findLast(({ fingerprint256 }) => this.authorities.includes(fingerprint256)) ?? certificate;
-    const proof = { kind: "certificate", commonName: certificate.subject.CN ?? "", authority: authority.fingerprint256 } as const;
-    return { proof: revoked === undefined ? proof : { ...proof, revocationIds: chain.map(idOf) } };
+    if (typeof chain === "string") {
+      return this.refuse(address, chain);
+    }
+    const flaw = this.flawOf(certificate);
+    if (flaw !== undefined) {
+      return this.refuse(address, flaw);
+    }
+    const authority = chain.findLast((one) => this.anchors.includes(one)) ?? certificate;
+    const proof = { kind: "certificate", commonName: commonNameOf(certificate), authority: authority.fingerprint256 } as const;
+    return { proof: revoked === undefined ? proof : { ...proof, revocationIds: [...shown, ...chain].map(idOf) } };
+  }
+
+  private refuse(address: string, flaw: string): Finding {
+    this.options.onRefused?.(address, `its certificate ${flaw}`);
+    return { proof: null, flaw };
+  }
+
+  private remember(chain: Chain): void {
+    if (this.resumes && chain.slice(1).some((issuer) => !this.anchors.includes(issuer))) {
+      this.chains.delete(chain[0].fingerprint256);
+      this.chains.set(chain[0].fingerprint256, chain);
+    }
+    if (this.chains.size > CHAINS_MAX) {
+      this.chains.delete(this.chains.keys().next().value ?? "");
+    }
   }
 
   /** In TLS 1.3 a pre-shared key shows only as a resumed session. That proves the secret if there is no other way to resume one. */
@@ -151,29 +182,31 @@ export class TlsServer {
   }
 
   /** Why a certificate is refused although its issuer, or the certificate itself, is trusted. */
-  private flawOf(certificate: DetailedPeerCertificate): string | undefined {
-    const { callerNames, callerHosts, revoked } = this.options;
-    const commonName = certificate.subject.CN ?? "";
-    if (callerNames?.includes(commonName) === false) {
-      return `has the name ${JSON.stringify(commonName)}, which is not among those allowed (peer_names)`;
+  private flawOf(certificate: X509Certificate): string | undefined {
+    const { callerNames, callerHosts } = this.options;
+    if (callerNames?.includes(commonNameOf(certificate)) === false) {
+      return `has the name ${JSON.stringify(commonNameOf(certificate))}, which is not among those allowed (peer_names)`;
     }
-    const parsed = callerHosts && new X509Certificate(certificate.raw);
-    if (parsed !== undefined && callerHosts?.some((host) => namesHost(parsed, host)) === false) {
-      return "is valid for none of the allowed hosts (client_cert_hosts, peer_cert_hosts)";
-    }
-    return revoked !== undefined && isRevoked(chainOf(certificate), revoked, this.authorities)
-      ? certificateFlaw("CERT_REVOKED")
+    return callerHosts?.some((host) => namesHost(certificate, host)) === false
+      ? "is valid for none of the allowed hosts (client_cert_hosts, peer_cert_hosts)"
       : undefined;
   }
 }
 
-/** Whether the alternative names of `certificate` cover `host`. As in Go, the common name does not count. */
-export function namesHost(certificate: X509Certificate, host: string): boolean {
-  const bare = host.replace(/^\[(.*)\]$|\.$/, "$1");
-  return (
-    (isIP(bare) === 0 ? certificate.checkHost(bare, { subject: "never", partialWildcards: false }) : certificate.checkIP(bare)) !==
-    undefined
-  );
+/**
+ * When OpenSSL has tried the wrong authority, the failed signature stays in its queue of errors. If it must then wait for more bytes, Node
+ * takes that for a failed handshake. This lets the handshake go on, once; it does not change OpenSSL's verdict. A handshake that has really
+ * failed, as by a false proof of the key, has an error of the "SSL routines", and OpenSSL would not continue it anyway.
+ */
+function passOverChainErrors(socket: TLSSocket): void {
+  const handle = Reflect.get(socket, "ssl");
+  const { onerror } = handle;
+  handle.onerror = (error: Error): void => {
+    handle.onerror = onerror;
+    if (!("library" in error) || error.message.includes("SSL routines") || !handle.verifyError()) {
+      handle.onerror(error);
+    }
+  };
 }
 
 /** A key that a connection shares with the TLS on top of it. A Unix socket has no addresses, and Node links the two by `_parent` alone. */

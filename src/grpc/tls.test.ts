@@ -2,6 +2,7 @@
  * TLS on real sockets, from our client to our server: the secret that both know, certificates on one side and on both, plain text beside them;
  * what a caller proved reaches the services, and a failed proof is told on both sides. The certificates of testdata/ are good for nothing else.
  */
+
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
@@ -12,13 +13,13 @@ import { type TestContext, test } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { PREFACE } from "../http2/frames.js";
-import type { Caller } from "./caller.js";
 import type { UnaryReply } from "./channel.js";
 import { connect } from "./client.js";
-import type { GrpcLimits } from "./limits.js";
 import { parseSecrets, type Secret, secretOf } from "./secret.js";
 import { GrpcServer } from "./server.js";
-import { GRPC_STATUS } from "./status.js";
+import type { Caller } from "./terms/caller.js";
+import type { GrpcLimits } from "./terms/limits.js";
+import { GRPC_STATUS } from "./terms/status.js";
 import { testServices } from "./testing/services.js";
 import { type KeyPair, NOT_PROVED, type Security } from "./tls-client.js";
 import { TlsServer, type TlsServerOptions } from "./tls-server.js";

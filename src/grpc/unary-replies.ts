@@ -2,12 +2,14 @@
  * Writes the answers of unary calls: at once into the connection's output where the peer's windows allow, which is nearly always, else
  * through a queue. Must never put an error in the place of a reply: it may be that of a write.
  */
+
+import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
 import { copySmall, FLAG, FRAME, FRAME_HEADER_BYTES, WINDOW_MAX, writeFrameHeader, writeU32 } from "../http2/frames.js";
 import { RepeatedBlock } from "../http2/hpack-encoder.js";
-import { MESSAGE_PREFIX_BYTES, SendQueue } from "../http2/sender.js";
+import { SendQueue } from "../http2/sender.js";
 import type { Session } from "../http2/session.js";
 import { type End, OK_HEADERS, OK_TRAILERS, trailerFields, trailersOnlyFields } from "./response-fields.js";
-import type { Outflow } from "./service.js";
+import type { Outflow } from "./terms/service.js";
 
 export class UnaryReplies {
   private readonly session: Session;

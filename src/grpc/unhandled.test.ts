@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FRAME } from "../http2/frames.js";
-import type { Unhandled } from "./service.js";
-import { GRPC_STATUS } from "./status.js";
+import type { Unhandled } from "./terms/service.js";
+import { GRPC_STATUS } from "./terms/status.js";
 import { testServices } from "./testing/services.js";
 import { dataFrame, grpcMessage, requestFields, WireClient } from "./testing/wire.js";
 

@@ -2,7 +2,9 @@
  * The sending side of flow control (RFC 9113 §5.2): streams take turns to send as much as the peer's windows and our output allow.
  * Must never send a byte beyond a window, and must never let one stream that cannot go on keep others waiting.
  */
+
 import { assert, present } from "../base/assert.js";
+import { MESSAGE_PREFIX_BYTES, messagePrefix } from "../base/message-prefix.js";
 import {
   copySmall,
   FLAG,
@@ -20,19 +22,10 @@ import { type Output, type OutputOwner, REFERENCE_BYTES_MIN } from "./output.js"
 export const OUTPUT_BYTES_HIGH = 1024 * 1024;
 /** Once sources have made this much, they rest until the next write is done: short messages then find little ahead of them. */
 const SUPPLIED_BYTES_MAX = 192 * 1024;
-/** The length prefix of a gRPC message: a flag and four bytes of length. */
-export const MESSAGE_PREFIX_BYTES = 5;
 /** Consumed parts are removed from a queue in groups. */
 const COMPACT_AFTER = 64;
 /** Parts below a quarter of this are copied into arrays of this size while they wait: one of 45 bytes takes 700 by itself. */
 const ROOM_BYTES = 4096;
-
-/** The gRPC prefix of a message that is not compressed. */
-export function messagePrefix(length: number): Uint8Array {
-  const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES);
-  new DataView(prefix.buffer).setUint32(1, length);
-  return prefix;
-}
 
 /** The maker of bytes that are too many to be queued. */
 export interface Source {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MalformedBytes } from "../base/bytes.js";
+import { LEVEL_MAX } from "../base/levels.js";
 import { nextInt, seedPrng } from "../base/prng.js";
 import type { SessionId } from "./model.js";
 import { BATCH_VERSION, BatchBuilder, BatchCursor } from "./operations/batch.js";
@@ -103,7 +104,7 @@ test("a batch that is cut, of another version, or not a batch is malformed", () 
     { session: 0, seq: 1, firstUnacked: 0, command: { kind: "put", key: bytes("key"), value: bytes("value") } },
     { session: 0, seq: 2, firstUnacked: 0, command: { kind: "setQuota", bytes: 5 } },
   ]);
-  const apply = (input: Uint8Array): void => Store.empty().applyBatch(1, input, DEAF);
+  const apply = (input: Uint8Array): void => Store.empty().applyBatch(1, input, DEAF, LEVEL_MAX);
   for (let cut = 0; cut < payload.length; cut++) {
     assert.equal(readable(apply, payload.slice(0, cut)), cut === 1, `cut at ${cut}`);
   }

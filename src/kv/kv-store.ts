@@ -61,6 +61,8 @@ export interface ReadView {
   readonly slot: number;
   readonly revision: Revision;
   readonly stateHash: Hash64;
+  /** The lowest level whose releases can read the chunks. */
+  readonly levelMin: number;
   /** Works for about `units` microseconds. Returns a chunk of at most SNAPSHOT_CHUNK_BYTES if one is full; the next call overwrites it. */
   next(units: number): Uint8Array | undefined;
   /** The last chunk was handed out. */
@@ -79,7 +81,7 @@ export interface HistoryImage {
   /** All retained versions by their revisions. A deletion has version 0. Key and value are the store's own bytes. */
   versions(): Iterable<Pair | undefined>;
   /** By their ids, as unsigned numbers. */
-  leases(): Iterable<Lease | undefined>;
+  leases(): Iterable<PortableLease | undefined>;
   close(): void;
 }
 
@@ -149,8 +151,12 @@ export interface LeaseKeys {
   close(): void;
 }
 
+/** A lease as other systems see it. `secondsPassed`: the part of its time that is surely used up; 0 where that is not known. */
+export type PortableLease = Pick<Lease, "id" | "ttlSeconds"> & { readonly secondsPassed: number };
+
 /** The leases: changed by commands alone. The lease clock of the coordinator sets `listener`. */
-export type Leases = Readonly<Pick<LeaseTable, "size" | "takeOvers" | "office" | "get" | "openImage">> & Pick<LeaseTable, "listener">;
+export type Leases = Readonly<Pick<LeaseTable, "size" | "takeOvers" | "office" | "beats" | "ageOf" | "get" | "openImage">> &
+  Pick<LeaseTable, "listener">;
 
 export type KvStats = {
   /** The newest revision that is visible; 1 when empty. */
@@ -269,8 +275,11 @@ export interface KvStore {
   stats(): KvStats;
   /** Keys put, keys deleted and transactions run since this store was opened. Differs between replicas. */
   readonly done: { readonly puts: number; readonly deletes: number; readonly txns: number };
-  /** A consistent view of the applied state that streams while writes go on. Not while a batch is under way. */
-  openReadView(): ReadView;
+  /**
+   * A consistent view of the applied state that streams while writes go on. Not while a batch is under way.
+   * Without beats, releases before level 11 can read it, and all its leases have their full time.
+   */
+  openReadView(withBeats?: boolean): ReadView;
   /** Not while a batch is under way. */
   openHistoryImage(): HistoryImage;
 }

@@ -23,11 +23,11 @@ export const REPLY_BYTES_MAX = 16 * MIB;
 
 /** The most requests a session may have between its `firstUnacked` and its newest sequence number. */
 export const SESSION_OUTSTANDING_MAX = 4096;
-/** The most sessions; a further registration expires the one that was used least recently. */
+/** The most sessions; a further registration evicts one, by the rule `sharesSessions` of base/levels.ts. */
 export const SESSIONS_MAX = 16_384;
 /** The random bytes by which a client proves that a session is its own. */
 export const SESSION_SECRET_BYTES = 8;
-/** The most cached replies over all sessions; above it the sessions used least recently expire. */
+/** The most cached replies over all sessions; above it sessions are evicted by the same rule. */
 export const CACHED_REPLIES_MAX = 1_048_576;
 /** The most bytes of cached replies that do not fit a row of numbers (previous pairs, transactions); above it the oldest are dropped. */
 export const CACHED_REPLY_BYTES_MAX = 64 * MIB;
@@ -51,6 +51,3 @@ export const LEASE_TTL_SECONDS_MAX = 9_000_000_000;
 
 /** The largest piece of a snapshot. */
 export const SNAPSHOT_CHUNK_BYTES = MIB;
-
-/** A slice of work of one to three milliseconds, several times that while the code is still cold; in units of about a microsecond. */
-export const SLICE_UNITS = 1000;

@@ -19,7 +19,7 @@
  * - `command.ts`, `operation-codec.ts`, `batch.ts`, `reply.ts` are the formats.
  */
 
-import { assert } from "../base/assert.js";
+import { assert, present } from "../base/assert.js";
 import { MalformedBytes } from "../base/bytes.js";
 import type { Hash64 } from "../base/hash64.js";
 import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../base/levels.js";
@@ -67,7 +67,7 @@ import { type ApplyContext, refusal } from "./operations/context.js";
 import { PinnedRangeRead, pinEvents } from "./operations/pinned.js";
 import { Quota } from "./operations/quota.js";
 import { checkRange, RangeWork } from "./operations/range.js";
-import type { Reply, ReplySink } from "./operations/reply.js";
+import type { Execution, Reply, ReplySink } from "./operations/reply.js";
 import { mayWrite, readTxn } from "./operations/txn.js";
 import { checkTxn } from "./operations/txn-check.js";
 import { keptForm, replyFromKept } from "./sessions/kept-reply.js";
@@ -114,6 +114,19 @@ export class Store implements KvStore {
   private work: Sliced<Reply> | undefined;
   /** The position of its first event. */
   private workFrom = 0;
+  /** One for all commands, so that a sink which does not ask costs nothing. */
+  private readonly execution: Execution = {
+    slot: () => this.context.slot,
+    command: () => {
+      const { payload, commandFrom, commandEnd } = present(this.batch, "a command is being applied").cursor;
+      return payload.subarray(commandFrom, commandEnd);
+    },
+    keysOfLease: (most) => {
+      const { log, versions } = this.mvcc;
+      const count = log.end - this.workFrom;
+      return { keys: Array.from({ length: Math.min(count, most) }, (_, i) => versions.keyOf(log.at(this.workFrom + i))), count };
+    },
+  };
 
   private constructor(state: RestoredState) {
     const { mvcc, sessions, slot, quota, auth } = state;
@@ -312,7 +325,7 @@ export class Store implements KvStore {
     return this.reclaimer.step(units);
   }
 
-  stateHash(): Hash64 {
+  stateHash(withBeats = true): Hash64 {
     assert(!this.busy, "the state between the slices of a batch has no hash");
     const { mvcc, sessions, hasher } = this;
     const { quota, auth } = this.context;
@@ -326,6 +339,9 @@ export class Store implements KvStore {
       const { high, low, count } = leases.sum;
       hasher.word(high).word(low).number(count).number(leases.takeOvers);
       hasher.word(Number(BigInt.asUintN(32, leases.office))).word(Number(BigInt.asUintN(32, leases.office >> 32n)));
+    }
+    if (withBeats && leases.beats > 0) {
+      hasher.number(leases.beats).word(leases.stamps.high).word(leases.stamps.low);
     }
     if (!quota.countsHistory) {
       hasher.number(quota.wantedBytes);
@@ -363,10 +379,10 @@ export class Store implements KvStore {
     return this.mvcc.done;
   }
 
-  openReadView(): ReadView {
+  openReadView(withBeats = true): ReadView {
     assert(!this.busy, "a view is of the state between batches");
     const { mvcc, sessions, quota, auth } = this.context;
-    return new SnapshotView({ mvcc, sessions, slot: this.applied, quota, auth, stateHash: this.stateHash() });
+    return new SnapshotView({ mvcc, sessions, slot: this.applied, quota, auth, withBeats, stateHash: this.stateHash(withBeats) });
   }
 
   openHistoryImage(): HistoryImage {
@@ -396,7 +412,7 @@ export class Store implements KvStore {
     } else {
       const admission = this.sessions.admit(session, cursor.seq);
       if (admission === "repeat") {
-        batch.sink.onReply(session.id, cursor.seq, this.repeatedReply(cursor, session));
+        batch.sink.onReply(session.id, cursor.seq, this.repeatedReply(cursor, session), "repeat");
         return;
       }
       if (admission !== "execute") {
@@ -407,7 +423,7 @@ export class Store implements KvStore {
     const { payload, commandFrom, commandEnd } = cursor;
     const tagAt = readSignature(payload, commandFrom, commandEnd, context);
     const isOfUsers = tagAt > commandFrom || payload[tagAt] === COMMAND_TAG.auth;
-    if ((isOfUsers && !rulesOf(context.level).hasUsers) || (payload[tagAt] === COMMAND_TAG.setAlarm && !rulesOf(context.level).hasAlarms)) {
+    if ((isOfUsers && !rulesOf(context.level).hasUsers) || isAboveLevel(payload[tagAt], context.level)) {
       throw new MalformedBytes(`command of kind ${payload[commandFrom]} at level ${context.level}`);
     }
     if (payload[tagAt] !== COMMAND_TAG.plainPut || !this.plainPut(batch, tagAt + 1)) {
@@ -443,9 +459,9 @@ export class Store implements KvStore {
     const { session } = this;
     if (session !== undefined && this.sessions.holds(session)) {
       keptForm(reply, this.kept);
-      this.sessions.keep(session, batch.cursor.seq, this.kept);
+      this.sessions.keep(session, batch.cursor.seq, this.kept, this.context.level);
     }
-    batch.sink.onReply(batch.cursor.session as SessionId, batch.cursor.seq, reply);
+    batch.sink.onReply(batch.cursor.session as SessionId, batch.cursor.seq, reply, this.execution);
     this.reclaimer.step(Math.min(this.mvcc.log.end - this.workFrom, TXN_OPERATIONS_MAX) * RECLAIM_UNITS_PER_WRITE);
     return true;
   }
@@ -473,9 +489,9 @@ export class Store implements KvStore {
       kept.revision = next;
       kept.detail = 0;
       kept.bytes = undefined;
-      this.sessions.keep(session, cursor.seq, kept);
+      this.sessions.keep(session, cursor.seq, kept, this.context.level);
     }
-    batch.sink.onReply(cursor.session as SessionId, cursor.seq, { kind: "put", revision: next as Revision });
+    batch.sink.onReply(cursor.session as SessionId, cursor.seq, { kind: "put", revision: next as Revision }, this.execution);
     return true;
   }
 
@@ -515,4 +531,10 @@ export class Store implements KvStore {
   private refuse(batch: Batch, error: KvError): void {
     batch.sink.onReply(batch.cursor.session as SessionId, batch.cursor.seq, refusal(this.mvcc, error));
   }
+}
+
+function isAboveLevel(tag: number | undefined, level: number): boolean {
+  return tag === COMMAND_TAG.setAlarm
+    ? !rulesOf(level).hasAlarms
+    : (tag === COMMAND_TAG.beat || tag === COMMAND_TAG.renewLease) && !rulesOf(level).hasBeats;
 }

@@ -8,33 +8,28 @@ import { lookUp } from "../adapters/name-lookup.js";
 import { NodeClock } from "../adapters/node-clock.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import { PEER_MESSAGE_BYTES_MAX } from "../adapters/peer-link.js";
-import { startUsers, type Users } from "../api/auth/users.js";
 import { Gateway, type GatewayOptions } from "../api/http/gateway.js";
 import { metricsPage } from "../api/http/metrics/metrics-page.js";
 import { pagesOf } from "../api/http/pages.js";
+import { startUsers, type Users } from "../api/rpc/auth/users.js";
 import { clientServices, paxosServices, type ServicesOptions } from "../api/services.js";
 import { splitAddress } from "../base/address.js";
 import { MICROS_A_MILLI } from "../base/time.js";
 import { connect } from "../grpc/client.js";
 import type { Pressure } from "../grpc/connections.js";
 import { GrpcServer } from "../grpc/server.js";
-import type { GrpcServices } from "../grpc/service.js";
-import type { KvStore } from "../kv/kv-store.js";
-import { Store } from "../kv/store.js";
-import { fingerprintOf } from "../paxos/membership/restored.js";
+import type { GrpcServices } from "../grpc/terms/service.js";
 import { address } from "../paxos/terms/ids.js";
 import { durableDecided } from "../paxos/terms/record.js";
 import type { ServerConfig } from "../server/config.js";
 import { EXIT_STATUS } from "../server/lifecycle/exit-status.js";
+import { loadServer } from "../server/lifecycle/start.js";
 import { until } from "../server/lifecycle/waiting.js";
 import type { Logger } from "../server/logger.js";
 import { buildOf } from "../server/loop/replica-options.js";
-import { Server } from "../server/server.js";
-import { loadStore } from "../server/upkeep/load-store.js";
-import { replayStored } from "../server/upkeep/replay.js";
-import type { Storage } from "../storage/storage.js";
+import type { Server } from "../server/server.js";
 import { type Credentials, exposureOf, type Ports } from "./credentials.js";
-import { checkDirectory, type Disk, withFounders } from "./disk.js";
+import type { Disk } from "./disk.js";
 import { WEB_FOLDER } from "./package.js";
 import type { Supervisor } from "./supervisor.js";
 import { openUserParts, type UserParts } from "./user-parts.js";
@@ -57,8 +52,12 @@ export type Parts = {
   readonly credentials: Credentials;
   /** The `synod up` that started this process, if one did. */
   readonly supervisor?: Supervisor | null;
+  /** Told at each stage of loading the state how to ask for its progress. */
+  readonly onProgress?: (progress: () => string) => void;
   /** Called just before the ports are bound. */
-  readonly beforeListen?: () => void;
+  readonly beforeListen?: () => void | Promise<void>;
+  /** Called when the server enters quarantine, or starts in it. */
+  readonly onQuarantined?: (server: Server) => void;
   /** Called if the disk hangs, so that the server cannot close its files. */
   readonly onStuck?: () => void;
 };
@@ -84,9 +83,9 @@ export type RunningServer = {
 
 /** Starts the server and resolves once both ports listen. Closes the disk before it rejects. */
 export async function assemble(given: Parts): Promise<RunningServer> {
-  const parts = { ...given, config: withFounders(given.config, given.disk) };
-  const { config, log, disk, credentials, supervisor } = parts;
-  const { store, userParts } = await recover(parts);
+  const { log, disk, credentials, supervisor } = given;
+  const giveUp = (error: unknown): Promise<never> => disk.storage.close().then(() => Promise.reject(error));
+  const userParts = await openUserParts(given.config, log, disk.owner === null).catch(giveUp);
   let ended: (ending: Ending) => void = () => {};
   const closed = new Promise<Ending>((resolve) => {
     ended = resolve;
@@ -94,32 +93,36 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   const clock = new NodeClock();
   const network = new GrpcPeerNetwork({
     connect,
-    metadata: buildHeaders(buildOf(config)),
+    metadata: buildHeaders(buildOf(given.config)),
     security: () => credentials.security,
     clock,
-    suspectMs: config.suspectMs,
+    suspectMs: given.config.suspectMs,
     lookUp,
     onLookup: (isFailing, text) => log.log(isFailing ? "warn" : "info", "dns", text),
   });
-  const server = new Server({
-    config,
+  const { server, config } = await loadServer({
+    ...given,
     clock,
     random: new NodeRandom(),
     network: supervisor?.networkOver(network) ?? network,
     storage: disk.storage,
-    log,
     trace: null,
-    finishesUpgrade: parts.isLocal === true || supervisor != null,
-    durable: disk.storage.durable,
-    store,
+    finishesUpgrade: given.isLocal === true || supervisor != null,
     rootPasswordHash: userParts.rootPasswordHash,
-    restore: Store.restore,
     onLeaving: () => void ports.client.drain(config.drainMs),
-    onStuck: parts.onStuck ?? (() => shut(EXIT_STATUS.storage, new Error(`The disk of ${config.dataDir} hangs: its files stay open.`))),
+    onStuck: given.onStuck ?? (() => shut(EXIT_STATUS.storage, new Error(`The disk of ${config.dataDir} hangs: its files stay open.`))),
+    onQuarantined: () => given.onQuarantined?.(server),
     onFatal: (status) => shut(status),
+  }).catch(giveUp);
+  const parts = { ...given, config };
+  const users = startUsers({
+    ...userParts,
+    server,
+    config,
+    secrets: () => credentials.secrets,
+    appliedBefore: durableDecided(disk.storage.durable),
   });
-  const users = startUsers({ ...userParts, server, config, appliedBefore: durableDecided(disk.storage.durable) });
-  const ports = portsOf(parts, server, network, users);
+  const ports = portsOf(parts, server, network, { ...users, ...userParts });
   const shut = (status: number, failure = server.life.failure): void => {
     credentials.close();
     for (const part of Object.values(ports)) {
@@ -134,10 +137,11 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     await server.end("This server could not start.");
     throw error;
   }
-  credentials.watch(ports, network);
+  credentials.watch(ports, network, () => server.rights.tellOfRights());
   disk.onFailure((failure) => server.fatal(failure));
   await server.start();
   warnIfOpen(parts, server);
+  userParts.rootPassword.start(server);
   return {
     stop: () => void stop(parts, { server, ports, shut }),
     fail: (error) => server.fatal(error),
@@ -150,7 +154,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
 
 async function listen({ config, log, beforeListen }: Parts, ports: AllPorts): Promise<void> {
   const { clientAddress, paxosAddress } = config;
-  beforeListen?.();
+  await beforeListen?.();
   for (const { host, port } of config.plainListen) {
     await ports.client.listen(host, port, { isExempt: true });
   }
@@ -173,18 +177,12 @@ async function listen({ config, log, beforeListen }: Parts, ports: AllPorts): Pr
 /** Warns of a server that anybody may use. Whether users are on is known after a read, unless that fails. */
 function warnIfOpen({ config, log }: Parts, server: Server): void {
   const exposure = exposureOf(config);
-  const hasPassword = (config.rootPassword ?? config.rootPasswordFile) !== null;
-  const warn = (): number => {
-    const { auth } = server.store;
-    if (exposure !== null && !auth.isEnabled) {
+  const warn = (): void => {
+    if (exposure !== null && !server.store.auth.isEnabled) {
       log.log("warn", "open-to-all", exposure);
     }
-    if (hasPassword && !auth.isEnabled && server.store.appliedSlot > 0) {
-      log.log("warn", "users-off", "Users are off: a root password counts only for a new cluster. `synod auth enable` turns them on.");
-    }
-    return 0;
   };
-  if (exposure !== null || hasPassword) {
+  if (exposure !== null) {
     server.read({ deadline: server.nowMicros() + config.requestTimeoutMs * MICROS_A_MILLI, answer: warn, fail: warn });
   }
 }
@@ -215,7 +213,12 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
   }
 }
 
-function portsOf({ config, credentials, log, supervisor }: Parts, server: Server, network: GrpcPeerNetwork, users: Users): AllPorts {
+function portsOf(
+  { config, credentials, log, supervisor }: Parts,
+  server: Server,
+  network: GrpcPeerNetwork,
+  users: Users & UserParts,
+): AllPorts {
   const services = {
     server,
     config,
@@ -224,6 +227,11 @@ function portsOf({ config, credentials, log, supervisor }: Parts, server: Server
     memoryBytes: () => process.memoryUsage.rss(),
     call: peerCaller(credentials),
     trial: supervisor?.call ?? null,
+    proofs: {
+      secretFingerprints: () => credentials.secrets.map(({ fingerprint }) => fingerprint),
+      tokenKey: users.jwt?.fingerprint ?? "simple tokens",
+      warnings: (isRoot: boolean) => [...users.rootPassword.warnings(isRoot), ...credentials.warnings],
+    },
   };
   const peers = { exchange: network.onExchange, messageBytesMax: PEER_MESSAGE_BYTES_MAX };
   const warnOfPressure = (port: string) => (pressure: Pressure) =>
@@ -234,10 +242,11 @@ function portsOf({ config, credentials, log, supervisor }: Parts, server: Server
     counts: server.counts(),
     calls: forClients.counts,
     auditLost: users.audit.lost,
+    certificates: credentials.dates,
     clients: client.traffic,
     peers: network.traffic,
   }));
-  const pages = new Map([["/metrics", metrics]]);
+  const pages = new Map([...pagesOf(server, forClients), ["/metrics", metrics]]);
   const gateway = new Gateway({ services: forClients, server, config, webFolder: WEB_FOLDER, pages, secrets: () => credentials.secrets });
   const client = new GrpcServer({
     ...forClients,
@@ -246,7 +255,7 @@ function portsOf({ config, credentials, log, supervisor }: Parts, server: Server
     onPressure: warnOfPressure("my_addr"),
   });
   return {
-    ...metricsPort({ server, config, pages: new Map([...pagesOf(forClients), ...pages]) }, forClients, credentials),
+    ...metricsPort({ server, config, pages }, forClients, credentials),
     gateway,
     client,
     // Unauthenticated connections never displace an authenticated server from this port.
@@ -282,55 +291,6 @@ function pressureText(port: string, { idleEnded, busyEnded, refused, heaviestEnd
     crowded > 0 ? "a connection had as many open calls as max_concurrent_streams allows, so its client held further ones back" : "",
   ];
   return `The connections on ${port} reached their limits: ${parts.filter((part) => part !== "").join("; ")}.`;
-}
-
-/** The state machine after the newest snapshot and the old part of the log. The replica applies the rest. */
-async function recover({ config, disk, log }: Parts): Promise<{ readonly store: KvStore; readonly userParts: UserParts }> {
-  const { storage } = disk;
-  const { snapshot } = storage.durable;
-  try {
-    checkDirectory(disk, config);
-    const userParts = await openUserParts(config, log, disk.owner === null);
-    logStart(config, storage, log);
-    const store = snapshot === null ? Store.empty() : await loadStore(storage.snapshots, snapshot, Store.restore());
-    await replayStored(store, storage, config.dataDir);
-    if (fingerprintOf(storage.durable) !== undefined && (config.rootPassword ?? config.rootPasswordFile) !== null) {
-      const outcome = store.auth.isEnabled
-        ? "Root keeps the password that it had there."
-        : "They are off, so everybody may read and write: run `synod user add root` and `synod auth enable`.";
-      log.log(
-        "warn",
-        "configuration",
-        `The root password is not used, because a restored cluster has the users of its snapshot. ${outcome}`,
-      );
-    }
-    return { store, userParts };
-  } catch (error) {
-    await storage.close();
-    throw error;
-  }
-}
-
-/** Logs the state that the server starts with, and any warnings. */
-function logStart(config: ServerConfig, storage: Storage, log: Logger): void {
-  const { durable, isNew } = storage;
-  if (isNew) {
-    // This is only logged: it is normal in a new cluster, and a server that lost its disk learns that from the others (`blocked`).
-    log.log("warn", "empty-data-directory", `This server starts with an empty data directory: ${config.dataDir}.`);
-  }
-  for (const text of config.warnings) {
-    log.log("warn", "configuration", text);
-  }
-  for (const text of storage.warnings) {
-    log.log("warn", "recovery", text);
-  }
-  const snapshot = durable.snapshot?.index ?? 0;
-  log.log("info", "starting", `Synod ${config.version} starts on ${config.dataDir}.`, {
-    boot: durable.boot,
-    replica: durable.replica,
-    snapshot,
-    entries: durable.accepted.size + durable.learned.size,
-  });
 }
 
 /** Makes each unary call over a new connection. This is for operators' requests, never for the hot path. */

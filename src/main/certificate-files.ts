@@ -2,20 +2,21 @@
  * Reads a port's certificate, its private key, and the authorities of its callers, at the start and after each change. An unusable file is
  * refused here with the name of its setting, because a failed handshake would explain nothing.
  */
-import { createPrivateKey, X509Certificate } from "node:crypto";
+import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
-import { PEM_CERTIFICATE } from "../grpc/tls-anchors.js";
+import { pemProblem } from "../base/pem.js";
+import { PEM_CERTIFICATE } from "../grpc/tls-chain.js";
 import type { KeyPair } from "../grpc/tls-client.js";
 import { type Revoked, revokedInDer, revokedInPem } from "../grpc/tls-revocation.js";
 import type { CertificateFiles } from "../server/config.js";
+import { readSecretText } from "../settings/secret-file.js";
 import { StorageFailure } from "../storage/storage-failure.js";
-import { readSecretText } from "./secret-file.js";
 
 export type Certificates = {
   readonly own: KeyPair;
-  /** The expiry date of `own`, as the certificate states it. */
-  readonly validTo: string;
+  /** Those of `own`, then of the authority that lasts longest, and of `dialling`. */
+  readonly dates: readonly [Dates, ...Dates[]];
   readonly ca: string | undefined;
   /** The SHA-256 fingerprints of the certificates in `ca`. */
   readonly authorities: readonly string[];
@@ -24,51 +25,67 @@ export type Certificates = {
   readonly dialling: Certificates | undefined;
 };
 
+/** When the certificate in a setting's file is valid, as it states that. */
+export type Dates = { readonly setting: string; readonly validFrom: string; readonly validTo: string };
+
 /** The settings that name the files, for errors. */
 type Names = Readonly<Record<"cert" | "key" | "ca" | "crl", string>>;
 export const CLIENT_SETTINGS: Names = { cert: "cert", key: "key", ca: "client_ca", crl: "client_crl" };
 export const PEER_SETTINGS: Names = { cert: "peer_cert", key: "peer_key", ca: "peer_ca", crl: "peer_crl" };
-export const DIALLING_SETTINGS: Names = { ...PEER_SETTINGS, cert: "peer_client_cert", key: "peer_client_key" };
+const DIALLING_SETTINGS: Names = { ...PEER_SETTINGS, cert: "peer_client_cert", key: "peer_client_key" };
 
 const DAY_MS = 24 * 3_600_000;
-/** The log warns this many days before a certificate expires. */
+/** A server warns this many days before a certificate expires. */
 const WARNING_DAYS = 30;
 
 /** How a list in DER form begins: a sequence of more than 127 bytes. No text does. */
 const DER_START = /^30(81|82|83|84)/;
 
-/** Reads and checks the files that `names` stand for. Throws StorageFailure. */
-export function readCertificates(files: CertificateFiles, names: Names): Certificates {
+/** Reads and checks the files that `names` stand for. Dates matter only if a valid certificate is `inUse`. Throws StorageFailure. */
+export function readCertificates(files: CertificateFiles, names: Names, inUse?: Certificates): Certificates {
   const read = (file: keyof Names, path: string): PemFile => new PemFile(names[file], path);
   const [cert, key] = [read("cert", files.cert), read("key", files.key)];
   const ca = files.ca === null ? undefined : read("ca", files.ca);
   const certificate = cert.certificates()[0] as X509Certificate;
-  const { validFrom, validTo } = certificate;
-  if (Date.parse(validTo) < Date.now()) {
-    throw cert.unusable(`the certificate expired on ${validTo}`, "Put a new certificate there.");
+  const dates = datesOf(names.cert, certificate);
+  const lapse = lapseOf(dates, Date.now());
+  if (lapse !== null && inUse !== undefined && lapseOf(inUse.dates[0], Date.now()) === null) {
+    throw cert.unusable(`the certificate ${lapse}`, "Put a valid one there, or check the clock of this machine.");
   }
-  if (Date.parse(validFrom) > Date.now()) {
-    throw cert.unusable(`the certificate is valid only from ${validFrom} on`, "Check the clock of this machine.");
-  }
-  const privateKey = key.attempt(() => createPrivateKey(key.text), "Give a private key in PEM form, without a passphrase.");
+  const privateKey = key.privateKey();
   if (!certificate.checkPrivateKey(privateKey)) {
     throw key.unusable(`it is not the key of the certificate ${cert.path}`, `Set ${names.cert} and ${names.key} to a pair.`);
   }
-  const authorities = ca?.certificates().map(({ fingerprint256 }) => fingerprint256) ?? [];
+  const anchors = ca?.certificates().toSorted((a, b) => Date.parse(a.validTo) - Date.parse(b.validTo)) ?? [];
+  const authorities = anchors.map(({ fingerprint256 }) => fingerprint256);
   const own = { cert: cert.text, key: key.text };
   // OpenSSL has further checks, such as the length of the key.
   cert.attempt(() => createSecureContext({ ...own, ca: ca?.text }), "Make a new certificate.");
   const revoked = files.crl === undefined ? undefined : read("crl", files.crl).revoked();
-  const dialling = files.dialling && readCertificates({ ...files.dialling, ca: null }, DIALLING_SETTINGS);
-  return { own, validTo, ca: ca?.text, authorities, revoked, dialling };
+  const dialling = files.dialling && readCertificates({ ...files.dialling, ca: null }, DIALLING_SETTINGS, inUse?.dialling);
+  const others = [...anchors.slice(-1).map((one) => datesOf(names.ca, one)), ...(dialling?.dates ?? [])];
+  return { own, dates: [dates, ...others], ca: ca?.text, authorities, revoked, dialling };
 }
 
-/** The warning for a certificate that expires soon, or null. `setting` names its file, and `now` is in milliseconds. */
-export function expiryText(setting: string, { validTo }: Pick<Certificates, "validTo">, now: number): string | null {
-  const days = Math.floor((Date.parse(validTo) - now) / DAY_MS);
-  return days < 0 || days >= WARNING_DAYS
+/** The warning for a certificate that is not valid, or expires soon; otherwise null. `now` is in milliseconds. */
+export function expiryText(dates: Dates, now: number): string | null {
+  const lapse = lapseOf(dates, now);
+  const days = Math.floor((Date.parse(dates.validTo) - now) / DAY_MS);
+  const what = lapse === null ? `expires on ${dates.validTo}, in ${days} days` : `${lapse}, so connections that rely on it fail`;
+  return lapse === null && days >= WARNING_DAYS
     ? null
-    : `The certificate in ${setting} expires on ${validTo}, in ${days} days. Put a new one there: the server takes it without a restart.`;
+    : `The certificate in ${dates.setting} ${what}. Put a new one there: the server takes it without a restart.`;
+}
+
+function lapseOf({ validFrom, validTo }: Dates, now: number): string | null {
+  if (now < Date.parse(validFrom)) {
+    return `is valid only from ${validFrom} on, by this machine's clock`;
+  }
+  return now > Date.parse(validTo) ? `expired on ${validTo}` : null;
+}
+
+function datesOf(setting: string, { validFrom, validTo }: X509Certificate): Dates {
+  return { setting, validFrom, validTo };
 }
 
 /** The text of one file, with errors that name the file and its setting. */
@@ -88,9 +105,18 @@ class PemFile {
     const remedy = "Give certificates in PEM form.";
     const texts = this.text.match(PEM_CERTIFICATE);
     if (texts === null) {
-      throw this.unusable("it holds no certificate", remedy);
+      throw this.unusable(pemProblem(this.text, "certificate") ?? "it holds no certificate", remedy);
     }
     return this.attempt(() => texts.map((text) => new X509Certificate(text)), remedy);
+  }
+
+  privateKey(): KeyObject {
+    const remedy = "Give a private key in PEM form, without a passphrase.";
+    const problem = pemProblem(this.text, "private key");
+    if (problem !== undefined) {
+      throw this.unusable(problem, remedy);
+    }
+    return this.attempt(() => createPrivateKey(this.text), remedy);
   }
 
   /** A revocation list may be in DER form too. */
@@ -105,7 +131,8 @@ class PemFile {
     try {
       return work();
     } catch (error) {
-      throw this.unusable(error instanceof Error ? error.message : String(error), remedy);
+      const reason = error instanceof Error ? error.message : String(error);
+      throw this.unusable(reason.replace(/^error:[0-9A-F]+:(DECODER|PEM|asn1).*/, "it is damaged or cut short"), remedy);
     }
   }
 

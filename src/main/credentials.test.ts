@@ -14,7 +14,7 @@ import type { Channel } from "../grpc/channel.js";
 import { connect } from "../grpc/client.js";
 import { secretOf } from "../grpc/secret.js";
 import { GrpcServer } from "../grpc/server.js";
-import { GRPC_STATUS } from "../grpc/status.js";
+import { GRPC_STATUS } from "../grpc/terms/status.js";
 import type { Security } from "../grpc/tls-client.js";
 import type { ServerConfig } from "../server/config.js";
 import type { Logger } from "../server/logger.js";
@@ -49,9 +49,10 @@ class Files {
 test("files that cannot work are refused with their setting and the remedy", (context) => {
   const files = new Files(context);
   const { paths } = files;
+  const good = readCertificates(paths, CLIENT_SETTINGS);
   const told = (names = CLIENT_SETTINGS): string => {
     try {
-      return readCertificates(paths, names).validTo;
+      return readCertificates(paths, names, good).dates[0].validTo;
     } catch (error) {
       assert.ok(error instanceof StorageFailure);
       return error.message.replaceAll(`${files.folder}/`, "");
@@ -69,6 +70,8 @@ test("files that cannot work are refused with their setting and the remedy", (co
   assert.match(told(PEER_SETTINGS), /^key: this file cannot be used as peer_key: .*without a passphrase\.$/);
   files.put("expired", "ca");
   assert.match(told(), /^cert: .* as cert: the certificate expired on Jan {2}1 00:00:00 2021 GMT/);
+  const expired = readCertificates(paths, CLIENT_SETTINGS); // at a start, and from then on, it is taken
+  assert.deepEqual(readCertificates(paths, CLIENT_SETTINGS, expired), expired);
   files.put("server", "server-key");
   assert.match(told(), /^ca: .* as client_ca: it holds no certificate/);
   rmSync(paths.cert);
@@ -181,10 +184,12 @@ test("our own connections to other servers are made anew where a secret or an au
   }
 });
 
-test("a certificate is told of in its last 30 days", () => {
-  const validTo = "Jan 31 00:00:00 2030 GMT";
-  const told = (day: string): string => expiryText("cert", { validTo }, Date.parse(`${day}T00:00:00Z`)) ?? "";
-  assert.deepEqual([told("2030-01-01"), told("2030-02-01")], ["", ""]);
+test("a certificate is told of in its last 30 days, and while it is not valid", () => {
+  const dates = { setting: "cert", validFrom: "Jan 31 00:00:00 2029 GMT", validTo: "Jan 31 00:00:00 2030 GMT" };
+  const told = (day: string): string => expiryText(dates, Date.parse(`${day}T00:00:00Z`)) ?? "";
+  assert.equal(told("2030-01-01"), "");
+  assert.match(told("2029-01-30"), /^The certificate in cert is valid only from Jan 31 00:00:00 2029 GMT on/);
+  assert.match(told("2030-02-01"), /^The certificate in cert expired on Jan 31 00:00:00 2030 GMT, so connections/);
   assert.match(told("2030-01-02"), /^The certificate in cert expires on Jan 31 00:00:00 2030 GMT, in 29 days\. /);
   assert.match(told("2030-01-31"), /, in 0 days\. /);
 });

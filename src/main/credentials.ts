@@ -1,24 +1,23 @@
 /**
  * The TLS of a server's two ports and of its calls to others, based on the cluster's secret or on certificates. It reloads their files when
  * they change, and ends connections whose secret or authority was removed. It must never decide which calls a caller may make:
- * api/access.ts does.
+ * api/rpc/access.ts does.
  */
 import { existsSync } from "node:fs";
 import { isLoopback, isWildcard, joinAddress } from "../base/address.js";
-import type { Caller } from "../grpc/caller.js";
 import { hintOf, parseSecrets, SECRET_BYTES, SECRET_CIPHER, type Secret, secretOf } from "../grpc/secret.js";
 import type { GrpcServer } from "../grpc/server.js";
+import type { Caller } from "../grpc/terms/caller.js";
 import type { Security } from "../grpc/tls-client.js";
 import type { TlsPolicy } from "../grpc/tls-policy.js";
-import { chainOf, isRevoked } from "../grpc/tls-revocation.js";
 import { TlsServer } from "../grpc/tls-server.js";
 import type { Random } from "../ports/random.js";
 import type { CertificateFiles, ServerConfig } from "../server/config.js";
 import type { Logger } from "../server/logger.js";
+import { isOpenToOthers, opennessText, openSecretFile, readSecretFile, usualSecretFile } from "../settings/secret-file.js";
 import { StorageFailure } from "../storage/storage-failure.js";
-import { type Certificates, CLIENT_SETTINGS, DIALLING_SETTINGS, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.js";
+import { type Certificates, CLIENT_SETTINGS, type Dates, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.js";
 import { type Following, type FollowOptions, follow } from "./follow.js";
-import { isOpenToOthers, opennessText, openSecretFile, readSecretFile, usualSecretFile } from "./secret-file.js";
 
 /** The time limit of a TLS handshake, enough for a starved caller. Unfinished ones are the first to go when room or memory is needed. */
 const HANDSHAKE_MS_MAX = 120_000;
@@ -36,7 +35,13 @@ export type CredentialsOptions = {
 };
 
 /** my_addr and my_paxos. The port for metrics has the TLS of my_addr. */
-export type Ports = { readonly client: GrpcServer; readonly paxos: GrpcServer; readonly metrics?: GrpcServer };
+export type Ports = {
+  readonly client: GrpcServer;
+  readonly paxos: GrpcServer;
+  readonly metrics?: GrpcServer;
+  /** Takes the tokens that are made from secrets. */
+  readonly gateway?: { onSecretsChanged(): void };
+};
 
 /** The connections of this server to others. */
 export type Peers = {
@@ -93,14 +98,18 @@ export class Credentials {
     if (paxos === null) {
       return { kind: "secret", secrets: this.known, policy };
     }
-    const { ca, authorities, revoked, dialling = paxos } = paxos;
-    return {
-      kind: "certificate",
-      ca,
-      own: dialling.own,
-      policy,
-      isRevoked: revoked && ((one) => isRevoked(chainOf(one), revoked, authorities)),
-    };
+    const { ca, revoked, dialling = paxos } = paxos;
+    return { kind: "certificate", ca, own: dialling.own, policy, revoked };
+  }
+
+  /** Those of all certificates in use. */
+  get dates(): readonly Dates[] {
+    return Object.values(this.certificates).flatMap((one) => one?.dates ?? []);
+  }
+
+  /** One for each certificate that is not valid, or expires soon. */
+  get warnings(): readonly string[] {
+    return this.dates.flatMap((dates) => expiryText(dates, Date.now()) ?? []);
   }
 
   private get policy(): TlsPolicy {
@@ -108,12 +117,12 @@ export class Credentials {
     return { minVersion: VERSIONS[tlsMinVersion], maxVersion: VERSIONS[tlsMaxVersion], suites: cipherSuites ?? undefined };
   }
 
-  /** Starts to watch the files for changes. */
-  watch(ports: Ports, peers: Peers): void {
+  /** Starts to watch the files for changes. `onSecretsChanged` ends the streams of tokens whose secret is gone. */
+  watch(ports: Ports, peers: Peers, onSecretsChanged = (): void => {}): void {
     this.peers = peers;
     const { clientCertificate, peerCertificate, cipherSuites, tlsMinVersion } = this.options.config;
     this.following = [
-      ...this.followSecret(ports),
+      ...this.followSecret(ports, onSecretsChanged),
       ...this.followCertificate("client", clientCertificate, ports),
       ...this.followCertificate("paxos", peerCertificate, ports),
     ];
@@ -124,7 +133,7 @@ export class Credentials {
     this.warnOfSharedCa();
     this.warnOfExpiry();
     this.expiry = setInterval(() => {
-      this.reload(); // logs an error if a certificate has expired
+      this.reload(); // a new certificate may have become valid
       this.warnOfExpiry();
     }, EXPIRY_EVERY_MS).unref();
   }
@@ -158,20 +167,12 @@ export class Credentials {
   }
 
   private warnOfExpiry(): void {
-    const { client, paxos } = this.certificates;
-    for (const [certificates, { cert }] of [
-      [client, CLIENT_SETTINGS],
-      [paxos, PEER_SETTINGS],
-      [paxos?.dialling ?? null, DIALLING_SETTINGS],
-    ] as const) {
-      const text = certificates && expiryText(cert, certificates, Date.now());
-      if (text !== null) {
-        this.options.log.log("warn", "certificate", text);
-      }
+    for (const text of this.warnings) {
+      this.options.log.log("warn", "certificate", text);
     }
   }
 
-  private followSecret(ports: Ports): readonly Following[] {
+  private followSecret(ports: Ports, onSecretsChanged: () => void): readonly Following[] {
     const { secretFile, secret } = this.options.config;
     if (secret !== null) {
       return [];
@@ -185,6 +186,8 @@ export class Credentials {
       for (const port of [ports.client, ports.paxos, ports.metrics]) {
         port?.end(({ proof }) => proof?.kind === "secret" && !isKnown(proof.fingerprint));
       }
+      ports.gateway?.onSecretsChanged();
+      onSecretsChanged();
       if (isAnyGone && this.certificates.paxos === null) {
         this.peers.renew();
       }
@@ -204,12 +207,12 @@ export class Credentials {
       const before = this.certificates[port] ?? first;
       this.certificates[port] = certificates;
       this.made = this.make();
-      const { validTo, authorities, revoked } = certificates;
+      const { dates, authorities, revoked } = certificates;
       const listed = revoked === undefined ? "" : ` ${names.crl} has ${revoked.size} entries.`;
       this.options.log.log(
         "info",
         "certificate",
-        `New connections get the certificate that ${names.cert} has now, valid until ${validTo}.${listed}`,
+        `New connections get the certificate that ${names.cert} has now, valid until ${dates[0].validTo}.${listed}`,
       );
       for (const one of port === "client" ? [ports.client, ports.metrics] : [ports.paxos]) {
         one?.end((caller) => isDistrusted(caller, certificates));
@@ -220,12 +223,13 @@ export class Credentials {
       }
     };
     const paths = [files.cert, files.key, files.ca, files.crl, files.dialling?.cert, files.dialling?.key].flatMap((path) => path ?? []);
-    return [this.follow("certificate", { paths, read: () => readCertificates(files, names), first, onChange })];
+    const read = (): Certificates => readCertificates(files, names, this.certificates[port] ?? first);
+    return [this.follow("certificate", { paths, read, first, onChange })];
   }
 
   private follow<T>(what: "secret" | "certificate", options: Omit<FollowOptions<T>, "onUnusable">): Following {
-    const onUnusable = ({ message }: StorageFailure): void =>
-      this.options.log.log("error", what, `${message} The previous ${what} stays in use.`);
+    const onUnusable = ({ path, finding, remedy }: StorageFailure): void =>
+      this.options.log.log("error", what, `${path}: ${finding}. ${remedy} The previous ${what} stays in use.`);
     return follow({ ...options, onUnusable });
   }
 

@@ -1,7 +1,7 @@
 /**
  * Watches the files of a secret or certificate, and reads them again after a change. It must never replace a good value with a broken one.
  */
-import { unwatchFile, watchFile } from "node:fs";
+import { stat } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
 import { StorageFailure } from "../storage/storage-failure.js";
 
@@ -41,15 +41,29 @@ export function follow<T>({ paths, read, first, onChange, onUnusable }: FollowOp
       onUnusable(error);
     }
   };
-  for (const path of paths) {
-    watchFile(path, { interval: POLL_MS, persistent: false }, reload);
-  }
+  // Not fs.watchFile: it takes its first look some time after the call, and never tells of a change before that.
+  let seen: string | undefined;
+  let timer: NodeJS.Timeout | null;
+  const poll = async (): Promise<void> => {
+    const now = (await Promise.all(paths.map(versionOf))).join();
+    if (timer !== null) {
+      timer.refresh();
+      if (now !== seen) {
+        seen = now;
+        reload();
+      }
+    }
+  };
+  timer = setTimeout(poll, POLL_MS).unref();
   return {
     reload,
     stop: () => {
-      for (const path of paths) {
-        unwatchFile(path, reload);
-      }
+      clearTimeout(timer ?? undefined);
+      timer = null;
     },
   };
+}
+
+function versionOf(path: string): Promise<string> {
+  return stat(path).then(({ dev, ino, size, mtimeMs, ctimeMs }) => [dev, ino, size, mtimeMs, ctimeMs].join(), String);
 }

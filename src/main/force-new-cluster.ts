@@ -15,9 +15,9 @@ export const USED_FILE = "force-new-cluster.used";
 
 /** The folder of the new files is renamed after each phase, so that a start after a crash knows how to go on. */
 const BUILDING = "forced.building";
-const BUILT = "forced.built";
+export const BUILT = "forced.built";
 const CLEARED = "forced.cleared";
-const OLD = "before-force";
+export const OLD = "before-force";
 /** Other files, such as certificates, stay where they are. */
 const STORE_FILE = /^(synod-format(\.tmp)?|ballast|wal-\d+\.log|snapshot-(\d+\.snap|\w+\.tmp))$/;
 
@@ -35,8 +35,7 @@ export async function forceNewCluster(fileSystem: FileSystem, directory: string,
   });
   try {
     await recovery.carryOut();
-    await mkdir(`${to}/${OLD}`);
-    await advance(fileSystem, directory, BUILDING, BUILT);
+    await markBuilt(fileSystem, directory);
   } finally {
     await recovery.release();
   }
@@ -54,6 +53,20 @@ export async function forceNewCluster(fileSystem: FileSystem, directory: string,
     .join(" ");
 }
 
+/** Replaces the directory's files by those that `build` makes in the folder that it is given. A crash leaves the old ones or the new. */
+export async function replaceFiles(fileSystem: FileSystem, directory: string, build: (to: string) => Promise<void>): Promise<void> {
+  const to = `${directory}/${BUILDING}`;
+  await rm(to, { recursive: true, force: true });
+  await build(to);
+  await markBuilt(fileSystem, directory);
+  await finishForcing(fileSystem, directory);
+}
+
+async function markBuilt(fileSystem: FileSystem, directory: string): Promise<void> {
+  await mkdir(`${directory}/${BUILDING}/${OLD}`);
+  await advance(fileSystem, directory, BUILDING, BUILT);
+}
+
 /** Moves the old files aside and the new ones in, if that is due. Every step may be repeated. */
 export async function finishForcing(fileSystem: FileSystem, directory: string): Promise<void> {
   const has = async (name: string): Promise<boolean> =>
@@ -64,8 +77,10 @@ export async function finishForcing(fileSystem: FileSystem, directory: string): 
   const lock = await fileSystem.lock(directory);
   try {
     if (await has(BUILT)) {
-      for (const name of await listContent(fileSystem, directory)) {
-        if (STORE_FILE.test(name)) {
+      const coming = await fileSystem.list(`${directory}/${BUILT}`);
+      // In order, so that etcd's `snap` never stays behind without its `wal`.
+      for (const name of (await listContent(fileSystem, directory)).toSorted()) {
+        if (STORE_FILE.test(name) || (name !== OLD && coming.includes(name))) {
           await fileSystem.rename(`${directory}/${name}`, `${directory}/${BUILT}/${OLD}/${name}`);
         }
       }

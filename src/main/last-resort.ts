@@ -7,6 +7,8 @@ import { NodeRandom } from "../adapters/node-random.js";
 import { ByteReader } from "../base/bytes.js";
 import { hash64, lowWord } from "../base/hash64.js";
 import type { BackupPart } from "../gen/admin_pb.js";
+import { machineMemoryBytes } from "../grpc/machine-memory.js";
+import { LEASE_OVERHEAD_BYTES, VERSION_OVERHEAD_BYTES } from "../kv/limits.js";
 import {
   aboutBackup,
   BackupBroken,
@@ -14,6 +16,8 @@ import {
   type OpenedBackup,
   openBackup,
   restoreBackup,
+  type Saved,
+  streamBackup,
   writeBackup,
 } from "../offline/backup-file.js";
 import { type OpenOptions, statusOfEtcdSnapshot } from "../offline/etcd-snapshot.js";
@@ -23,10 +27,22 @@ import { type FounderOptions, type RestoredFounder, restoreFounder } from "../of
 import type { RevisionSkip } from "../offline/revision-skip.js";
 import { readConfiguration } from "../paxos/terms/configuration.js";
 import { address as addressOf, formatClusterId, slot as slotOf } from "../paxos/terms/ids.js";
-import { machineMemoryBytes } from "./config/machine-memory.js";
+import { refuseOccupied } from "../storage/directory/new-directory.js";
+import { failureOf } from "../storage/storage-failure.js";
+import { findStore, guard, MEMBER } from "./data-directory.js";
+import { CommandFiles, type CommandFilesOptions } from "./files/command-files.js";
 
-function tools(): Tools {
-  return { fileSystem: new NodeFileSystem(), clock: new NodeClock(), random: new NodeRandom() };
+/** How a command shows its progress, and learns of Ctrl-C. */
+type Watching = Omit<CommandFilesOptions, "input">;
+type Reading = Watching & OpenOptions;
+
+function toolsOf(options: CommandFilesOptions): Tools & { readonly fileSystem: CommandFiles } {
+  return { fileSystem: new CommandFiles(options), clock: new NodeClock(), random: new NodeRandom() };
+}
+
+function withTools<T>(options: CommandFilesOptions, work: (tools: Tools) => Promise<T>): Promise<T> {
+  const tools = toolsOf(options);
+  return tools.fileSystem.run(() => work(tools));
 }
 
 /** A planned recovery, with the report that the operator sees before confirming it. */
@@ -38,13 +54,16 @@ export type PreparedRecovery = Pick<Recovery, "carryOut" | "release"> & {
 };
 
 /** Paths are absolute. Rejects with a StorageFailure or RecoveryRefused. */
-export async function prepare(from: readonly string[], to: string, address: string): Promise<PreparedRecovery> {
-  const recovery = await prepareRecovery({ ...tools(), from, to, address: addressOf(address) });
+export async function prepare(from: readonly string[], to: string, address: string, watching: Watching): Promise<PreparedRecovery> {
+  const tools = toolsOf(watching);
+  const stores = await Promise.all(from.map((directory) => findStore(tools.fileSystem, directory, "flat")));
+  const store = stores.every((one) => from.includes(one)) ? to : await memberOfNew(tools.fileSystem, to);
+  const recovery = await prepareRecovery({ ...tools, from: stores, to: store, address: addressOf(address) });
   return {
     report: recoveryReport(recovery, to, address),
     replica: recovery.replica,
     lineage: recovery.lineage.number + 1,
-    carryOut: () => recovery.carryOut(),
+    carryOut: () => tools.fileSystem.run(() => recovery.carryOut()).then(() => guardNew(to, store)),
     release: () => recovery.release(),
   };
 }
@@ -55,8 +74,10 @@ export type BackupFacts = {
   readonly slot: number;
   readonly revision: number;
   readonly keys: number;
-  /** The size of keys, values and history. */
-  readonly dataBytes: number;
+  /** The size of the current keys and their values. */
+  readonly pairBytes: number;
+  /** The size of earlier versions, as the quota counts it. */
+  readonly historyBytes: number;
   readonly sessions: number;
   readonly leases: number;
   readonly users: number;
@@ -68,13 +89,15 @@ export type BackupFacts = {
   readonly warnings: readonly string[];
 };
 
-/** Writes the parts that a server sends to a new file; resolves with the slot, and the bytes in it. Rejects with a StorageFailure or BackupBroken. */
+/** Writes the parts that a server sends to a new file, or to a pipe. Rejects with a StorageFailure or BackupBroken. */
 export async function saveBackup(
-  path: string,
+  to: string | ((bytes: Uint8Array) => Promise<void>),
   parts: AsyncIterable<BackupPart>,
-): Promise<{ readonly slot: number; readonly bytes: number }> {
-  const { index, bytes } = await writeBackup(tools().fileSystem, path, understood(parts));
-  return { slot: index, bytes };
+  watching: Watching = {},
+): Promise<Saved> {
+  return await (typeof to === "string"
+    ? withTools(watching, ({ fileSystem }) => writeBackup(fileSystem, to, understood(parts)))
+    : streamBackup(to, understood(parts)));
 }
 
 async function* understood(parts: AsyncIterable<BackupPart>): AsyncIterable<BackupParts> {
@@ -97,6 +120,12 @@ async function* understood(parts: AsyncIterable<BackupPart>): AsyncIterable<Back
       case "end":
         yield { kind: "end", chunks: Number(part.value.chunks), bytes: Number(part.value.bytes), hash: hash64(part.value.hash) };
         break;
+      case "file":
+        yield { kind: "file", bytes: part.value };
+        break;
+      case "fileEnd":
+        yield { kind: "fileEnd", index: Number(part.value.slot), sha256: part.value.sha256 };
+        break;
       default:
         throw new BackupBroken("The server sent a part that this version does not know.");
     }
@@ -104,17 +133,23 @@ async function* understood(parts: AsyncIterable<BackupPart>): AsyncIterable<Back
 }
 
 /** Reads and verifies a whole backup of either store. Rejects with a StorageFailure. */
-export async function inspectBackup(path: string, options: OpenOptions = {}): Promise<BackupFacts> {
-  return factsOf(await openBackup(tools().fileSystem, path, { memoryBytesMax: machineMemoryBytes(), ...options }));
+export function inspectBackup(path: string, options: Reading): Promise<BackupFacts> {
+  return withTools({ ...options, input: path }, (tools) => inspect(tools, path, options));
+}
+
+async function inspect({ fileSystem }: Tools, path: string, options: OpenOptions): Promise<BackupFacts> {
+  return factsOf(await openBackup(fileSystem, path, { memoryBytesMax: machineMemoryBytes(), ...options }));
 }
 
 /** `inspectBackup` with a hash of 32 bits: etcd's for a file in its format, and otherwise half of the state hash. */
-export async function inspectSnapshot(path: string, options: OpenOptions): Promise<BackupFacts & { readonly hash: number }> {
-  const facts = await inspectBackup(path, options);
-  if (facts.kind === "synod") {
-    return { ...facts, hash: lowWord(hash64(facts.stateHash)) >>> 0 };
-  }
-  return { ...facts, ...(await aboutBackup(path, () => statusOfEtcdSnapshot(tools().fileSystem, path))) };
+export function inspectSnapshot(path: string, options: Reading): Promise<BackupFacts & { readonly hash: number }> {
+  return withTools({ ...options, input: path }, async (tools) => {
+    const facts = await inspect(tools, path, options);
+    if (facts.kind === "synod") {
+      return { ...facts, hash: lowWord(hash64(facts.stateHash)) >>> 0 };
+    }
+    return { ...facts, ...(await aboutBackup(path, () => statusOfEtcdSnapshot(tools.fileSystem, path))) };
+  });
 }
 
 /** Makes the first data directory of a new cluster. Rejects with a StorageFailure. */
@@ -122,24 +157,42 @@ export async function restore(
   path: string,
   to: string,
   address: string,
-  options: OpenOptions = {},
+  options: Reading,
 ): Promise<BackupFacts & { readonly clusterId: string; readonly skip: RevisionSkip }> {
-  const memoryBytesMax = machineMemoryBytes();
-  const restored = await restoreBackup({ ...tools(), memoryBytesMax, ...options, path, to, address: addressOf(address) });
+  const given = { memoryBytesMax: machineMemoryBytes(), ...options, path, to, address: addressOf(address) };
+  const restored = await withTools({ ...options, input: path }, (tools) => restoreBackup({ ...tools, ...given }));
+  await guardNew(to, to);
   return { ...factsOf(restored), clusterId: formatClusterId(restored.clusterId), skip: restored.skip };
 }
 
 /** Makes the data directory of one founder of a new cluster. Rejects with a StorageFailure. */
-export function restoreAsFounder(
+export async function restoreAsFounder(
   options: Omit<FounderOptions, keyof Tools | "address" | "founders"> & { readonly address: string; readonly founders: readonly string[] },
+  watching: Watching,
 ): Promise<RestoredFounder> {
   const members = { address: addressOf(options.address), founders: options.founders.map(addressOf) };
-  return restoreFounder({ ...tools(), memoryBytesMax: machineMemoryBytes(), ...options, ...members });
+  const to = await memberOfNew(new NodeFileSystem(), options.to);
+  const given = { memoryBytesMax: machineMemoryBytes(), ...options, ...members, to };
+  const restored = await withTools({ ...watching, input: options.path }, (tools) => restoreFounder({ ...tools, ...given }));
+  await guardNew(options.to, to);
+  return restored;
 }
 
-export function factsOf({ kind, store, hash, meta, bytes, warnings }: OpenedBackup): BackupFacts {
-  const { revision, keys, dataBytes, sessions } = store.stats();
+/** The folder `member` of a directory that is to be made. An empty one may be left from an attempt that failed. */
+async function memberOfNew(fileSystem: NodeFileSystem, dataDir: string): Promise<string> {
+  await refuseOccupied(fileSystem, dataDir, MEMBER);
+  return `${dataDir}/${MEMBER}`;
+}
+
+function guardNew(dataDir: string, store: string): Promise<void> {
+  return guard(new NodeFileSystem(), dataDir, store).catch((error) => Promise.reject(failureOf(error, dataDir, "make the data directory")));
+}
+
+function factsOf({ kind, store, hash, meta, bytes, warnings }: OpenedBackup): BackupFacts {
+  const { revision, keys, liveBytes, historyBytes, sessions } = store.stats();
   const members = meta?.configuration.roster.map(({ address }) => String(address)) ?? [];
-  const counts = { keys, dataBytes, sessions, leases: store.leases.size, users: store.auth.users.size };
+  const leases = store.leases.size;
+  const pairBytes = liveBytes - keys * VERSION_OVERHEAD_BYTES - leases * LEASE_OVERHEAD_BYTES;
+  const counts = { keys, pairBytes, historyBytes, sessions, leases, users: store.auth.users.size };
   return { kind, slot: store.appliedSlot, revision, ...counts, bytes: meta?.bytes ?? bytes, stateHash: hash, members, warnings };
 }

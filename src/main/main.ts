@@ -9,7 +9,9 @@ import { assemble, type RunningServer } from "./assemble.js";
 import { Credentials } from "./credentials.js";
 import { openDisk } from "./disk.js";
 import { createLogger } from "./logger.js";
+import { type StartServer, startRejoining } from "./rejoin.js";
 import { provideSelfSigned } from "./self-signed.js";
+import { StartupPort } from "./startup-port.js";
 import { Supervisor } from "./supervisor.js";
 import { reportToSystemd } from "./systemd.js";
 
@@ -18,7 +20,7 @@ export type Start = {
   /** The configuration as far as it is known before the data directory is open. */
   readonly draft: ServerConfig;
   /** The final one. With etcd's flags, the directory's owner can change the Paxos address and the list of replicas. */
-  readonly configFor: (owner: string | null) => ServerConfig;
+  readonly configFor: (owner: string | null) => Promise<ServerConfig>;
   /** Sentences to log about ignored flags and variables of etcd. */
   readonly notes: readonly string[];
 };
@@ -28,27 +30,43 @@ export type Start = {
  * the system's error if a port cannot. Nothing is held after a rejection.
  */
 export async function runServer({ draft, configFor, notes }: Start): Promise<RunningServer> {
-  const early = createLogger(draft);
+  const supervisor = await Supervisor.find();
+  const loggerFor = (config: ServerConfig) => supervisor?.logOver(createLogger(config)) ?? createLogger(config);
+  const early = loggerFor(draft);
   for (const note of notes) {
     early.log("warn", "etcd-flags", note);
   }
-  const readCredentials = (): Credentials => new Credentials({ config: draft, random: new NodeRandom(), log: early });
-  // A wrong file is refused before the data directory is made, unless the certificate is to be made in there.
-  let credentials = draft.selfSigned === "true" ? undefined : readCredentials();
-  const supervisor = await Supervisor.find();
   const fileSystem = new NodeFileSystem();
-  const disk = await openDisk(draft, supervisor?.diskOver(fileSystem) ?? fileSystem);
-  let config: ServerConfig;
-  try {
-    config = configFor(disk.owner);
-    await provideSelfSigned(config, early);
-    credentials ??= readCredentials();
-  } catch (error) {
-    await disk.storage.close();
-    throw error;
-  }
-  const log = createLogger(config);
-  const server = await assemble({ config, log, disk, credentials, supervisor, onStuck: endByForce });
+  let log = early;
+  const start: StartServer = async (via, onQuarantined) => {
+    const startup = new StartupPort();
+    const readCredentials = (): Credentials => {
+      const read = new Credentials({ config: draft, random: new NodeRandom(), log: early });
+      startup.open(draft, read);
+      return read;
+    };
+    try {
+      // A wrong file is refused before the data directory is made, unless the certificate is to be made in there.
+      let credentials = draft.selfSigned === "true" ? undefined : readCredentials();
+      const disk = await openDisk(draft, supervisor?.diskOver(fileSystem) ?? fileSystem);
+      let config: ServerConfig;
+      try {
+        config = await configFor(disk.owner);
+        config = via === null ? config : { ...config, replicas: [config.paxosAddress], join: [via] };
+        await provideSelfSigned(config, early);
+        credentials ??= readCredentials();
+      } catch (error) {
+        await disk.storage.close();
+        throw error;
+      }
+      log = loggerFor(config);
+      const hooks = { onProgress: startup.report, beforeListen: () => startup.close(), onStuck: endByForce, onQuarantined };
+      return await assemble({ config, log, disk, credentials, supervisor, ...hooks });
+    } finally {
+      await startup.close();
+    }
+  };
+  const server = await startRejoining({ start, fileSystem, dataDir: draft.dataDir, log: early });
   process.on("uncaughtException", server.fail);
   // A server of `synod up` is not the service that systemd started.
   const reporting = supervisor === null ? reportToSystemd(server, log) : server;

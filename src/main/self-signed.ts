@@ -3,7 +3,7 @@ import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { isWildcard, splitAddress } from "../base/address.js";
-import { namesHost } from "../grpc/tls-server.js";
+import { namesHost } from "../grpc/tls-certificate.js";
 import type { CertificateFiles, ServerConfig } from "../server/config.js";
 import type { Logger } from "../server/logger.js";
 import { failureOf } from "../storage/storage-failure.js";
@@ -43,10 +43,10 @@ export async function provideSelfSigned(config: Config, log: Logger): Promise<vo
 
 function isGood({ cert, key }: CertificateFiles, hosts: readonly string[]): boolean {
   try {
-    const isFresh = expiryText("cert", readCertificates({ cert, key, ca: null }, CLIENT_SETTINGS), Date.now()) === null;
+    const isFresh = expiryText(readCertificates({ cert, key, ca: null }, CLIENT_SETTINGS).dates[0], Date.now()) === null;
     const certificate = new X509Certificate(readFileSync(cert));
     return isFresh && hosts.every((host) => namesHost(certificate, host));
   } catch {
-    return false; // it is missing, has expired, or a crash left half a pair
+    return false; // it is missing, or a crash left half a pair
   }
 }

@@ -4,11 +4,12 @@
  */
 import { CutNetwork } from "../adapters/cut-network.js";
 import { SlowDisk } from "../adapters/slow-disk.js";
-import type { ApiError } from "../api/errors.js";
-import type { TrialCall } from "../api/trial-service.js";
-import { GRPC_STATUS } from "../grpc/status.js";
+import type { ApiError } from "../api/rpc/synod-errors.js";
+import type { TrialCall } from "../api/synod/trial-service.js";
+import { GRPC_STATUS } from "../grpc/terms/status.js";
 import type { FileSystem } from "../ports/file.js";
 import type { PeerNetwork } from "../ports/peer-network.js";
+import type { Logger } from "../server/logger.js";
 
 /** Set by `synod up` for its servers, which then wait for its first message. */
 export const UP_VARIABLE = "SYNOD_UP";
@@ -21,7 +22,9 @@ export type ToServer =
   | { readonly kind: "faults"; readonly faults: Faults }
   | { readonly kind: "answer"; readonly id: number; readonly answer: Uint8Array | ApiError };
 /** A message from a server to `synod up`. */
-export type ToSupervisor = { readonly kind: "call"; readonly id: number; readonly method: string; readonly message: Uint8Array };
+export type ToSupervisor = { readonly kind: "call"; readonly id: number; readonly method: string; readonly message: Uint8Array } | Warning;
+/** A warning or an error from the server's log. */
+export type Warning = { readonly kind: "warning"; readonly code: string; readonly text: string };
 
 /** Calls that may wait for their answer at the same time; a page has one or two. */
 const CALLS_MAX = 64;
@@ -68,6 +71,18 @@ export class Supervisor {
     this.network = new CutNetwork(inner);
     this.apply(this.faults);
     return this.network;
+  }
+
+  /** Wraps `inner` so that `synod up` hears of warnings and errors. */
+  logOver(inner: Logger): Logger {
+    return {
+      log(level, code, text, fields) {
+        inner.log(level, code, text, fields);
+        if ((level === "warn" || level === "error") && process.connected) {
+          process.send?.({ kind: "warning", code, text } satisfies Warning, undefined, undefined, () => {}); // the log has it anyway
+        }
+      },
+    };
   }
 
   /** Forwards a call to `synod up`. */

@@ -1,24 +1,42 @@
 /** Opens the files that users need, so that a mistake stops the start: the root password, the keys for JWTs, the audit log. */
-import { readFileSync } from "node:fs";
+
+import { readFileSync, statSync } from "node:fs";
 import { appendFile } from "node:fs/promises";
-import { Audit } from "../api/auth/audit.js";
-import type { Jwt } from "../api/auth/jwt.js";
-import { PASSWORD_BYTES_MAX, Passwords } from "../api/auth/passwords.js";
-import type { Users } from "../api/auth/users.js";
+import type { Jwt } from "../adapters/jwt.js";
+import { NodeClock } from "../adapters/node-clock.js";
+import { NodeCrypto } from "../adapters/node-crypto.js";
+import { NodeRandom } from "../adapters/node-random.js";
+import { Audit } from "../api/rpc/audit/audit.js";
+import { PASSWORD_BYTES_MAX, Passwords } from "../api/rpc/auth/passwords.js";
+import type { UsersOptions } from "../api/rpc/auth/users.js";
 import type { ServerConfig } from "../server/config.js";
 import type { Logger } from "../server/logger.js";
-import { SettingError } from "./config/raw-settings.js";
-import { readSecretText } from "./secret-file.js";
+import { SettingError } from "../settings/raw-settings.js";
+import { readSecretText } from "../settings/secret-file.js";
+import { RootPasswordCheck } from "./root-password.js";
 
 /** `rootPasswordHash`: only for a server that may found a cluster. */
-export type UserParts = Pick<Users, "passwords" | "jwt" | "audit"> & { readonly rootPasswordHash: Uint8Array | undefined };
+export type UserParts = Pick<UsersOptions, "passwords" | "audit" | "random" | "crypto"> & {
+  readonly jwt: Jwt | null;
+  readonly rootPasswordHash: Uint8Array | undefined;
+  readonly rootPassword: RootPasswordCheck;
+};
 
 /** `isNew`: the data directory belongs to no cluster yet. Rejects with a `SettingError`, which never quotes what a file holds. */
 export async function openUserParts(config: ServerConfig, log: Logger, isNew: boolean): Promise<UserParts> {
-  const password = isNew ? await rootPasswordOf(config) : null;
-  const parts = { jwt: await jwtOf(config), audit: await auditOf(config, log), passwords: new Passwords(config.bcryptCost) };
-  const hash = password === null ? undefined : await parts.passwords.hash(password, { origin: "", isGone: () => false });
-  return { ...parts, rootPasswordHash: hash === undefined ? undefined : Buffer.from(hash) };
+  const password = isNew ? await rootPasswordOf(config) : await leftOverPasswordOf(config).catch(() => null);
+  const ports = { random: new NodeRandom(), crypto: new NodeCrypto() };
+  const passwords = new Passwords({ ...ports, clock: new NodeClock(), cost: config.bcryptCost });
+  const parts = { ...ports, passwords, jwt: await jwtOf(config), audit: await auditOf(config, log) };
+  const hash = password === null || !isNew ? undefined : await parts.passwords.hash(password, { origin: "", isGone: () => false });
+  const rootPassword = new RootPasswordCheck(password, parts.passwords, log);
+  return { ...parts, rootPassword, rootPasswordHash: hash === undefined ? undefined : Buffer.from(hash) };
+}
+
+/** After the founding the password is only compared. So its file may be gone, and a pipe is not waited for. */
+async function leftOverPasswordOf(config: ServerConfig): Promise<string | null> {
+  const { rootPassword, rootPasswordFile: path } = config;
+  return rootPassword !== null || (path !== null && statSync(path).isFile()) ? await rootPasswordOf(config) : null;
 }
 
 async function rootPasswordOf({ rootPassword, rootPasswordFile: path }: ServerConfig): Promise<string | null> {
@@ -34,9 +52,11 @@ async function jwtOf({ jwtMethod: method, jwtKey, jwtPublicKey }: ServerConfig):
   if (method === "none") {
     return null;
   }
-  const privateKey = jwtKey === null ? null : await attempt("jwt_key", () => readFileSync(jwtKey));
-  const publicKey = jwtPublicKey === null ? null : await attempt("jwt_public_key", () => readFileSync(jwtPublicKey));
-  const { Jwt } = await import("../api/auth/jwt.js");
+  const read = (setting: string, path: string) =>
+    attempt(setting, () => (method.startsWith("HS") ? readFileSync(path) : Buffer.from(readSecretText(path))));
+  const privateKey = jwtKey === null ? null : await read("jwt_key", jwtKey);
+  const publicKey = jwtPublicKey === null ? null : await read("jwt_public_key", jwtPublicKey);
+  const { Jwt } = await import("../adapters/jwt.js");
   const remedy = `one pair of keys for ${method}, without a passphrase; docs/USERS.md shows how to make it`;
   return attempt([jwtKey, jwtPublicKey].filter(Boolean).join(" with "), () => Jwt.open({ method, privateKey, publicKey }), remedy);
 }
@@ -45,7 +65,7 @@ async function jwtOf({ jwtMethod: method, jwtKey, jwtPublicKey }: ServerConfig):
 async function auditOf({ auditLog: path, auditWrites, name }: ServerConfig, log: Logger): Promise<Audit> {
   const append = path === null ? null : (lines: string) => appendFile(path, lines, { mode: 0o600 });
   await attempt("audit_log", () => append?.(""), "a file in a directory that exists, and that this user may write");
-  return new Audit({ append, server: name, wantsWrites: auditWrites === "true", log });
+  return new Audit({ append, server: name, wantsWrites: auditWrites === "true", log, clock: new NodeClock() });
 }
 
 async function attempt<T>(what: string, work: () => T | Promise<T>, remedy = "a file that this user may read"): Promise<T> {

@@ -19,12 +19,13 @@ import { DEAF } from "../kv/testing/kit.js";
 import { idOf, manage, permit, storeWith } from "../kv/testing/users.js";
 import { atLevel, levelOf } from "../paxos/terms/configuration.js";
 import { address, slot } from "../paxos/terms/ids.js";
-import { loadStore } from "../server/upkeep/load-store.js";
-import { takeOrigin } from "../server/upkeep/origin.js";
-import { applyEntries } from "../server/upkeep/replay.js";
+import { loadStore } from "../server/lifecycle/load-store.js";
+import { takeOrigin } from "../server/lifecycle/origin.js";
+import { applyEntries } from "../server/lifecycle/replay.js";
 import { hashChunk } from "../storage/snapshots/snapshot-file.js";
 import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.js";
 import { type BackupParts, openBackup, restoreBackup, writeBackup } from "./backup-file.js";
+import { restoreFounder } from "./restored-founder.js";
 
 const FILE = "/backups/b";
 const ADDRESS = address("127.0.0.1:9007");
@@ -257,4 +258,13 @@ test("a restore keeps users, hashes and the switch, and ends all tokens, also fr
     assert.deepEqual([listUsers(state.auth), state.auth.tokens.size], [listUsers(of.auth), 0]);
     await storage.close();
   }
+});
+
+test("a restore on every member ends all tokens, also without a bump", async () => {
+  const used = storeWith({});
+  manage(used, { kind: "login", user: idOf(used, "root"), passwordRevision: 2, digest: "token" });
+  const disk = newDisk();
+  await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(used, atLevel(CONFIGURATION, 10))));
+  const { store } = await restoreFounder({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS, founders: [ADDRESS], bump: 0 });
+  assert.deepEqual([used.auth.tokens.size, store.auth.tokens.size], [1, 0]);
 });

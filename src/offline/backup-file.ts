@@ -2,8 +2,9 @@
  * A backup file has the format of a snapshot file (docs/STORAGE.md §3). It is written under a temporary name, synced, renamed and read
  * back. It is verified by loading its whole state, and restored as the start of a new cluster. So is a snapshot of etcd.
  */
-import { MalformedBytes } from "../base/bytes.js";
+import { equalBytes, MalformedBytes } from "../base/bytes.js";
 import { chainHash, type Hash64, ZERO_HASH } from "../base/hash64.js";
+import { sha256 } from "../base/native.js";
 import { isBolt } from "../etcd-file/bolt-reader.js";
 import { EtcdFileRefused } from "../etcd-file/records.js";
 import type { KvStore } from "../kv/kv-store.js";
@@ -12,13 +13,24 @@ import { atLevel, type Configuration, genesisConfiguration, levelOf } from "../p
 import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO, slot } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
 import type { File, FileSystem } from "../ports/file.js";
-import type { SnapshotBase } from "../ports/snapshot-store.js";
+import type { SnapshotBase, SnapshotWriter } from "../ports/snapshot-store.js";
 import { removeIfThere } from "../storage/directory/layout.js";
 import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.js";
 import { chunksOf } from "../storage/directory/read-directory.js";
-import { hashChunk, isMarked, readContent } from "../storage/snapshots/snapshot-file.js";
+import {
+  type ChunkPlace,
+  encodeEnd,
+  encodeHead,
+  hashChunk,
+  hashChunks,
+  isMarked,
+  placeOf,
+  readContent,
+  SNAPSHOT_HEAD_BYTES,
+} from "../storage/snapshots/snapshot-file.js";
 import { DiskSnapshotWriter } from "../storage/snapshots/snapshot-writing.js";
 import { codeOf, failureOf, isForbidden, StorageFailure } from "../storage/storage-failure.js";
+import { type Copy, fileCopy, pipedCopy } from "./backup-copy.js";
 import { type OpenOptions, openEtcdSnapshot } from "./etcd-snapshot.js";
 import { copySnapshot, draw64, type Tools } from "./forced-recovery.js";
 import { recordsOfNewLife } from "./new-life.js";
@@ -29,7 +41,12 @@ import { chunksOfStore, stateOf } from "./state.js";
 export type BackupParts =
   | { readonly kind: "head"; readonly base: SnapshotBase }
   | { readonly kind: "chunk"; readonly bytes: Uint8Array }
-  | { readonly kind: "end"; readonly chunks: number; readonly bytes: number; readonly hash: Hash64 };
+  | { readonly kind: "end"; readonly chunks: number; readonly bytes: number; readonly hash: Hash64 }
+  | { readonly kind: "file"; readonly bytes: Uint8Array }
+  | { readonly kind: "fileEnd"; readonly index: number; readonly sha256: Uint8Array };
+
+/** A backup that was saved. One of a newer format came as a finished file, and only its checksum was verified. */
+export type Saved = { readonly index: number; readonly bytes: number; readonly isNewer?: boolean };
 
 export type OpenedBackup = {
   readonly kind: "synod" | "etcd";
@@ -54,8 +71,8 @@ const REMEDY_BACKUP = "Use another backup; a damaged one cannot be restored.";
 const REMEDY_PATH = "Check the path.";
 const REMEDY_RIGHTS = "Check the path, and whether this user may use it.";
 
-/** The level of a cluster that begins with a file of etcd's: the first with users. */
-const IMPORT_LEVEL = 10;
+/** The level of a cluster that begins with a file of etcd's: the first with users, or with beats if leases have used up some time. */
+const importLevel = ({ leases }: KvStore): number => (leases.beats > 0 ? 11 : 10);
 
 /** Texts for the error codes that mean a wrong path rather than a bad disk: for the backup's file, and for its directory. */
 const NO_FILE: Readonly<Record<string, string>> = {
@@ -69,36 +86,90 @@ const NO_DIRECTORY: Readonly<Record<string, string>> = {
 };
 
 /** Writes the parts to the new file `path`. Rejects with a StorageFailure, BackupBroken, or what `parts` threw; then there is no file. */
-export async function writeBackup(fileSystem: FileSystem, path: string, parts: AsyncIterable<BackupParts>): Promise<SnapshotMeta> {
+export async function writeBackup(fileSystem: FileSystem, path: string, parts: AsyncIterable<BackupParts>): Promise<Saved> {
   const { directory, name } = split(path);
   await refuseExisting(fileSystem, path);
-  let writer: DiskSnapshotWriter | null = null;
+  const site = { fileSystem, directory, nameOf: () => name, onPlaced: () => {}, onEnd: () => {} };
+  const misplaced = (error: unknown): never => {
+    throw aboutDirectory(error, directory);
+  };
+  const copy = () => fileCopy(fileSystem, directory, path).catch(misplaced);
+  return await receive(parts, copy, async (base) => {
+    const writer = await DiskSnapshotWriter.begin(site, `${name}.tmp`, base).catch(misplaced);
+    return { push: (chunk) => writer.push(chunk), finish: () => finish(fileSystem, path, writer), abort: () => writer.abort() };
+  });
+}
+
+/** Passes the bytes of the same file to `write`. Its footer follows only a complete backup, so no reader takes a broken one. */
+export async function streamBackup(write: (bytes: Uint8Array) => Promise<void>, parts: AsyncIterable<BackupParts>): Promise<Saved> {
+  return await receive(
+    parts,
+    async () => pipedCopy(write),
+    async (base) => {
+      const chunks: ChunkPlace[] = [];
+      let bytes = 0;
+      await write(encodeHead());
+      return {
+        push: async (chunk) => {
+          chunks.push(placeOf(chunk, SNAPSHOT_HEAD_BYTES + bytes));
+          bytes += chunk.length;
+          await write(chunk);
+        },
+        finish: async () => {
+          const meta = { ...base, chunks: chunks.length, bytes, hash: hashChunks(chunks.map(({ hash }) => hash)) };
+          await write(encodeEnd({ meta, chunks }, SNAPSHOT_HEAD_BYTES + bytes));
+          return meta;
+        },
+        abort: async () => {},
+      };
+    },
+  );
+}
+
+async function receive(
+  parts: AsyncIterable<BackupParts>,
+  beginCopy: () => Promise<Copy>,
+  begin: (base: SnapshotBase) => Promise<SnapshotWriter>,
+): Promise<Saved> {
+  let writer: SnapshotWriter | null = null;
+  let copy: Copy | null = null;
+  const checksum = sha256();
   const sum = { chunks: 0, bytes: 0, hash: ZERO_HASH };
   try {
     for await (const part of parts) {
-      if (part.kind === "head" && writer === null) {
-        const site = { fileSystem, directory, nameOf: () => name, onPlaced: () => {}, onEnd: () => {} };
-        writer = await DiskSnapshotWriter.begin(site, `${name}.tmp`, part.base).catch((error: unknown) => {
-          throw aboutDirectory(error, directory);
-        });
+      if (part.kind === "file" && writer === null) {
+        copy ??= await beginCopy();
+        await copy.push(part.bytes);
+        checksum.update(part.bytes);
+        sum.bytes += part.bytes.length;
+      } else if (part.kind === "fileEnd" && copy !== null) {
+        checkIntact(equalBytes(checksum.digest(), part.sha256));
+        await copy.finish(part.sha256);
+        return { index: part.index, bytes: sum.bytes, isNewer: true };
+      } else if (part.kind === "head" && (writer ?? copy) === null) {
+        writer = await begin(part.base);
       } else if (part.kind === "chunk" && writer !== null) {
         await writer.push(part.bytes);
         sum.chunks++;
         sum.bytes += part.bytes.length;
         sum.hash = chainHash(sum.hash, hashChunk(part.bytes));
       } else if (part.kind === "end" && writer !== null) {
-        if (part.chunks !== sum.chunks || part.bytes !== sum.bytes || part.hash !== sum.hash) {
-          throw new BackupBroken("The backup was corrupted in transit, and was discarded.");
-        }
-        return await finish(fileSystem, path, writer);
+        checkIntact(part.chunks === sum.chunks && part.bytes === sum.bytes && part.hash === sum.hash);
+        return await writer.finish();
       } else {
         throw new BackupBroken(`The server sent a part that does not belong here (${part.kind}).`);
       }
     }
     throw new BackupBroken("The stream ended before the backup was complete, so it was discarded.");
   } catch (error) {
-    await writer?.abort();
+    await (writer ?? copy)?.abort();
     throw error;
+  }
+}
+
+function checkIntact(isIntact: boolean): void {
+  if (!isIntact) {
+    throw new BackupBroken("The backup was corrupted in transit, and was discarded.");
   }
 }
 
@@ -150,7 +221,7 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
       const bytes = await file.size();
       if (await isBolt((position, length) => file.read(position, length))) {
         const { store, warnings } = await openEtcdSnapshot(file, options);
-        return { kind: "etcd", store, hash: store.stateHash(), level: IMPORT_LEVEL, meta: null, bytes, warnings };
+        return { kind: "etcd", store, hash: store.stateHash(), level: importLevel(store), meta: null, bytes, warnings };
       }
       const meta = await readMeta(file, path);
       const store = await stateOf(counted(chunksOf(fileSystem, path), (read) => options.onProgress?.(read, meta.bytes)));
@@ -180,8 +251,12 @@ async function readMeta(file: File, path: string): Promise<SnapshotMeta> {
     if (!(error instanceof StorageFailure) || (await isMarked(file))) {
       throw error;
     }
-    throw new StorageFailure("foreign", "this is not a backup of Synod or of etcd", { path, remedy: REMEDY_PATH, cause: error });
+    throw notABackup(path, error);
   }
+}
+
+export function notABackup(path: string, cause?: unknown): StorageFailure {
+  return new StorageFailure("foreign", "this is not a backup of Synod or of etcd", { path, remedy: REMEDY_PATH, cause });
 }
 
 /** Writes the backup's store, as it is now, as the snapshot that a new directory begins with. The store must have applied a slot. */

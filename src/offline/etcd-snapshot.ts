@@ -15,7 +15,7 @@ const SECTOR_BYTES = 512;
 const CHECKSUM_BYTES = 32;
 const BLOCK_BYTES = 4 * 1024 * 1024;
 
-const NO_CHECKSUM =
+export const NO_CHECKSUM =
   "The file has no checksum, like the member/snap/db of a stopped etcd. Such a file may be behind etcd's log, and lack the last " +
   "writes. If etcd can still run, use `etcdctl snapshot save`.";
 

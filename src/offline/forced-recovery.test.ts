@@ -14,7 +14,7 @@ import { commandsBatch } from "../paxos/terms/batch.js";
 import { genesisConfiguration, MEMBERS_MAX } from "../paxos/terms/configuration.js";
 import { address, diskId, replicaId, slot } from "../paxos/terms/ids.js";
 import type { WalRecord } from "../paxos/terms/record.js";
-import { applyEntries } from "../server/upkeep/replay.js";
+import { applyEntries } from "../server/lifecycle/replay.js";
 import { openStorage } from "../storage/storage.js";
 import type { StorageFailure } from "../storage/storage-failure.js";
 import {

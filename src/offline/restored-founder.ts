@@ -4,12 +4,16 @@
  */
 import { ByteWriter } from "../base/bytes.js";
 import { chainHash, type Hash64, hashBytes } from "../base/hash64.js";
+import { SERVER } from "../kv/auth/model.js";
 import type { KvStore } from "../kv/kv-store.js";
+import { NO_SESSION } from "../kv/model.js";
+import { BatchBuilder } from "../kv/operations/batch.js";
+import { encodeSigned } from "../kv/operations/command.js";
 import { foundersConfiguration } from "../paxos/membership/restored.js";
-import { NOOP_BATCH } from "../paxos/terms/batch.js";
+import { type Batch, commandsBatch, NOOP_BATCH } from "../paxos/terms/batch.js";
 import { type Address, slot } from "../paxos/terms/ids.js";
-import { takeOrigin } from "../server/upkeep/origin.js";
-import { applyEntries } from "../server/upkeep/replay.js";
+import { takeOrigin } from "../server/lifecycle/origin.js";
+import { applyEntries } from "../server/lifecycle/replay.js";
 import { createDirectory, refuseOccupied } from "../storage/directory/new-directory.js";
 import { StorageFailure } from "../storage/storage-failure.js";
 import { openBackup } from "./backup-file.js";
@@ -25,6 +29,8 @@ export type FounderOptions = Tools &
     readonly address: Address;
     /** All founders, this one included. */
     readonly founders: readonly Address[];
+    /** Whether the operator listed the founders. Otherwise the settings of the first start do. */
+    readonly isListed?: boolean;
     /** How far to move the revision, which also compacts the history; 0 keeps both. */
     readonly bump: number;
     /** Called as the snapshot is written. `bytesInAll` is an estimate until the last call. */
@@ -44,11 +50,11 @@ export async function restoreFounder(options: FounderOptions): Promise<RestoredF
   }
   takeOrigin(store, { trimmedConfiguration: meta?.configuration ?? null });
   // Also without a bump, so that even an empty store has a slot for its snapshot.
-  applyEntries(store, [bump > 0 ? skipRevisions({ by: bump, warning: null }) : NOOP_BATCH], [level]);
+  applyEntries(store, [bump > 0 ? skipRevisions({ by: bump, warning: null }) : endTokens(store)], [level]);
   const stateHash = store.stateHash();
   const fingerprint = chainHash(stateHash, hashBytes(new ByteWriter().u64(store.appliedSlot).u64(store.revision).finish()));
   await createDirectory({ ...options, directory: to }, async ({ diskId, createSnapshot }) => {
-    const configuration = foundersConfiguration(options.founders, options.address, diskId);
+    const configuration = foundersConfiguration(options.founders, options.address, diskId, options.isListed === true);
     const base = { index: slot(store.appliedSlot), chain: fingerprint, stateHash, configuration };
     return [
       { kind: "boot", diskId, boot: 1, start: 0 },
@@ -56,6 +62,17 @@ export async function restoreFounder(options: FounderOptions): Promise<RestoredF
     ];
   });
   return { store, fingerprint, warnings };
+}
+
+/** The old cluster may have ended some tokens since the snapshot, so all end. A bump does that by itself. */
+function endTokens({ auth }: KvStore): Batch {
+  if (auth.tokens.size === 0) {
+    return NOOP_BATCH;
+  }
+  const change = { kind: "endTokens", digests: [...auth.tokens.keys()] } as const;
+  const builder = new BatchBuilder();
+  builder.add(NO_SESSION, 0, 0, encodeSigned({ caller: SERVER, passwordStamp: 0 }, { kind: "auth", change }));
+  return commandsBatch(builder.finish());
 }
 
 async function* reported(store: KvStore, { onWritten }: FounderOptions): AsyncIterable<Uint8Array> {

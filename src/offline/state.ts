@@ -4,8 +4,8 @@ import { rulesOf } from "../base/levels.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { Store } from "../kv/store.js";
 import type { Batch } from "../paxos/terms/batch.js";
+import { loadChunks } from "../server/lifecycle/load-store.js";
 import { readForward } from "../server/requests/forwards.js";
-import { loadChunks } from "../server/upkeep/load-store.js";
 
 /** The state that the chunks of a snapshot hold. Throws a SnapshotFailure if they are not one. */
 export function stateOf(chunks: AsyncIterable<Uint8Array>): Promise<KvStore> {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
 import { FakeFailure, freePort, startFakeServer } from "../../packages/client/src/testing/fake-server.js";
-import { AdminClient } from "../cli/admin-client.js";
+import { AdminClient } from "../client/admin-client.js";
 import { gatherStatus } from "./gather.js";
 import { judge } from "./health.js";
 import { answer, type Init, paxos } from "./testing/answers.js";

@@ -14,12 +14,19 @@ export type ServerRow = {
   readonly paxosAddress: string;
   readonly replicaId: number;
 } & (
-  | { readonly status: StatusResponse; readonly error: undefined }
-  | { readonly status: undefined /** Why there is no answer. */; readonly error: string }
+  | { readonly status: StatusResponse; readonly error: undefined; readonly refusal?: undefined }
+  | { readonly status: undefined /** Why there is no status. */; readonly error: string; readonly refusal?: Refusal | undefined }
 );
 
-/** How a server is asked: the client of the command line, or the web page's. Rejects where no answer comes. */
-export type Asker = { status(options: { readonly endpoint: string }): Promise<StatusResponse> };
+/** Why a server that runs gives no status: it does not accept the caller's login, certificate or secret, or it cannot check them now. */
+export type Refusal = "refuses us" | "not ready";
+
+/** How a server is asked: the client of the command line, or the web page's. */
+export type Asker = {
+  status(options: { readonly endpoint: string }): Promise<StatusResponse>;
+  /** What a failure of `status` means. Without this, or with undefined, the server counts as silent. */
+  refusalOf?(error: unknown): Refusal | undefined;
+};
 
 /** More than any cluster has. It bounds the requests that wrong answers can cause. */
 const SERVERS_MAX = 256;
@@ -64,8 +71,14 @@ async function ask(client: Asker, endpoint: string, known: Known, refusals: Erro
     if (error instanceof Error && "code" in error && (error.code === "unauthenticated" || error.code === "permission-denied")) {
       refusals.push(error);
     }
-    return { endpoint, ...known, status: undefined, error: error instanceof Error ? error.message : String(error) };
+    const text = error instanceof Error ? error.message : String(error);
+    return { endpoint, ...known, status: undefined, error: text, refusal: client.refusalOf?.(error) };
   }
+}
+
+/** Whether the server is known to run: it gave its status, or refused to. */
+export function runs({ status, refusal }: ServerRow): boolean {
+  return status !== undefined || refusal !== undefined;
 }
 
 /** Client addresses that answers name and nobody has asked yet; a server that already answered under another name is not asked again. */
@@ -136,7 +149,7 @@ function withSilentMembers(rows: readonly ServerRow[]): ServerRow[] {
  * To avoid counting that server twice, the endpoint gets no row, and the rows of those members mention it.
  */
 function countedOnce(rows: readonly ServerRow[]): ServerRow[] {
-  const isNobodys = (row: ServerRow): boolean => row.status === undefined && row.paxosAddress === "";
+  const isNobodys = (row: ServerRow): boolean => !runs(row) && row.paxosAddress === "";
   const strays = rows.filter(isNobodys);
   if (strays.length === 0 || !rows.some((row) => row.error === NOT_HEARD)) {
     return [...rows];

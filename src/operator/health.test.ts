@@ -5,7 +5,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { MemberSchema } from "../gen/admin_pb.js";
 import type { ServerRow } from "./gather.js";
 import { judge } from "./health.js";
-import { type Init, paxos, row, silent } from "./testing/answers.js";
+import { type Init, paxos, refusing, row, silent } from "./testing/answers.js";
 
 /** The coordinator's view: replica 3 does not vote, and 2 breaks ties. */
 function without3(third: MessageInitShape<typeof MemberSchema>, changes: Omit<Init, "$typeName" | "$unknown"> = {}): ServerRow {
@@ -109,7 +109,7 @@ test("a voter whose disk takes nothing is not counted on, although it answers", 
     [state, summary, members],
     [
       "degraded",
-      "degraded: 3 of 3 servers answer, 10.0.0.2:9000 coordinates; no further server may fail",
+      "degraded: 3 of 3 servers answer, server 2 coordinates; no further server may fail",
       [
         "configuration 1 of the founding, settled: voters 1* 2 3 (* breaks ties)",
         "voter 3 (10.0.0.3:9000): its disk is full: free space there",
@@ -148,12 +148,12 @@ const downVoters = [1, 2, 3].map((id) => ({ replicaId: BigInt(id), paxosAddress:
 const VERDICTS: ReadonlyArray<
   readonly [what: string, rows: readonly ServerRow[], state: string, summary: string, notes: readonly string[]]
 > = [
-  ["all well", [row(1), row(2), row(3)], "healthy", "healthy: 3 of 3 servers answer, 10.0.0.2:9000 coordinates; 1 more may fail", []],
+  ["all well", [row(1), row(2), row(3)], "healthy", "healthy: 3 of 3 servers answer, server 2 coordinates; 1 more may fail", []],
   [
     "one down",
     [row(1, { voters: downVoters }), row(2, { voters: downVoters }), silent(3)],
     "degraded",
-    "degraded: 2 of 3 servers answer, 10.0.0.2:9000 coordinates; no further server may fail",
+    "degraded: 2 of 3 servers answer, server 2 coordinates; no further server may fail",
     ["10.0.0.3:8000: no connection"],
   ],
   [
@@ -184,14 +184,14 @@ const VERDICTS: ReadonlyArray<
     "warnings alone are healthy",
     [row(1, { warnings: ["disk is slow"] }), row(2), row(3)],
     "healthy",
-    "healthy: 3 of 3 servers answer, 10.0.0.2:9000 coordinates; 1 more may fail",
+    "healthy: 3 of 3 servers answer, server 2 coordinates; 1 more may fail",
     ["10.0.0.1:8000: warning: disk is slow"],
   ],
   [
     "a warning that is what blocks is told once",
     [row(1, { role: "replica", coordinator: "", blocked: BLOCKED, warnings: [BLOCKED, "disk is slow"] }), row(2), row(3)],
     "degraded",
-    "degraded: 3 of 3 servers answer, 10.0.0.2:9000 coordinates; 1 more may fail",
+    "degraded: 3 of 3 servers answer, server 2 coordinates; 1 more may fail",
     [`10.0.0.1:8000: ${BLOCKED}`, "10.0.0.1:8000: warning: disk is slow"],
   ],
   [
@@ -207,8 +207,37 @@ const VERDICTS: ReadonlyArray<
     "two clusters",
     [row(1, { clusterId: "c2" }), row(2), row(3)],
     "degraded",
-    "degraded: 3 of 3 servers answer, 10.0.0.2:9000 coordinates; 1 more may fail",
+    "degraded: SERVERS OF 2 DIFFERENT CLUSTERS ANSWER; 3 of 3 servers answer",
     ["the servers belong to 2 different clusters: c2, c1"],
+  ],
+  [
+    "servers that refuse only us, the coordinator among them",
+    [row(1), refusing(2), refusing(3)],
+    "healthy",
+    "healthy: 1 of 3 servers answer, 2 servers refuse us, server 2 coordinates; 1 more may fail",
+    ["10.0.0.2:8000: another secret", "10.0.0.3:8000: another secret"],
+  ],
+  [
+    "a coordinator that the others hear, and we do not",
+    [row(1), silent(2), row(3)],
+    "degraded",
+    "degraded: 2 of 3 servers answer, server 2 coordinates; 1 more may fail",
+    ["10.0.0.2:8000: no connection"],
+  ],
+  [
+    "a coordinator that is still followed, and heard no more",
+    [row(1, { live: [paxos(1), paxos(3)] }), silent(2)],
+    "blocked",
+    "blocked: 1 of 2 servers answer; no coordinator",
+    ["10.0.0.2:8000: no connection"],
+  ],
+  ["nobody lets us in", [refusing(1)], "unknown", "unknown: 1 server refuses us", ["10.0.0.1:8000: another secret"]],
+  [
+    "a secret that all know is enough, and a server that tells no key differs from none",
+    [row(1, { secretFingerprints: ["a", "b"], tokenKey: "RS256 1" }), row(2, { secretFingerprints: ["b"], tokenKey: "RS256 1" }), row(3)],
+    "healthy",
+    "healthy: 3 of 3 servers answer, server 2 coordinates; 1 more may fail",
+    [],
   ],
 ];
 

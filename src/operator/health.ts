@@ -1,12 +1,15 @@
 /** Summarises the rows of `synod status` as one sentence plus notes. It must never ask a server. */
 import type { StatusResponse } from "../gen/admin_pb.js";
-import type { ServerRow } from "./gather.js";
+import { runs, type ServerRow } from "./gather.js";
 import { upgradeLine } from "./levels.js";
-import { configurationLine, describeMember, isAble, isQuorumIn, memberNote, membersOf, promotesByItself } from "./members.js";
+import { configurationLine, describeMember, isAble, isQuorumIn, memberNote, membersOf, newestOf, promotesByItself } from "./members.js";
 
-/** `healthy`: all servers answer and agree; `degraded`: work goes on, and something is missing; `blocked`: nothing can be written. */
+/**
+ * `healthy`: all servers work and agree; `degraded`: work goes on, and something is missing; `blocked`: nothing can be written;
+ * `unknown`: the servers that run refuse the caller.
+ */
 export type Health = {
-  readonly state: "healthy" | "degraded" | "blocked";
+  readonly state: "healthy" | "degraded" | "blocked" | "unknown";
   /** One sentence for all. */
   readonly summary: string;
   /** The configuration, and notes on members that are not live voters, as the coordinator sees them. */
@@ -22,14 +25,23 @@ export const DIFFERENT_DATA = "DIFFERENT DATA";
 export function judge(rows: readonly ServerRow[]): Health {
   const answers = rows.flatMap((row) => (row.status === undefined ? [] : [row.status]));
   const notes = [...differenceNotes(rows), ...silentNotes(rows), ...blockedNotes(rows), ...warningNotes(rows)];
-  const servers = `${answers.length} of ${rows.length} ${rows.length === 1 ? "server answers" : "servers answer"}`;
+  const servers = countText(rows);
+  if (answers.length === 0 && rows.some(runs)) {
+    const state = rows.some(({ refusal }) => refusal === "not ready") ? "blocked" : "unknown";
+    return { state, summary: `${state}: ${servers}`, members: [], notes };
+  }
   if (answers.length === 0) {
     const ask = "start a server, or name a running one with --endpoints HOST:PORT";
     return { state: "blocked", summary: "blocked: no server answers", members: [], notes: [...notes, ask] };
   }
-  const coordinator = answers.find((status) => status.role === "coordinator" && status.blocked === "");
+  const coordinator = workingView(rows);
   const view = coordinator ?? newest(answers);
   const members = [...memberLines(view), ...[upgradeLine(answers)].filter((line) => line !== null)];
+  const clusters = clustersOf(rows).size;
+  if (clusters > 1) {
+    const state = coordinator === undefined ? "blocked" : "degraded";
+    return { state, summary: `${state}: SERVERS OF ${clusters} DIFFERENT CLUSTERS ANSWER; ${servers}`, members: [], notes };
+  }
   if (coordinator === undefined) {
     const { why, remedy } = obstacle(answers, view);
     return { state: "blocked", summary: `blocked: ${servers}; ${why}`, members, notes: [...notes, ...remedy] };
@@ -39,9 +51,45 @@ export function judge(rows: readonly ServerRow[]): Health {
   }
   const voters = coordinator.voters.length;
   const able = coordinator.voters.filter((voter) => isAble(coordinator, voter)).length;
-  const isWell = answers.length === rows.length && notes.length === warningNotes(rows).length && able === voters && isWhole(coordinator);
+  // A server that refuses only the caller is no fault of the cluster.
+  const isThere = ({ status, refusal, paxosAddress }: ServerRow): boolean =>
+    status !== undefined || (refusal === "refuses us" && coordinator.live.includes(paxosAddress));
+  const isQuiet = differenceNotes(rows).length + blockedNotes(rows).length === 0;
+  const isWell = rows.every(isThere) && isQuiet && able === voters && isWhole(coordinator);
   const state = isWell && !coordinator.full ? "healthy" : "degraded";
-  return { state, summary: `${state}: ${servers}, ${coordinator.paxosAddress} coordinates${spareText(coordinator)}`, members, notes };
+  return { state, summary: `${state}: ${servers}, ${coordinatorName(coordinator)} coordinates${spareText(coordinator)}`, members, notes };
+}
+
+function coordinatorName({ role, replicaId, coordinator, members }: StatusResponse): string {
+  const id = role === "coordinator" ? replicaId : newestOf(members, coordinator)?.replicaId;
+  return id ? `server ${id}` : coordinator;
+}
+
+/** The status of the working coordinator or, if that gave us none, of a server that hears it. Undefined if nothing can be written. */
+export function workingView(rows: readonly ServerRow[]): StatusResponse | undefined {
+  const answers = rows.flatMap((row) => row.status ?? []);
+  const working = answers.filter(({ blocked }) => blocked === "");
+  const hearsOne = ({ coordinator, live }: StatusResponse): boolean =>
+    live.includes(coordinator) && !answers.some(({ paxosAddress }) => paxosAddress === coordinator);
+  return working.find(({ role }) => role === "coordinator") ?? working.find(hearsOne);
+}
+
+/** The servers that answer, by the id of their cluster. */
+export function clustersOf(rows: readonly ServerRow[]): ReadonlyMap<string, readonly ServerRow[]> {
+  return groupsOf(rows, ({ status }) => (status?.clusterId ? [status.clusterId] : []));
+}
+
+/** `1 of 3 servers answer, 2 refuse us`. */
+function countText(rows: readonly ServerRow[]): string {
+  const count = (isCounted: (row: ServerRow) => boolean): number => rows.filter(isCounted).length;
+  const refusing = count(({ refusal }) => refusal === "refuses us");
+  const unready = count(({ refusal }) => refusal === "not ready");
+  const answering = count(({ status }) => status !== undefined);
+  return [
+    ...(answering > 0 ? [`${answering} of ${rows.length} ${rows.length === 1 ? "server answers" : "servers answer"}`] : []),
+    ...(refusing > 0 ? [`${refusing} ${refusing === 1 ? "server refuses" : "servers refuse"} us`] : []),
+    ...(unready > 0 ? [`${unready} ${unready === 1 ? "server runs and is" : "servers run and are"} not ready`] : []),
+  ].join(", ");
 }
 
 /** Why nothing can be written, in a few words. Adds a remedy if the servers' own messages have none. */
@@ -97,8 +145,38 @@ export function isOneDiskEnough(view: StatusResponse): boolean {
   return view.voters.some((alone) => isQuorumIn(view, (voter) => voter === alone));
 }
 
+/** Warnings of settings that should be the same on all servers, and are not. */
+export function differingSettings(rows: readonly ServerRow[]): readonly string[] {
+  return [...mixedPolicies(rows), ...differentSecrets(rows), ...differentTokens(rows)];
+}
+
+/** While the secret is being changed, servers have several. One that all know is enough. */
+function differentSecrets(rows: readonly ServerRow[]): readonly string[] {
+  const telling = rows.filter(({ status }) => status !== undefined && status.secretFingerprints.length > 0);
+  const groups = groupsOf(telling, ({ status }) => status?.secretFingerprints ?? []);
+  return telling.length === 0 || [...groups.values()].some((group) => group.length === telling.length)
+    ? []
+    : [
+        `The servers have different secrets: ${groupsText(groups)}. A secret, and a link of synod console, work only where that secret is. Copy one secret file to all servers.`,
+      ];
+}
+
+function differentTokens(rows: readonly ServerRow[]): readonly string[] {
+  const groups = groupsOf(rows, ({ status }) => (status?.tokenKey ? [status.tokenKey] : []));
+  return groups.size < 2
+    ? []
+    : [
+        `The servers check tokens with different keys: ${groupsText(groups)}. A login at one can fail at another with "invalid auth token". Give all the same jwt_method and jwt_key.`,
+      ];
+}
+
+/** `a1 at 10.0.0.1:8000; b2 at 10.0.0.2:8000, 10.0.0.3:8000`. */
+export function groupsText(groups: ReadonlyMap<string, readonly ServerRow[]>): string {
+  return [...groups].map(([value, group]) => `${value} at ${group.map(nameOf).join(", ")}`).join("; ");
+}
+
 /** A warning if only some of the servers that answer run with `quorum: majority`. */
-export function mixedPolicies(rows: readonly ServerRow[]): readonly string[] {
+function mixedPolicies(rows: readonly ServerRow[]): readonly string[] {
   const answering = rows.filter(({ status }) => status !== undefined);
   const others = answering.filter(({ status }) => status?.quorum !== "majority");
   return others.length === 0 || others.length === answering.length
@@ -150,17 +228,21 @@ function warningNotes(rows: readonly ServerRow[]): readonly string[] {
   const own = grouped(rows, ({ status }) =>
     (status?.warnings ?? []).filter((text) => text !== status?.blocked).map((text) => `warning: ${text}`),
   );
-  return [...own, ...mixedPolicies(rows).map((text) => `warning: ${text}`)];
+  return [...own, ...differingSettings(rows).map((text) => `warning: ${text}`)];
 }
 
 function grouped(rows: readonly ServerRow[], sentences: (row: ServerRow) => readonly string[]): readonly string[] {
-  const sayers = new Map<string, string[]>();
+  return [...groupsOf(rows, sentences)].map(([sentence, sayers]) => `${sayers.map(nameOf).join(", ")}: ${sentence}`);
+}
+
+function groupsOf(rows: readonly ServerRow[], keysOf: (row: ServerRow) => readonly string[]): ReadonlyMap<string, readonly ServerRow[]> {
+  const groups = new Map<string, readonly ServerRow[]>();
   for (const row of rows) {
-    for (const sentence of sentences(row)) {
-      sayers.set(sentence, [...(sayers.get(sentence) ?? []), nameOf(row)]);
+    for (const key of keysOf(row)) {
+      groups.set(key, [...(groups.get(key) ?? []), row]);
     }
   }
-  return [...sayers].map(([sentence, names]) => `${names.join(", ")}: ${sentence}`);
+  return groups;
 }
 
 /** Equal applied slots must show equal states, and all servers one cluster: anything else is damage, never lag. */
@@ -168,9 +250,9 @@ function differenceNotes(rows: readonly ServerRow[]): readonly string[] {
   // A server in quarantine is blocked by its divergence, and that note has the remedy.
   const diverged = rows.flatMap(({ status }) => (status?.divergence && status.divergence !== status.blocked ? [status.divergence] : []));
   const notes = diverged.map((text) => `${DIFFERENT_DATA}: ${text} Stop writing, and keep all data directories.`);
-  const clusters = new Set(rows.map((row) => row.status?.clusterId ?? "").filter((id) => id !== ""));
+  const clusters = clustersOf(rows);
   if (clusters.size > 1) {
-    notes.push(`the servers belong to ${clusters.size} different clusters: ${[...clusters].join(", ")}`);
+    notes.push(`the servers belong to ${clusters.size} different clusters: ${[...clusters.keys()].join(", ")}`);
   }
   const states = new Map<string, { readonly hash: string; readonly name: string }>();
   for (const row of rows) {

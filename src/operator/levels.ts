@@ -8,10 +8,17 @@ export function levelIn({ level }: StatusResponse): number {
   return level || LEVEL_MIN;
 }
 
+/** The answer of the member that knows the highest level, if that is above the cluster's: the level that an upgrade leads to. */
+export function upgradeTarget(answers: readonly StatusResponse[]): StatusResponse | undefined {
+  const level = Math.max(...answers.map(levelIn));
+  const newer = answers.filter(({ configuration, levelMax }) => configuration !== undefined && levelMax > level);
+  return newer.sort((a, b) => b.levelMax - a.levelMax)[0];
+}
+
 /** The level, and the next step while an upgrade is under way; null if no server that answers knows a higher level. */
 export function upgradeLine(answers: readonly StatusResponse[]): string | null {
   const level = Math.max(...answers.map(levelIn));
-  const view = answers.filter(({ configuration }) => configuration !== undefined).find(({ levelMax }) => levelMax > level);
+  const view = upgradeTarget(answers);
   if (view === undefined) {
     return null;
   }

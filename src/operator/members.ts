@@ -59,7 +59,11 @@ export function configurationLine(view: StatusResponse): string {
       : configuration.settled
         ? "settled"
         : `not settled: ${awaited.length === 0 ? "a quorum of its voters" : awaited.join(", ")} must have it on disk first`;
-  return `configuration ${configuration.epoch} ${where}, ${settled}: voters ${list} (${tieBreak === undefined ? "quorum majority" : "* breaks ties"})`;
+  const priorities = membersOf(view)
+    .filter(({ coordinatorPriority }) => coordinatorPriority > 0)
+    .map(({ replicaId, coordinatorPriority }) => `${coordinatorPriority} at server ${replicaId}`);
+  const preferred = priorities.length === 0 ? "" : `; coordinator_priority ${priorities.join(", ")}`;
+  return `configuration ${configuration.epoch} ${where}, ${settled}: voters ${list} (${tieBreak === undefined ? "quorum majority" : "* breaks ties"})${preferred}`;
 }
 
 /** The note and remedy for each value of `Member.disk`. */

@@ -3,7 +3,7 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import type { ServerRow } from "./gather.js";
 import { judge } from "./health.js";
-import { type Init, paxos, row, silent } from "./testing/answers.js";
+import { type Init, paxos, refusing, row, silent } from "./testing/answers.js";
 import { explain, type Verdict } from "./verdict.js";
 
 const IDS = [1, 2, 3, 4, 5];
@@ -42,6 +42,31 @@ test("too few voters: who is missing by name, that one is enough, and no advice 
   equal(urgency, "now");
   match(otherwise, /RECOVERY\.md first/);
   match(verdictOf([silent(1), silent(3), silent(4), silent(5), seen(2, [2], blocked)]).remedy, / One alone is not enough\.$/);
+});
+
+test("nobody is told to start a server that runs", () => {
+  const blocked = { role: "candidate", coordinator: "", blocked: "Only 1 of 5 voters answers" };
+  const rows = [seen(1, [1], blocked), refusing(2), seen(3, [3], blocked), silent(4), silent(5)];
+  match(verdictOf(rows).remedy, /^Start server 4 \S+ or server 5 \S+ One alone is not enough\.$/);
+  equal(verdictOf([refusing(1, "not ready"), silent(2)]).headline, "Server 1 runs, but cannot let us in now.");
+  equal(verdictOf([seen(1, IDS), ...[2, 3, 4, 5].map((id) => refusing(id))]).headline, "Servers 2, 3, 4 and 5 run, but refuse us.");
+  equal(verdictOf([...[1, 2, 3, 4].map((id) => seen(id, [1, 2, 3, 4])), refusing(5)]).headline, "Server 5 is cut off from the others.");
+});
+
+test("two clusters are told first, although each misses the other's servers", () => {
+  const { headline, remedy } = verdictOf([seen(1, [1], { clusterId: "c2" }), ...[2, 3, 4, 5].map((id) => seen(id, [2, 3, 4, 5]))]);
+  equal(headline, "Servers of 2 different clusters answer.");
+  match(remedy, /cluster c2 at 10\.0\.0\.1:8000; c1 at 10\.0\.0\.2:8000, /);
+});
+
+test("secrets and keys for tokens that differ are named with their servers", () => {
+  const warningOf = (odd: Parameters<typeof seen>[2], usual: Parameters<typeof seen>[2]): string =>
+    verdictOf(IDS.map((id) => seen(id, IDS, id === 1 ? odd : usual))).remedy;
+  match(warningOf({ secretFingerprints: ["a"] }, { secretFingerprints: ["b"] }), /different secrets: a at 10\.0\.0\.1:8000; b at /);
+  match(
+    warningOf({ tokenKey: "simple tokens" }, { tokenKey: "RS256 1" }),
+    /different keys: simple tokens at 10\.0\.0\.1:8000; RS256 1 at /,
+  );
 });
 
 const here = [1, 2, 3, 4];

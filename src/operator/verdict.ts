@@ -3,8 +3,8 @@
  * It must never ask a server, nor advise what can lose writes: a forced recovery is mentioned separately.
  */
 import type { Member, StatusResponse } from "../gen/admin_pb.js";
-import type { ServerRow } from "./gather.js";
-import { DIFFERENT_DATA, type Health, isOneDiskEnough, mixedPolicies, spareOf } from "./health.js";
+import { type Refusal, runs, type ServerRow } from "./gather.js";
+import { clustersOf, DIFFERENT_DATA, differingSettings, groupsText, type Health, isOneDiskEnough, spareOf, workingView } from "./health.js";
 import { isQuorumIn, membersOf, promotesByItself } from "./members.js";
 
 export type Verdict = {
@@ -30,15 +30,39 @@ const MAKE_ROOM = "Delete what is not needed, or raise quota_bytes on every serv
 const IF_LOST =
   "Are their disks gone for good? Read “When a majority is lost for good” in docs/RECOVERY.md first: starting over can lose writes.";
 
+const REFUSALS: Readonly<Record<Refusal, { readonly one: string; readonly many: string; readonly remedy: string }>> = {
+  "refuses us": {
+    one: "runs, but refuses us",
+    many: "run, but refuse us",
+    remedy: "Use a login or a certificate that every server accepts, or give all servers the same secret file and jwt_key.",
+  },
+  "not ready": {
+    one: "runs, but cannot let us in now",
+    many: "run, but cannot let us in now",
+    remedy: "The secret needs no quorum: run synod status or synod console as the user of a server, or with --secret-file.",
+  },
+};
+
 /** `health` is what `judge` says of `rows`. */
 export function explain(rows: readonly ServerRow[], health: Health): Verdict {
   const answers = rows.flatMap((row) => row.status ?? []);
   const differs = health.notes.find((note) => note.startsWith(DIFFERENT_DATA));
-  const coordinator = answers.find(({ role, blocked }) => role === "coordinator" && blocked === "");
+  const coordinator = workingView(rows);
   const verdict = { clients: WORKS, data: SAFE, otherwise: "" };
+  const refused = answers.length === 0 ? explainRefusal(rows) : undefined;
+  if (refused !== undefined) {
+    return { ...verdict, clients: "Not known.", urgency: "now", ...refused };
+  }
   if (answers.length === 0) {
     const remedy = `Start ${listed(rows, "or")}, or check whether this machine can reach ${rows.length === 1 ? "it" : "them"}.`;
     return { ...verdict, headline: "No server answers.", clients: "Requests fail.", remedy, urgency: "now" };
+  }
+  const clusters = clustersOf(rows);
+  if (clusters.size > 1) {
+    const headline = `Servers of ${clusters.size} different clusters answer.`;
+    const clients = "Answers depend on the server that is asked.";
+    const remedy = `Check the endpoints, and each server's data_dir: cluster ${groupsText(clusters)}. Keep all data directories.`;
+    return { ...verdict, headline, clients, data: "Each cluster has data of its own.", remedy, urgency: "now" };
   }
   if (differs !== undefined) {
     const remedy = "Stop writing, and keep the data directories of both.";
@@ -59,6 +83,17 @@ export function explain(rows: readonly ServerRow[], health: Health): Verdict {
 
 type Part = Pick<Verdict, "headline" | "remedy"> & Partial<Verdict>;
 
+/** Undefined if none of `rows` refuses. */
+function explainRefusal(rows: readonly ServerRow[]): Part | undefined {
+  const kind = rows.find(({ refusal }) => refusal !== undefined)?.refusal;
+  if (kind === undefined) {
+    return undefined;
+  }
+  const { one, many, remedy } = REFUSALS[kind];
+  const refusing = rows.filter(({ refusal }) => refusal === kind);
+  return { headline: `${about(refusing, one, many)}.`, remedy };
+}
+
 /** Explains a missing coordinator: by the missing voters, or else by a server's own message. */
 function explainBlocked(rows: readonly ServerRow[], answers: readonly StatusResponse[]): Part {
   const view = answers.reduce((best, one) => (one.decidedSlot > best.decidedSlot ? one : best));
@@ -75,10 +110,8 @@ function explainBlocked(rows: readonly ServerRow[], answers: readonly StatusResp
         }
       : { headline: "Writes and reads wait.", remedy: view.blocked };
   }
-  // A voter at whose address another replica answers has lost its disk, and cannot be started.
-  const stopped = missing.filter(
-    ({ replicaId, paxosAddress }) => !answers.some((one) => one.paxosAddress === paxosAddress && one.replicaId !== replicaId),
-  );
+  // A voter at whose address a server runs cannot be started: it is cut off, or has lost its disk.
+  const stopped = missing.filter(({ paxosAddress }) => !rows.some((row) => row.paxosAddress === paxosAddress && runs(row)));
   const alone = stopped.filter(({ replicaId }) => isEnough([replicaId]));
   const start = rows.filter(({ replicaId }) => (alone.length > 0 ? alone : stopped).some((voter) => Number(voter.replicaId) === replicaId));
   const canReturn = start.length > 0 && isEnough(stopped.map(({ replicaId }) => replicaId));
@@ -95,33 +128,35 @@ function explainBlocked(rows: readonly ServerRow[], answers: readonly StatusResp
 /** The servers with a problem, grouped by the problem. */
 type Trouble = {
   readonly silent: readonly ServerRow[];
-  /** They answer us, and the coordinator does not hear them. */
+  /** They run, and the coordinator does not hear them. */
   readonly cutOff: readonly ServerRow[];
   /** Their disks take no new values. */
   readonly unfit: readonly ServerRow[];
   /** Only we cannot reach them. */
   readonly unreached: readonly ServerRow[];
+  readonly refusing: readonly ServerRow[];
   /** They lack the newest slots, and vote once they have them. */
   readonly behind: readonly Member[];
 };
 
-/** `view`: what the coordinator says. */
+/** `view`: what the coordinator says, or a server that hears it. */
 function troubleOf(rows: readonly ServerRow[], view: StatusResponse): Trouble {
   const members = membersOf(view);
   const heard = new Set([view.replicaId, ...[...members, ...view.voters].flatMap(({ live, replicaId }) => (live ? [replicaId] : []))]);
   const isHeard = ({ replicaId }: ServerRow): boolean => heard.has(BigInt(replicaId));
   const isUnfit = ({ replicaId }: ServerRow): boolean => members.some((one) => Number(one.replicaId) === replicaId && one.disk !== "");
   return {
-    silent: rows.filter((row) => row.status === undefined && !isHeard(row)),
-    cutOff: rows.filter((row) => row.status !== undefined && !isHeard(row)),
+    silent: rows.filter((row) => !runs(row) && !isHeard(row)),
+    cutOff: rows.filter((row) => runs(row) && !isHeard(row) && (row.status !== undefined || row.replicaId !== 0)),
     unfit: rows.filter((row) => isHeard(row) && isUnfit(row)),
-    unreached: rows.filter((row) => row.status === undefined && isHeard(row)),
+    unreached: rows.filter((row) => !runs(row) && isHeard(row)),
+    refusing: rows.filter((row) => row.refusal !== undefined),
     behind: members.filter(({ kind, electable, live }) => kind === "observer" && electable && live && promotesByItself(view)),
   };
 }
 
 /** Explains the worst problem; undefined if there is none. */
-function explainTrouble({ silent, cutOff, unfit, unreached, behind }: Trouble, urgency: Verdict["urgency"]): Part | undefined {
+function explainTrouble({ silent, cutOff, unfit, unreached, refusing, behind }: Trouble, urgency: Verdict["urgency"]): Part | undefined {
   if (silent.length > 0) {
     const headline = `${about(silent, "does not answer", "do not answer")}. Clients notice nothing.`;
     const after = silent.length === 1 ? "It catches up by itself." : "They catch up by themselves.";
@@ -140,6 +175,10 @@ function explainTrouble({ silent, cutOff, unfit, unreached, behind }: Trouble, u
     const headline = `${about(unreached, "does not answer", "do not answer")} here, but the others hear ${unreached.length === 1 ? "it" : "them"}.`;
     return { headline, remedy: `Check whether this machine can reach ${listed(unreached, "and")}.`, urgency: "later" };
   }
+  const refused = explainRefusal(refusing);
+  if (refused !== undefined) {
+    return { ...refused, urgency: "later" };
+  }
   if (behind.length > 0) {
     const headline = `${about(behind, "catches up, and then votes", "catch up, and then vote")} again. Clients notice nothing.`;
     return { headline, remedy: "", urgency: "none" };
@@ -154,7 +193,7 @@ function explainWarnings(rows: readonly ServerRow[], { state }: Health, view: St
     return { headline: `The data fills ${percent(share)} of its quota.`, clients, remedy: MAKE_ROOM, urgency: "later" };
   }
   const said = rows.flatMap(({ status }) => [...(status?.warnings ?? []), ...(status?.blocked ? [status.blocked] : [])]);
-  const [warning = ""] = [...said, ...mixedPolicies(rows)];
+  const [warning = ""] = [...said, ...differingSettings(rows)];
   if (warning !== "") {
     return { headline: "The cluster works, and a server warns.", remedy: warning, urgency: "later" };
   }
@@ -181,10 +220,12 @@ function percent(share: number): string {
   return share > 0 && share < 1 / PERCENT ? "less than 1 %" : `${Math.round(share * PERCENT)} %`;
 }
 
-/** "Servers 1 and 4 do not answer", for a headline. */
-function about(some: ReadonlyArray<{ readonly replicaId: number | bigint }>, one: string, many: string): string {
+/** "Servers 1 and 4 do not answer", for a headline. A server whose id is not known goes by its address. */
+function about(some: ReadonlyArray<ServerRow | Member>, one: string, many: string): string {
   const names = joined(
-    some.map(({ replicaId }) => String(replicaId)),
+    some.map((server) =>
+      Number(server.replicaId) === 0 && "endpoint" in server ? server.endpoint || server.paxosAddress : String(server.replicaId),
+    ),
     "and",
   );
   return some.length === 1 ? `Server ${names} ${one}` : `Servers ${names} ${many}`;

@@ -58,6 +58,7 @@ const KINDS: Readonly<Record<Message["kind"], boolean>> = {
   snapshotAck: false,
   pin: false,
   pinAck: false,
+  priority: false,
 };
 
 /** How much longer n1 waits until it stands: it heard, while its disk was empty, how far n2 of `lineage` knows its log, and was given its identity then. */

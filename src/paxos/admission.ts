@@ -53,6 +53,7 @@ const SENDERS: Readonly<Record<Message["kind"], Sender>> = {
   settleAck: "member",
   pin: "member",
   pinAck: "member",
+  priority: "member",
   change: "member",
   changeReply: "member",
   handover: "owner",

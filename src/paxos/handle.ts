@@ -5,15 +5,16 @@ import { forgetQuestion, onChunkStored, onSnapshotLoaded, onSnapshotTaken, tickC
 import { onCheckpoint } from "./liveness/checkpoint.js";
 import { onNominate, scheduleFirstNomination, tickElection } from "./liveness/election.js";
 import { voidGrantOfGone } from "./liveness/grant.js";
-import { beginHandover } from "./liveness/handover.js";
 import { informEager, tickCoordinator } from "./liveness/office.js";
-import { sendPing } from "./liveness/ping.js";
+import { informOne, sendPing } from "./liveness/ping.js";
+import { handOverAsAsked, tickPriority, withdraw } from "./liveness/priority.js";
 import { onRead, onReadCancel, tickReads, voidRounds } from "./liveness/read-index.js";
 import { hastenResend, tickResend } from "./liveness/resend.js";
 import { tickAutopilot } from "./membership/autopilot.js";
 import { onChangeRequest, pumpChanges } from "./membership/change-requests.js";
-import { greet, HELLO_MS, sayHello, tryFound } from "./membership/founding.js";
+import { forgetDeadFounders, greet, HELLO_MS, sayHello, tryFound } from "./membership/founding.js";
 import { askToJoin } from "./membership/joining.js";
+import { askCaller, forgetCallers } from "./membership/lone-founder.js";
 import { tickMoving } from "./membership/moving.js";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.js";
 import { persistDecided } from "./membership/settling.js";
@@ -66,10 +67,14 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
       return persistDecided(state, out);
     case "inform":
       return informEager(state, out);
+    case "informOne":
+      return informOne(state, out, event.address);
     case "clockGap":
       return voidRounds(state);
     case "handover":
-      return beginHandover(state, out, { successor: event.successor, asked: true });
+      return handOverAsAsked(state, out, event.successor);
+    case "withdraw":
+      return withdraw(state, out);
     case "nominate":
       return onNominate(state, out);
     case "change":
@@ -96,6 +101,7 @@ function onStart(state: ReplicaState, out: Outbox, durable: ReplicaState["durabl
   const { start, startBefore, promised } = durable;
   state.beginning = { start, startBefore, held: highestHeld(durable), promised };
   state.highestRound = promised.round;
+  state.founding.startedAt = state.now;
   state.nextPingAt = state.now;
   state.nextHelloAt = state.now + micros(HELLO_MS);
   recoverLog(state, out); // a restored founder has one before it has an identity
@@ -122,8 +128,11 @@ function onTick(state: ReplicaState, out: Outbox): void {
     askToJoin(state, out, allPeers(state));
     tellFounding(state, out);
     forgetStrangers(state, out);
+    forgetCallers(state, out);
   }
   if (!hasIdentity(state)) {
+    forgetDeadFounders(state);
+    tryFound(state, out);
     return;
   }
   if (state.now >= state.nextPingAt) {
@@ -136,6 +145,7 @@ function onTick(state: ReplicaState, out: Outbox): void {
   tickCoordinator(state, out);
   tickMoving(state, out);
   tickAutopilot(state, out);
+  tickPriority(state, out);
   tickReads(state, out);
   tickCatchUp(state, out);
   pumpChanges(state, out);
@@ -183,6 +193,8 @@ function onConnected(state: ReplicaState, out: Outbox, address: Address): void {
     if (hasIdentity(state) && peer.replica === UNASSIGNED && peer.hello !== null) {
       answerNewServer(state, out, peer, peer.hello); // its Hello came before there was a stream to answer on
     }
+  } else {
+    askCaller(state, out, address);
   }
 }
 
@@ -191,5 +203,6 @@ function onPeerGone(state: ReplicaState, address: Address): void {
   if (peer !== undefined && !peer.gone) {
     peer.gone = true; // a repeated report must not restart the wait before our nomination
     voidGrantOfGone(state, peer);
+    forgetDeadFounders(state);
   }
 }

@@ -1,15 +1,18 @@
 /** Routes a peer's message to its handler, once admission.ts has admitted it. */
+import { mayBeSameAddress } from "../base/address.js";
 import { unreachable } from "../base/assert.js";
 import { refusalOf } from "./admission.js";
 import { onCatchUp, onCatchUpReply, onSnapshotChunk, onSnapshotOffer, onSnapshotRequest } from "./liveness/catch-up.js";
 import { answerCandidate, notePromise, onHandover, onPrepareRefused } from "./liveness/election.js";
 import { renewGrant } from "./liveness/grant.js";
 import { onPing, onPong } from "./liveness/ping-handlers.js";
+import { onPriority } from "./liveness/priority.js";
 import { onReadIndex, onReadIndexReply } from "./liveness/read-index.js";
 import { noteAccepted, onFailing } from "./liveness/resend.js";
 import { onChange, onChangeReply, pumpChanges } from "./membership/change-requests.js";
 import { onGenesis, onGenesisAck, onHello } from "./membership/founding.js";
 import { onJoin, onJoinReply } from "./membership/joining.js";
+import { foundsAlone, isCall, onCallerHello, onCallerReply } from "./membership/lone-founder.js";
 import { hearSettled } from "./membership/reconfiguration.js";
 import { onSettleAck } from "./membership/settling.js";
 import { admitStranger } from "./membership/strangers.js";
@@ -18,6 +21,7 @@ import { onPropose } from "./safety/acceptor.js";
 import { onPromise } from "./safety/candidate.js";
 import { onReminder } from "./safety/disk-memory.js";
 import { onInform } from "./safety/learner.js";
+import { hasIdentity } from "./safety/peers.js";
 import { stepDownIfBelow } from "./safety/proposer.js";
 import { refuse } from "./safety/refusals.js";
 import { onAccepted } from "./safety/tally.js";
@@ -27,19 +31,13 @@ import type { Header, Message, Nack } from "./terms/message.js";
 import { notice, type Outbox } from "./terms/outbox.js";
 import type { Peer, ReplicaState } from "./terms/state.js";
 
+type Received = { readonly address: Address; readonly header: Header; readonly message: Message };
+
 /** Handles a message. Returns false if it is refused, in which case it has no consequences. */
-export function onReceive(
-  state: ReplicaState,
-  out: Outbox,
-  { address, header, message }: { address: Address; header: Header; message: Message },
-): boolean {
+export function onReceive(state: ReplicaState, out: Outbox, { address, header, message }: Received): boolean {
   const peer = state.peers.get(address) ?? (message.kind === "hello" ? admitStranger(state, out, address, header) : undefined);
   if (peer === undefined) {
-    if (state.options.join.length > 0) {
-      return false; // a member of the cluster that we are joining; the roster will introduce it
-    }
-    notice(state, out, "warn", "unlisted-peer", `${address} speaks to this server, but is not in its list of replicas: check both lists.`);
-    return false;
+    return onUnknownSender(state, out, { address, header, message });
   }
   peer.lastHeard = state.now;
   peer.gone = false;
@@ -50,6 +48,25 @@ export function onReceive(
   }
   dispatch(state, out, { peer, header, message });
   return true;
+}
+
+/** Only a lone founder listens to a server that is no peer. */
+function onUnknownSender(state: ReplicaState, out: Outbox, { address, header, message }: Received): boolean {
+  if (isCall(state, address, header)) {
+    if (message.kind === "hello") {
+      onCallerHello(state, out, address, { header, hello: message });
+    } else if (message.kind === "joinReply") {
+      onCallerReply(state, out, address, message);
+    }
+    return message.kind === "hello" || message.kind === "joinReply";
+  }
+  // A joining server gets to know the members from the roster, and a lone one hears new servers once it has founded its cluster.
+  if (state.options.join.length === 0 && (hasIdentity(state) || !foundsAlone(state))) {
+    const alike = state.options.list.find((listed) => mayBeSameAddress(listed, address));
+    const remedy = alike === undefined ? "check both lists" : `if it is ${alike}, spell it in the same way on every server`;
+    notice(state, out, "warn", "unlisted-peer", `${address} speaks to this server, but is not in its list of replicas: ${remedy}.`);
+  }
+  return false;
 }
 
 function dispatch(state: ReplicaState, out: Outbox, { peer, header, message }: { peer: Peer; header: Header; message: Message }): void {
@@ -92,6 +109,8 @@ function dispatch(state: ReplicaState, out: Outbox, { peer, header, message }: {
       return onReadIndexReply(state, out, peer, message);
     case "handover":
       return onHandover(state, out, message);
+    case "priority":
+      return onPriority(peer, message);
     case "genesis":
       return onGenesis(state, out, peer, message);
     case "genesisAck":

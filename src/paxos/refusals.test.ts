@@ -21,7 +21,7 @@ import { acquainted, DISK1, HELLO, hear, IDENTITY, LINEAGE, N1, N2, newServer } 
 /** Everything that n2 can say with a ballot or a round in it. */
 function sayings(bears: Ballot): readonly Message[] {
   const inform = { ballot: bears, decided: SLOT_ZERO, chain: NOOP_BATCH.digest };
-  const coordinator = { inform, wantGrant: true, hardMs: 0, settling: null };
+  const coordinator = { inform, wantGrant: true, settling: null };
   return [
     { kind: "prepare", ballot: bears, from: slot(1), handoverOf: null },
     { kind: "propose", ballot: bears, slot: slot(1), batch: NOOP_BATCH, inform },
@@ -41,7 +41,6 @@ function tellings(round: number): readonly Message[] {
     ballot: ballot(0, 0),
     okFor: true,
     granting: null,
-    hardMs: 0,
     decided,
     hears: [],
     disk: "ok",

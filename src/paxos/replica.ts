@@ -43,6 +43,7 @@ export { createReplica, type ReplicaOptions, type ReplicaState } from "./terms/s
 export { fullDisksSentence } from "./views/disks.js";
 export { smallestMemory } from "./views/memory.js";
 export { riskSentence } from "./views/risk.js";
+export { awaitsVote, isListedAt, unconnectedVoters } from "./views/standing.js";
 export { blockedSentence, type ReplicaStatus, statusOf } from "./views/status.js";
 
 /** Advances the replica by one event. `event.now` never goes back. Throws AssertionFailure where an invariant does not hold. */

@@ -4,6 +4,7 @@
  */
 
 import { LEVEL_MAX, rulesOf } from "../base/levels.js";
+import { PRIORITY_MAX } from "../paxos/terms/message.js";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -86,6 +87,11 @@ export const SETTING_TABLE = {
   ),
   join: text("addresses", "127.0.0.1:9000", "to join a running cluster: my_paxos of some of its servers (needs an empty data_dir)"),
   electable: choice(["true", "false"], "true", "if false, a new server is a learner until you run: synod member promote"),
+  foundingWaitMs: number(
+    "duration",
+    [0, 1000, HOUR],
+    "how long an empty server that lists only itself waits for a call from its former cluster; synod up: 0",
+  ),
   forceNewCluster: choice(["true", "false"], "false", "after the quorum is lost for good: make this server the only member; acts once"),
   name: text("name", "node1", "name of this server in lists of members; default: my_paxos"),
   clientListen: text("addresses", "127.0.0.1:8000", "addresses or unix://PATH to listen on for clients; my_addr is then only advertised"),
@@ -94,6 +100,7 @@ export const SETTING_TABLE = {
   metricsListen: text("addresses", "127.0.0.1:8100", "addresses that serve only /metrics and health checks, without TLS"),
   metricsTlsListen: text("addresses", "127.0.0.1:8101", "like metrics_listen, but with the TLS and the client certificates of my_addr"),
   clientUrls: text("addresses", "http://localhost:8000", "URLs that this server lists for itself in etcd's MemberList; default: my_addr"),
+  peerUrls: text("addresses", "https://db1:9000", "how etcd's MemberList spells members; all get the scheme of the first"),
   allowedHosts: text(
     "addresses",
     "synod.example.org",
@@ -101,6 +108,7 @@ export const SETTING_TABLE = {
   ),
   failRate: number("ratio", [0, 0, 1], "for tests: share of messages that this server refuses or ignores"),
   dataDir: text("path", "./synod-data/one", "directory for the log and the snapshots"),
+  dataLayout: choice(["flat", "member"], "flat", "where a new data_dir keeps its files; member: in that folder, as etcd does"),
   secretFile: text("path", "/etc/synod/secret", "file with the secret that all servers of the cluster share; made if it is missing"),
   cert: text("path", "/etc/synod/cert.pem", "certificate of this server for clients, PEM: turns on TLS on my_addr (with key)"),
   key: text("path", "/etc/synod/key.pem", "private key of cert, PEM"),
@@ -190,8 +198,9 @@ export const SETTING_TABLE = {
     "majority: any majority serves, as in etcd (default with etcd's flags); shrinking: dead servers lose their vote",
   ),
   removeAfterMs: number("duration", [0, 5000, HOUR], "quorum shrinking: a server that is down loses its vote after this time; 0: never"),
-  stableMs: number("duration", [0, 3000, HOUR], "a server that is back gets its vote after this time"),
+  stableMs: number("duration", [0, 3000, HOUR], "quorum shrinking: a server that is back gets its vote after this time"),
   minVoters: number("count", [1, 1, REPLICAS_MAX], "quorum shrinking: minimum number of voters that remove_after_ms leaves"),
+  coordinatorPriority: number("count", [0, 0, PRIORITY_MAX], "the coordinator hands over to a voter with a higher number that keeps up"),
   maxConnections: number("count", [1, 10_000, 1_000_000], "maximum number of client connections; the limit of open files may allow less"),
   maxConcurrentStreams: number("count", [1, 65_536, 2 ** 32 - 1], "calls that one client connection may have open; further ones wait"),
   idleTimeoutMs: number("duration", [0, 0, 7 * DAY], "idle timeout of client connections; 0: none until max_connections is reached"),
@@ -262,6 +271,8 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly metricsTlsListen: readonly ListenAddress[];
   /** The URLs of this server in its own answers to MemberList. Without any, it lists `clientAddress`, as the other servers do. */
   readonly clientUrls: readonly string[];
+  /** Peer URLs as the operator wrote them, that of this server first. */
+  readonly peerUrls: readonly string[];
   /** Further names by which browsers may ask: `host` or `host:port`, in lower case. */
   readonly allowedHosts: readonly string[];
   /** This server's name in the list of replicas: an element of `replicas`. */

@@ -131,6 +131,7 @@ class Swarm {
       clock: { nowMicros: () => this.now },
       random: randomOf(() => this.nonces++), // successive: the ids of Forwards of different lives do meet
       meter: new RequestMeter(new TestClock()),
+      read: (waiter) => void waiter.answer(), // the earliest that a forwarded reply may count
       recorder: { proposing: () => {} },
       notices: { unreadable: (peer) => assert(false, `${peer} sends what can be read`) },
       driver: {
@@ -138,8 +139,10 @@ class Swarm {
           return canPropose();
         },
         deliver: (event) => {
-          assert(event.kind === "propose", "nothing else is asked of the replica");
-          this.proposed.push(event.batch.payload);
+          if (event.kind !== "informOne") {
+            assert(event.kind === "propose", "nothing else is asked of the replica");
+            this.proposed.push(event.batch.payload);
+          }
         },
         send: (to, message) => {
           assert(message.kind === "forward" || message.kind === "forwardReply", "nothing else is sent");

@@ -1,5 +1,6 @@
 /** The options of a server: settings, clock, network and disk, the recovered state, and callbacks for its end. Types only. */
 import type { KvStore, Restore } from "../kv/kv-store.js";
+import type { LeaseTiming } from "../kv/leases/beats.js";
 import type { Durable } from "../paxos/terms/record.js";
 import type { Clock } from "../ports/clock.js";
 import type { PeerNetwork } from "../ports/peer-network.js";
@@ -19,6 +20,10 @@ export type ServerOptions = {
   readonly trace: Trace | null;
   /** Whether the cluster is a local one, which finishes an upgrade by itself when a request needs the new level. Default: false. */
   readonly finishesUpgrade?: boolean;
+  /** The most work applied in one turn of the event loop. The simulator lowers it, since its logs are short. Default: TURN_UNITS. */
+  readonly turnUnits?: number;
+  /** The simulator scales it, for all servers alike. Default: LEASE_TIMING. */
+  readonly leaseTiming?: LeaseTiming | undefined;
   /** If this server founds a cluster, it begins with users enabled and this hash for root (PROTOCOL §5.5). Otherwise it is ignored. */
   readonly rootPasswordHash?: Uint8Array | undefined;
   /** The state that recovery read from the log, with its boot raised and synced. */
@@ -29,6 +34,8 @@ export type ServerOptions = {
   readonly restore: () => Restore;
   /** The server was removed from the cluster and ends soon: clients should turn to others. Called at most once. */
   readonly onLeaving: () => void;
+  /** The replica is in quarantine, and requests are refused. Called at most once. */
+  readonly onQuarantined?: () => void;
   /** The disk hangs on close, so the process must be killed. Called at most once. */
   readonly onStuck: () => void;
   /** The server has ended by itself, with this exit status. Called once. */

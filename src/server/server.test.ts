@@ -7,8 +7,8 @@ import { rulesOf } from "../base/levels.js";
 import { utf8Encode } from "../base/utf8.js";
 import { OPEN_END } from "../kv/model.js";
 import { encodePlainPut } from "../kv/operations/command.js";
+import { commandBytesMax } from "./requests/admission.js";
 import { ANSWER_BYTES_A_TURN } from "./requests/reads.js";
-import { commandBytesMax } from "./server.js";
 import { isKept } from "./testing/is-kept.js";
 
 test("three servers found a cluster; each takes writes and reads what the others wrote", async () => {

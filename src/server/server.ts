@@ -1,26 +1,24 @@
 /**
- * One server above the I/O line: the replica, the state machine and everything between them, given a log, a network and clocks.
+ * One server below the I/O line: the replica, the state machine and everything between them, given a log, a network and clocks.
  * The simulator runs exactly this.
  * It must not know sockets, files or the process it runs in; it reports a fatal error once, and does nothing after that.
  *
  * The path of a write, from top to bottom: `submit` queues it, `onTurnEnd` makes the queue one batch and has the replica propose it,
  * `onEffect` is told when the batch is decided, `onApplied` that it is applied. The queue answers the call in between.
  */
+
 import { unreachable } from "../base/assert.js";
-import { LEVEL_MAX, LEVEL_MIN, type LevelRules, lowestLevel, rulesOf } from "../base/levels.js";
+import { LEVEL_MIN, rulesOf } from "../base/levels.js";
 import { seedPrng } from "../base/prng.js";
 import { MICROS_A_MILLI } from "../base/time.js";
 import { type Caller, NOBODY } from "../kv/auth/model.js";
-import { stampOf } from "../kv/auth/rights.js";
 import type { KvStore } from "../kv/kv-store.js";
-import { type Command, encodeCommand, encodeSigned, levelOfCommand } from "../kv/operations/command.js";
+import type { Command } from "../kv/operations/command.js";
 import {
   blockedSentence,
   CHECKPOINT_SLOTS,
   configurationAt,
   createReplica,
-  currentLevel,
-  hasIdentity,
   type ReplicaState,
   type ReplicaStatus,
   riskSentence,
@@ -29,10 +27,14 @@ import {
 import { levelOf } from "../paxos/terms/configuration.js";
 import { type Address, type ClusterId, type Lineage, NO_CLUSTER, type ReplicaId, type Slot } from "../paxos/terms/ids.js";
 import type { MembershipChange } from "../paxos/terms/message.js";
+import { durableDecided } from "../paxos/terms/record.js";
+import type { Clock } from "../ports/clock.js";
 import { drawSeed } from "./draws.js";
+import { Knowledge } from "./knowledge.js";
 import { Leases } from "./lease/leases.js";
 import { Departure } from "./lifecycle/departure.js";
 import { Lifecycle } from "./lifecycle/lifecycle.js";
+import { takeOrigin } from "./lifecycle/origin.js";
 import { until } from "./lifecycle/waiting.js";
 import { Applier } from "./loop/applier.js";
 import { EventRing } from "./loop/event-ring.js";
@@ -44,44 +46,34 @@ import { replicaOptions } from "./loop/replica-options.js";
 import { bufferBytes } from "./memory.js";
 import { type Observation, RequestMeter } from "./meters/request-meter.js";
 import { WorkMeter } from "./meters/work-meter.js";
+import { DiskMonitor } from "./monitors/disk-monitor.js";
+import { MemberNews } from "./monitors/member-news.js";
+import { MemoryMonitor } from "./monitors/memory-monitor.js";
+import { Notices } from "./monitors/notices.js";
+import { QuotaMonitor } from "./monitors/quota-monitor.js";
 import { Happenings } from "./recording/happenings.js";
 import { Recorder } from "./recording/recorder.js";
-import { Arena } from "./requests/arena.js";
+import { Admission, commandBytesMax } from "./requests/admission.js";
 import { type ChangeOutcome, Changes } from "./requests/changes.js";
 import { whatIsMissing } from "./requests/explain.js";
-import { reachLevel } from "./requests/level-gate.js";
 import { Proposals } from "./requests/proposals.js";
 import { Reads, type ReadWaiter } from "./requests/reads.js";
-import { checkAtDoor, SecondLooks } from "./requests/rights-gate.js";
 import { RightsNews } from "./requests/rights-news.js";
 import { StoreError } from "./requests/store-error.js";
 import type { WriteNumber, WriteWaiter } from "./requests/write.js";
 import { WRITES_WAITING_BYTES_MAX, type WriteQueue } from "./requests/write-queue.js";
 import type { ServerOptions } from "./server-options.js";
+import { Backup } from "./snapshots/backup.js";
+import { LogSender } from "./snapshots/log-sender.js";
+import { Snapshots } from "./snapshots/snapshots.js";
 import type { ServerCounts, ServerStatus } from "./status.js";
-import { Backup } from "./upkeep/backup.js";
-import { DiskWatch } from "./upkeep/disk-watch.js";
 import { Housekeeping } from "./upkeep/housekeeping.js";
-import { LogSender } from "./upkeep/log-sender.js";
-import { MemberNews } from "./upkeep/member-news.js";
-import { MemoryWatch } from "./upkeep/memory-watch.js";
-import { Notices } from "./upkeep/notices.js";
-import { takeOrigin } from "./upkeep/origin.js";
-import { QuotaWatch } from "./upkeep/quota-watch.js";
 import { Reclaimer } from "./upkeep/reclaimer.js";
 import { Retention } from "./upkeep/retention.js";
-import { Snapshots } from "./upkeep/snapshots.js";
 import { WATCHERS_BYTES_MAX, WatchHub } from "./watch/watch-hub.js";
 
-/** The largest command that fits, alone, in a batch and in a Forward. */
-export function commandBytesMax({ batchBytesMax }: LevelRules): number {
-  return batchBytesMax - 1024;
-}
-
-/** The lowest level that takes a command of this size. */
-function levelOfSize(bytes: number): number | undefined {
-  return lowestLevel((rules) => bytes <= commandBytesMax(rules));
-}
+/** A pause in the writes that is worth a sync of its own for the decided slot. */
+const REST_MS = 1000;
 
 export type Identity = {
   readonly clusterId: ClusterId;
@@ -94,9 +86,10 @@ export class Server {
   /** Renewals, and how much time leases have left. Grants and revokes are writes. */
   readonly leases: Leases;
   private readonly options: Omit<ServerOptions, "store">;
+  readonly clock: Clock;
   private readonly startedAt: number;
   readonly life: Lifecycle;
-  private readonly arena = new Arena();
+  readonly knowledge: Knowledge;
   private readonly driver: ReplicaDriver;
   private readonly meter: RequestMeter;
   private readonly work: WorkMeter;
@@ -108,16 +101,16 @@ export class Server {
   readonly watches: WatchHub;
   /** Changes of users, for those who must end a stream or write a log. */
   readonly rights: RightsNews;
-  private readonly secondLooks = new SecondLooks(this);
+  private readonly admission: Admission;
   private readonly changes: Changes;
   private readonly intake: Intake;
   private readonly snapshots: Snapshots;
   private readonly logSender: LogSender;
   private readonly housekeeping: Housekeeping;
   private readonly reclaimer: Reclaimer;
-  private readonly disk: DiskWatch;
-  private readonly quota: QuotaWatch;
-  private readonly memory: MemoryWatch;
+  private readonly disk: DiskMonitor;
+  private readonly quota: QuotaMonitor;
+  private readonly memory: MemoryMonitor;
   private readonly retention: Retention;
   private readonly notices: Notices;
   private readonly memberNews: MemberNews;
@@ -134,6 +127,7 @@ export class Server {
   /** Only the applier may keep `store`, so that its memory is freed when a snapshot replaces it. */
   constructor({ store, ...given }: ServerOptions) {
     const { config, clock, random, storage } = given;
+    this.clock = clock;
     this.startedAt = clock.nowMicros();
     this.meter = new RequestMeter(clock);
     this.work = new WorkMeter(clock);
@@ -160,7 +154,7 @@ export class Server {
     const waitingBytesMax = bufferBytes(config.maxMemoryBytes, 1 / 32, WRITES_WAITING_BYTES_MAX);
     this.notices = new Notices({ ...loop, blocked: () => blockedSentence(replica), risk: () => riskSentence(replica) });
     this.memberNews = new MemberNews({ ...loop, replica });
-    this.proposals = new Proposals({ ...loop, notices: this.notices, caps, waitingBytesMax });
+    this.proposals = new Proposals({ ...loop, notices: this.notices, caps, waitingBytesMax, read: (waiter) => this.read(waiter) });
     this.writes = this.proposals.writes;
     this.rights = new RightsNews(store.auth);
     // After a restart without a quorum, stale reads and watches must not find the rights from before the change.
@@ -184,27 +178,35 @@ export class Server {
       applier: this.applier,
     });
     this.reads = new Reads(this.driver, this.applier, this.meter);
+    this.knowledge = new Knowledge({
+      server: this,
+      replica,
+      applier: this.applier,
+      cutOffMs: config.requestTimeoutMs,
+      obstacle: () => this.obstacle(),
+    });
     this.changes = new Changes(loop);
     const parts = { ...loop, proposals: this.proposals, writes: this.writes, applier: this.applier, reads: this.reads };
     this.leases = new Leases({ ...parts, pingMs: config.pingMs, notices: this.notices });
     const failRate = new FailRate(config.failRate, seedPrng(drawSeed(random)));
     this.intake = new Intake({ ...parts, leases: this.leases, notices: this.notices, failRate });
-    this.memory = new MemoryWatch(parts);
+    this.memory = new MemoryMonitor(parts);
     this.snapshots = new Snapshots({ ...parts, memory: this.memory, failAll: (why) => this.failAll(why) });
     this.logSender = new LogSender(parts);
     this.retention = new Retention({ ...parts, memory: this.memory });
     const isNew = given.durable.clusterId === NO_CLUSTER;
     this.housekeeping = new Housekeeping({ ...parts, memory: this.memory, retention: this.retention, isNew });
     this.reclaimer = new Reclaimer(this.life, this.applier);
-    this.disk = new DiskWatch(parts);
-    this.quota = new QuotaWatch(parts);
+    this.disk = new DiskMonitor(parts);
+    this.admission = new Admission({ ...parts, disk: this.disk, memory: this.memory, changes: this.changes, server: this });
+    this.quota = new QuotaMonitor(parts);
     this.departure = new Departure({ ...parts, changes: this.changes, endWatches: (why) => this.endWatches(why) });
     this.pulse = new Pulse({
       ...parts,
       pingMs: config.pingMs,
       onTick: () => this.onTick(),
       hasChores: () => this.writes.hasWork || this.leases.hasWork || this.memory.isFilling,
-      hasRequests: () => this.writes.waiting + this.reads.count > 0,
+      hasRequests: () => this.writes.waiting + this.reads.count + this.knowledge.count > 0,
     });
   }
 
@@ -213,6 +215,7 @@ export class Server {
     const { config } = this.options;
     this.life.advance("running");
     this.life.guard(() => this.driver.deliver({ kind: "start", durable: this.options.durable }));
+    this.life.guard(() => this.knowledge.onStarted());
     this.happenings.add(this.identity === null ? `A server without data started at ${config.paxosAddress}.` : "This server started.");
     this.pulse.start();
     await this.options.network.start([...this.driver.replica.peers.keys()], this.intake);
@@ -225,41 +228,7 @@ export class Server {
    * session; else the write runs under this server's own. The rights of `caller` are checked when the command is applied.
    */
   submit(command: Command, waiter: WriteWaiter, number?: WriteNumber, caller: Caller = NOBODY): void {
-    if (!this.life.serves) {
-      waiter.fail(this.life.absence());
-      return;
-    }
-    const { refusal } = this.disk;
-    const shortage =
-      refusal === null ? this.memory.refusalOf(command) : new StoreError("no-space", "not-applied", `${refusal} Nothing was written.`);
-    if (shortage !== null) {
-      waiter.fail(shortage);
-      return;
-    }
-    const { store } = this;
-    const level = currentLevel(this.driver.replica);
-    const encoded =
-      caller !== NOBODY && (rulesOf(level).hasUsers || command.kind === "auth")
-        ? encodeSigned({ caller, passwordStamp: stampOf(store.auth, caller) }, command, this.arena.take)
-        : encodeCommand(command, this.arena.take);
-    const levelBySize = levelOfSize(encoded.length);
-    if (levelBySize === undefined) {
-      const text = `The write takes ${encoded.length} bytes, at most ${commandBytesMax(rulesOf(LEVEL_MAX))} are allowed. Nothing was written.`;
-      waiter.fail(new StoreError("too-large", "not-applied", text));
-      return;
-    }
-    const needed = level === LEVEL_MAX ? level : Math.max(levelBySize, levelOfCommand(command));
-    if (store.auth.isEnabled && checkAtDoor(store, caller, command, number) !== undefined) {
-      this.secondLooks.take({ encoded, caller, number, waiter }, () => this.writes.submit(encoded, waiter, number));
-    } else if (needed <= level) {
-      this.writes.submit(encoded, waiter, number);
-    } else if (hasIdentity(this.driver.replica)) {
-      const gate = { finishesUpgrade: this.options.finishesUpgrade === true, clock: this.options.clock, changes: this.changes };
-      const submit = (): void => (this.serves ? this.writes.submit(encoded, waiter, number) : waiter.fail(this.life.absence()));
-      void reachLevel(gate, { needed, level }, waiter, () => this.life.guard(submit));
-    } else {
-      waiter.fail(new StoreError("unavailable", "not-applied", whatIsMissing(this.replicaStatus())));
-    }
+    this.admission.submit(command, waiter, number, caller);
   }
 
   /** The event loop's turn ends: its writes become one batch, or go to the coordinator; its reads share one round. */
@@ -312,7 +281,8 @@ export class Server {
         this.endWatches("This server was removed from its cluster.");
         return this.options.onLeaving();
       case "quarantined":
-        return this.onQuarantined(effect.text);
+        this.onQuarantined(effect.text);
+        return this.options.onQuarantined?.();
       case "halt":
         this.options.log.log("fatal", "halted", effect.text);
         return void this.departure.halt(effect.text);
@@ -326,6 +296,7 @@ export class Server {
     this.meter.mark(this.writes.waiting);
     this.recorder.applied(slot);
     const units = this.watches.onApplied();
+    this.knowledge.onApplied();
     this.reads.onApplied(slot);
     this.leases.onApplied();
     if (slot % CHECKPOINT_SLOTS === 0 && !this.store.busy) {
@@ -338,6 +309,20 @@ export class Server {
   /** Whether requests are taken: not before the start, after the end, or in quarantine. */
   get serves(): boolean {
     return this.life.serves;
+  }
+
+  /** Whether a restart is of no use: the server takes requests, or loads a state and will then. */
+  get isAlive(): boolean {
+    return this.life.serves || this.applier.isDropped;
+  }
+
+  /** Why no quorum can answer this server now; null if nothing is known to stand in the way. */
+  private obstacle(): string | null {
+    if (!this.life.serves) {
+      return this.life.absence().message;
+    }
+    const status = this.replicaStatus();
+    return status.blocked === null && status.coordinator !== null ? null : whatIsMissing(status);
   }
 
   // --- reads --------------------------------------------------------------------------------------------------------
@@ -367,8 +352,8 @@ export class Server {
   }
 
   /** Opens the current state for streaming. If called from `ReadWaiter.answer`, it includes every write acknowledged before that read. */
-  openBackup(): Backup {
-    return new Backup(this.store, this.driver.replica);
+  openBackup(withBeats = true): Backup {
+    return new Backup(this.store, this.driver.replica, withBeats);
   }
 
   // --- the cluster --------------------------------------------------------------------------------------------------
@@ -384,7 +369,7 @@ export class Server {
 
   /** For how long this server has known no coordinator: 0 while it knows one, and infinite until it knows its first. */
   get withoutCoordinatorMs(): number {
-    return this.coordinatorLostAt === null ? 0 : (this.options.clock.nowMicros() - this.coordinatorLostAt) / MICROS_A_MILLI;
+    return this.coordinatorLostAt === null ? 0 : (this.clock.nowMicros() - this.coordinatorLostAt) / MICROS_A_MILLI;
   }
 
   /** The coordinator this server follows, its own address included. */
@@ -406,7 +391,7 @@ export class Server {
 
   /** Whether this server sees `address` coordinate, within the time given. */
   async waitForCoordinator(address: Address, withinMs: number): Promise<boolean> {
-    await until(this.options.clock, () => this.coordinator === address || this.life.phase === "ended", withinMs);
+    await until(this.clock, () => this.coordinator === address || this.life.phase === "ended", withinMs);
     return this.coordinator === address;
   }
 
@@ -422,7 +407,7 @@ export class Server {
     const fields = { coordinator: coordinator ?? "", round: ballot.round, replica: ballot.replica };
     this.options.log.log("info", "coordination", `The coordinator is ${who}.`, fields);
     if (coordinator === null) {
-      this.coordinatorLostAt ??= this.options.clock.nowMicros();
+      this.coordinatorLostAt ??= this.clock.nowMicros();
     } else {
       this.coordinatorLostAt = null;
       this.work.onCoordinator(coordinator);
@@ -430,6 +415,7 @@ export class Server {
     this.proposals.onCoordination(coordinator, active);
     this.housekeeping.onCoordination(active);
     this.leases.onCoordination(coordinator, active);
+    this.knowledge.tick();
   }
 
   /** Whether long-lived streams are accepted. */
@@ -441,7 +427,7 @@ export class Server {
 
   /** The current time on the clock that deadlines use, in microseconds. */
   nowMicros(): number {
-    return this.options.clock.nowMicros();
+    return this.clock.nowMicros();
   }
 
   /** The replica itself, for checkers that watch a simulated cluster; it is read by nobody else and changed by nobody. */
@@ -468,7 +454,7 @@ export class Server {
       stateHash: this.store.busy || this.applier.isDropped ? null : this.store.stateHash(),
       diskBytes: storage.diskBytes(),
       uptimeMs: Math.floor((this.nowMicros() - this.startedAt) / MICROS_A_MILLI),
-      blocked: this.unreadable ?? (replica.blocked === null ? null : (refusals[0] ?? replica.blocked)),
+      blocked: this.unreadable ?? this.knowledge.lackOf("own-log") ?? (replica.blocked === null ? null : (refusals[0] ?? replica.blocked)),
       warnings: [
         ...refusals,
         ...config.warnings,
@@ -509,7 +495,9 @@ export class Server {
       this.driver.deliver({ kind: "eager", isEager: this.watches.isWatched });
     }
     this.driver.deliver({ kind: "tick" });
-    const isCutOff = Math.min(this.withoutCoordinatorMs, (now - this.startedAt) / MICROS_A_MILLI) >= this.options.config.requestTimeoutMs;
+    this.keepDecidedAtRest();
+    this.knowledge.tick();
+    const { isCutOff } = this.knowledge;
     this.reads.expire(now, () => `The read was not answered in time: ${missing()}`, isCutOff);
     if (this.disk.refusal !== null) {
       this.writes.refuseUnsent(this.disk.refusal);
@@ -527,6 +515,14 @@ export class Server {
     }
     this.meter.mark(this.writes.waiting);
     this.work.look(now, this.applier, this.driver.replica.peers, this.driver.replica.stalled);
+  }
+
+  /** The decided slot reaches the disk with the next write. Without one, a restart that finds no quorum would not show the last. */
+  private keepDecidedAtRest(): void {
+    const { now, decided, decidedAt, durable } = this.driver.replica;
+    if (decided > durableDecided(durable) && now - decidedAt >= REST_MS * MICROS_A_MILLI && this.disk.refusal === null) {
+      this.driver.deliver({ kind: "keepDecided" });
+    }
   }
 
   /** Hands over, lets running requests end, syncs, closes. */
@@ -565,6 +561,7 @@ export class Server {
     const error = new StoreError("unavailable", "not-applied", why);
     this.leases.failAll(error);
     this.reads.failAll(error);
+    this.knowledge.review();
     this.endWatches(why);
   }
 

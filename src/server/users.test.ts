@@ -10,6 +10,7 @@ import { bytes } from "../kv/testing/kit.js";
 import { addUser, idOf, outcomeOf, permit, settingUp } from "../kv/testing/users.js";
 import type { ServerConfig } from "./config.js";
 import { WRITES_WAITING_BYTES_MAX } from "./requests/write-queue.js";
+import { Backup } from "./snapshots/backup.js";
 import { Watcher } from "./watch/watcher.js";
 
 const PUT: Command = { kind: "put", key: bytes("a"), value: bytes("v") };
@@ -99,6 +100,7 @@ test("a server that restarts without a quorum knows the last change of rights th
   }
   for (const i of [0, 1, 2]) {
     await cluster.start(i);
+    await cluster.until(() => cluster.server(i).knowledge.has("own-log"));
     equal(cluster.server(i).store.auth.isEnabled, true);
     cluster.kill(i);
   }
@@ -163,6 +165,24 @@ test("a root password at one founder leaves no open moment at any, even if the f
   for (const i of [0, 1, 2].filter((one) => one !== first)) {
     deepEqual([await early[i]?.(), hashAt(cluster, i), cluster.server(i).store.revision], ["user-empty", bytes("first"), 1]);
   }
+});
+
+test("a backup holds the first hash of root's password only while that is the password", async () => {
+  const { cluster } = await foundedWithPassword();
+  await cluster.until(() => cluster.coordinator() !== undefined);
+  const hashesInBackup = (): boolean[] => {
+    const { store, replicaState } = cluster.server(0);
+    const backup = new Backup(store, replicaState);
+    const parts: Uint8Array[] = [];
+    while (!backup.done) {
+      parts.push(backup.next(1e9) ?? new Uint8Array());
+    }
+    const file = Buffer.concat([...parts, backup.fileEnd(1)]);
+    return ["first", "second"].map((hash) => file.includes(hash));
+  };
+  deepEqual(hashesInBackup(), [true, false]);
+  equal(await manage(cluster, 0, { kind: "changePassword", name: "root", passwordHash: bytes("second") }), "ok");
+  deepEqual(hashesInBackup(), [false, true]);
 });
 
 test("a restart with a root password, or without one, changes nothing", async () => {

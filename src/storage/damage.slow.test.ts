@@ -153,9 +153,7 @@ test("a damaged body before later data names the slots that could be fetched aga
     inode.rot(at + 110, 1);
     assert.ok(failure instanceof StorageFailure);
     assert.match(failure.message, new RegExp(`byte ${at}`));
-    const repairable = header.holdsState
-      ? []
-      : [{ offset: at, first: header.first, last: header.last, promised: header.promised, hardMs: 0 }];
+    const repairable = header.holdsState ? [] : [{ offset: at, first: header.first, last: header.last, promised: header.promised }];
     assert.deepEqual(failure.damaged, repairable);
     checked += repairable.length;
   }

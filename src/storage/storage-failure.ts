@@ -26,7 +26,6 @@ export type DamagedRange = {
   readonly first: Slot;
   readonly last: Slot;
   readonly promised: Ballot;
-  readonly hardMs: number;
 };
 
 export type StorageFailureOptions = {

@@ -376,16 +376,14 @@ async function put(disk: TestDisk, name: string, text: string): Promise<void> {
   await writeAt(file, 0, utf8Encode(text));
 }
 
-test("a directory with other files is refused and left as it is", async () => {
+test("other files do not prevent a start, and are left as they are", async () => {
   const disk = new TestDisk();
   await put(disk, "photo.jpg", "x");
   await put(disk, "lost+found", "");
-  await assert.rejects(openStorage(worldParts(disk, 1).options), isFailure("foreign", /photo\.jpg/));
-  assert.deepEqual([...(await names(disk))].sort(), ["lost+found", "photo.jpg"]);
-  const empty = new TestDisk();
-  await put(empty, "lost+found", "");
-  await put(empty, ".synod_secret", "");
-  assert.equal((await openWorld(empty, 1)).storage.isNew, true);
+  const { storage } = await openWorld(disk, 1);
+  assert.equal(storage.isNew, true);
+  assert.match(storage.warnings.join(), /other files, such as photo\.jpg/);
+  assert.deepEqual((await names(disk)).filter((name) => /photo|lost/.test(name)).sort(), ["lost+found", "photo.jpg"]);
 });
 
 test("a later format is refused by name", async () => {

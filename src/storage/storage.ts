@@ -205,7 +205,10 @@ async function clearLeftovers(settings: Settings, inventory: Extract<Inventory, 
   for (const name of inventory.leftovers) {
     await fileSystem.remove(pathIn(directory, name));
   }
-  return { state: emptyDurable(diskId(toHex(random.bytes(16)))), log: null, snapshot: null, warnings: [] };
+  const warnings = inventory.foreign
+    .slice(0, 1)
+    .map((name) => `${directory} holds no store, but other files, such as ${name}. They are left alone.`);
+  return { state: emptyDurable(diskId(toHex(random.bytes(16)))), log: null, snapshot: null, warnings };
 }
 
 async function recover(settings: Settings, inventory: Extract<Inventory, { kind: "ours" }>): Promise<Beginning> {

@@ -12,8 +12,8 @@ describe("bad days under a majority quorum", { concurrency: true }, () => {
     test(name, async () => {
       const row = BAD_DAYS.find((one) => one.name === name) ?? assert.fail(`no row ${name}`);
       const folder = mkdtempSync(join(tmpdir(), "synod-days-"));
-      const { servedPercent, lost } = await runTrial(row, synodUnder("majority"), folder);
-      assert.ok(servedPercent > 0, `the store serves; its logs are in ${folder}`);
+      const { isBlocked, servedPercent, lost } = await runTrial(row, synodUnder("majority"), folder);
+      assert.ok(!isBlocked && servedPercent > 0, `the store serves; its logs are in ${folder}`);
       assert.equal(lost, 0, `acknowledged writes that are lost; the logs are in ${folder}`);
       rmSync(folder, { recursive: true });
     });

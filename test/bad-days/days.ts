@@ -1,8 +1,9 @@
 /** The rows of `npm run bad-days`. Every store goes through the same steps, while one client writes all day. */
 import { SmallDisk } from "../campaign/disks.js";
+import { runProgram } from "../support/processes.js";
 import { pause } from "../support/wait.js";
 import type { Day } from "./day.js";
-import { delayDisk, NameServer, slowLinks, throttle } from "./faults.js";
+import { delayDisk, flood, NameServer, slowLinks, throttle } from "./faults.js";
 
 /** Longer than a shrinking quorum takes to drop a dead voter. */
 const LONG_MS = 12_000;
@@ -10,11 +11,16 @@ const LONG_MS = 12_000;
 const AFTER_MS = 5000;
 const DURING_MS = 20_000;
 const DISK_MS = 3000;
+/** The first is below every timeout, and each is at most about half as long again: a timeout that adapts to them keeps growing. */
+const STALLS_MS = [400, 500, 700, 1000, 1500, 2300, 3500];
+/** Patient calls begin these times after the loss of the quorum. Go's client uses up its retries in 5 s if it is refused at once. */
+const PATIENT_AFTER_MS = [3000, 7000];
+const OUTAGE_MS = 15_000;
 
 export type BadDay = {
   readonly name: string;
-  /** Whether it needs network and mount namespaces of its own, or the right to trace the servers. */
-  readonly needs?: "namespaces" | "strace";
+  /** Whether it needs network and mount namespaces of its own, the right to trace the servers, or etcd's own client. */
+  readonly needs?: "namespaces" | "strace" | "etcdctl";
   /** The servers are named in the order that `Day.found` gives: `leader`, then the followers. */
   readonly steps: (day: Day) => Promise<void>;
 };
@@ -41,6 +47,13 @@ async function starve(day: Day, runMs: number, periodMs: number): Promise<void> 
   await day.found();
   using _ = throttle(day.servers.cluster.servers, runMs, periodMs);
   await day.watch(DURING_MS);
+}
+
+/** Whether the command succeeds at that server. */
+async function askPatiently(day: Day, index: number, afterMs: number, command: readonly string[]): Promise<boolean> {
+  await pause(afterMs);
+  const flags = [`--endpoints=${day.servers.endpoint(index)}`, "--command-timeout=45s"];
+  return (await runProgram(day.contender.etcdctl, [...flags, ...command])).status === 0;
 }
 
 export const BAD_DAYS: readonly BadDay[] = [
@@ -187,6 +200,69 @@ export const BAD_DAYS: readonly BadDay[] = [
           isServing = await day.awaitAnswer();
         }
       });
+    },
+  },
+  {
+    name: "first-member-wiped",
+    async steps(day) {
+      await day.found({ grows: true });
+      await day.wipe(0);
+      await day.watch(2 * AFTER_MS, async () => {
+        await day.servers.leader(); // before that, etcd too can found a second store, which would excuse Synod's
+        day.start(0);
+        day.avoided.delete(0);
+      });
+    },
+  },
+  {
+    name: "rolling-replacement",
+    async steps(day) {
+      const { leader, first, second } = await day.found();
+      await day.watchThrough(AFTER_MS, async () => (await day.replace(first)) && (await day.replace(second)) && day.replace(leader));
+    },
+  },
+  {
+    name: "stalling-leader",
+    async steps(day) {
+      const { leader } = await day.found();
+      day.avoided.add(leader);
+      await day.watchThrough(AFTER_MS, async () => {
+        for (const stallMs of STALLS_MS) {
+          day.servers.pause(leader);
+          await pause(stallMs);
+          day.servers.resume(leader);
+          await pause(500);
+        }
+        day.servers.pause(leader);
+        return true;
+      });
+    },
+  },
+  {
+    name: "overload",
+    async steps(day) {
+      await day.found();
+      const term = await day.term();
+      await day.watchThrough(0, () => flood(day.servers.endpoints, DURING_MS).then(() => true));
+      day.note({ elections: (await day.term()) - term });
+    },
+  },
+  {
+    name: "patient-client",
+    needs: "etcdctl",
+    async steps(day) {
+      const { leader, first, second } = await day.found();
+      day.avoided.add(second);
+      await day.kill(leader, first);
+      const asked = PATIENT_AFTER_MS.flatMap((afterMs) => [
+        askPatiently(day, second, afterMs, ["get", "patient"]),
+        askPatiently(day, second, afterMs, ["put", "patient", "yes"]),
+      ]);
+      await pause(OUTAGE_MS);
+      day.start(leader, first);
+      day.avoided.delete(second);
+      await day.watch(1000);
+      day.note({ servedPercent: (100 * (await Promise.all(asked)).filter(Boolean).length) / asked.length });
     },
   },
 ];

@@ -5,10 +5,12 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { constants, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { KV } from "../../src/gen/etcd/rpc_pb.js";
+import { ApiCalls } from "../support/api-client.js";
 import { ending, startProgram } from "../support/processes.js";
 import { Relay } from "../support/relay.js";
 import type { ServerProcess } from "../support/server-process.js";
-import { until } from "../support/wait.js";
+import { pause, until } from "../support/wait.js";
 
 /** Why this machine cannot delay a disk, or null. The probe attaches to a process that is not its child, as `delayDisk` does. */
 export function whyNoStrace(): string | null {
@@ -61,6 +63,29 @@ export function throttle(servers: readonly ServerProcess[], runMs: number, perio
       signalAll("SIGCONT");
     },
   };
+}
+
+const FLOOD = { writers: 192, valueBytes: 100_000, deadlineMs: 10_000, refusedPauseMs: 50 };
+/** Half of the default quota: a fast machine must not run into that. */
+const FLOOD_PUTS_MAX = 10_000;
+
+/** Many writers put large values through all servers, each as fast as it is answered, for `forMs` at most. */
+export async function flood(endpoints: readonly string[], forMs: number): Promise<void> {
+  const calls = new ApiCalls(endpoints);
+  const value = Buffer.alloc(FLOOD.valueBytes, "flood");
+  const endsAt = performance.now() + forMs;
+  let puts = 0;
+  const write = async (writer: number): Promise<void> => {
+    while (performance.now() < endsAt && puts < FLOOD_PUTS_MAX) {
+      if ((await calls.call(writer, KV.method.put, { key: Buffer.from(`flood/${writer}`), value }, FLOOD.deadlineMs)) === null) {
+        await pause(FLOOD.refusedPauseMs);
+      } else {
+        puts++;
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: FLOOD.writers }, (_, writer) => write(writer)));
+  calls.close();
 }
 
 /** Puts a relay before each address that delays all bytes by `delayMs` in each direction. Returns the relays' addresses. */

@@ -1,126 +1,116 @@
 /** `npm run bad-days`: plays each row on etcd and on Synod under both quorums. Exits with 1 if `majority` is worse than etcd in a row. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { etcdToCompare } from "../support/etcd.js";
 import { fail, flagsOf, numberOf } from "../support/flags.js";
 import { measuredSynod } from "../support/measured.js";
-import { MACHINE_TEXT, tableOf, writeFigures } from "../support/page.js";
+import { MACHINE_TEXT } from "../support/page.js";
 import { ROOT } from "../support/processes.js";
-import { eachOf, pause } from "../support/wait.js";
+import { toolOf } from "../support/snapshots.js";
 import type { Contender } from "./day.js";
 import { BAD_DAYS, type BadDay } from "./days.js";
-import { compare, type Outcome, outcomeText } from "./outcome.js";
+import { type Outcome, outcomeText } from "./outcome.js";
+import { type Measurement, merge, pageOf, STORES, verdictsOn, writeResults } from "./results.js";
 import { obstacleTo, runTrial, synodUnder } from "./trial.js";
 
-/** Trials begin this far apart, because starting servers is most of their work. */
-const STAGGER_MS = 3000;
 const HELP = `Usage: npm run bad-days -- [ROW ...] [options]
 
-  --only STORES   some of etcd, majority and shrinking, separated by commas
-  --jobs N        trials at the same time; default 6
-  --keep          keep the servers' logs and data even if all is well
-  --write         write the table to docs/BAD-DAYS.md
+  --only STORES    some of etcd, majority and shrinking, separated by commas
+  --runs N         how often each row is played on each store; default 3
+  --checkout DIR   play the Synod that is built there; default this one
+  --keep           keep the servers' logs and data even if all is well
+  --write          replace the rows and stores that were played in docs/BAD-DAYS.md
 
 Rows: ${BAD_DAYS.map(({ name }) => name).join(", ")}`;
 
 const flag = { type: "boolean", default: false } as const;
-const only = { type: "string", default: "etcd,majority,shrinking" } as const;
-const options = { only, jobs: { type: "string", default: "6" }, keep: flag, write: flag, help: flag } as const;
+const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
+const options = { only: text(STORES.join()), runs: text("3"), checkout: text(ROOT), keep: flag, write: flag, help: flag };
 const { values, positionals } = flagsOf(() => parseArgs({ options, allowPositionals: true }), "npm run bad-days -- --help");
 if (values.help) {
   console.log(HELP);
   process.exit(0);
 }
-const jobs = numberOf("jobs", values.jobs, { min: 1, max: 64, isWhole: true });
-const picked = positionals.map((word) => BAD_DAYS.find(({ name }) => name === word) ?? fail(`no row is called ${word}\n\n${HELP}`));
-const names = values.only.split(",");
-const etcd = names.includes("etcd") ? etcdToCompare() : null;
-const contenders = names.flatMap((name): readonly Contender[] => {
+const runs = numberOf("runs", values.runs, { min: 1, max: 99, isWhole: true });
+const picked = [...new Set(positionals)].map(
+  (word) => BAD_DAYS.find(({ name }) => name === word) ?? fail(`no row is called ${word}\n\n${HELP}`),
+);
+const rows = picked.length > 0 ? picked : BAD_DAYS;
+const stores = [...new Set(values.only.split(","))].map(
+  (word) => STORES.find((store) => store === word) ?? fail(`--only ${word}: give etcd, majority or shrinking`),
+);
+const synod = flagsOf(() => measuredSynod(resolve(values.checkout)), "--checkout with the folder of a built clone");
+const etcd = stores.includes("etcd") || rows.some(({ needs }) => needs === "etcdctl") ? etcdToCompare() : null;
+const etcdctl = etcd === null ? "etcdctl" : toolOf(etcd.program, "etcdctl");
+const contenders = stores.flatMap((name): readonly Contender[] => {
   if (name === "etcd") {
-    return etcd === null ? [] : [{ name, kind: "etcd", program: [etcd.program] }];
+    return etcd === null ? [] : [{ name, kind: "etcd", program: [etcd.program], etcdctl }];
   }
-  return name === "majority" || name === "shrinking" ? [synodUnder(name)] : fail(`--only ${name}: give etcd, majority or shrinking`);
+  return [synodUnder(name, synod.program, etcdctl)];
 });
-
 const folder = mkdtempSync(join(tmpdir(), "synod-days-"));
-const outcomes = new Map<string, Outcome>();
-const remarks: string[] = [];
-let trials = 0;
-let lastBegun = Promise.resolve();
 
-async function play(row: BadDay, contender: Contender): Promise<void> {
-  const myTurn = lastBegun;
-  lastBegun = myTurn.then(() => pause(STAGGER_MS));
-  await myTurn;
-  const trial = `${row.name} on ${contender.name}`;
-  outcomes.delete(trial);
+async function play(row: BadDay, contender: Contender, run: number): Promise<Outcome | null> {
+  const files = join(folder, `${row.name}-${contender.name}-${run}`);
   try {
-    const outcome = await runTrial(row, contender, join(folder, `${++trials}-${row.name}-${contender.name}`));
-    outcomes.set(trial, outcome);
-    console.error(`${trial}: ${outcomeText(outcome)}`);
+    const outcome = await runTrial(row, contender, files);
+    console.error(`${row.name} on ${contender.name}, run ${run}: ${outcomeText(outcome)}`);
+    if (!values.keep && outcome.lost === 0) {
+      removeData(files);
+    }
+    return outcome;
   } catch (error) {
     console.error((error as Error).message);
     process.exitCode = 1;
+    return null;
   }
 }
 
-function verdictOn({ name }: BadDay): ReturnType<typeof compare> | "" {
-  const [ours, theirs] = ["majority", "etcd"].map((store) => outcomes.get(`${name} on ${store}`));
-  return ours === undefined || theirs === undefined ? "" : compare(ours, theirs);
+/** A trial can leave gigabytes. Its logs stay. */
+function removeData(files: string): void {
+  for (const name of readdirSync(files, { recursive: true, encoding: "utf8" }).filter((path) => /\/server-\d+$/.test(path))) {
+    rmSync(join(files, name), { recursive: true });
+  }
 }
 
-function cellOf(row: BadDay, contender: Contender): string {
-  const outcome = outcomes.get(`${row.name} on ${contender.name}`);
-  return outcome === undefined ? "**could not be played**" : outcomeText(outcome);
+/** One trial at a time. The stores take turns, so that a slow minute of the machine does not hit only one of them. */
+async function measure(row: BadDay): Promise<readonly Measurement[]> {
+  const played = contenders.map((contender) => ({ contender, outcomes: [] as (Outcome | null)[] }));
+  for (let run = 1; run <= runs; run++) {
+    for (const { contender, outcomes } of played) {
+      outcomes.push(await play(row, contender, run));
+    }
+  }
+  return played.map(({ contender, outcomes }) => ({
+    row: row.name,
+    store: contender.name,
+    version: contender.kind === "etcd" ? (etcd?.version ?? "") : synod.commit,
+    machine: MACHINE_TEXT,
+    runs: outcomes,
+  }));
 }
 
-const rows = (picked.length > 0 ? picked : BAD_DAYS).filter((row) => {
-  const obstacle = obstacleTo(row);
+let results: readonly Measurement[] = [];
+const skipped: string[] = [];
+for (const row of rows) {
+  const obstacle = obstacleTo(row, etcdctl);
   if (obstacle !== null) {
-    remarks.push(`SKIPPED ${row.name}: ${obstacle}`);
+    skipped.push(`SKIPPED ${row.name}: ${obstacle}`);
+    continue;
   }
-  return obstacle === null;
-});
-if (values.write && (rows.length < BAD_DAYS.length || contenders.length < 3)) {
-  fail(["--write needs all rows on all three stores", ...remarks].join("\n"));
+  results = merge(results, await measure(row));
+  if (values.write) {
+    writeResults(results); // after each row, so that an interrupted run keeps what it has finished
+  }
 }
-await eachOf(
-  rows.flatMap((row) => contenders.map((contender) => ({ row, contender }))),
-  jobs,
-  ({ row, contender }) => play(row, contender),
-);
-for (const row of rows.filter((one) => jobs > 1 && verdictOn(one) === "slower")) {
-  const pair = contenders.filter(({ name }) => name !== "shrinking");
-  const before = pair.map((contender) => `${contender.name} had ${cellOf(row, contender)}`);
-  remarks.push(`${row.name} was played again, alone. Beside other trials ${before.join("; ")}.`);
-  await eachOf(pair, 1, (contender) => play(row, contender));
-}
-
-const worse = rows.filter((row) => ["slower", "failed"].includes(verdictOn(row)));
-const { commit } = measuredSynod(ROOT);
-const table = tableOf(
-  ["row", ...contenders.map(({ name, kind }) => (kind === "etcd" ? `etcd ${etcd?.version}` : `Synod, \`${name}\``))],
-  rows.map((row) => [row.name, ...contenders.map((contender) => cellOf(row, contender))]),
-);
-const compared = rows.filter((row) => verdictOn(row) !== "").length;
-const which = worse.length === 0 ? "" : `: ${worse.map(({ name }) => name).join(", ")}`;
-const page = [
-  `Each cell has the calls served, the longest gap, and the acknowledged writes that were lost.\nSynod ${commit}. ${MACHINE_TEXT}`,
-  table,
-  ...remarks,
-  `Under \`majority\`, Synod is worse than etcd in ${worse.length} of ${compared} rows compared${which}.`,
-].join("\n\n");
-console.log(`\n${page}`);
-if (values.write) {
-  writeFigures("BAD-DAYS", "bad days", page);
-}
-if (worse.length > 0) {
+console.log(["", pageOf(results), ...skipped].join("\n\n"));
+if ([...verdictsOn(results).values()].some((verdict) => verdict !== "")) {
   process.exitCode = 1;
 }
 if (values.keep || process.exitCode === 1) {
-  console.error(`The servers' logs and data are in ${folder}`);
+  console.error(`The servers' logs are in ${folder}`);
 } else {
   rmSync(folder, { recursive: true });
 }

@@ -1,7 +1,7 @@
 /** The figures of a bad day, from made-up calls, and the verdict on them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compare, serviceOf } from "./outcome.js";
+import { serviceOf, summaryOf, worseIn } from "./outcome.js";
 
 const answered = (sentAt: number, answeredAt: number) => ({ sentAt, answeredAt });
 
@@ -18,12 +18,27 @@ test("a late answer to a call from before the fault is not service", () => {
   assert.equal(serviceOf([answered(0, 110), { sentAt: 200 }], 100, 1000).servedPercent, 0);
 });
 
-test("a lost write or a blocked store is never noise", () => {
-  const etcd = { servedPercent: 100, gapMs: 1500, lost: 0 };
-  assert.equal(compare({ servedPercent: 91, gapMs: 3400, lost: 0 }, etcd), "no worse");
-  assert.equal(compare({ ...etcd, gapMs: 3600 }, etcd), "slower");
-  assert.equal(compare({ ...etcd, servedPercent: 89 }, etcd), "slower");
-  assert.equal(compare({ ...etcd, lost: 1 }, etcd), "failed");
-  assert.equal(compare({ ...etcd, servedPercent: 0 }, etcd), "failed");
-  assert.equal(compare({ ...etcd, gapMs: 25_000 }, { ...etcd, servedPercent: 0, gapMs: 20_000 }), "no worse");
+const GOOD = { isBlocked: false, servedPercent: 100, gapMs: 1500, lost: 0 };
+
+test("a lost write, a blocked store or a needless election is never noise", () => {
+  const blocked = { ...GOOD, isBlocked: true, servedPercent: 0, gapMs: 30_000 };
+  assert.deepEqual(worseIn({ ...GOOD, servedPercent: 91, gapMs: 3400 }, GOOD), []);
+  assert.deepEqual(worseIn({ ...GOOD, servedPercent: 89, gapMs: 3600 }, GOOD), ["calls served", "gap"]);
+  assert.deepEqual(worseIn({ ...GOOD, lost: 1 }, blocked), ["lost writes"]);
+  assert.deepEqual(worseIn({ ...GOOD, elections: 1 }, { ...GOOD, elections: 0 }), ["elections"]);
+  assert.deepEqual(worseIn(blocked, GOOD), ["blocked"]);
+  assert.deepEqual(worseIn({ ...GOOD, gapMs: 35_000 }, blocked), []);
+});
+
+test("the median and the worst are taken of each figure, and the worst shows a single bad run", () => {
+  const runs = [
+    { ...GOOD, gapMs: 900, lost: 2 },
+    { ...GOOD, isBlocked: true, servedPercent: 0, gapMs: 30_000 },
+    { ...GOOD, servedPercent: 80 },
+  ];
+  assert.deepEqual(summaryOf(runs), {
+    median: { isBlocked: false, servedPercent: 80, gapMs: 1500, lost: 0 },
+    worst: { isBlocked: true, servedPercent: 0, gapMs: 30_000, lost: 2 },
+  });
+  assert.equal(summaryOf([GOOD, { ...GOOD, gapMs: 2500 }]).median.gapMs, 2000);
 });

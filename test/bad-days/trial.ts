@@ -3,9 +3,10 @@
  * As a program it takes the row's name and the contender as JSON, and prints the outcome as JSON.
  */
 import assert from "node:assert/strict";
-import { execFileSync, spawn } from "node:child_process";
-import { mkdirSync } from "node:fs";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { UNSHARE, whyNoNamespaces } from "../support/cut-network.js";
@@ -17,13 +18,20 @@ import type { Outcome } from "./outcome.js";
 
 const PROGRAM = fileURLToPath(import.meta.url);
 
-/** Synod as an operator starts it in place of etcd. */
-export function synodUnder(quorum: "majority" | "shrinking"): Contender {
-  return { name: quorum, kind: "Synod", program: [SYNOD, "server", "--quorum", quorum] };
+/** Synod as an operator starts it in place of etcd. Other tests turn the wait of a lone founder off; here the default counts. */
+export function synodUnder(
+  quorum: "majority" | "shrinking",
+  program: readonly string[] = [SYNOD, "server"],
+  etcdctl = "etcdctl",
+): Contender {
+  return { name: quorum, kind: "Synod", program: ["env", "-u", "SYNOD_FOUNDING_WAIT_MS", ...program, "--quorum", quorum], etcdctl };
 }
 
 /** Why this machine cannot play the row, or null. */
-export function obstacleTo({ needs }: BadDay): string | null {
+export function obstacleTo({ needs }: BadDay, etcdctl: string): string | null {
+  if (needs === "etcdctl") {
+    return spawnSync(etcdctl, ["version"]).status === 0 ? null : "it needs etcdctl";
+  }
   const why = needs === "namespaces" ? whyNoNamespaces() : needs === "strace" ? whyNoStrace() : null;
   return why === null ? null : `it needs ${needs}, on Linux and as root: ${why}`;
 }
@@ -37,6 +45,7 @@ export async function runTrial({ name, needs }: BadDay, contender: Contender, fo
   if (stdout === "") {
     throw new Error(`${name} on ${contender.name} could not be played:\n${stderr}`);
   }
+  writeFileSync(join(folder, "trial.log"), stderr);
   return JSON.parse(stdout);
 }
 

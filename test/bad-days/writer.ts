@@ -47,12 +47,12 @@ export class Writer {
     await Promise.all(this.open);
   }
 
-  /** The keys that a linearizable read finds; null if no server answers. */
+  /** The keys that a linearizable read finds at every server that answers; null if none does. */
   async readKeys(): Promise<ReadonlySet<string> | null> {
     const all = { key: Buffer.from(PREFIX), rangeEnd: Buffer.from(PREFIX_END), keysOnly: true };
     const answers = await Promise.all(this.targets().map((index) => this.api.call(index, KV.method.range, all, DEADLINE_MS)));
-    const [fewest] = answers.filter((answer) => answer !== null).sort((a, b) => a.kvs.length - b.kvs.length);
-    return fewest === undefined ? null : new Set(fewest.kvs.map(({ key }) => Buffer.from(key).toString()));
+    const found = answers.flatMap((answer) => (answer === null ? [] : new Set(answer.kvs.map(({ key }) => Buffer.from(key).toString()))));
+    return found[0] === undefined ? null : new Set([...found[0]].filter((key) => found.every((keys) => keys.has(key))));
   }
 
   private send(): void {

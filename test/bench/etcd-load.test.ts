@@ -13,7 +13,7 @@ import { Tally } from "../../bench/load/tally.js";
 import { WatchLoad } from "../../bench/load/watch-load.js";
 import * as wire from "../../src/gen/etcd/rpc_pb.js";
 import { GrpcServer } from "../../src/grpc/server.js";
-import type { ServerStream, UnaryHandler } from "../../src/grpc/service.js";
+import type { ServerStream, UnaryHandler } from "../../src/grpc/terms/service.js";
 
 type Pair = { readonly key: Uint8Array; readonly value: Uint8Array; readonly modRevision: bigint };
 type Of<Desc extends DescMessage> = MessageInitShape<Desc>;

@@ -12,8 +12,8 @@ import { bytesField, GRPC_PREFIX_BYTES, numberField } from "../../bench/load/pro
 import { openPlain } from "../../bench/load/socket.js";
 import { GetRequestSchema, GetResponseSchema, PutRequestSchema } from "../../src/gen/keyvaluestore_pb.js";
 import { GrpcServer } from "../../src/grpc/server.js";
-import type { UnaryHandler } from "../../src/grpc/service.js";
-import { GRPC_STATUS } from "../../src/grpc/status.js";
+import type { UnaryHandler } from "../../src/grpc/terms/service.js";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
 
 const EMPTY = new Uint8Array(0);
 

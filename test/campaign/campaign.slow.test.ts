@@ -16,7 +16,7 @@ import { whyNoNamespaces } from "../support/cut-network.js";
 import { ending, startProgram } from "../support/processes.js";
 import { until } from "../support/wait.js";
 import { Nemesis } from "./nemesis.js";
-import { type Abilities, type Fault, type FaultKind, Plan, type Round } from "./plan.js";
+import { type Abilities, type Fault, type FaultKind, OF_DISKS, Plan, type Round } from "./plan.js";
 import { Windows } from "./windows.js";
 
 const MAIN = fileURLToPath(new URL("main.js", import.meta.url));
@@ -55,6 +55,7 @@ test("a short campaign comes to its end, loses nothing, and leaves nothing behin
   assert.match(output(), /^writes amid large reads: [1-9]\d* acknowledged, .* [1-9]\d* large reads$/m);
   assert.match(output(), /^events heard by followers: [1-9]\d* on [1-9]/m);
   assert.match(output(), /^locks taken: [1-9]/m);
+  assert.match(output(), /^reads refused for lack of a right: [1-9]\d* without a login/m);
   assert.match(output(), /^faults: [1-9]/m, "a campaign in which nothing happened shows nothing");
   assert.deepEqual(readdirSync(scratch), []);
   t.diagnostic(output());
@@ -81,6 +82,7 @@ test("wrong flags are told with what is allowed", async (t) => {
   for (const [flags, expected] of [
     [["--servers", "99"], /--servers 99: give a whole number from 1 to 9/],
     [["--minutes", "soon"], /--minutes soon: give a number from 0\.1 to 1440/],
+    [["--quorum", "all"], /--quorum all: give majority or shrinking/],
     [["--hours", "1"], /Unknown option '--hours'[\s\S]*try: npm run campaign/],
   ] as const) {
     const { child, output } = start(scratch, ...flags);
@@ -91,7 +93,7 @@ test("wrong flags are told with what is allowed", async (t) => {
 });
 
 test("the plan is the seed's, deals every kind that the machine can do, and never wipes a majority", () => {
-  const abilities: Abilities = { servers: 5, hasNetwork: true, canLose: true, smallDisks: [1, 3] };
+  const abilities: Abilities = { servers: 5, hasNetwork: true, canLose: true, hasUsers: true, smallDisks: [1, 3] };
   const rounds = (given: Abilities) => {
     const plan = new Plan(seedPrng(3), given);
     return Array.from({ length: 60 }, () => plan.nextRound());
@@ -99,18 +101,19 @@ test("the plan is the seed's, deals every kind that the machine can do, and neve
   const kindsOf = (given: Abilities): ReadonlySet<FaultKind> =>
     new Set(rounds(given).flatMap(({ faults }) => faults.map(({ fault }) => fault.kind)));
   assert.deepEqual(rounds(abilities), rounds(abilities));
-  assert.equal(kindsOf(abilities).size, 16);
-  const poor = kindsOf({ servers: 2, hasNetwork: false, canLose: false, smallDisks: [] });
+  assert.equal(kindsOf(abilities).size, 18);
+  const poor = kindsOf({ servers: 2, hasNetwork: false, canLose: false, hasUsers: false, smallDisks: [] });
   assert.deepEqual([...poor].sort(), ["kill", "kill-all", "pause", "pause-majority", "rolling-restart"]);
   for (const { faults, needsWhole } of rounds({ ...abilities, servers: 3 })) {
-    const losses = faults.filter(({ fault }) => fault.kind === "wipe" || fault.kind === "remove");
+    const losses = faults.filter(({ fault }) => OF_DISKS.includes(fault.kind));
     assert.ok(losses.length <= 1 && needsWhole === losses.length > 0);
+    assert.ok(losses[0]?.fault.kind !== "replace" || faults.length === 1);
   }
 });
 
 test("members that lost their disk or were removed are back under new ids when a round is over", async (t) => {
   await withCluster({ size: 3, settings: { remove_after_ms: 3000, stable_ms: 500 } }, async (cluster) => {
-    const nemesis = new Nemesis({ cluster, network: null, disks: new Map(), tell: (text) => t.diagnostic(text) });
+    const nemesis = new Nemesis({ cluster, network: null, disks: new Map(), users: null, tell: (text) => t.diagnostic(text) });
     const round = (fault: Fault): Round => ({ needsWhole: true, faults: [{ afterMs: 0, fault }], calmMs: 0 });
     await nemesis.rage(round({ kind: "remove", target: "coordinator", ms: 100, promotes: true }));
     await nemesis.rage(round({ kind: "remove", target: 1, ms: 100, promotes: false }));

@@ -10,6 +10,7 @@ import { seedPrng } from "../../src/base/prng.js";
 import { Cluster } from "../support/cluster.js";
 import { CutNetwork, type Means } from "../support/cut-network.js";
 import type { Load } from "../support/load.js";
+import { SECRET } from "../support/processes.js";
 import { pause, until } from "../support/wait.js";
 import { SmallDisk } from "./disks.js";
 import { Followers } from "./followers.js";
@@ -18,6 +19,7 @@ import { Nemesis } from "./nemesis.js";
 import { Plan } from "./plan.js";
 import { Recorders } from "./recorders.js";
 import { Strangers } from "./strangers.js";
+import { APP, enableUsers, Outsiders, type Tokens } from "./users.js";
 import { isWhole, Watch } from "./watch.js";
 import { Windows } from "./windows.js";
 
@@ -25,6 +27,9 @@ export type CampaignOptions = {
   readonly minutes: number;
   readonly servers: number;
   readonly seed: number;
+  readonly quorum: "majority" | "shrinking";
+  /** Whether users are on, so that every client logs in. */
+  readonly hasUsers: boolean;
   /** Clients whose history is recorded, and what they ask in a second, all together. */
   readonly clients: number;
   readonly rate: number;
@@ -40,6 +45,7 @@ export type CampaignOptions = {
 export type Outcome = {
   readonly seed: number;
   readonly servers: number;
+  readonly quorum: CampaignOptions["quorum"];
   readonly seconds: number;
   /** How cables are made bad; null where all servers share the loopback interface. */
   readonly network: Means | null;
@@ -53,6 +59,8 @@ export type Outcome = {
   /** Totals of all followers; `compactions`: how often the next revision of one was compacted. */
   readonly watched: { readonly events: number; readonly streams: number; readonly compactions: number };
   readonly locksTaken: number;
+  /** Reads that were refused for lack of a right; null while users are off. */
+  readonly outsiders: Readonly<Record<string, number>> | null;
   readonly faults: Readonly<Record<string, number>>;
   readonly leftOut: Readonly<Record<string, number>>;
   readonly elections: number;
@@ -90,15 +98,22 @@ const SETTINGS = {
   keep_slots: 150,
   segment_bytes: 4 * 1024 * 1024,
   history_max_bytes: 4 * 1024 * 1024,
-  remove_after_ms: 3000,
   stable_ms: 500,
+  bcrypt_cost: 4,
+  admin_from: "anywhere", // the servers have hosts of their own
 };
+/** A token ends after this long without use, and that of root is rarely used. */
+const TOKEN_TTL_MS = 48 * 60 * MS_A_MINUTE;
+const REMOVE_AFTER_MS = 3000;
 
 type Parts = {
   readonly cluster: Cluster;
   readonly network: CutNetwork | null;
   readonly disks: ReadonlyMap<number, SmallDisk>;
 };
+
+/** What the store has before the first client begins. */
+type Beginning = { readonly revision: number; readonly tokens: Tokens | null };
 
 /** The outputs: `log` gets each action, and `say` the progress for the user. */
 export type Teller = { readonly log: (text: string) => void; readonly say: (text: string) => void };
@@ -111,8 +126,9 @@ export async function runCampaign(options: CampaignOptions, teller: Teller): Pro
   try {
     cluster.start();
     await cluster.awaitCoordinator();
+    const tokens = options.hasUsers ? await enableUsers(cluster.server(0).clientAddress) : null;
     const { revision } = await cluster.awaitEqual();
-    const outcome = await new Campaign(options, { ...parts, revision: Number(revision) }, teller).fight();
+    const outcome = await new Campaign(options, { ...parts, revision: Number(revision), tokens }, teller).fight();
     isGood = outcome.violations.length === 0;
     return outcome;
   } finally {
@@ -127,7 +143,7 @@ export async function runCampaign(options: CampaignOptions, teller: Teller): Pro
 }
 
 /** Small disks for fewer than half of the servers: the others keep the cluster going, and sync to a real one. */
-async function prepare({ servers, obstacle }: CampaignOptions): Promise<Parts> {
+async function prepare({ servers, quorum, obstacle }: CampaignOptions): Promise<Parts> {
   const disks = new Map<number, SmallDisk>();
   for (let host = 1; obstacle === null && host < servers; host += 2) {
     disks.set(host, new SmallDisk(tmpdir(), host));
@@ -135,7 +151,8 @@ async function prepare({ servers, obstacle }: CampaignOptions): Promise<Parts> {
   const network = obstacle === null ? new CutNetwork(servers) : null;
   const cluster = await Cluster.create({
     size: servers,
-    settings: SETTINGS,
+    settings: { ...SETTINGS, token_ttl_ms: TOKEN_TTL_MS, quorum, ...(quorum === "shrinking" && { remove_after_ms: REMOVE_AFTER_MS }) },
+    observer: { secret: SECRET },
     dataDirOf: (index) => disks.get(index)?.dataDir,
     ...(network === null ? {} : { machines: network }),
   });
@@ -155,6 +172,8 @@ class Campaign {
   private readonly followers: Followers;
   private readonly locks: Locks;
   private readonly strangers: Strangers;
+  private readonly outsiders: Outsiders | null;
+  private readonly login: typeof APP | undefined;
   private readonly say: (text: string) => void;
   private readonly log: (text: string) => void;
   private readonly violations: string[] = [];
@@ -163,8 +182,7 @@ class Campaign {
   private lost = 0;
   private longestRecoveryMs = 0;
 
-  /** `revision`: the store's, before anybody writes. */
-  constructor(options: CampaignOptions, { cluster, network, disks, revision }: Parts & { readonly revision: number }, teller: Teller) {
+  constructor(options: CampaignOptions, { cluster, network, disks, revision, tokens }: Parts & Beginning, teller: Teller) {
     const { servers, clients, rate, seed } = options;
     this.options = options;
     this.cluster = cluster;
@@ -176,16 +194,21 @@ class Campaign {
       servers,
       hasNetwork: network !== null,
       canLose: network !== null && network.means.loss !== null,
+      hasUsers: tokens !== null,
       smallDisks: [...disks.keys()],
     });
-    this.nemesis = new Nemesis({ cluster, network, disks, tell: this.log });
+    const users = tokens && { rootToken: tokens.root, outsiders: new Outsiders(cluster.endpoints, tokens.root) };
+    const login = tokens === null ? undefined : APP;
+    this.outsiders = users?.outsiders ?? null;
+    this.login = login;
+    this.nemesis = new Nemesis({ cluster, network, disks, users, tell: this.log });
     this.windows = new Windows(cluster.folder, options.out);
     this.watch = new Watch(cluster);
-    this.load = cluster.load({ writers: WRITERS, name: "own", timeoutMs: WRITER_TIMEOUT_MS, restMs: WRITER_REST_MS });
-    this.recorders = new Recorders(cluster, { clients, keys: KEYS, seed, restMsMax: Math.ceil((2 * clients * 1000) / rate) });
-    this.followers = new Followers(cluster.endpoints, revision + 1);
-    this.locks = new Locks(cluster.endpoints);
-    this.strangers = new Strangers(cluster.endpoints);
+    this.load = cluster.load({ writers: WRITERS, name: "own", timeoutMs: WRITER_TIMEOUT_MS, restMs: WRITER_REST_MS, login });
+    this.recorders = new Recorders(cluster, { clients, keys: KEYS, seed, login, restMsMax: Math.ceil((2 * clients * 1000) / rate) });
+    this.followers = new Followers(cluster.endpoints, revision + 1, tokens?.app);
+    this.locks = new Locks(cluster.endpoints, tokens?.app);
+    this.strangers = new Strangers(cluster.endpoints, tokens?.app);
   }
 
   async fight(): Promise<Outcome> {
@@ -199,6 +222,8 @@ class Campaign {
     }
     const seconds = Math.round((performance.now() - this.began) / 1000);
     await Promise.all([this.recorders.stop(), this.load.stop(), this.locks.stop(), this.strangers.stop(), this.watch.stop()]);
+    await this.outsiders?.stop();
+    this.violations.push(...(this.outsiders?.violations ?? []));
     this.followers.close();
     return this.outcome(seconds);
   }
@@ -258,14 +283,14 @@ class Campaign {
     await Promise.all([this.recorders.stop(), this.load.stop(), this.locks.stop()]);
     await this.turn();
     for (const { index } of cluster.servers) {
-      const client = cluster.clientOf(index);
+      const client = cluster.clientOf(index, { login: this.login });
       await client.put(`through ${index}`, "written");
       assert.equal(await client.get(`through ${index}`), "written", `a read through server ${index}`);
     }
     const { revision } = await cluster.awaitEqual();
     this.violations.push(...(await this.followers.compare(Number(revision))));
     for (const { index } of cluster.servers) {
-      const client = cluster.clientOf(index);
+      const client = cluster.clientOf(index, { login: this.login });
       const { lost, others } = await this.load.compareContents(client);
       const wrong = await this.windows.look(client);
       const lies = await this.strangers.compare(cluster.server(index).clientAddress);
@@ -284,6 +309,7 @@ class Campaign {
     return {
       seed: this.options.seed,
       servers: this.options.servers,
+      quorum: this.options.quorum,
       seconds,
       network: this.network?.means ?? null,
       rounds: this.rounds,
@@ -292,6 +318,7 @@ class Campaign {
       strangers: this.strangers.counts,
       watched: this.followers.counts,
       locksTaken: this.locks.taken,
+      outsiders: this.outsiders?.refused ?? null,
       faults: sorted(nemesis.done),
       leftOut: sorted(nemesis.leftOut),
       elections,

@@ -11,13 +11,15 @@ const STAY_MS = 15_000;
 export class Followers {
   private readonly endpoints: readonly string[];
   private readonly from: number;
+  private readonly token: string;
   private readonly followers: readonly Follower[];
 
   /** They follow at once, from revision `from` on. */
-  constructor(endpoints: readonly string[], from: number) {
+  constructor(endpoints: readonly string[], from: number, token = "") {
     this.endpoints = endpoints;
     this.from = from;
-    this.followers = followEach(endpoints, from, STAY_MS);
+    this.token = token;
+    this.followers = followEach(endpoints, from, { stayMs: STAY_MS, token });
   }
 
   /** Totals of all followers: events heard, streams that served one of them, and how often its next revision was compacted. */
@@ -32,7 +34,7 @@ export class Followers {
 
   /** Waits until all have heard of revision `last`; returns what was wrong. */
   async compare(last: number): Promise<readonly string[]> {
-    const reader = new Follower(this.endpoints, this.from);
+    const reader = new Follower(this.endpoints, this.from, { token: this.token });
     try {
       await Promise.all([reader, ...this.followers].map((follower) => follower.awaitRevision(last)));
       return [reader, ...this.followers].flatMap((follower, n) => {

@@ -26,8 +26,8 @@ export class Locks {
   private isOver = false;
 
   /** The contenders begin at once, through all servers. */
-  constructor(endpoints: readonly string[]) {
-    this.calls = new ApiCalls(endpoints);
+  constructor(endpoints: readonly string[], token = "") {
+    this.calls = new ApiCalls(endpoints, token);
     this.locks = Array.from({ length: LOCKS }, (_, n) => new Lock(`lock ${n}`, this.violations));
     this.work = Promise.all(this.locks.flatMap((lock) => Array.from({ length: CONTENDERS }, (_, first) => this.contend(lock, first))));
   }

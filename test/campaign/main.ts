@@ -14,7 +14,7 @@ import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { UNSHARE, whyNoNamespaces } from "../support/cut-network.js";
-import { flagsOf, numberOf } from "../support/flags.js";
+import { fail, flagsOf, numberOf } from "../support/flags.js";
 import type { CampaignOptions, Outcome } from "./campaign.js";
 import { summary, writePage } from "./report.js";
 
@@ -22,7 +22,8 @@ const RUN = fileURLToPath(new URL("run.js", import.meta.url));
 const SERVERS_MAX = 9;
 
 const EXAMPLE =
-  "npm run campaign -- --minutes 10 --servers 5 [--seed S] [--out FILE] [--clients N] [--rate PER_SECOND] [--loopback] [--keep] [--write]";
+  "npm run campaign -- --minutes 10 --servers 5 [--seed S] [--quorum majority] [--no-users] [--out FILE] [--clients N] " +
+  "[--rate PER_SECOND] [--loopback] [--keep] [--write]";
 
 function readFlags() {
   return parseArgs({
@@ -30,6 +31,8 @@ function readFlags() {
       minutes: { type: "string", default: "10" },
       servers: { type: "string", default: "3" },
       seed: { type: "string" },
+      quorum: { type: "string", default: "shrinking" },
+      "no-users": { type: "boolean", default: false },
       clients: { type: "string", default: "8" },
       rate: { type: "string", default: "150" },
       out: { type: "string" },
@@ -74,6 +77,11 @@ async function main(): Promise<number> {
     minutes: numberOf("minutes", flags.minutes, { min: 0.1, max: 1440, isWhole: false }),
     servers: numberOf("servers", flags.servers, { min: 1, max: SERVERS_MAX, isWhole: true }),
     seed: numberOf("seed", flags.seed ?? `${Date.now() % 1_000_000}`, { min: 0, max: 0xffff_ffff, isWhole: true }),
+    quorum:
+      flags.quorum === "majority" || flags.quorum === "shrinking"
+        ? flags.quorum
+        : fail(`--quorum ${flags.quorum}: give majority or shrinking`),
+    hasUsers: !flags["no-users"],
     clients: numberOf("clients", flags.clients, { min: 1, max: 64, isWhole: true }),
     rate: numberOf("rate", flags.rate, { min: 1, max: 2000, isWhole: true }),
     out: flags.out === undefined ? null : resolve(flags.out),

@@ -5,11 +5,13 @@
 import assert from "node:assert/strict";
 import type { Cluster } from "../support/cluster.js";
 import type { CutNetwork } from "../support/cut-network.js";
+import { addMember, awaitProbe, removeMember } from "../support/runbook.js";
 import type { ServerProcess } from "../support/server-process.js";
 import { pause, until } from "../support/wait.js";
 import { type SmallDisk, wipe } from "./disks.js";
 import { Operators } from "./operators.js";
-import type { Fault, Round, Target } from "./plan.js";
+import { type Fault, OF_DISKS, type Round, type Target } from "./plan.js";
+import type { Outsiders } from "./users.js";
 import { isWhole } from "./watch.js";
 
 /** How long a server that was started may take before the next one is restarted. */
@@ -23,6 +25,8 @@ export type NemesisOptions = {
   readonly cluster: Cluster;
   readonly network: CutNetwork | null;
   readonly disks: ReadonlyMap<number, SmallDisk>;
+  /** Null while users are off. */
+  readonly users: { readonly rootToken: string; readonly outsiders: Outsiders } | null;
   /** Told each action as it happens. */
   readonly tell: (text: string) => void;
 };
@@ -51,7 +55,7 @@ export class Nemesis {
     const ended = await Promise.allSettled(
       faults.map(async ({ afterMs, fault }) => {
         await pause(afterMs);
-        const isLoss = fault.kind === "wipe" || fault.kind === "remove";
+        const isLoss = OF_DISKS.includes(fault.kind);
         // A server that lost its disk begins a new data directory, for which a full disk has no room.
         const isPossible = mayLose ? fault.kind !== "full-disk" : !isLoss;
         const happened = isPossible && (await this.commit(fault));
@@ -143,6 +147,10 @@ export class Nemesis {
         return this.fillDisk(fault);
       case "remove":
         return this.remove(fault);
+      case "replace":
+        return this.replace(fault);
+      case "end-right":
+        return this.endRight(fault);
       case "handover":
       case "move-tie-break":
         this.tell(fault, []);
@@ -170,7 +178,10 @@ export class Nemesis {
     return true;
   }
 
-  private async hurt(server: ServerProcess, fault: Extract<Fault, { readonly kind: "kill" | "pause" | "wipe" }>): Promise<void> {
+  private async hurt(
+    server: ServerProcess,
+    fault: Extract<Fault, { readonly kind: "kill" | "pause" | "wipe" | "end-right" }>,
+  ): Promise<void> {
     if (fault.kind === "pause") {
       return this.halt([server], fault);
     }
@@ -204,6 +215,45 @@ export class Nemesis {
       }
     });
     return isRemoved;
+  }
+
+  /** It waits for nothing but the probe. If that passes too early, the cluster loses its quorum or its data. */
+  private async replace(fault: Extract<Fault, { readonly kind: "replace" }>): Promise<boolean> {
+    const { cluster } = this;
+    const first = await this.find(fault.target);
+    const serverAt = (offset: number): ServerProcess => cluster.server((first + offset) % cluster.servers.length);
+    return this.holding(cluster.servers, async () => {
+      for (const server of [serverAt(0), serverAt(1)]) {
+        await server.kill();
+        this.tell(fault, [server]);
+        assert.ok(wipe(server.dataDir), `server ${server.index} had a disk to wipe`);
+        if (fault.byRunbook) {
+          const step = {
+            through: serverAt(2).clientAddress,
+            peerUrl: `http://${server.paxosAddress}`,
+            token: this.options.users?.rootToken ?? "",
+          };
+          await removeMember(step);
+          await addMember(step);
+        }
+        this.failRates.set(server.index, 0);
+        server.start({}, fault.byRunbook ? cluster.others(server.index).map(({ paxosAddress }) => paxosAddress) : []);
+        await awaitProbe(server.clientAddress, [fault.probe], WHOLE_MS);
+      }
+    });
+  }
+
+  /** Left out if another fault keeps the right from ending. */
+  private async endRight(fault: Extract<Fault, { readonly kind: "end-right" }>): Promise<boolean> {
+    const target = await this.find(fault.target);
+    try {
+      await (this.options.users ?? assert.fail("users are off")).outsiders.endRight(target, fault.ending);
+    } catch (error) {
+      this.options.tell(`end of a right at server ${target}: ${String(error)}`);
+      return false;
+    }
+    const server = this.cluster.server(target);
+    return this.holding([server], () => this.hurt(server, fault));
   }
 
   private async halt(servers: readonly ServerProcess[], fault: Extract<Fault, { readonly ms: number }>): Promise<void> {

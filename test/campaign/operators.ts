@@ -4,9 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { StoreError } from "../../packages/client/src/error.js";
+import type { AdminClient } from "../../src/client/admin-client.js";
 import type { Cluster } from "../support/cluster.js";
-import type { NativeClient } from "../support/native-client.js";
-import { SECRET } from "../support/processes.js";
 import type { ServerProcess } from "../support/server-process.js";
 import { pause, until } from "../support/wait.js";
 
@@ -22,12 +21,12 @@ type Answer = "done" | "refused" | "open";
 
 export class Operators {
   private readonly cluster: Cluster;
-  private readonly client: NativeClient;
+  private readonly client: AdminClient;
   private readonly tell: (text: string) => void;
 
   constructor(cluster: Cluster, tell: (text: string) => void) {
     this.cluster = cluster;
-    this.client = cluster.client({ timeoutMs: ASK_MS, secret: SECRET });
+    this.client = cluster.admin({ timeoutMs: ASK_MS });
     this.tell = tell;
   }
 

@@ -3,6 +3,7 @@
  * none is left out for long. It knows nothing of the servers as they are: the target `coordinator` is resolved later.
  */
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
+import type { Ending } from "./users.js";
 
 /** A server by its index, or the coordinator when the fault begins. */
 export type Target = number | "coordinator";
@@ -31,6 +32,13 @@ export type Fault =
   | { readonly kind: "wipe"; readonly target: Target; readonly ms: number }
   /** Removed from the members, its data too, and started again after `ms` to join: to vote by itself, or when an operator says so. */
   | { readonly kind: "remove"; readonly target: Target; readonly ms: number; readonly promotes: boolean }
+  /**
+   * The target and then the next server lose their disks, the second as soon as `probe` passes on the first. `byRunbook`: each is removed
+   * and added by etcd's API before it starts again.
+   */
+  | { readonly kind: "replace"; readonly target: Target; readonly probe: "/readyz" | "/health"; readonly byRunbook: boolean }
+  /** A user loses its right, and the server that has applied this is killed and started again after `ms`. */
+  | { readonly kind: "end-right"; readonly target: Target; readonly ending: Ending; readonly ms: number }
   /** `heir` is asked to coordinate; null: the most advanced voter. */
   | { readonly kind: "handover"; readonly heir: number | null }
   | { readonly kind: "move-tie-break"; readonly to: number };
@@ -51,6 +59,7 @@ export type Abilities = {
   /** Whether the network between servers can be cut. */
   readonly hasNetwork: boolean;
   readonly canLose: boolean;
+  readonly hasUsers: boolean;
   /** Servers whose disk is small enough to be filled. */
   readonly smallDisks: readonly number[];
 };
@@ -85,11 +94,13 @@ const CARDS: Readonly<Record<FaultKind, number>> = {
   "full-disk": 1,
   wipe: 1,
   remove: 2,
+  replace: 2,
+  "end-right": 2,
   handover: 1,
   "move-tie-break": 1,
 };
 /** The faults that take a disk away. */
-const OF_DISKS: readonly FaultKind[] = ["wipe", "remove"];
+export const OF_DISKS: readonly FaultKind[] = ["wipe", "remove", "replace"];
 /** The faults that need a cluster with a server to spare. */
 const OF_SEVERAL: readonly FaultKind[] = [...OF_DISKS, "handover", "move-tie-break"];
 const OF_NETWORK: readonly FaultKind[] = ["isolate", "split", "one-way", "partial", "slow"];
@@ -107,8 +118,11 @@ export class Plan {
   nextRound(): Round {
     const count = this.below(FAULTS_A_ROUND_MAX) + 1;
     const drawn = Array.from({ length: count }, () => this.drawFault());
-    const losses = drawn.filter(({ kind }) => OF_DISKS.includes(kind)).slice(0, this.minority());
-    const others = drawn.filter(({ kind }) => !OF_DISKS.includes(kind));
+    // A replacement leaves no server to spare, so it has its round to itself.
+    const replacement = drawn.find(({ kind }) => kind === "replace");
+    const chosen = replacement === undefined ? drawn : [replacement];
+    const losses = chosen.filter(({ kind }) => OF_DISKS.includes(kind)).slice(0, this.minority());
+    const others = chosen.filter(({ kind }) => !OF_DISKS.includes(kind));
     return {
       needsWhole: losses.length > 0,
       // Disks go while all are whole and settled, not after something else may have changed the voters.
@@ -134,6 +148,15 @@ export class Plan {
         return { kind, target: this.drawTarget(), ms };
       case "remove":
         return { kind, target: this.drawTarget(), ms, promotes: nextChance(this.prng, 0.5) };
+      case "replace":
+        return {
+          kind,
+          target: this.drawTarget(),
+          probe: nextChance(this.prng, 0.5) ? "/readyz" : "/health",
+          byRunbook: nextChance(this.prng, 0.7),
+        };
+      case "end-right":
+        return { kind, target: this.drawTarget(), ending: nextChance(this.prng, 0.5) ? "user-deleted" : "role-revoked", ms };
       case "handover":
         return { kind, heir: nextChance(this.prng, 0.5) ? this.below(this.abilities.servers) : null };
       case "move-tie-break":
@@ -162,11 +185,12 @@ export class Plan {
   /** The next card; a new deck, shuffled, when none is left. */
   private deal(): FaultKind {
     if (this.cards.length === 0) {
-      const { hasNetwork, canLose, smallDisks, servers } = this.abilities;
+      const { hasNetwork, canLose, hasUsers, smallDisks, servers } = this.abilities;
       const kinds = (Object.keys(CARDS) as FaultKind[]).filter(
         (kind) =>
           (hasNetwork || !OF_NETWORK.includes(kind)) &&
           (canLose || kind !== "lossy") &&
+          (hasUsers || kind !== "end-right") &&
           (smallDisks.length > 0 || kind !== "full-disk") &&
           (servers >= 3 || !OF_SEVERAL.includes(kind)),
       );

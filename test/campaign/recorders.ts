@@ -1,16 +1,17 @@
 /**
- * Clients that read, write, swap and delete a few keys through all servers and record what each was told, for `synod check-history`. Every
- * value is written once, so that a read tells whose write it saw. The history comes in windows with keys of their own: each is a whole
- * history by itself, in which every key is absent at the beginning, and no write of an older one, however late, can be seen in it.
+ * Clients of etcd's KV API that read, write, swap and delete a few keys through all servers and record what each was told, for `synod
+ * check-history`. Every value is written once, so that a read tells whose write it saw. The history comes in windows with keys of their
+ * own: each is a whole history, in which every key is absent at first, and no write of an older one, however late, can be seen in it.
  * It must leave out nothing that may have happened.
  */
 import assert from "node:assert/strict";
-import { StoreError } from "../../packages/client/src/error.js";
+import { Caller } from "../../packages/client/src/calls/caller.js";
+import { StoreClient } from "../../packages/client/src/client.js";
+import { type ConnectOptions, StoreError } from "../../packages/client/src/index.js";
 import { nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
 import { MICROS_A_SECOND } from "../../src/base/time.js";
 import type { Input, Operation, Output } from "../../src/linearizability/operation.js";
 import type { Cluster } from "../support/cluster.js";
-import type { NativeClient } from "../support/native-client.js";
 import { eachOf, pause, until } from "../support/wait.js";
 
 const TIMEOUT_MS = 3000;
@@ -24,6 +25,7 @@ export type RecordersOptions = {
   readonly seed: number;
   /** A client rests up to this long after each answer. */
   readonly restMsMax: number;
+  readonly login: ConnectOptions["login"];
 };
 
 /** A piece of the history. `last`: what each of its keys held at the end, null for nothing. */
@@ -32,6 +34,11 @@ export type Window = {
   readonly operations: readonly Operation[];
   readonly last: ReadonlyMap<string, string | null>;
 };
+
+/** Writes as etcd's own clients do: without a session, and never twice. */
+class SessionlessCaller extends Caller {
+  override readonly write = this.writeOnce;
+}
 
 /** They begin at once. */
 export class Recorders {
@@ -43,7 +50,7 @@ export class Recorders {
   private readonly options: RecordersOptions;
   private readonly cluster: Cluster;
   /** One for each server. */
-  private readonly readers: readonly NativeClient[];
+  private readonly readers: readonly StoreClient[];
   private readonly began = process.hrtime.bigint();
   private readonly work: Promise<unknown>;
   /** In the order in which they ended; times are microseconds of this process's monotonic clock since the recorders began. */
@@ -57,7 +64,7 @@ export class Recorders {
   constructor(cluster: Cluster, options: RecordersOptions) {
     this.options = options;
     this.cluster = cluster;
-    this.readers = cluster.servers.map(({ index }) => cluster.clientOf(index, { timeoutMs: TIMEOUT_MS }));
+    this.readers = cluster.endpoints.map((endpoint) => this.connect(Caller, [endpoint]));
     this.work = Promise.all(Array.from({ length: options.clients }, (_, client) => this.record(client)));
   }
 
@@ -88,7 +95,7 @@ export class Recorders {
     return { number, operations, last };
   }
 
-  private async readBack(client: NativeClient, server: number, key: string, operations: Operation[]): Promise<Operation | null> {
+  private async readBack(client: StoreClient, server: number, key: string, operations: Operation[]): Promise<Operation | null> {
     const operation = await this.ask(client, { client: this.options.clients + server, key, input: { op: "get" } });
     operations.push(operation);
     return operation.outcome === "ok" ? operation : null;
@@ -98,16 +105,17 @@ export class Recorders {
    * Some clients keep to one server, whatever becomes of it, and so see what one that is cut off says; their writes are asked once. The
    * others go on to the next server, and ask the same write there in the same session.
    */
-  private clientNumber(number: number): NativeClient {
+  private clientNumber(number: number): StoreClient {
     const { endpoints } = this.cluster;
     const first = number % endpoints.length;
     const isFaithful = Math.floor(number / endpoints.length) % 2 === 1;
-    const others = isFaithful ? [] : endpoints.slice(0, first);
-    return this.cluster.client({
-      endpoints: [...endpoints.slice(first, isFaithful ? first + 1 : endpoints.length), ...others],
-      timeoutMs: TIMEOUT_MS,
-      exactlyOnce: !isFaithful,
-    });
+    const order = [...endpoints.slice(first), ...endpoints.slice(0, first)];
+    return isFaithful ? this.connect(SessionlessCaller, order.slice(0, 1)) : this.connect(Caller, order);
+  }
+
+  /** The npm client as `connect` makes it, but with its caller in reach: that knows which server was asked. */
+  private connect(Kind: typeof Caller, endpoints: readonly string[]): StoreClient {
+    return this.cluster.own(new StoreClient(new Kind(endpoints, { timeoutMs: TIMEOUT_MS, login: this.options.login })));
   }
 
   private async record(number: number): Promise<void> {
@@ -136,7 +144,7 @@ export class Recorders {
     }
   }
 
-  private async ask(client: NativeClient, asked: Pick<Operation, "client" | "key" | "input">): Promise<Operation> {
+  private async ask(client: StoreClient, asked: Pick<Operation, "client" | "key" | "input">): Promise<Operation> {
     const start = this.now();
     const [outcome, output] = await perform(client, asked.key, asked.input);
     const kind = `${asked.input.op} ${outcome}${output?.swapped === false ? ", another value" : ""}`;
@@ -144,7 +152,7 @@ export class Recorders {
     if (outcome === "ok" && asked.input.op !== "get" && output?.swapped !== false) {
       this.noteGap();
     }
-    const server = Math.max(0, this.cluster.endpoints.indexOf(client.endpoint));
+    const server = Math.max(0, this.cluster.endpoints.indexOf(client.core.caller.endpoint));
     return { ...asked, server, start, end: outcome === "unknown" ? null : this.now(), outcome, output };
   }
 
@@ -182,19 +190,23 @@ function valueAfter({ input, output }: Operation): string | null {
   return input.op === "put" || (input.op === "cas" && output?.swapped === true) ? input.value : (output?.value ?? null);
 }
 
-async function perform(client: NativeClient, key: string, input: Input): Promise<readonly [Operation["outcome"], Output | null]> {
+async function perform(client: StoreClient, key: string, input: Input): Promise<readonly [Operation["outcome"], Output | null]> {
   try {
     switch (input.op) {
       case "get":
         return ["ok", { value: (await client.get(key)) ?? null, revision: null }];
       case "put":
-        await client.put(key, input.value);
-        return ["ok", { revision: null }];
+        return ["ok", { revision: await client.put(key, input.value) }];
       case "delete":
-        await client.delete(key);
-        return ["ok", { revision: null }];
-      case "cas":
-        return ["ok", { swapped: (await client.compareAndSet(key, input.expected ?? undefined, input.value)).swapped, revision: null }];
+        return ["ok", { deleted: await client.delete(key), revision: null }];
+      case "cas": {
+        const { expected, value } = input;
+        const { succeeded, revision } = await client.txn((step) => ({
+          if: [expected === null ? step.absent(key) : step.has(key, expected)],
+          do: [step.put(key, value)],
+        }));
+        return ["ok", { swapped: succeeded, revision }];
+      }
     }
   } catch (error) {
     if (!(error instanceof StoreError)) {

@@ -23,13 +23,14 @@ function rows(outcome: Outcome): readonly (readonly [string, string])[] {
   const { ownWrites, watched, windows, undecidedWindows } = outcome;
   const operations = Object.values(outcome.operations).reduce((total, count) => total + count, 0);
   return [
-    ["servers", `${outcome.servers}: ${networkText(outcome)}`],
+    ["servers", `${outcome.servers}, quorum ${outcome.quorum}: ${networkText(outcome)}`],
     ["duration", `${outcome.seconds} s, ${outcome.rounds} rounds, seed ${outcome.seed}`],
     ["recorded operations", `${operations}: ${counts(outcome.operations)}`],
     ["writes of keys of their own", counts(ownWrites)],
     ["writes amid large reads", counts(outcome.strangers)],
     ["events heard by followers", `${watched.events} on ${watched.streams} streams, ${watched.compactions} gaps by compaction`],
     ["locks taken", `${outcome.locksTaken}`],
+    ["reads refused for lack of a right", outcome.outsiders === null ? "users are off" : counts(outcome.outsiders)],
     ["faults", counts(outcome.faults)],
     ["left out (server down already, or a disk missing)", counts(outcome.leftOut)],
     ["elections seen", `${outcome.elections}, ${outcome.coordinatorChanges} of another coordinator`],

@@ -31,6 +31,7 @@ type Ask = (call: Call, request: JsonObject) => Promise<Answer>;
 /** They begin at once. */
 export class Strangers {
   private readonly endpoints: readonly string[];
+  private readonly token: string;
   private readonly agent = new Agent({ keepAlive: true });
   private readonly answers = new Map<string, Answer>();
   private readonly work: Promise<void>;
@@ -38,8 +39,9 @@ export class Strangers {
   private reads = 0;
   private stopping = false;
 
-  constructor(endpoints: readonly string[]) {
+  constructor(endpoints: readonly string[], token = "") {
     this.endpoints = endpoints;
+    this.token = token;
     this.work = this.visit();
   }
 
@@ -57,7 +59,7 @@ export class Strangers {
 
   /** Holds the answers against the keys that the server at `endpoint` has; returns what was wrong. */
   async compare(endpoint: string): Promise<readonly string[]> {
-    const client = new ApiClient(endpoint);
+    const client = new ApiClient(endpoint, this.token);
     const all = { key: Buffer.from(PREFIX), rangeEnd: Buffer.from(PREFIX_END), keysOnly: true };
     const { kvs } = await client.call(KV.method.range, all).finally(() => client.close());
     const lies = liesAmong(this.answers, new Set(kvs.map(({ key }) => Buffer.from(key).toString())));
@@ -71,6 +73,7 @@ export class Strangers {
       const endpoint = this.endpoints[turn % this.endpoints.length];
       assert.ok(endpoint !== undefined);
       const channel = new RawChannel(endpoint);
+      channel.token = this.token;
       const byGrpc: Ask = (call, request) => askByGrpc(channel, KV.method[call], request);
       const byHttp: Ask = (call, request) => this.askByHttp(endpoint, call, request);
       hasBallast ||= conclusionOf(await byGrpc("put", BALLAST)) === "acknowledged";
@@ -105,7 +108,8 @@ export class Strangers {
   }
 
   private askByHttp(endpoint: string, call: Call, request: JsonObject): Promise<Answer> {
-    const asked = askHttp(endpoint, `/v3/kv/${call}`, JSON.stringify(request), { agent: this.agent });
+    const headers = this.token === "" ? {} : { authorization: this.token };
+    const asked = askHttp(endpoint, `/v3/kv/${call}`, JSON.stringify(request), { agent: this.agent, headers });
     return within("an answer", asked, TIMEOUT_MS).then(
       ({ status, text, headers }) => ({
         kind: "http",

@@ -5,9 +5,9 @@
  */
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { Client } from "../../packages/client/src/index.js";
 import { formatOperation } from "../../src/linearizability/history-format.js";
 import type { Operation } from "../../src/linearizability/operation.js";
-import type { NativeClient } from "../support/native-client.js";
 import { synod } from "../support/processes.js";
 import { eachOf } from "../support/wait.js";
 import type { Window } from "./recorders.js";
@@ -59,14 +59,12 @@ export class Windows {
   }
 
   /** Reads all keys of all windows again; returns what none of their last writes explains. */
-  async look(client: NativeClient): Promise<readonly string[]> {
+  async look(client: Client): Promise<readonly string[]> {
     const wrong: string[] = [];
     await eachOf(this.held, READERS, async ([key, held]) => {
       const found = (await client.get(key)) ?? null;
       if (!held.has(found)) {
-        wrong.push(
-          `${key} is ${found ?? "absent"} at ${client.endpoint}, and was ${[...held].map((value) => value ?? "absent").join(" or ")}`,
-        );
+        wrong.push(`${key} is ${found ?? "absent"}, and was ${[...held].map((value) => value ?? "absent").join(" or ")}`);
       }
     });
     return wrong;

@@ -1,12 +1,13 @@
-/** A campaign's followers and contenders for locks report what is wrong: each test makes real servers tell or do just that. */
+/** A campaign's followers, contenders for locks and outsiders report what is wrong: each test makes real servers tell or do just that. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
+import { Auth, KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
 import { ApiCalls } from "../support/api-client.js";
 import { withCluster } from "../support/cluster.js";
 import { until } from "../support/wait.js";
 import { Followers } from "./followers.js";
 import { Locks } from "./locks.js";
+import { enableUsers, Outsiders } from "./users.js";
 
 test("a follower that was told another history, or a revision twice, is named", async () => {
   await withCluster({ size: 1 }, async (one) => {
@@ -60,6 +61,27 @@ test("a lock that has two holders, and a lease that ends too early, are told", a
       });
     } finally {
       await locks.stop();
+      calls.close();
+    }
+  });
+});
+
+test("an answer to a caller without a login, or whose right has ended, is told", async () => {
+  await withCluster({ size: 1, settings: { bcrypt_cost: 4 } }, async (cluster) => {
+    const { root } = await enableUsers(cluster.server(0).clientAddress);
+    const outsiders = new Outsiders(cluster.endpoints, root);
+    const calls = new ApiCalls(cluster.endpoints, root);
+    const awaitViolation = (text: string): Promise<true> => until(text, () => outsiders.violations.has(text) || null);
+    try {
+      await outsiders.endRight(0, "role-revoked");
+      await until("the ended right to be refused", () => outsiders.refused["with an ended right"] > 0 || null);
+      assert.deepEqual([...outsiders.violations], []);
+      await calls.call(0, Auth.method.userGrantRole, { user: "guest 1", role: "app" });
+      await awaitViolation("server 0 answered a linearizable read with an ended right");
+      await calls.call(0, Auth.method.authDisable, {});
+      await awaitViolation("server 0 answered a serializable read without a login");
+    } finally {
+      await outsiders.stop();
       calls.close();
     }
   });

@@ -13,6 +13,14 @@ const COMPILE_MS = 300_000;
 /** One block. `title` is the heading above it, and `prints` has the text of its `// →` comments. */
 export type Example = { readonly title: string; readonly path: string; readonly prints: string };
 
+/** Each `@example` of the library, in a block of its own. */
+function examplesInTypes(): string {
+  const text = ["api", "connect"].map((name) => readFileSync(join(LIBRARY, "..", `${name}.ts`), "utf8")).join("");
+  const blocks = [...text.matchAll(/@example\n(.*?)\*\//gs)].map(([, code = ""]) => `{\n${code.replace(/^ *\*/gm, "")}}\n`);
+  assert.ok(blocks.length > 0);
+  return `import { connect, json } from "synod/client";\nconst db = connect();\n${blocks.join("")}`;
+}
+
 /** A temporary project that has the library installed, and a file for each block. */
 export class Examples {
   readonly all: readonly Example[];
@@ -35,8 +43,9 @@ export class Examples {
     return this.all.find((example) => example.title === title)?.path ?? assert.fail(`no example is named ${title}`);
   }
 
-  /** Runs the compiler on all blocks, with the strictness of this repository. */
+  /** Runs the compiler on all blocks and on the examples in the library's types, with the strictness of this repository. */
   checkTypes(): Promise<RunResult> {
+    writeFileSync(join(this.folder, "hints.mts"), examplesInTypes());
     const paths = { "synod/client": [LIBRARY] };
     const output = { noEmit: true, composite: false, incremental: false, declaration: false, emitDeclarationOnly: false, rootDir: "/" };
     const compilerOptions = { ...output, paths, types: ["node"], lib: ["ES2024"] };

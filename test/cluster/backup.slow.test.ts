@@ -6,8 +6,9 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { connect } from "../../packages/client/src/index.js";
+import { AdminClient } from "../../src/client/admin-client.js";
 import { withCluster } from "../support/cluster.js";
-import { NativeClient } from "../support/native-client.js";
 import { ending, freePorts, startSynod, synod } from "../support/processes.js";
 import { until } from "../support/wait.js";
 
@@ -74,12 +75,13 @@ test("backup under load, verify, restore, join", async (t) => {
           `${to}-2.log`,
         ),
       ];
-      const restored = new NativeClient({ endpoints: [client2], timeoutMs: 15_000 });
+      const restored = connect(client2, { timeoutMs: 15_000 });
+      using admin = new AdminClient({ endpoints: [client2] });
       try {
         const status = await until(
           "the second server votes",
           async () => {
-            const one = await restored.status({ timeoutMs: 1000 }).catch(() => null);
+            const one = await admin.status({ timeoutMs: 1000 }).catch(() => null);
             return one?.voters.length === 2 && one.blocked === "" ? one : null;
           },
           60_000,
@@ -93,7 +95,7 @@ test("backup under load, verify, restore, join", async (t) => {
         await restored.put("after", "written");
         assert.equal(await restored.get("after"), "written");
       } finally {
-        restored.close();
+        await restored.close();
         for (const server of servers) {
           server.kill("SIGKILL");
           await ending(server);

@@ -60,9 +60,9 @@ test("two commands start a cluster on this machine that only its users can use",
 test("servers without a common secret form a cluster, and no user passes as one of them", { skip: LACKS_ADDRESSES }, async (t) => {
   const { cwd, port, paxosPort, start, run, succeeds, commands } = await setUp(t, "--server", "127.0.0.2", "--server", "127.0.0.3");
   for (const [index, command] of commands.slice(0, 2).entries()) {
-    start(command, { SYNOD_SECRET: `${index}`.repeat(64) });
+    start(command.replace("--secret-file synod-certs/secret", ""), { SYNOD_SECRET: `${index}`.repeat(64) });
   }
-  await succeeds(commands[2]?.replace("get city", "put city Paris") ?? "");
+  await succeeds(commands[3]?.replace("get city", "put city Paris") ?? "");
   if (!LACKS_ETCDCTL) {
     equal(await run(`etcdctl get city --endpoints https://127.0.0.3:${port} ${as("root")}`), "city\nParis\n");
   }

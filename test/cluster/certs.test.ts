@@ -32,7 +32,7 @@ test("synod certs", async (t) => {
     equal(server.toLegacyObject().subject.CN, undefined);
     deepEqual({ ...cert("user-%23..%2fé%2c%20O%3dx%20%27y%27").toLegacyObject().subject }, { CN: ODD_USER });
     const secrets = Object.entries(files()).filter(([name]) => !name.endsWith(".crt"));
-    equal(secrets.length, 7);
+    equal(secrets.length, 8);
     for (const [name, text] of secrets) {
       equal(statSync(path(name)).mode & 0o777, 0o600, name);
       ok(text.split("\n").every((line) => line === "" || !printed.includes(line)));

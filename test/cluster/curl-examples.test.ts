@@ -33,7 +33,9 @@ async function check({ command, shown }: Example, address: string): Promise<void
   const line = command
     .replace(/^curl/, "exec curl -sS --fail-with-body")
     .replace(/(localhost|HOST):8000/, address)
-    .replace(/(\S+)\.(crt|key)\b/g, (_, stem, kind) => pem(`${stem.replace("user-alice", "client")}${kind === "key" ? "-key" : ""}.pem`));
+    .replace(/(?:synod-certs\/)?(\S+)\.(crt|key)\b/g, (_, stem, kind) =>
+      pem(`${stem.replace("user-alice", "client")}${kind === "key" ? "-key" : ""}.pem`),
+    );
   const pattern = new RegExp(`^${shown.replace(/[^\w\s]/g, "\\$&").replaceAll("\\.\\.\\.", ".*")}`);
   const child = startProgram("sh", ["-c", line]);
   const ended = ending(child);

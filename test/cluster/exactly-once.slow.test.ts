@@ -2,13 +2,13 @@
  * Exactly once, seen from clients: they count up by compare-and-set and store unique values through all servers, while the coordinator
  * and the servers that they ask are killed with kill -9 and started again. No outcome is unknown, each acknowledged swap counted once
  * (a swap that was applied and answered as not swapped would leave its counter too high), and the store's revision is the number of
- * acknowledged writes (a write that ran twice would raise it twice).
+ * acknowledged writes (a write that ran twice would raise it twice). Every fourth client uses KeyValueStore, the others etcd's API.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StoreError } from "../../packages/client/src/error.js";
+import { type Client, StoreError } from "../../packages/client/src/index.js";
+import type { SynodClient } from "../../src/client/synod-client.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
-import type { NativeClient } from "../support/native-client.js";
 import { PipedPrompt } from "../support/prompt.js";
 import { pause, until } from "../support/wait.js";
 
@@ -27,17 +27,21 @@ class Writers {
   readonly swaps = new Map<string, number>();
   readonly puts = new Map<string, string>();
   private readonly work: Promise<unknown>;
-  private readonly clients: readonly NativeClient[];
+  /** The server that answered each client of etcd's API last. */
+  private readonly lastAsked = new Map<number, string>();
   private stopping = false;
   private failed = false;
 
   constructor(cluster: Cluster) {
-    this.clients = Array.from({ length: CLIENTS }, (_, at) => {
+    const clients = Array.from({ length: CLIENTS }, (_, at) => {
       const { endpoints } = cluster;
       const first = at % endpoints.length;
-      return cluster.client({ endpoints: [...endpoints.slice(first), ...endpoints.slice(0, first)], timeoutMs: PATIENCE_MS });
+      const options = { endpoints: [...endpoints.slice(first), ...endpoints.slice(0, first)], timeoutMs: PATIENCE_MS };
+      return at % 4 === 3
+        ? cluster.nativeClient(options)
+        : cluster.client({ ...options, observe: (event) => event.kind === "request" && this.lastAsked.set(at, event.endpoint) });
     });
-    this.work = Promise.all(this.clients.map((client, at) => this.write(client, at)));
+    this.work = Promise.all(clients.map((client, at) => this.write(client, at)));
     this.work.catch(() => {
       this.failed = true;
     });
@@ -58,7 +62,9 @@ class Writers {
 
   /** The index of a server that many clients ask now. */
   asked(cluster: Cluster, but: number): number {
-    const counts = cluster.servers.map((server) => this.clients.filter(({ endpoint }) => endpoint === server.clientAddress).length);
+    const counts = cluster.servers.map(
+      (server) => [...this.lastAsked.values()].filter((endpoint) => endpoint === server.clientAddress).length,
+    );
     counts[but] = -1;
     return counts.indexOf(Math.max(...counts));
   }
@@ -68,19 +74,29 @@ class Writers {
     await this.work;
   }
 
-  private async write(client: NativeClient, at: number): Promise<void> {
+  private async write(client: Client | SynodClient, at: number): Promise<void> {
     for (let n = 0; !this.stopping; n++) {
       await client.put(`unique-${at}-${n}`, `${at}.${n}`);
       this.puts.set(`unique-${at}-${n}`, `${at}.${n}`);
       const counter = `counter-${n % COUNTERS}`;
       const before = await client.get(counter);
       const count = Number(before?.split(" ")[0] ?? 0);
-      const { swapped } = await client.compareAndSet(counter, before, `${count + 1} by ${at}.${n}`);
-      if (swapped) {
+      if (await compareAndSet(client, counter, before, `${count + 1} by ${at}.${n}`)) {
         this.swaps.set(counter, (this.swaps.get(counter) ?? 0) + 1);
       }
     }
   }
+}
+
+async function compareAndSet(client: Client | SynodClient, key: string, expected: string | undefined, value: string): Promise<boolean> {
+  if ("compareAndSet" in client) {
+    return (await client.compareAndSet(key, expected, value)).swapped;
+  }
+  const done = await client.txn((step) => ({
+    if: [expected === undefined ? step.absent(key) : step.has(key, expected)],
+    do: [step.put(key, value)],
+  }));
+  return done.succeeded;
 }
 
 test("clients write through servers that are killed: each acknowledged write is applied once, and none is in doubt", async () => {
@@ -146,10 +162,10 @@ test("a request above max_request_bytes is refused by the server that is asked f
     // Below the limit without its envelope; above it; and far more than a connection takes at once.
     for (const bytes of [65_536, 70_000, 4_000_000]) {
       for (const exactlyOnce of [true, false]) {
-        const client = cluster.client({ endpoints, exactlyOnce });
+        const client = cluster.nativeClient({ endpoints, exactlyOnce });
         await assert.rejects(client.put("big", "v".repeat(bytes)), (error) => {
           assert.ok(error instanceof StoreError);
-          assert.deepEqual([error.code, error.outcome, error.endpoint], ["too-large", "not-applied", endpoints[0]]);
+          assert.deepEqual([error.code, error.outcome, error.endpoint], ["invalid-argument", "not-applied", endpoints[0]]);
           assert.match(
             error.message,
             /^\S+: The request has \d+ bytes, at most 65536 are allowed \(max_request_bytes\)\. Nothing was written\.$/,

@@ -1,6 +1,6 @@
 /**
  * Acceptors that refuse or ignore three of ten Prepares and Proposes must not fail a single client write: five servers at
- * fail_rate 0.3, driven by the scripted tour of `synod client ADDRESS true` and by 400 puts through all servers in turn.
+ * fail_rate 0.3, driven by the scripted tour of `synod client ADDRESS true` and by 400 puts through all servers in turn, by both APIs.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -25,7 +25,9 @@ test("five servers at fail_rate 0.3: no write fails, and every server reads ever
     }
 
     const before = (await cluster.awaitEqual()).revision;
-    const clients = cluster.servers.map((server) => cluster.clientOf(server.index));
+    const clients = cluster.endpoints.map((endpoint, index) =>
+      index % 2 === 0 ? cluster.clientOf(index) : cluster.nativeClient({ endpoints: [endpoint] }),
+    );
     const numbers = Array.from({ length: WRITES }, (_, n) => n);
     await eachOf(numbers, WIDTH, async (n) => {
       await clients[n % clients.length]?.put(`key-${n}`, `value-${n}`);

@@ -37,7 +37,11 @@ test("while one server is awaited, status and log name it, and nothing is decide
       const status = await cluster.awaitStatus(index, "waiting for the third server alone", ({ blocked }) => blocked.includes("2 of 3"));
       assert.equal(status.role, "founding");
       assert.equal(status.clusterId, "");
-      assert.equal(status.blocked, `The cluster is being founded: 2 of 3 servers have said hello; waiting for ${awaited}.`);
+      assert.equal(
+        status.blocked,
+        `The cluster is being founded: 2 of 3 servers have said hello; waiting for ${awaited}. ` +
+          "Founding needs every listed server: start the missing ones, or restart the others with a list that leaves them out.",
+      );
       await until("the log to name who is awaited", () => (cluster.server(index).log.includes(`waiting for ${awaited}`) ? true : null));
     }
     const channel = new RawChannel(cluster.server(0).clientAddress);
@@ -86,15 +90,16 @@ test("a lone server founds a cluster of one and serves", async () => {
   });
 });
 
-test("an existing cluster tells a server that it does not list", async () => {
+test("a new server that lists a member of an existing cluster is told of it, and joins it", async () => {
   await withCluster({ size: 1 }, async (cluster) => {
     const member = cluster.server(0);
     const outsider = await Cluster.create({ size: 1, replicasOf: (_, own) => [...own, member.paxosAddress] });
     try {
       outsider.start();
-      const { blocked } = await outsider.awaitStatus(0, "told or waiting", (status) => status.blocked !== "");
-      assert.ok(blocked.includes(member.paxosAddress) || blocked.includes(outsider.server(0).paxosAddress), blocked);
-      assert.equal((await outsider.statusOf(0)).clusterId, "");
+      const { clusterId } = await outsider.awaitStatus(0, "in a cluster", (status) => status.clusterId !== "");
+      assert.equal(clusterId, (await cluster.statusOf(0)).clusterId);
+      const told = `A cluster exists that ${outsider.server(0).paxosAddress} has not joined yet. It has asked ${member.paxosAddress}`;
+      await until("the log to say what it was told", () => (outsider.server(0).log.includes(told) ? true : null));
     } finally {
       await outsider.close();
     }

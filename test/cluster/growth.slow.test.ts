@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { type Cluster, withCluster } from "../support/cluster.js";
-import { SECRET } from "../support/processes.js";
 
 const FOUNDER = 0;
 const SETTINGS = { remove_after_ms: 1500, stable_ms: 500 };
@@ -61,6 +60,6 @@ async function loseDisk(cluster: Cluster, index: number, members: readonly numbe
 async function remove(cluster: Cluster, index: number, left: readonly number[]): Promise<void> {
   const { replicaId } = await cluster.statusOf(index);
   const [asked = -1] = left;
-  await cluster.clientOf(asked, { secret: SECRET }).changeMembers({ kind: "remove", replica: Number(replicaId) });
+  await cluster.adminOf(asked).changeMembers({ kind: "remove", replica: Number(replicaId) });
   await cluster.awaitVoters(left);
 }

@@ -7,7 +7,6 @@ import { type Cluster, withCluster } from "../support/cluster.js";
 import { CutNetwork } from "../support/cut-network.js";
 import type { Load } from "../support/load.js";
 import { networkTest } from "../support/own-network.js";
-import { SECRET } from "../support/processes.js";
 import type { ServerProcess } from "../support/server-process.js";
 import { until } from "../support/wait.js";
 
@@ -101,7 +100,7 @@ async function twoHalves(cluster: Cluster, network: CutNetwork): Promise<void> {
 async function coordinatorBesideTie(cluster: Cluster): Promise<ServerProcess> {
   const { configuration, replicaId } = await cluster.awaitVoters([...cluster.servers.keys()]);
   if (configuration?.tieBreak === replicaId) {
-    await cluster.client({ secret: SECRET }).handover(undefined);
+    await cluster.admin().handover(undefined);
   }
   return cluster.server(await cluster.awaitCoordinator());
 }

@@ -4,6 +4,7 @@ import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
 import { askHttp, openHttp } from "../support/http-ask.js";
+import { awaitProbe } from "../support/runbook.js";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 const PREFIX = { key: base64("/service/pg/"), range_end: base64("/service/pg0") };
@@ -122,8 +123,11 @@ test("without a quorum writes and reads fail, and what Patroni relies on goes on
       return [status, text];
     };
     await cluster.clientOf(0).get("warm-up"); // the first read of new servers may take longer than the short timeout
+    await awaitProbe(address, ["/readyz"]);
     deepEqual(await probe("/readyz"), [200, "ok\n"]);
-    const checks = ["data_corruption", "serializable_read", "linearizable_read", "non_learner"].map((check) => `[+]${check} ok\n`);
+    const checks = ["data_corruption", "serializable_read", "linearizable_read", "non_learner", "voters_connected"].map(
+      (check) => `[+]${check} ok\n`,
+    );
     deepEqual(await probe("/readyz?verbose"), [200, `${checks.join("")}ok\n`]);
     const well = [200, { health: "true", reason: "" }];
     deepEqual(await health(), well);

@@ -8,7 +8,7 @@ import { TestDisk } from "../../sim/testing/test-disk.js";
 import { NodeFileSystem } from "../../src/adapters/node-file-system.js";
 import { Store } from "../../src/kv/store.js";
 import { bytes, chunksOf, run } from "../../src/kv/testing/kit.js";
-import { loadStore } from "../../src/server/upkeep/load-store.js";
+import { loadStore } from "../../src/server/lifecycle/load-store.js";
 import { openWorld, snapshotBase } from "../../src/storage/testing/storage-world.js";
 
 test("the history of one key may span pages whose memory is used twice", async (t) => {

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Cluster, withCluster } from "../support/cluster.js";
-import { SECRET } from "../support/processes.js";
 import type { ServerProcess } from "../support/server-process.js";
 
 const ALL = [0, 1, 2, 3, 4];
@@ -42,7 +41,7 @@ test("five servers are removed by an operator, one after another, down to one", 
     const [own, ...others] = members.filter(({ kind }) => kind !== "other");
     assert.deepEqual([own?.kind, own?.paxosAddress, others], ["voter", last.paxosAddress, []], "nobody else is a member");
     await assert.rejects(
-      cluster.clientOf(last.index, { secret: SECRET }).changeMembers({ kind: "remove", replica: Number(own?.replicaId) }),
+      cluster.adminOf(last.index).changeMembers({ kind: "remove", replica: Number(own?.replicaId) }),
       /is the last voter: without it there is no cluster/,
     );
     const [former] = cluster.others(last.index);
@@ -53,7 +52,7 @@ test("five servers are removed by an operator, one after another, down to one", 
   async function remove(leaver: ServerProcess, cluster: Cluster): Promise<void> {
     const { replicaId } = await cluster.statusOf(leaver.index);
     // The leaving server itself is asked.
-    await cluster.clientOf(leaver.index, { secret: SECRET }).changeMembers({ kind: "remove", replica: Number(replicaId) });
+    await cluster.adminOf(leaver.index).changeMembers({ kind: "remove", replica: Number(replicaId) });
   }
 
   async function gone(leaver: ServerProcess): Promise<void> {

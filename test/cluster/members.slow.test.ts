@@ -6,8 +6,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { AdminClient } from "../../src/client/admin-client.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
-import { NativeClient } from "../support/native-client.js";
 import { ending, freePorts, type RunResult, spawnSynod, startSynod, synod } from "../support/processes.js";
 import { until } from "../support/wait.js";
 
@@ -126,7 +126,7 @@ test("a server that joined starts again with the same command, as who it was", a
     const endpoint = cluster.server(0).clientAddress;
     await succeed(endpoint, "put", "kept", "1");
     let child = joiner.start();
-    using client = new NativeClient({ endpoints: [joiner.clientAddress] });
+    using client = new AdminClient({ endpoints: [joiner.clientAddress] });
     try {
       const id = async (): Promise<number> => Number((await client.status().catch(() => undefined))?.replicaId ?? 0);
       await succeed(endpoint, "member", "add", joiner.paxosAddress);

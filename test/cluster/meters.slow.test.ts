@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { LEVEL_MAX } from "../../src/base/levels.js";
 import { ObserveRequestSchema, type ObserveResponse, ObserveResponseSchema } from "../../src/gen/recording_pb.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { RawChannel } from "../support/grpc-call.js";
@@ -96,7 +97,11 @@ async function answersPrometheus(cluster: Cluster): Promise<void> {
   ] as const) {
     equal(rise(name), by, name);
   }
-  deepEqual([after.get("synod_cluster_level"), after.get("synod_quorum_disks")], [10, 1], "of two voters, the tie-break alone is a quorum");
+  deepEqual(
+    [after.get("synod_cluster_level"), after.get("synod_quorum_disks")],
+    [LEVEL_MAX, 1],
+    "of two voters, the tie-break alone is a quorum",
+  );
   for (const name of [
     "synod_log_commit_duration_seconds_count",
     "etcd_network_client_grpc_sent_bytes_total",

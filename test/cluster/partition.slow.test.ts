@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect } from "../../packages/client/src/index.js";
 import { CutNetwork } from "../support/cut-network.js";
-import { NativeClient } from "../support/native-client.js";
 import { networkTest } from "../support/own-network.js";
 import { ending, ROOT, startProgram } from "../support/processes.js";
 import { textFormat } from "../support/server-process.js";
@@ -41,9 +41,8 @@ async function loseEverything(): Promise<void> {
     const healedAt = performance.now();
     await write(endpoints, "after", RECOVERY_MS);
     console.log(`the first write after ${OUTAGE_MS} ms of outage took ${Math.round(performance.now() - healedAt)} ms`);
-    const reader = new NativeClient({ endpoints });
+    await using reader = connect(endpoints);
     assert.equal(await reader.get("before"), "value of before");
-    reader.close();
   } catch (error) {
     for (const [host, { log }] of servers.entries()) {
       console.error(`server ${host}, the end of its log:\n${log().split("\n").slice(-LOG_LINES_SHOWN).join("\n")}`);
@@ -79,13 +78,9 @@ function write(endpoints: readonly string[], key: string, withinMs: number): Pro
   return until(
     `a write of ${key}`,
     async () => {
-      const client = new NativeClient({ endpoints, timeoutMs: 1000 });
-      try {
-        await client.put(key, `value of ${key}`);
-        return true as const;
-      } finally {
-        client.close();
-      }
+      await using client = connect(endpoints, { timeoutMs: 1000 });
+      await client.put(key, `value of ${key}`);
+      return true as const;
     },
     withinMs,
   );

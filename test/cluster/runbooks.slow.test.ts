@@ -182,12 +182,12 @@ test("a member that was down during its move votes at its new address", async ()
 
 test("--force-new-cluster leaves one member with the data, and keeps the old files", async () => {
   await Promise.all([a.kill(), c.wipe(), b.wipe()]);
-  rmSync(join(a.dataDir, "force-new-cluster.used"));
+  rmSync(join(a.dataDir, "member", "force-new-cluster.used"));
   a.start(ALL, "--force-new-cluster");
   assert.equal(await a.get(), "Riga");
   assert.deepEqual(await a.urls(), [a.url]);
   await a.logs(/A new cluster was forced/);
-  assert.equal(readdirSync(a.dataDir).filter((name) => name.startsWith("before-force-")).length, 1);
+  assert.equal(readdirSync(join(a.dataDir, "member")).filter((name) => name.startsWith("before-force-")).length, 1);
 });
 
 test("left among the flags, it harms no member of the cluster that has grown again", async () => {

@@ -61,9 +61,9 @@ test("a running cluster changes its secret: both in every file, then the new one
         await load.awaitAcknowledged(20);
       }
     }
-    const handover = cluster.client({ secret: OLD }).handover(undefined);
+    const handover = cluster.admin({ secret: OLD }).handover(undefined);
     await assert.rejects(handover, /fingerprint/);
-    await cluster.client({ secret: NEW }).handover(undefined);
+    await cluster.admin({ secret: NEW }).handover(undefined);
     await load.awaitAcknowledged(20);
     await load.stop();
     assert.deepEqual([load.unknown.size, load.refused.size], [0, 0]);

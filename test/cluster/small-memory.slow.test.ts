@@ -5,10 +5,29 @@ import { test } from "node:test";
 import { connect } from "../../packages/client/src/index.js";
 import { withCluster } from "../support/cluster.js";
 import { synod } from "../support/processes.js";
+import type { ServerProcess } from "../support/server-process.js";
 
 const MEMORY_BYTES = 256 * 1024 * 1024;
 const VALUE = "v".repeat(100_000);
 const skip = !existsSync("/proc/self/status") && "needs /proc";
+
+function peakBytesOf({ pid }: ServerProcess): number {
+  return 1024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]);
+}
+
+test("60 clients that put 1.4 MB at once are all served within the memory", { skip }, async () => {
+  const commandOf = ([, ...command]: readonly string[]) => ["sh", ...command];
+  await withCluster({ size: 1, settings: { max_memory_bytes: MEMORY_BYTES }, commandOf }, async (cluster) => {
+    const server = cluster.server(0);
+    const value = "v".repeat(1_400_000);
+    const put = async (): Promise<void> => {
+      await using db = connect(server.clientAddress, { timeoutMs: 60_000 });
+      await db.put("one", value);
+    };
+    await Promise.all(Array.from({ length: 60 }, put));
+    assert.ok(peakBytesOf(server) < MEMORY_BYTES, `${peakBytesOf(server)} bytes`);
+  });
+});
 
 test("history and data stay within the memory, also under a quota that does not fit", { skip }, async (t) => {
   const settings = { max_memory_bytes: MEMORY_BYTES, quota_bytes: 2 * 1024 ** 3 };
@@ -16,7 +35,7 @@ test("history and data stay within the memory, also under a quota that does not 
   await withCluster({ size: 1, settings, commandOf }, async (cluster) => {
     const server = cluster.server(0);
     const assertFits = (when: string): void => {
-      const peak = 1024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${server.pid}/status`, "utf8"))?.[1]);
+      const peak = peakBytesOf(server);
       t.diagnostic(`${when}: at most ${Math.round(peak / 2 ** 20)} MiB`);
       assert.ok(peak < MEMORY_BYTES, `${when}: ${peak} bytes`);
     };

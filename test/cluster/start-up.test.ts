@@ -1,10 +1,10 @@
 /**
- * Servers that cannot start, each with a message of its own and an exit status: a data directory in use, one that belongs to another server
- * or is not a data directory, ports in use, a newer format, a folder that cannot be written.
+ * Servers that cannot start, each with a message of its own and an exit status: a data directory in use, one that belongs to another server,
+ * ports in use, a newer format, a folder that cannot be written.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -18,7 +18,6 @@ test("servers that cannot start say why", async (t) => {
     const lone = await loneServer();
     await cluster.step(t, "a data directory in use", () => locked(cluster, lone));
     await cluster.step(t, "a data directory of another server", () => foreignServer(cluster, lone));
-    await cluster.step(t, "a folder that holds something else", () => foreignFolder(cluster, lone));
     await cluster.step(t, "a file in place of the folder, and a folder that cannot be written", () => noFolder(cluster, lone));
     await cluster.step(t, "a client port and a Paxos port in use", () => portsInUse(cluster, lone));
     await cluster.step(t, "an address of another machine", () => otherMachine(cluster, lone));
@@ -55,16 +54,6 @@ async function foreignServer(cluster: Cluster, lone: Lone): Promise<void> {
   assert.ok(text.includes(paxosAddress) && text.includes(lone.my_paxos) && text.includes(dataDir), text);
   cluster.start();
   await cluster.awaitCoordinator();
-}
-
-async function foreignFolder(cluster: Cluster, lone: Lone): Promise<void> {
-  const folder = join(cluster.folder, "documents");
-  mkdirSync(folder);
-  writeFileSync(join(folder, "letter.txt"), "Dear Sir or Madam");
-  const text = await refused({ ...lone, data_dir: folder }, 1);
-  assert.ok(text.includes(folder), text);
-  assert.deepEqual(readdirSync(folder), ["letter.txt"], "nothing was written into it");
-  assert.equal(readFileSync(join(folder, "letter.txt"), "utf8"), "Dear Sir or Madam");
 }
 
 async function noFolder(cluster: Cluster, lone: Lone): Promise<void> {

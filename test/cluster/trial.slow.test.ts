@@ -98,7 +98,7 @@ test("the coordinator is killed, paused, cut off and slowed, and all is undone",
     );
     await progress(up, "writes after that", writesOn(whole));
     await fault(up, "cut-off", [other]);
-    const client = up.client();
+    const client = up.admin();
     const alone = await until("the one that is cut off to miss the others", async () => {
       const status: StatusResponse = await client.status({ endpoint: up.endpoints[other - 1] ?? "" });
       return status.live.length <= 1 && status.blocked !== "" ? status : null;

@@ -7,8 +7,9 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { connect } from "../../packages/client/src/index.js";
+import { AdminClient } from "../../src/client/admin-client.js";
 import type { StatusResponse } from "../../src/gen/admin_pb.js";
-import { NativeClient } from "../support/native-client.js";
 import { ending, freePorts, spawnSynod, synod } from "../support/processes.js";
 import { until, within } from "../support/wait.js";
 
@@ -31,9 +32,9 @@ function up(args: readonly string[]): Up {
 }
 
 /** Waits until each of `endpoints` follows one coordinator. */
-function agreed(client: NativeClient): Promise<readonly StatusResponse[]> {
+function agreed(admin: AdminClient, endpoints: readonly string[]): Promise<readonly StatusResponse[]> {
   return until("the servers of synod up to agree", async () => {
-    const statuses = await Promise.all(client.endpoints.map((endpoint) => client.status({ endpoint, timeoutMs: 1000 })));
+    const statuses = await Promise.all(endpoints.map((endpoint) => admin.status({ endpoint, timeoutMs: 1000 })));
     return statuses.every((status) => status.coordinator !== "" && status.blocked === "") ? statuses : null;
   });
 }
@@ -44,12 +45,13 @@ test("synod up and synod down, without a terminal", async () => {
   const paxosPort = port + 3;
   const flags = ["--data-dir", dataDir, "--port", String(port), "--paxos-port", String(paxosPort)];
   const endpoints = [0, 1, 2].map((i) => `127.0.0.1:${port + i}`);
-  const client = new NativeClient({ endpoints, timeoutMs: 10_000 });
+  await using client = connect(endpoints, { timeoutMs: 10_000 });
+  using admin = new AdminClient({ endpoints });
   const started: Up[] = [];
   try {
     const first = up(["3", ...flags]);
     started.push(first);
-    await agreed(client);
+    await agreed(admin, endpoints);
     for (const address of [...endpoints, ...[3, 4, 5].map((i) => `127.0.0.1:${port + i}`)]) {
       await until(`${address} in the table`, () => (first.said().includes(address) ? true : null));
     }
@@ -59,11 +61,11 @@ test("synod up and synod down, without a terminal", async () => {
     assert.match(second.stderr, /already|in use|runs/i);
     first.kill("SIGTERM");
     assert.deepEqual(await within("synod up to stop", ending(first)), { status: 0, signal: null }, first.said());
-    await assert.rejects(client.status({ timeoutMs: 1000 }), /no connection/, "its servers stopped with it");
+    await assert.rejects(admin.status({ timeoutMs: 1000 }), /no connection/, "its servers stopped with it");
 
     const again = up(flags);
     started.push(again);
-    await agreed(client);
+    await agreed(admin, endpoints);
     assert.equal(await client.get("kept"), "by synod up", "up again resumes, with as many servers as the folder holds");
 
     // up.json names the processes: one is killed from outside.
@@ -73,7 +75,7 @@ test("synod up and synod down, without a terminal", async () => {
     process.kill(victim.pid, "SIGKILL");
     await until("the death to be reported", () => (/server 3 .*SIGKILL/.test(again.said()) ? true : null));
     await client.put("kept", "by two of three");
-    await assert.rejects(client.status({ endpoint: endpoints[2] ?? "", timeoutMs: 1000 }), /no connection/, "it is not restarted");
+    await assert.rejects(admin.status({ endpoint: endpoints[2] ?? "", timeoutMs: 1000 }), /no connection/, "it is not restarted");
 
     const down = await synod(["down", "--data-dir", dataDir], { cwd: folder });
     assert.equal(down.status, 0, down.stderr);
@@ -88,7 +90,6 @@ test("synod up and synod down, without a terminal", async () => {
     }
     throw error;
   } finally {
-    client.close();
     await Promise.all(started.map((child) => endGracefully(child)));
   }
 });

@@ -1,6 +1,6 @@
 /**
  * A server whose data directory was wiped has forgotten its promises: it must not vote as if it were still the old one. It joins
- * again by itself, under a new id, as an observer; the lost id loses its vote, and only then, or by an operator, the new one gets one.
+ * again by itself, under a new id, as an observer; the lost id loses its vote at the latest when the new one gets one.
  */
 import assert from "node:assert/strict";
 import { readdirSync, rmSync } from "node:fs";

@@ -23,6 +23,8 @@ export async function tokenOf(cluster: Cluster): Promise<string> {
 }
 
 const COMPLAINTS_SHOWN = 5;
+/** For anything on a page. Three other test files may share two cores with the browser. */
+const WAIT_MS_MAX = 120_000;
 const WIDTH = 1280;
 const HEIGHT = 900;
 /** axe-core is a script for the page; its rules run inside. */
@@ -58,35 +60,46 @@ export async function withConsole(options: ClusterOptions, body: (console: Conso
 }
 
 /** Runs `body` with a browser for the servers at `addressOf`, and ends it. */
-export async function withBrowser(addressOf: (server: number) => string, body: (open: Open) => Promise<void>): Promise<void> {
+export function withBrowser(addressOf: (server: number) => string, body: (open: Open) => Promise<void>): Promise<void> {
+  return withPages((visit) =>
+    body(async (look = {}) => {
+      const page = await visit(`http://${addressOf(look.server ?? 0)}/#${look.view ?? "cluster"}`, look);
+      await page.locator("header .state, .login").waitFor();
+      return page;
+    }),
+  );
+}
+
+/** Runs `body` with a browser for any page, and ends it. */
+export async function withPages(body: (visit: (url: string, look?: Look) => Promise<Page>) => Promise<void>): Promise<void> {
   const browser = await chromium.launch({ executablePath: CHROMIUM ?? "", args: getuid?.() === 0 ? ["--no-sandbox"] : [] });
   const complaints: string[] = [];
   try {
-    await body((look = {}) => open(browser, addressOf(look.server ?? 0), look, complaints));
+    await body((url, look = {}) => open(browser, url, look, complaints));
   } finally {
     await browser.close();
   }
   deepEqual([...new Set(complaints)].slice(0, COMPLAINTS_SHOWN), []);
 }
 
-async function open(browser: Browser, address: string, look: Look, complaints: string[]): Promise<Page> {
-  const { view = "cluster", width = WIDTH, height = HEIGHT, scheme = "light", moves = false } = look;
+async function open(browser: Browser, url: string, look: Look, complaints: string[]): Promise<Page> {
+  const { width = WIDTH, height = HEIGHT, scheme = "light", moves = false } = look;
   const context = await browser.newContext({
     viewport: { width, height },
     colorScheme: scheme,
     reducedMotion: moves ? "no-preference" : "reduce",
   });
+  context.setDefaultTimeout(WAIT_MS_MAX);
   const page = await context.newPage();
-  page.on("pageerror", (error) => complaints.push(`${view}: ${error.stack}`));
+  page.on("pageerror", (error) => complaints.push(`${url}: ${error.stack}`));
   page.on("console", (message) => {
     // The browser tells of each call that fails. The page shows what matters of it. A server that has just started knows no members yet, and
     // so refuses their pages.
     if (message.type() === "error" && !/^Failed to load resource|blocked by CORS policy/.test(message.text())) {
-      complaints.push(`${view}: ${message.text()}`);
+      complaints.push(`${url}: ${message.text()}`);
     }
   });
-  await page.goto(`http://${address}/#${view}`);
-  await page.locator("header .state, .login").waitFor();
+  await page.goto(url);
   return page;
 }
 

@@ -1,5 +1,5 @@
-/** The Clients view in a real browser: a lock with one waiter, and a watch whose client does not read. */
-import { equal } from "node:assert/strict";
+/** The Clients view in a real browser: the callers, a lock with one waiter, and a watch whose client does not read. */
+import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { askHttp, openHttp } from "../support/http-ask.js";
 import { PATIENCE_MS, until } from "../support/wait.js";
@@ -18,6 +18,15 @@ test("the clients of a cluster", { skip: LACKS_BROWSER }, async (t) => {
     };
     const page = await open({ view: "clients" });
     page.setDefaultTimeout(PATIENCE_MS);
+
+    await t.test("the callers: writes over connections that do not last", async () => {
+      const caller = page.getByRole("region", { name: "Callers" }).getByRole("row").filter({ hasText: "127.0.0.1" });
+      await until("the writes to be shown", async () => {
+        await ask(1, "/v3/kv/put", { key: base64("load"), value: base64("v") });
+        const [, writes = "0"] = await caller.getByRole("cell").allTextContents();
+        return writes === "0" ? null : true;
+      });
+    });
 
     await t.test("a lock: who holds it, and who waits", async () => {
       for (const [ID, name] of [
@@ -60,9 +69,25 @@ test("the clients of a cluster", { skip: LACKS_BROWSER }, async (t) => {
         await page.emulateMedia({ colorScheme: scheme });
         await checkLooks(page);
       }
+      for (const text of [/^127\.0\.0\.1:\d+$/, /^nobody$/, /^locks\/report$/]) {
+        const lines = await page.getByRole("cell", { name: text }).evaluateAll((cells) =>
+          cells.map((cell) => {
+            const range = cell.ownerDocument.createRange();
+            range.selectNodeContents(cell);
+            return range.getClientRects().length;
+          }),
+        );
+        deepEqual(new Set(lines), new Set([1]), `${text} is on one line of a phone`);
+      }
       for (const stream of streams) {
         stream.destroy();
       }
+    });
+
+    await t.test("a dead server is named, because its callers are not known", async () => {
+      await cluster.server(2).kill();
+      const callers = page.getByRole("region", { name: "Callers" });
+      await callers.getByText(`Incomplete: ${cluster.server(2).clientAddress} does not answer.`).waitFor();
     });
   });
 });

@@ -43,9 +43,15 @@ const versionsOf = (page: Page): Promise<string[]> => page.locator(".version .wh
 
 test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
   await withConsole({ size: 1 }, async ({ cluster, open }) => {
+    // An open page searches the store every second. A dozen of them would take the machine from the one under test.
+    const pages: Page[] = [];
+    const closePages = () => Promise.all(pages.splice(0).map((page) => page.context().close()));
+    t.afterEach(closePages);
+
     /** Opens a view with the right to change things. */
     const look = async (view: string, how: Omit<Look, "view"> = {}): Promise<Page> => {
       const page = await open({ ...how, view });
+      pages.push(page);
       await page.evaluate(`sessionStorage.setItem("token", "${await tokenOf(cluster)}")`);
       await page.reload();
       await page.locator("header .state").waitFor(); // before that, no key is heard
@@ -205,6 +211,7 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
           await checkLooks(page);
           await button(page, "Delete …").click();
           await checkLooks(page);
+          await closePages();
         }
       }
     });

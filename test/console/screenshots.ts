@@ -1,14 +1,17 @@
 /**
  * Takes the pictures of the console for docs/images from a real cluster: `npm run screenshots`. They show what the machine did meanwhile, so it
- * should do nothing else.
+ * should do nothing else. `npm run screenshots -- story` takes only the picture of the simulator's page.
  */
-import { writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import type { Locator, Page } from "playwright-core";
 import { present } from "../../src/base/assert.js";
+import { ROOT } from "../support/processes.js";
 import { PATIENCE_MS, pause } from "../support/wait.js";
-import { withConsole } from "./browser.js";
+import { withConsole, withPages } from "./browser.js";
 
 const IMAGES = fileURLToPath(new URL("../../../docs/images", import.meta.url));
 /** Sharp on screens of today, and still small. */
@@ -25,6 +28,21 @@ async function take(page: Page, part: Locator, name: string): Promise<void> {
   const clip = { ...box, scale: SCALE };
   const { data } = await session.send("Page.captureScreenshot", { format: "webp", quality: QUALITY, clip, captureBeyondViewport: true });
   writeFileSync(join(IMAGES, name), Buffer.from(data, "base64"));
+}
+
+await withPages(async (visit) => {
+  const folder = mkdtempSync(join(tmpdir(), "synod-story-"));
+  const file = join(folder, "duel.html");
+  execFileSync(process.execPath, [join(ROOT, "dist/simulator/main.js"), "--story", "duel", "--html", file]);
+  const page = await visit(pathToFileURL(file).href, { width: 1040 });
+  await page.getByRole("button", { name: "Next note" }).click();
+  await page.getByRole("button", { name: /n2 sends promise/ }).click();
+  await page.addStyleTag({ content: ".run > .sentences ~ * { display: none } .run { padding-bottom: 16px }" });
+  await take(page, page.locator("main"), "story.webp");
+  rmSync(folder, { recursive: true });
+});
+if (process.argv[2] === "story") {
+  process.exit();
 }
 
 await withConsole({ size: 5 }, async ({ cluster, open }) => {

@@ -41,6 +41,10 @@ test("history, diff and revert reach back to the compaction", async () => {
   await user.output(`compact ${start + 1}`);
   equal((await user.run("history past/pool")).stderr, "Older versions were compacted.\n");
   await refused(`diff past/ --rev ${start}`, 1, /compacted\ntry: a later revision/);
+  await refused(`revert past/ --prefix --rev ${start}`, 1, /compacted\ntry: a later revision, or 'archive revert' of the program synod,/);
+  const before = await db.revision();
+  await user.output("import many/", { input: JSON.stringify({ ...Array(129).fill("v") }) });
+  await refused(`revert many/ --prefix --rev ${before}`, 1, /\ntry: fewer keys at a time, or 'archive revert' of the program synod,/);
 });
 
 test("--dry-run shows the changes and writes nothing", async () => {

@@ -1,22 +1,29 @@
 /** Prometheus' own tool evaluates the alerts on series that are written here, one value a minute. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { startServer } from "../../src/embedded/index.js";
-import { ALERTS, missing, output } from "./tools.js";
+import { askHttp } from "../support/http-ask.js";
+import { SYNOD } from "../support/processes.js";
+import { ALERTS, ARCHIVE_ALERTS, missing, output } from "./tools.js";
 
 const skip = missing("promtool");
+/** The clock of promtool begins at 0. */
+const DAY_SECONDS = 86_400;
+const GONE = "SynodAllServersGone";
 const rules: ReadonlyArray<{ alert: string; expr: string }> = parse(readFileSync(ALERTS, "utf8")).groups[0].rules;
 
 async function judge(series: Record<string, string>, expectations: object): Promise<void> {
   const input_series = Object.entries(series).map(([name, values]) => ({ series: name, values }));
-  const input = JSON.stringify({ rule_files: [ALERTS], tests: [{ interval: "1m", input_series, ...expectations }] });
+  const input = JSON.stringify({ rule_files: [ALERTS, ARCHIVE_ALERTS], tests: [{ interval: "1m", input_series, ...expectations }] });
   await output(["sh", "-c", "cat | promtool test rules /dev/stdin"], { input }); // it cannot open a socket, which our stdin is
 }
 
 test("the rules are valid", { skip }, async () => {
-  await output(["promtool", "check", "rules", ALERTS]);
+  await output(["promtool", "check", "rules", ALERTS, ARCHIVE_ALERTS]);
 });
 
 test("a rolling restart raises no alert", { skip }, async () => {
@@ -25,6 +32,7 @@ test("a rolling restart raises no alert", { skip }, async () => {
     'up{job="synod-etcd",instance="b"}': "1x4 0 0 1x20",
     'up{job="synod-etcd",instance="c"}': "1x24",
     'up{job="other"}': "0x24",
+    'up{job="synod-archiver"}': "0x24",
     synod_voters: "3x24",
     synod_voters_live: "3 3 2 2 3 2 2 3x20",
     synod_coordinator_changes_total: "1 1 2 2 2 3 3 3 4x20",
@@ -32,6 +40,7 @@ test("a rolling restart raises no alert", { skip }, async () => {
     synod_blocked: "0 0 1 0x20",
     synod_data_bytes: "70x24",
     synod_quota_bytes: "100x24",
+    synod_certificate_expiry_timestamp_seconds: `${15 * DAY_SECONDS}x24`,
   };
   const minutes = Array.from({ length: 20 }, (_, minute) => `${minute}m`);
   await judge(series, { alert_rule_test: rules.flatMap(({ alert }) => minutes.map((eval_time) => ({ alertname: alert, eval_time }))) });
@@ -46,6 +55,39 @@ test("a cluster that does not answer at all has no quorum", { skip }, async () =
   await judge(series, { alert_rule_test: [{ alertname: "SynodNoQuorum", eval_time: "2m", exp_alerts: [alert] }] });
 });
 
+test("when the last pod is gone, so is its series, and an alert fires", { skip }, async () => {
+  const annotations = {
+    summary: "Prometheus finds no server of Synod.",
+    description: "See whether the pods exist, and why they are not scheduled.",
+  };
+  const series = { 'up{job="synod",pod="a"}': "1 1 stale", 'up{job="synod",pod="b"}': "1x9 stale", 'up{job="other"}': "1x20" };
+  const alert_rule_test = [
+    { alertname: GONE, eval_time: "14m" },
+    { alertname: GONE, eval_time: "16m", exp_alerts: [{ exp_labels: { severity: "critical" }, exp_annotations: annotations }] },
+  ];
+  await judge(series, { alert_rule_test });
+});
+
+test("an archiver may restart, but not fall behind, crash again and again, or vanish", { skip }, async () => {
+  const firing = (eval_time: string, ...names: readonly string[]) => ({
+    expr: 'count by (alertname) (ALERTS{alertstate="firing",alertname=~"SynodArchive.*"})',
+    eval_time,
+    exp_samples: names.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
+  });
+  const series = {
+    'up{job="synod-archiver",pod="a"}': "1 1 0 0 1x25 0 0 0 0 1 0 0 0 0 1 stale",
+    'synod_archive_lag_seconds{job="synod-archiver",pod="a"}': "9 9 stale _ 130 9x9 130+60x9 9x4 stale",
+  };
+  const quiet = Array.from({ length: 20 }, (_, minute) => firing(`${minute}m`));
+  const troubles = [
+    firing("21m", "SynodArchiveBehind"),
+    firing("28m"),
+    firing("39m", "SynodArchiverDown"),
+    firing("55m", "SynodArchiverDown"),
+  ];
+  await judge(series, { promql_expr_test: [...quiet, ...troubles] });
+});
+
 test("every condition holds for a server that has every trouble", { skip }, async () => {
   const series = {
     'up{job="synod"}': "0x20",
@@ -58,18 +100,25 @@ test("every condition holds for a server that has every trouble", { skip }, asyn
     synod_data_max_bytes: "110x20",
     synod_retention_cuts_total: "0 1x20",
     synod_audit_lost_total: "0 1x20",
+    synod_certificate_expiry_timestamp_seconds: `${13 * DAY_SECONDS}x20`,
     synod_coordinator_changes_total: "0+1x20",
     'synod_log_commit_duration_seconds_bucket{le="0.2"}': "0+90x20",
     'synod_log_commit_duration_seconds_bucket{le="+Inf"}': "0+100x20",
   };
   const exp_samples = [{ labels: "{}", value: 1 }];
-  await judge(series, { promql_expr_test: rules.map(({ expr }) => ({ expr: `count(${expr})`, eval_time: "20m", exp_samples })) });
+  const ofServers = rules.filter(({ alert }) => alert !== GONE);
+  await judge(series, { promql_expr_test: ofServers.map(({ expr }) => ({ expr: `count(${expr})`, eval_time: "20m", exp_samples })) });
 });
 
 test("a server has every metric that the alerts name", async (t) => {
-  const server = await startServer({ inMemory: true });
+  const cwd = mkdtempSync(join(tmpdir(), "synod-test-"));
+  t.after(() => rmSync(cwd, { recursive: true }));
+  await output([SYNOD, "certs", "--server", "db,127.0.0.1"], { cwd });
+  const pathOf = (name: string): string => join(cwd, "synod-certs", name);
+  const server = await startServer({ inMemory: true, cert: pathOf("server-db.crt"), key: pathOf("server-db.key") });
   t.after(() => server.stop());
-  const page = await (await fetch(`http://${server.endpoint}/metrics`)).text();
+  const ca = readFileSync(pathOf("ca.crt"), "utf8");
+  const { text: page } = await askHttp(server.endpoint.replace("https://", ""), "/metrics", "", { method: "GET", ca });
   const names = rules.flatMap(({ expr }) => expr.match(/\bsynod_\w+/g) ?? []);
   assert.ok(names.length > 10);
   assert.deepEqual(

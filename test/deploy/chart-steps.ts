@@ -7,9 +7,7 @@ import { runProgram, SYNOD } from "../support/processes.js";
 import { pause, until } from "../support/wait.js";
 import type { Containers } from "./containers.js";
 import { Release } from "./release.js";
-import { CHART, output } from "./tools.js";
-
-export type Step = (title: string, body: () => Promise<string>) => Promise<void>;
+import { CHART, output, step } from "./tools.js";
 
 const FOUNDERS = [0, 1, 2];
 const UNKNOWN_IDS = ["runAsUser", "runAsGroup", "fsGroup"].map((name) => `podSecurityContext.${name}=12345`);
@@ -50,7 +48,7 @@ async function awaitVoters(release: Release, count: number): Promise<void> {
   });
 }
 
-export async function chartSteps(containers: Containers, step: Step): Promise<void> {
+export async function chartSteps(containers: Containers): Promise<void> {
   const release = new Release("synod", containers);
   const tls = await makeCertificates(containers);
   await step("the API server judges the chart", async () => {

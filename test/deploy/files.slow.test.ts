@@ -1,21 +1,23 @@
 /** The files of deploy/, as their own tools judge them. `npm run deploy:check` runs them. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { devNull } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse, parseAllDocuments } from "yaml";
 import { ROOT, runProgram, synod } from "../support/processes.js";
-import { ALERTS, CHART, DEPLOY, missing, output } from "./tools.js";
+import { ALERTS, ARCHIVE_ALERTS, CHART, DEPLOY, missing, output } from "./tools.js";
 
 /** On systemd's scale from 0 to 100, where a unit without protection has over 90. */
 const EXPOSURE_MAX = 20;
 const EVERYTHING = ["tls.secretName=tls", "backup.schedule=@daily", "monitoring.serviceMonitor=true", "monitoring.alerts=true"];
+const ARCHIVE = ["archive.url=s3://b/p", "archive.existingSecret=aws"];
 
 const flagsOf = (values: readonly string[]) => ["image=synod", ...values].map((value) => `--set=${value}`);
 
 /** The chart's objects by their kind. */
 async function render(values: readonly string[], input = "") {
-  const text = await output(["helm", "template", "db", CHART, "--values=-", ...flagsOf(values)], { input });
+  const text = await output(["helm", "template", "db", CHART, "--namespace=default", "--values=-", ...flagsOf(values)], { input });
   return Object.fromEntries(parseAllDocuments(text).map((document) => [document.get("kind"), document.toJS()]));
 }
 
@@ -28,7 +30,7 @@ async function settingsOf(args: readonly string[], env: Record<string, string>):
 }
 
 test("the chart passes helm's lint, and has the version of the package", { skip: missing("helm") }, async () => {
-  await output(["helm", "lint", "--strict", CHART, ...flagsOf(EVERYTHING)]);
+  await output(["helm", "lint", "--strict", CHART, ...flagsOf([...EVERYTHING, ...ARCHIVE])]);
   assert.equal(
     parse(readFileSync(join(CHART, "Chart.yaml"), "utf8")).appVersion,
     JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).version,
@@ -46,11 +48,22 @@ test("a server takes the chart's settings, and those of the values as they were 
     [SYNOD_QUOTA_BYTES, SYNOD_CERT_USERS, SYNOD_ALLOWED_HOSTS, SYNOD_HISTORY_MAX_AGE_MS],
     ["2147483648", "false", "a,b", "1h"],
   );
-  await settingsOf(["--replica", FOUNDERS], variables);
+  assert.equal(variables["SYNOD_ROOT_PASSWORD_FILE"], "/etc/synod/secret/root-password");
+  await settingsOf(["--replica", FOUNDERS], { ...variables, SYNOD_ROOT_PASSWORD_FILE: devNull }); // only a pod has that file
+});
+
+test("each pod gets its own coordinator_priority", { skip: missing("helm") }, async () => {
+  const script: string = (await render([], "coordinatorPriorities: [2, 1]")).StatefulSet.spec.template.spec.containers[0].command[2];
+  const shown = script.replaceAll("exec synod server", "exec echo $SYNOD_COORDINATOR_PRIORITY");
+  const words = await Promise.all([0, 1, 2, 10].map((pod) => output(["sh", "-c", `POD=db-${pod}\n${shown}`])));
+  assert.deepEqual(
+    words.map((line) => line.trim()),
+    ["2 --replica", "1 --replica", "--replica", "--join"],
+  );
 });
 
 test("the chart's objects name each other", { skip: missing("helm") }, async () => {
-  const { StatefulSet, Secret, CronJob, ServiceMonitor, PrometheusRule } = await render([...EVERYTHING, "existingSecret=mine"]);
+  const { StatefulSet, Secret, CronJob, Job, ServiceMonitor, PrometheusRule } = await render([...EVERYTHING, "existingSecret=mine"]);
   const backup = CronJob.spec.jobTemplate.spec.template;
   assert.equal(Secret, undefined);
   for (const { spec } of [StatefulSet.spec.template, backup]) {
@@ -58,7 +71,35 @@ test("the chart's objects name each other", { skip: missing("helm") }, async () 
   }
   assert.deepEqual(ServiceMonitor.spec.selector, StatefulSet.spec.selector);
   assert.notDeepEqual(backup.metadata.labels, StatefulSet.spec.selector.matchLabels, "no Service sends clients to a backup job");
-  assert.deepEqual(PrometheusRule.spec, parse(readFileSync(ALERTS, "utf8")));
+  const { replacement: job } = ServiceMonitor.spec.endpoints[0].relabelings[0];
+  const ownRules = readFileSync(ALERTS, "utf8").replace(/absent\(.*/, `absent(up{job="${job}",namespace="default"})`);
+  assert.deepEqual(PrometheusRule.spec, parse(ownRules));
+  assert.deepEqual(Job.spec.template.spec.volumes, [backup.spec.volumes[0]], "a pod uses the claim before the first backup");
+});
+
+test("the archiver gets its credentials from a Secret, and is missed by its own release", { skip: missing("helm") }, async () => {
+  const { Deployment, PodMonitor, PrometheusRule, StatefulSet } = await render([...EVERYTHING, ...ARCHIVE]);
+  const { metadata, spec } = Deployment.spec.template;
+  assert.deepEqual(spec.containers[0].envFrom, [{ secretRef: { name: "aws" } }]);
+  assert.deepEqual(PodMonitor.spec.selector.matchLabels, metadata.labels);
+  assert.notDeepEqual(metadata.labels, StatefulSet.spec.selector.matchLabels);
+  const { replacement: job } = PodMonitor.spec.podMetricsEndpoints[0].relabelings[0];
+  const ownRules = readFileSync(ARCHIVE_ALERTS, "utf8").replace(/absent\(.*/, `absent(up{job="${job}",namespace="default"})`);
+  assert.deepEqual(PrometheusRule.spec.groups.slice(1), parse(ownRules).groups);
+  assert.equal((await render([...EVERYTHING, "archive=null"])).Deployment, undefined);
+  await assert.rejects(render(["archive.url=/archive"]), /needs archive\.existingClaim/);
+  await assert.rejects(render([...ARCHIVE, "archive.url=s3://id:key@b"]), /takes no credentials/);
+});
+
+test("servers keep off each other's nodes, beside the user's own affinity, unless they may share", { skip: missing("helm") }, async () => {
+  const required = (...terms: readonly object[]) => ({ podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: terms } });
+  const mine = { topologyKey: "rack" };
+  const values = JSON.stringify({ affinity: required(mine) });
+  // `--reuse-values` leaves new values unset.
+  const { selector, template, updateStrategy } = (await render(["shareNodes=null", "updateStrategy=null"], values)).StatefulSet.spec;
+  assert.deepEqual(template.spec.affinity, required(mine, { topologyKey: "kubernetes.io/hostname", labelSelector: selector }));
+  assert.equal(updateStrategy.type, "RollingUpdate");
+  assert.deepEqual((await render(["shareNodes=true"], values)).StatefulSet.spec.template.spec.affinity, required(mine));
 });
 
 test("the chart refuses values that would leave clients unchecked, or delete every backup", { skip: missing("helm") }, async () => {
@@ -73,9 +114,11 @@ test("the compose file is valid, and its servers take their settings", { skip: m
   }
 });
 
-test("systemd finds no fault in the unit, and little exposure", { skip: missing("systemd-analyze") }, async () => {
-  const unit = join(DEPLOY, "synod.service");
-  const { status, stdout, stderr } = await runProgram("systemd-analyze", ["verify", unit]);
-  assert.deepEqual([status, stdout, stderr], [0, "", ""]); // an unknown key leaves the status at 0
-  await output(["systemd-analyze", "security", "--offline=true", `--threshold=${EXPOSURE_MAX}`, unit]);
-});
+for (const name of ["synod.service", "synod-archive.service"]) {
+  test(`systemd finds no fault in ${name}, and little exposure`, { skip: missing("systemd-analyze") }, async () => {
+    const unit = join(DEPLOY, name);
+    const { status, stdout, stderr } = await runProgram("systemd-analyze", ["verify", unit]);
+    assert.deepEqual([status, stdout, stderr], [0, "", ""]); // an unknown key leaves the status at 0
+    await output(["systemd-analyze", "security", "--offline=true", `--threshold=${EXPOSURE_MAX}`, unit]);
+  });
+}

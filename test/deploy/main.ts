@@ -5,24 +5,17 @@ import { chownSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, s
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { startServer } from "../../src/embedded/index.js";
-import { ApiServer } from "../support/api-server.js";
 import { UNSHARE, whyNoNamespaces } from "../support/cut-network.js";
 import { fail, flagsOf } from "../support/flags.js";
 import { until } from "../support/wait.js";
-import { chartSteps, type Step } from "./chart-steps.js";
+import { chartSteps } from "./chart-steps.js";
 import { type Container, Containers } from "./containers.js";
 import { buildImage, type Image, readImage } from "./image.js";
-import { DEPLOY, missing, output, TOOLS } from "./tools.js";
+import { startKubernetes } from "./kubernetes.js";
+import { DEPLOY, missing, output, step, TOOLS } from "./tools.js";
 
 const USAGE = "npm run deploy:check -- [--node PROGRAM] [--image FOLDER]";
 const API_PORT = 6443;
-
-const step: Step = async (title, body) => {
-  const begun = performance.now();
-  const finding = await body();
-  console.log(`${((performance.now() - begun) / 1000).toFixed(1).padStart(5)} s  ${title}: ${finding}`);
-};
 
 /** As Docker makes a named volume: with the owner that its place has in the image. */
 function volume({ folder, image }: Containers, name: string, to: string): Container["mounts"][number] {
@@ -71,29 +64,13 @@ async function runComposed(containers: Containers): Promise<string> {
   return "three voters share the secret that one of them made";
 }
 
-/** Starts kube-apiserver on a Synod of its own, and points helm and kubectl at it. */
-async function startKubernetes(folder: string): Promise<void> {
-  const { endpoint } = await startServer({ inMemory: true });
-  await new ApiServer(folder, API_PORT).start([`--etcd-servers=http://${endpoint}`]);
-  process.env["KUBECONFIG"] = join(folder, "kubeconfig");
-  const [token] = readFileSync(join(folder, "tokens.csv"), "utf8").split(",");
-  for (const words of [
-    ["set-cluster", "own", `--server=https://127.0.0.1:${API_PORT}`, `--certificate-authority=${join(folder, "apiserver.crt")}`],
-    ["set-credentials", "own", `--token=${token}`],
-    ["set-context", "own", "--cluster=own", "--user=own"],
-    ["use-context", "own"],
-  ]) {
-    await output(["kubectl", "config", ...words]);
-  }
-}
-
 async function runAll(image: Image, folder: string): Promise<number> {
   const containers = new Containers(image, folder);
   try {
     await step("the image alone", () => runAlone(containers));
     await step("the compose file", () => runComposed(containers));
-    await startKubernetes(folder);
-    await chartSteps(containers, step);
+    await startKubernetes(folder, API_PORT);
+    await chartSteps(containers);
     console.log("All checks passed.");
     return 0;
   } catch (error) {

@@ -7,6 +7,7 @@ import { ROOT, type RunOptions, runProgram } from "../support/processes.js";
 export const DEPLOY = join(ROOT, "deploy");
 export const CHART = join(DEPLOY, "chart");
 export const ALERTS = join(CHART, "alerts.yaml");
+export const ARCHIVE_ALERTS = join(CHART, "archive-alerts.yaml");
 
 const SOURCES = {
   buildah: "Debian: buildah",
@@ -31,4 +32,11 @@ export async function output([command = "", ...args]: readonly string[], options
   const { status, stdout, stderr } = await runProgram(command, args, { withinMs: 600_000, ...options });
   assert.equal(status, 0, `${command} ${args.join(" ")}\n${stdout}${stderr}`);
   return stdout;
+}
+
+/** Runs one step of a check, and prints its time and what it found. */
+export async function step(title: string, body: () => Promise<string>): Promise<void> {
+  const begun = performance.now();
+  const finding = await body();
+  console.log(`${((performance.now() - begun) / 1000).toFixed(1).padStart(5)} s  ${title}: ${finding}`);
 }

@@ -137,3 +137,11 @@ test("a wrong option is named before anything is written", async () => {
   await assert.rejects(startCluster(3, { dataDir, myAddr: "127.0.0.1:1" } as ServerOptions), /myAddr is for one server/);
   assert.equal(existsSync(dataDir), false);
 });
+
+test("under fake timers a start rejects, where it would hang", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout", "setImmediate"] });
+  await assert.rejects(startServer({ inMemory: true }), /needs real timers/);
+  t.mock.timers.reset();
+  t.mock.timers.enable({ apis: ["Date"] });
+  await (await startServer({ inMemory: true })).stop();
+});

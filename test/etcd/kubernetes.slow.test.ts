@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Event_EventType } from "../../src/gen/etcd/data_pb.js";
 import { KV, Lease, Maintenance, type RangeResponse, type TxnResponse, type WatchResponse } from "../../src/gen/etcd/rpc_pb.js";
-import { GRPC_STATUS } from "../../src/grpc/status.js";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
 import { ApiClient } from "../support/api-client.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { ApiServer, bytes, object } from "./kubernetes.js";

@@ -1,12 +1,12 @@
 /** The cost of observers of an election to a real server: little memory while they wait, and nothing once they are gone. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encode } from "../../src/api/messages.js";
+import { encode } from "../../src/api/rpc/messages.js";
 import { splitAddress } from "../../src/base/address.js";
 import { Election, LeaderRequestSchema } from "../../src/gen/etcd/election_pb.js";
 import type { ClientStream } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
-import { pathOf } from "../../src/grpc/path.js";
+import { pathOf } from "../../src/grpc/terms/path.js";
 import { withCluster } from "../support/cluster.js";
 import { until } from "../support/wait.js";
 

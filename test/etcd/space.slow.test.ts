@@ -28,7 +28,7 @@ test("a full store warns, refuses, raises its alarm and recovers by a delete alo
     await shows(/fills 80 % of its quota or more/, status);
     await shows(/alarm list\n\[0\]/, alarms);
 
-    await assert.rejects(client.put("d", VALUE), /The store is full.*Delete keys/);
+    await assert.rejects(cluster.nativeClient().put("d", VALUE), /The store is full.*Delete keys/);
     await shows(/database space exceeded/, () => etcdctl.run({ words: "put d", input: VALUE }));
     await shows(/(alarm:NOSPACE.*){3}/s, alarms);
     await shows(/The store is full/, log);

@@ -80,9 +80,9 @@ function prepare(prng: Prng, { cluster, lane, backup, scratch }: Scene): { reado
     return { harms, command: { args, statuses: STATUSES } };
   }
   const runsMs = nextInt(prng, 0, RUNS_MS_MAX);
-  const client = cluster.clientOf(lane);
+  const admin = cluster.adminOf(lane);
   const meanwhile: Command["meanwhile"] = async (isRunning, stop) => {
-    const answers = () => client.status({ timeoutMs: 1000 }).then(() => true);
+    const answers = () => admin.status({ timeoutMs: 1000 }).then(() => true);
     await until("the server to answer or end", async () => (!isRunning() || (await answers()) ? true : null));
     await pause(runsMs);
     stop();

@@ -1,8 +1,8 @@
 /** The well-behaved client beside the noise: writes, reads what it wrote, and afterwards looks for all of it through every server. */
 
+import type { Client } from "../../packages/client/src/index.js";
 import type { Cluster } from "../support/cluster.js";
 import type { Load } from "../support/load.js";
-import type { NativeClient } from "../support/native-client.js";
 import { pause } from "../support/wait.js";
 
 const WRITERS = 2;
@@ -12,7 +12,7 @@ const READ_EVERY_MS = 50;
 
 export class Witness {
   private readonly cluster: Cluster;
-  private readonly client: NativeClient;
+  private readonly client: Client;
   private readonly load: Load;
   private readonly wrong: string[] = [];
   private readonly reading: Promise<void>;

@@ -60,6 +60,8 @@ for (const [layer, forbidden] of [
   ["server", 'import { mergeSurvivors } from "../offline/merge.js";'],
   ["operator", 'import { explain } from "../cli/failures.js";'],
   ["../packages/client/src/ctl", 'import { explain } from "../../../../src/cli/failures.js";'],
+  ["client", 'import { explain } from "../cli/failures.js";'],
+  ["server", 'import { CliError } from "#client";'],
   ["console", 'import { connect } from "../packages/client/src/index.js";'],
   ["../packages/client", 'import { KV } from "../../src/gen/etcd/rpc_pb.js";'],
   ["linearizability", 'import { step } from "../paxos/replica.js";'],

@@ -79,7 +79,6 @@ test("a wrong citation is told with its place; RFCs and papers are left alone", 
     'a.ts:4: "NOWHERE #1"',
     'a.ts:4: "#1.4"',
   ]);
-  assert.deepEqual(wrongIn(`an ${"invariant"} 1 and ${invariants.length + 1}`), [
-    `a.ts:1: "${"invariant"} 1 and ${invariants.length + 1}"`,
-  ]);
+  const unused = Number(invariants.at(-1)) + 1;
+  assert.deepEqual(wrongIn(`an ${"invariant"} 1 and ${unused}`), [`a.ts:1: "${"invariant"} 1 and ${unused}"`]);
 });

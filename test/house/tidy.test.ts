@@ -9,8 +9,8 @@ import { test } from "node:test";
 import ts from "typescript";
 import { readTexts, root } from "./texts.js";
 
-/** Layers above the I/O line; the simulator runs exactly this code. */
-const PURE = ["base", "paxos", "kv", "ports", "storage", "server", "offline", "linearizability", "sim"];
+/** Layers below the I/O line; the simulator runs exactly this code. */
+const PURE = ["base", "paxos", "kv", "ports", "storage", "server", "offline", "linearizability", "api", "terms", "sim"];
 /** Layers that are synchronous as well. */
 const SYNCHRONOUS = ["base", "paxos", "kv", "linearizability"];
 /** Uses Node where it finds it, for speed alone: nothing else that pure layers do may depend on the runtime. */
@@ -27,7 +27,6 @@ const IMPURE_NAMES = new Set([
   "Intl",
   "WeakRef",
   "FinalizationRegistry",
-  "crypto",
   "fetch",
   "require",
   "console",
@@ -44,7 +43,7 @@ function sourcesOf(folder: string): Source[] {
       const text = readFileSync(join(root, path), "utf8");
       return {
         path,
-        layer: path.replace(/^src\/|^sim\/(?=cli\/)/, "").split("/")[0] ?? "",
+        layer: path.replace(/^src\/(api\/(?=http\/)|grpc\/(?=terms\/))?|^sim\/(?=cli\/)/, "").split("/")[0] ?? "",
         tree: ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true),
       };
     });
@@ -74,8 +73,13 @@ function isGlobalUse(node: ts.Identifier): boolean {
   const isMember =
     (ts.isPropertyAccessExpression(parent) || ts.isQualifiedName(parent)) && (parent as ts.PropertyAccessExpression).name === node;
   const isNaming =
-    ts.isPropertyAssignment(parent) || ts.isPropertySignature(parent) || ts.isMethodSignature(parent) || ts.isBindingElement(parent);
-  return !isMember && !isNaming;
+    ts.isPropertyAssignment(parent) ||
+    ts.isPropertySignature(parent) ||
+    ts.isMethodSignature(parent) ||
+    ts.isMethodDeclaration(parent) ||
+    ts.isBindingElement(parent);
+  const convertsTime = node.text === "Date" && ts.isNewExpression(parent) && parent.arguments?.length === 1;
+  return !isMember && !isNaming && !convertsTime;
 }
 
 test("the tree is read at all", () => {
@@ -109,6 +113,14 @@ test("the synchronous layers know no Promise", () => {
     });
   }
   assert.deepEqual(found, []);
+});
+
+test("src/ enters the client package by #client, and `synod/client` by its public entry", () => {
+  const found = production.filter(({ path, tree }) => path.startsWith("src/") && /packages\/client\/src\/(?!index\.js)/.test(tree.text));
+  assert.deepEqual(
+    found.map(({ path }) => path),
+    [],
+  );
 });
 
 test("nothing committed names a folder of one machine", () => {

@@ -141,7 +141,7 @@ const PAXOS_CALLS: readonly Call[] = [
     "/keyvaluestore.MultiPaxos/ElectCoordinator",
     bytes(0x12, 9),
     "INVALID_ARGUMENT",
-    /ElectCoordinatorRequest/,
+    /not a valid protobuf message/,
   ],
   ["ElectCoordinator of no UTF-8", "/keyvaluestore.MultiPaxos/ElectCoordinator", bytes(0x12, 1, 0xff), "INVALID_ARGUMENT", /./],
   ["an unknown method", "/keyvaluestore.MultiPaxos/Conquer", bytes(), "UNIMPLEMENTED", /Conquer/],

@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { freePorts, ROOT } from "../support/processes.js";
@@ -21,7 +21,8 @@ const QUICK = ["--no-audit", "--no-fund", "--prefer-offline"];
 /** The last major version that runs on Node 20. */
 const PNPM = ["exec", "--yes", "--prefer-offline", "pnpm@10.34.10", "--"];
 /** Every file that the package may hold. */
-const SHIPPED = /^(LICENSE|\w+\.md|package\.json|bin\/.+|proto\/.+|docs\/.+|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
+const SHIPPED =
+  /^(LICENSE|\w+\.md|package\.json|bin\/.+|proto\/.+|docs\/.+|bench\/results\/.+|sim\/mutants\/README\.md|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
 /** Names from the simulator, its planted bugs and the tests, and the mark of a source map. */
 const NOT_THE_PRODUCT = /runScenario|drawScenario|live-quorum|node:test|fast-check|sourceMappingURL/;
 
@@ -59,6 +60,7 @@ test("the package installs and works", async (t) => {
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const checkout = copyCheckout(join(folder, "checkout"));
   const [packed] = JSON.parse(run(checkout, "npm", "pack", "--json", "--pack-destination", folder)) as [Packed];
+  assert.equal(run(checkout, "git", "diff", "package.json"), "", "packing puts the script prepare back");
   const [tarball, url] = [join(folder, packed.filename), `git+${pathToFileURL(checkout).href}`];
   const global = ["install", "--global", "--prefix", "prefix", ...QUICK];
   const ways = {
@@ -116,6 +118,12 @@ function checkContents(project: string, { files }: Packed): void {
   for (const [cited] of code.matchAll(/\bdocs\/[A-Z-]+\.md/g)) {
     assert.ok(paths.includes(cited), `${cited} is cited, and not shipped`);
   }
+  for (const page of paths.filter((path) => path.endsWith(".md"))) {
+    for (const [, link = ""] of read(page).matchAll(/\]\(([\w./-]+)[#)]/g)) {
+      assert.ok(existsSync(join(project, "node_modules/synod", dirname(page), link)), `${page} links to ${link}, which is not shipped`);
+    }
+  }
+  assert.equal(JSON.parse(read("package.json")).scripts.prepare, undefined, "npm 11 would warn of it at each install");
   assert.ok(paths.includes("proto/admin.proto"));
   const bundled = new Set([...code.matchAll(/^\/\/ .*node_modules\/((?:@[^/]+\/)?[^/]+)/gm)].map(([, name]) => name));
   assert.ok(bundled.has("@bufbuild/protobuf"));
@@ -180,7 +188,9 @@ async function whileUp(
 }
 
 async function useInstalled(project: string, synod: string): Promise<void> {
-  assert.match(run(project, synod, "certs"), /user-root\.crt/);
+  const printed = run(project, synod, "certs");
+  assert.match(printed, /user-root\.crt/);
+  assert.doesNotMatch(printed, /\.pnpm/);
   const ports = await freePorts(2 * SERVERS);
   const endpoint = `127.0.0.1:${ports[0]}`;
   await whileUp(project, [synod, "up", `${SERVERS}`, "--port", `${ports[0]}`, "--paxos-port", `${ports[SERVERS]}`], async (pid) => {

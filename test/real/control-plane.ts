@@ -11,6 +11,8 @@ import { ending, runProgram, startLogged } from "../support/processes.js";
 import { Hopeless, until } from "../support/wait.js";
 
 const NODES = [0, 1, 2] as const;
+/** What kubeadm renews when it upgrades the store. */
+const RENEWED = ["etcd-server", "etcd-peer", "etcd-healthcheck-client"];
 
 /** The words that start a store's server, and those that run its `snapshot restore`. */
 export type Programs = { readonly name: string; readonly server: readonly string[]; readonly tool: string };
@@ -26,7 +28,7 @@ export class ControlPlane {
   private readonly etcdctlPath: string;
   private readonly network = new CutNetwork(NODES.length);
   private readonly manifests: (readonly string[])[] = [];
-  private servers: readonly ChildProcess[] = [];
+  private servers: ChildProcess[] = [];
 
   /** Must run below `unshare`. `etcd` is the path of that program, with etcdctl beside it. */
   constructor(folder: string, etcd: string) {
@@ -49,13 +51,10 @@ export class ControlPlane {
       for (const name of node === 0 ? [] : ["pki/etcd/ca.crt", "pki/etcd/ca.key"]) {
         cpSync(this.pathOf(0, name), this.pathOf(node, name));
       }
-      for (const certificate of ["etcd-ca", "etcd-server", "etcd-peer", "apiserver-etcd-client"]) {
+      for (const certificate of ["etcd-ca", ...RENEWED, "apiserver-etcd-client"]) {
         await run(["kubeadm", "init", "phase", "certs", certificate, "--config", config]);
       }
-      // A dry run writes the manifest there, and nothing to /etc.
-      const env = { KUBEADM_INIT_DRYRUN_DIR: this.pathOf(node, "manifests") };
-      await run(["kubeadm", "init", "phase", "etcd", "local", "--dry-run", "--config", config], env);
-      this.manifests.push(readFileSync(this.pathOf(node, "manifests/etcd.yaml"), "utf8").match(/(?<=^ +- )--.*/gm) ?? []);
+      this.manifests.push(await this.flagsOf(node));
     }
   }
 
@@ -77,6 +76,21 @@ export class ControlPlane {
       }
       return run([...this.etcdctlOf(this.access.endpoints), "endpoint", "health"]);
     });
+  }
+
+  /** As `kubeadm upgrade` with `local` in its configuration: node by node, new certificates and a manifest that lists that node alone. */
+  async upgrade({ name, server }: Programs, local: object): Promise<void> {
+    for (const [node, old] of this.servers.entries()) {
+      const config = this.pathOf(node, "kubeadm.json");
+      writeFileSync(config, this.configOf(node, local));
+      for (const certificate of RENEWED) {
+        await run(["kubeadm", "certs", "renew", certificate, "--config", config, "--kubeconfig", this.pathOf(node, "none")]);
+      }
+      const command = this.network.commandOn(node, [...server, ...(await this.flagsOf(node))]);
+      await (old.kill("SIGTERM") && ending(old));
+      this.servers[node] = startLogged(command, join(this.folder, `${name}${node}.log`));
+      await until(`node ${node} to be healthy`, () => this.etcdctl(node, "endpoint", "health"));
+    }
   }
 
   async stop(): Promise<void> {
@@ -110,7 +124,14 @@ export class ControlPlane {
     return [this.etcdctlPath, `--endpoints=${endpoints}`, `--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`];
   }
 
-  private configOf(node: number): string {
+  /** The store's flags in the manifest that kubeadm makes. A dry run writes it to the node's folder, and nothing to /etc. */
+  private async flagsOf(node: number): Promise<readonly string[]> {
+    const env = { KUBEADM_INIT_DRYRUN_DIR: this.pathOf(node, "manifests") };
+    await run(["kubeadm", "init", "phase", "etcd", "local", "--dry-run", "--config", this.pathOf(node, "kubeadm.json")], env);
+    return readFileSync(this.pathOf(node, "manifests/etcd.yaml"), "utf8").match(/(?<=^ +- )--.*/gm) ?? [];
+  }
+
+  private configOf(node: number, local: object = {}): string {
     const apiVersion = "kubeadm.k8s.io/v1beta4";
     const init = {
       localAPIEndpoint: { advertiseAddress: this.network.addressOf(node) },
@@ -120,7 +141,7 @@ export class ControlPlane {
     const cluster = {
       kubernetesVersion: "v1.34.0",
       certificatesDir: this.pathOf(node, "pki"),
-      etcd: { local: { dataDir: this.pathOf(node, "data") } },
+      etcd: { local: { ...local, dataDir: this.pathOf(node, "data") } },
     };
     return [
       { apiVersion, kind: "InitConfiguration", ...init },

@@ -53,7 +53,7 @@ test("the runbook moves keys, history, leases and users to Synod, and back", { s
   const { run, start } = shellWith({ FLAGS, ETCDCTL_ENDPOINTS: clientAddress, ETCDCTL_USER: "root:secret", ...member });
   const verify = async (): Promise<void> => {
     await until("an answer", () => run("etcdctl get city"));
-    assert.match(await run(commandsOf("4.")), /^identical$/m);
+    assert.match(await run(commandsOf("4.")), /^Identical: 3 keys and 1 lease /m);
     assert.equal(await run("etcdctl get city --rev=2"), "city\nRome\n");
     assert.match(await run("etcdctl lease timetolive --keys $(etcdctl lease list | tail -n 1)"), /TTL\(600s\).*\[lock\]/);
     assert.match(await open.run("etcdctl get city", "fails"), /user name is empty/);
@@ -69,6 +69,9 @@ test("the runbook moves keys, history, leases and users to Synod, and back", { s
   await first.status("SIGTERM");
   assert.match(await run("synod server $FLAGS", "fails"), /holds the data of etcd.*synod snapshot restore/s);
   await run(commandsOf("3."));
+  const listing = await run("ls -R data data.etcd");
+  await run(commandsOf("3."), "fails");
+  assert.equal(await run("ls -R data data.etcd"), listing);
   using synod = start("synod server $FLAGS");
   await verify();
 
@@ -79,8 +82,8 @@ test("the runbook moves keys, history, leases and users to Synod, and back", { s
   using second = start("etcd $FLAGS");
   await verify();
   assert.equal(await run("etcdctl get city"), "city\nOslo\n");
-  await run("sed -i s/Oslo/Oslu/ before");
-  assert.doesNotMatch(await run(commandsOf("4."), "fails"), /identical/);
+  await run("sed -i s/city/citz/ before");
+  assert.match(await run(commandsOf("4."), "fails"), /^key city: only here\nkey citz: only in before\nNOT identical/m);
   await second.status("SIGKILL");
 });
 
@@ -99,6 +102,7 @@ test("the mirror copies keys without their leases, and large revisions", { skip 
     await from.put("last", "1");
     await arrival("last");
     assert.equal(await to.count({ prefix: "many/" }), 0);
+    assert.match(await run("synod compare $NEW --endpoints=$OLD --values-only"), /^Identical/);
     await mirror.status("SIGTERM");
   }),
 );

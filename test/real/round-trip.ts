@@ -4,15 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
+import { parse } from "yaml";
 import { ApiServer } from "../support/api-server.js";
 import { UNSHARE, whyNoNamespaces } from "../support/cut-network.js";
 import { etcdToCompare } from "../support/etcd.js";
 import { fail, flagsOf } from "../support/flags.js";
-import { SYNOD } from "../support/processes.js";
+import { ROOT, SYNOD } from "../support/processes.js";
 import { eachOf, until } from "../support/wait.js";
 import { ControlPlane, type Programs } from "./control-plane.js";
 import { showLogs, versionOf } from "./scenario.js";
@@ -95,6 +96,15 @@ async function move(trip: Trip, to: Programs): Promise<void> {
   });
 }
 
+async function upgrade({ plane }: Trip, synod: Programs): Promise<string> {
+  const page = readFileSync(join(ROOT, "docs", "MIGRATING.md"), "utf8").replaceAll("YOUR_REGISTRY", "registry.example");
+  await plane.upgrade(synod, parse(/```yaml\n(.*?)```/s.exec(page)?.[1] ?? "").etcd.local);
+  for (const node of [0, 1, 2]) {
+    assert.equal((await plane.etcdctl(node, "member", "list")).match(/, started,/g)?.length, 3);
+  }
+  return "with the configuration of the manual and new certificates, the three are still one cluster";
+}
+
 async function play(trip: Trip, etcd: Programs): Promise<void> {
   const { plane, api } = trip;
   await step("kubeadm", () => plane.prepare().then(() => "certificates and manifests of three nodes"));
@@ -105,6 +115,9 @@ async function play(trip: Trip, etcd: Programs): Promise<void> {
   await step("write on etcd", () => write(trip, "first", expected));
   for (const to of [{ name: "Synod", server: [SYNOD, "server"], tool: SYNOD }, etcd]) {
     await move(trip, to);
+    if (to !== etcd) {
+      await step("upgrade as kubeadm does", () => upgrade(trip, to));
+    }
     const events = await api.watch("secrets", resourceVersion);
     await step(`write on ${to.name}`, () => write(trip, `on-${to.name.toLowerCase()}`, expected));
     await step("resume a watch", async () => {

@@ -3,17 +3,20 @@ import assert from "node:assert/strict";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Caller } from "../../packages/client/src/calls/caller.js";
 import { hasCode } from "../../packages/client/src/checks.js";
 import { KV, Lease } from "../../packages/client/src/wire/etcd.js";
-import { methodOf } from "../../src/cli/admin-client.js";
+import { LEVEL_MIN, rulesOf } from "../../src/base/levels.js";
+import { methodOf } from "../../src/client/admin-client.js";
 import { Admin } from "../../src/gen/admin_pb.js";
 import { KeyValueStore } from "../../src/gen/keyvaluestore_pb.js";
+import { LEASE_TIMING } from "../../src/kv/leases/beats.js";
 import { ending, freePorts, runProgram, spawnProgram } from "../support/processes.js";
 import { buildOf, RELEASES } from "../support/release.js";
 import { textFormat } from "../support/server-process.js";
 import { until } from "../support/wait.js";
-import { BURST, bytesOf, pack, SESSION_WRITE, SMALL, textOf, type Write, type Written } from "./sample.js";
+import { addUsers, BURST, bytesOf, pack, SESSION_WRITE, SMALL, textOf, type Write, type Written } from "./sample.js";
 
 const SNAPSHOT_SLOTS = 30;
 const BURST_WRITERS = 4;
@@ -115,6 +118,12 @@ async function populate(cluster: OldCluster): Promise<Omit<Written, "burst">> {
     value: SESSION_WRITE.value,
   });
   await round("early");
+  const { hasUsers, hasBeats } = rulesOf((await cluster.status()).level || LEVEL_MIN);
+  if (hasUsers) {
+    await addUsers(caller.endpoint);
+  }
+  const awaitBeats = (count: number) => sleep(hasBeats ? (count * LEASE_TIMING.beatSeconds + 3) * 1000 : 0);
+  await awaitBeats(2);
   const revisionFirst = writes[2]?.revision ?? 0;
   const compacted = await unlessUnsupported(caller.writeOnce(KV.compact, { revision: revisionFirst }));
   for (let count = 0; (await cluster.status()).appliedSlot < SNAPSHOT_SLOTS; count++) {
@@ -122,8 +131,14 @@ async function populate(cluster: OldCluster): Promise<Omit<Written, "burst">> {
   }
   await until("a snapshot", async () => ((await cluster.status()).snapshotSlot > 0n ? true : null));
   await round("late");
+  await awaitBeats(1);
+  if (hasBeats) {
+    const body = JSON.stringify({ ID: leases.at(-1)?.id });
+    assert.match(await (await fetch(`http://${caller.endpoint}/v3/lease/keepalive`, { method: "POST", body })).text(), /"TTL"/);
+  }
   const address = cluster.addresses[0] ?? "";
-  return { address, writes, leases, revisionFirst: compacted ? revisionFirst : (writes[0]?.revision ?? 0), session: textOf(session) };
+  const oldest = compacted ? revisionFirst : (writes[0]?.revision ?? 0);
+  return { address, writes, leases, revisionFirst: oldest, session: textOf(session), hasUsers, hasBeats };
 }
 
 function unlessUnsupported<T>(call: Promise<T>): Promise<T | undefined> {

@@ -1,7 +1,10 @@
 /** A sample is the data that one earlier build wrote, with a record of what it was told to write: one compressed file in samples/. */
+import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
+import type { Caller } from "../../packages/client/src/calls/caller.js";
+import { KV } from "../../packages/client/src/wire/etcd.js";
 import { ROOT } from "../support/processes.js";
 
 const FOLDER = join(ROOT, "test/releases/samples");
@@ -27,7 +30,26 @@ export type Written = {
   readonly session: string;
   /** The keys of `BURST` that were acknowledged before the kill. */
   readonly burst: readonly string[];
+  /** Whether it has `ROOT_USER`, with the role root and `ROLE`. Users are off. */
+  readonly hasUsers?: boolean;
+  /** Whether the first lease has aged by two beats or more: some in the snapshot, one in the log behind it. */
+  readonly hasBeats?: boolean;
 };
+
+export const ROOT_USER = { name: "root", password: "pässword" };
+export const ROLE = { name: "app", perm: { permType: "READWRITE", key: btoa("app/"), range_end: btoa("app0") } };
+
+/** Calls etcd's Auth service through the JSON gateway. */
+export async function callAuth(endpoint: string, path: string, request: object, authorization = "") {
+  const response = await fetch(`http://${endpoint}/v3/auth/${path}`, {
+    method: "POST",
+    body: JSON.stringify(request),
+    headers: { authorization },
+  });
+  const text = await response.text();
+  assert.equal(response.status, 200, text);
+  return JSON.parse(text);
+}
 
 /** It succeeds only once, so a repetition that succeeds was answered from the session. */
 export const SESSION_WRITE = { key: "session", value: "once", seq: 1n, firstUnacked: 1n };
@@ -46,21 +68,69 @@ export function sampledCommits(): readonly string[] {
   return readdirSync(FOLDER).map((name) => name.slice(0, -SUFFIX.length));
 }
 
-/** Leaves out the locks, which are sockets, and the ballast, which is megabytes of zeros. */
 export function pack(commit: string, sample: Sample, folder: string): void {
+  writeFileSync(join(FOLDER, commit + SUFFIX), packed(sample, folder));
+}
+
+/** The files of `folder` with a record of them. Leaves out the locks, which are sockets, and the ballast, which is megabytes of zeros. */
+export function packed(sample: object, folder: string): Uint8Array {
   const files = readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((path) => statSync(join(folder, path)).isFile() && !path.endsWith("ballast"))
     .map((path) => [path, textOf(readFileSync(join(folder, path)))]);
-  writeFileSync(join(FOLDER, commit + SUFFIX), brotliCompressSync(JSON.stringify({ sample, files })));
+  return brotliCompressSync(JSON.stringify({ sample, files }));
 }
 
 /** Writes the sample's files into `folder`. */
 export function unpack(commit: string, folder: string): Sample {
-  const packed = brotliDecompressSync(readFileSync(join(FOLDER, commit + SUFFIX))).toString();
-  const { sample, files } = JSON.parse(packed) as { sample: Sample; files: ReadonlyArray<readonly [string, string]> };
+  return unpackFile(join(FOLDER, commit + SUFFIX), folder);
+}
+
+/** The inverse of `packed`. */
+export function unpackFile<T>(file: string, folder: string): T {
+  const text = brotliDecompressSync(readFileSync(file)).toString();
+  const { sample, files } = JSON.parse(text) as { sample: T; files: ReadonlyArray<readonly [string, string]> };
   for (const [path, content] of files) {
     mkdirSync(dirname(join(folder, path)), { recursive: true, mode: 0o700 });
     writeFileSync(join(folder, path), bytesOf(content), { mode: 0o600 });
   }
   return sample;
+}
+
+/** A key as a read gave it. Bytes are Latin-1 text, and a lease's id is decimal. */
+export type ReadPair = { key: string; value: string; lease: string; createRevision: number; modRevision: number; version: number };
+
+/**
+ * The folders plain/ and encrypted/ are archives of one cluster, each with two bases or more, and the file identity opens the second.
+ * The cluster had `ROOT_USER` and `ROLE`. `states` are what it answered at each revision that the archives must restore.
+ */
+export type ArchiveSample = {
+  readonly states: ReadonlyArray<{ readonly revision: number; readonly pairs: readonly ReadPair[] }>;
+  readonly leases: Written["leases"];
+};
+
+export function archiveSamplePath(format: number): string {
+  return join(ROOT, "test/releases/archives", `format-${format}${SUFFIX}`);
+}
+
+export async function pairsAt(caller: Caller, revision = 0): Promise<readonly ReadPair[]> {
+  const { kvs } = await caller.read(KV.range, { key: bytesOf("\0"), rangeEnd: bytesOf("\0"), revision });
+  return kvs.map((pair) => ({ ...pair, key: textOf(pair.key), value: textOf(pair.value), lease: String(pair.lease) }));
+}
+
+/** Asserts that the cluster has `ROOT_USER` and `ROLE`. */
+export async function checkUsers(endpoint: string): Promise<void> {
+  await callAuth(endpoint, "enable", {});
+  const { token } = await callAuth(endpoint, "authenticate", ROOT_USER);
+  assert.deepEqual((await callAuth(endpoint, "user/get", { name: ROOT_USER.name }, token)).roles, [ROLE.name, "root"]);
+  assert.deepEqual((await callAuth(endpoint, "role/get", { role: ROLE.name }, token)).perm, [ROLE.perm]);
+  await callAuth(endpoint, "disable", {}, token);
+}
+
+export async function addUsers(endpoint: string): Promise<void> {
+  await callAuth(endpoint, "user/add", ROOT_USER);
+  await callAuth(endpoint, "role/add", { name: ROLE.name });
+  await callAuth(endpoint, "role/grant", ROLE);
+  for (const role of ["root", ROLE.name]) {
+    await callAuth(endpoint, "user/grant", { user: ROOT_USER.name, role });
+  }
 }

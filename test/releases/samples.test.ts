@@ -3,26 +3,36 @@
  * its files. Reads every revision, lease and session back, then writes, restarts, and reads again.
  */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Caller } from "../../packages/client/src/calls/caller.js";
 import { KV, Lease } from "../../packages/client/src/wire/etcd.js";
-import { methodOf } from "../../src/cli/admin-client.js";
+import { methodOf } from "../../src/client/admin-client.js";
 import { startServer } from "../../src/embedded/index.js";
 import type { ServerOptions } from "../../src/embedded/types.js";
 import { KeyValueStore } from "../../src/gen/keyvaluestore_pb.js";
+import { LEASE_TIMING } from "../../src/kv/leases/beats.js";
 import { freePorts, synod } from "../support/processes.js";
 import { RELEASES } from "../support/release.js";
-import { BURST, bytesOf, SESSION_WRITE, SMALL, sampledCommits, textOf, unpack, type Written } from "./sample.js";
+import {
+  BURST,
+  bytesOf,
+  checkUsers,
+  type ReadPair as Pair,
+  pairsAt,
+  SESSION_WRITE,
+  SMALL,
+  sampledCommits,
+  textOf,
+  unpack,
+  type Written,
+} from "./sample.js";
 
 /** Older sessions have no secret, and so end at the upgrade. */
 const FORMAT_OF_LASTING_SESSIONS = 5;
-const EVERY_KEY = { key: bytesOf("\0"), rangeEnd: bytesOf("\0") };
 const [port] = await freePorts(1);
-
-type Pair = { key: string; value: string; lease: string; createRevision: number; modRevision: number; version: number };
 
 /** The store as of `revision`, by the rules of etcd. */
 function expectedAt({ writes }: Written, revision = Number.POSITIVE_INFINITY): readonly Pair[] {
@@ -32,11 +42,6 @@ function expectedAt({ writes }: Written, revision = Number.POSITIVE_INFINITY): r
     value === undefined ? pairs.delete(key) : pairs.set(key, { key, value, lease, createRevision, modRevision, version: version + 1 });
   }
   return [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
-}
-
-async function pairsAt(caller: Caller, revision = 0): Promise<readonly Pair[]> {
-  const { kvs } = await caller.read(KV.range, { ...EVERY_KEY, revision });
-  return kvs.map((pair) => ({ ...pair, key: textOf(pair.key), value: textOf(pair.value), lease: String(pair.lease) }));
 }
 
 async function withServer<T>(options: ServerOptions, body: (caller: Caller) => Promise<T>): Promise<T> {
@@ -67,9 +72,12 @@ async function checkContents(caller: Caller, written: Written): Promise<void> {
   }
   assert.equal((await caller.read(Lease.leases, {})).leases.length, written.leases.length);
   for (const { id, ttl } of written.leases) {
-    const { grantedTtl, keys } = await caller.read(Lease.timeToLive, { id: BigInt(id), keys: true });
+    const { grantedTtl, ttl: left, keys } = await caller.read(Lease.timeToLive, { id: BigInt(id), keys: true });
     const expected = expectedAt(written).flatMap(({ key, lease }) => (lease === id ? key : []));
     assert.deepEqual({ grantedTtl, keys: keys.map(textOf).sort() }, { grantedTtl: ttl, keys: expected });
+    if (written.hasBeats === true && id === written.leases[0]?.id) {
+      assert.ok(left <= ttl - 2 * LEASE_TIMING.beatSeconds, `the lease has lost its age: ${left} of ${ttl} s`);
+    }
   }
 }
 
@@ -82,11 +90,15 @@ async function checkDirectory(dataDir: string, written: Written, format?: number
       const again = caller.writeOnce(methodOf(KeyValueStore.method.compareAndSet), { ...SESSION_WRITE, session: bytesOf(written.session) });
       format >= FORMAT_OF_LASTING_SESSIONS ? assert.ok((await again).swapped) : await assert.rejects(again, { code: "session-expired" });
     }
+    if (written.hasUsers === true) {
+      await checkUsers(caller.endpoint);
+    }
     await caller.write(KV.put, { key: bytesOf("~new"), value: bytesOf("today") });
     return await pairsAt(caller);
   });
   assert.equal(before.at(-1)?.value, "today");
-  assert.deepEqual(await withServer(options, pairsAt), before);
+  assert.deepEqual(await withServer({ ...options, dataLayout: "member" }, pairsAt), before);
+  assert.ok(statSync(join(dataDir, "member")).isFile(), "the data stays where it is, and etcd is kept out");
 }
 
 /** A restore and a recovery compact the history on purpose (docs/RECOVERY.md). */

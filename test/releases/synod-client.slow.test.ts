@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import type * as Entry from "../../src/cli/legacy/index.js";
+import type * as Entry from "../../src/client/index.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { freePorts, ROOT, SECRET, synod } from "../support/processes.js";
 

@@ -8,12 +8,14 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { startCluster } from "../../src/embedded/index.js";
 import { Election, LeaderRequestSchema } from "../../src/gen/etcd/election_pb.js";
 import { Lock } from "../../src/gen/etcd/lock_pb.js";
-import { Auth, Cluster, KV, Lease, Maintenance } from "../../src/gen/etcd/rpc_pb.js";
+import { Auth, Cluster, KV, Lease, LeaseGrantRequestSchema, Maintenance } from "../../src/gen/etcd/rpc_pb.js";
 import { Keyspace } from "../../src/gen/keyspace_pb.js";
 import { KeyValueStore } from "../../src/gen/keyvaluestore_pb.js";
 import type { CallStatus } from "../../src/grpc/channel.js";
-import { pathOf } from "../../src/grpc/path.js";
+import { pathOf } from "../../src/grpc/terms/path.js";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
 import { WatchStream } from "../support/api-client.js";
+import { askHttp } from "../support/http-ask.js";
 import { until } from "../support/wait.js";
 import { addUser, bytes, type Grants, grant, tokenOf, under } from "./people.js";
 import { Visitor } from "./visitor.js";
@@ -35,6 +37,7 @@ after(async () => {
 });
 
 const DENIED = { message: "etcdserver: permission denied" };
+const { UNAVAILABLE } = GRPC_STATUS;
 const text = (key: Uint8Array | undefined): string => Buffer.from(key ?? []).toString();
 const nobody = visitor(second);
 let root = visitor(first);
@@ -46,6 +49,12 @@ async function user(name: string, grants: Grants): Promise<Visitor> {
 const revoke = (role: string, prefix: string) => root.call(Auth.method.roleRevokePermission, { role, ...under(prefix) });
 const put = (key: string, lease = 0n) => root.call(KV.method.put, { key: bytes(key), value: bytes("the value"), lease });
 
+const auditLines = (): readonly Record<string, unknown>[] =>
+  readFileSync(auditLog, "utf8")
+    .split("\n")
+    .slice(0, -1)
+    .map((line) => JSON.parse(line));
+
 async function watching(who: Visitor, ...prefixes: readonly string[]): Promise<WatchStream> {
   const stream = new WatchStream(who.channel, who.metadata);
   for (const prefix of prefixes) {
@@ -55,6 +64,11 @@ async function watching(who: Visitor, ...prefixes: readonly string[]): Promise<W
   return stream;
 }
 
+async function endOf(stream: WatchStream): Promise<readonly [number, string]> {
+  const { status, statusMessage } = await stream.ended();
+  return [status, statusMessage];
+}
+
 test("enabling users ends what an open connection was allowed, and disabling gives it back", async () => {
   const read = () => nobody.grpc(KV.method.range, { key: bytes("a") });
   await addUser(root, "root");
@@ -62,7 +76,8 @@ test("enabling users ends what an open connection was allowed, and disabling giv
   deepEqual([(await read()).code, (await read()).code], [0, 0]);
   await root.call(Auth.method.authEnable, {});
   equal((await read()).text, "etcdserver: user name is empty");
-  match((await stream.until("the end", ({ canceled }) => canceled)).cancelReason, /user name is empty$/);
+  deepEqual(await endOf(stream), [UNAVAILABLE, "etcdserver: user name is empty"]);
+  match((await watching(nobody, "a")).responses[0]?.cancelReason ?? "", /user name is empty$/, "without a login, resuming fails for good");
   await visitor(first, await tokenOf(root, "root")).call(Auth.method.authDisable, {});
   equal((await read()).code, 0);
   await root.call(Auth.method.authEnable, {});
@@ -111,7 +126,7 @@ test("a lost right cancels its watchers before any later event, and the others o
     ],
   );
   await root.call(Auth.method.userChangePassword, { name: "ben", password: "new" });
-  match((await stream.until("the end", ({ watchId, canceled }) => canceled && watchId === 1n)).cancelReason, /invalid auth token$/);
+  deepEqual(await endOf(stream), [UNAVAILABLE, "etcdserver: invalid auth token"]);
 });
 
 test("a lost right ends a waiting lock, which leaves the queue, and an observer", async () => {
@@ -147,6 +162,41 @@ test("a lease is kept alive and listed only with rights to all its keys", async 
   await grant(root, "dora", { foreign: "READ" });
   equal((await dora.call(Lease.method.leaseTimeToLive, { ID, keys: true })).keys.length, 601);
   await rejects(dora.call(Lease.method.leaseKeepAlive, { ID }), DENIED);
+});
+
+test("a repeated grant renews a lease only with the right to its keys, and each refusal is audited once", async () => {
+  const hugo = await user("hugo", { "hugo/": "READWRITE" });
+  const { session } = await hugo.call(KeyValueStore.method.registerSession, {});
+  const number = [
+    ["synod-session", Buffer.from(session).toString("base64")],
+    ["synod-seq", "1"],
+  ] as const;
+  const request = toBinary(LeaseGrantRequestSchema, create(LeaseGrantRequestSchema, { ID: 77n, TTL: 600n }));
+  const repeat = async (): Promise<string> =>
+    (await hugo.channel.unary(pathOf(Lease.method.leaseGrant), request, { metadata: [...hugo.metadata, ...number] })).statusMessage;
+  equal(await repeat(), "");
+  await hugo.call(KV.method.put, { key: bytes("hugo/lock"), lease: 77n });
+  equal(await repeat(), "");
+  await revoke("hugo", "hugo/");
+  await hugo.call(Auth.method.authStatus, {}); // a renewal takes no read round, so its server must have applied the change
+  await rejects(hugo.call(Lease.method.leaseKeepAlive, { ID: 77n }), DENIED);
+  equal(await repeat(), DENIED.message);
+  const refused = await until("the lines", () => {
+    const calls = auditLines().flatMap(({ user, call, result }) => (user === "hugo" && result === DENIED.message ? [call] : []));
+    return calls.includes(pathOf(Lease.method.leaseGrant)) ? calls : null;
+  });
+  deepEqual(refused, [pathOf(Lease.method.leaseKeepAlive), pathOf(Lease.method.leaseGrant)]);
+});
+
+test("a U+FEFF at the start of a name or a password is part of it", async () => {
+  const failed = { message: "etcdserver: authentication failed, invalid user ID or password" };
+  await rejects(nobody.call(Auth.method.authenticate, { name: "\ufeffroot", password: "root" }), failed);
+  await rejects(nobody.call(Auth.method.authenticate, { name: "root", password: "\ufeffroot" }), failed);
+  await addUser(root, "\ufeffroot");
+  const { text: login } = await askHttp(second, "/v3/auth/authenticate", JSON.stringify({ name: "\ufeffroot", password: "\ufeffroot" }));
+  await rejects(visitor(second, JSON.parse(login).token).call(Auth.method.userList, {}), DENIED);
+  const headers = { authorization: root.credentials.token ?? "" };
+  ok(JSON.parse((await askHttp(second, "/v3/auth/user/list", "{}", { headers })).text).users.includes("\ufeffroot"));
 });
 
 test("the tree and the search show nothing of other keys: no name, no count, no cursor", async () => {
@@ -188,11 +238,7 @@ test("the audit log has refusals, changes of members and writes, and no values",
   await rejects(gina.call(Cluster.method.memberRemove, { ID: 255n }), DENIED);
   await rejects(root.call(Cluster.method.memberRemove, { ID: 255n }));
   const lines = await until("the lines", () => {
-    const all = readFileSync(auditLog, "utf8")
-      .split("\n")
-      .slice(0, -1)
-      .map((line) => JSON.parse(line) as Record<string, unknown>);
-    const ours = all.filter(({ user, call, target }) => (user === "gina" && !`${call}`.includes("Auth")) || target === "ff");
+    const ours = auditLines().filter(({ user, call, target }) => (user === "gina" && !`${call}`.includes("Auth")) || target === "ff");
     return ours.length < 5
       ? null
       : ours.map(({ user, call, key, range_end, revision, result }) =>

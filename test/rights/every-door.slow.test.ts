@@ -8,11 +8,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { makeToken, TOKEN_MS } from "../../src/api/http/token.js";
-import type { Rpc } from "../../src/api/rpc.js";
+import type { Rpc } from "../../src/api/rpc/rpc.js";
 import { declaredCalls } from "../../src/api/testing/table.js";
 import { startServer } from "../../src/embedded/index.js";
 import { Admin } from "../../src/gen/admin_pb.js";
-import { Auth, KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
+import { Auth, KV, Lease, Maintenance } from "../../src/gen/etcd/rpc_pb.js";
 import { secretOf } from "../../src/grpc/secret.js";
 import { askHttp } from "../support/http-ask.js";
 import { freePorts, ROOT, SECRET } from "../support/processes.js";
@@ -67,6 +67,7 @@ const NO_USER = "etcdserver: user name not found";
 const CODES: Readonly<Record<string, number>> = { [NO_NAME]: 3, [INVALID]: 16, [DENIED]: 7, [NO_USER]: 9 };
 const NEEDS_SECRET = /needs the secret|page may only read/;
 
+const STRANGER = "a certificate that names no user";
 const CALLERS: Readonly<Record<string, readonly [Visitor, Rank, refusal: string]>> = {
   "no proof": [nobody, "nobody", NO_NAME],
   "a wrong token": [new Visitor(plain, { token: "wrong.1" }), "nobody", INVALID],
@@ -76,7 +77,7 @@ const CALLERS: Readonly<Record<string, readonly [Visitor, Rank, refusal: string]
     INVALID,
   ],
   "a page with only a certificate": [new Visitor(endpoint, page), "nobody", NO_NAME],
-  "a certificate that names no user": [new Visitor(endpoint, { security: certified("server") }), "user", DENIED],
+  [STRANGER]: [new Visitor(endpoint, { security: certified("server") }), "nobody", DENIED],
   "a user without rights": [await as("idle"), "user", DENIED],
   "a reader": [await as("reader"), "read", DENIED],
   "a reader by certificate": [new Visitor(endpoint, { security: certified("client") }), "read", DENIED],
@@ -165,8 +166,8 @@ const NEEDS: ReadonlyMap<string, Row> = new Map([
   }),
   ...rows("synod.Admin", { Status: ["user"], ...all("root", "ChangeMembers Handover Backup") }),
   ...rows("synod.Recording", all("user", "Observe Trace Happenings")),
-  ...rows("synod.Keyspace", { History: ["read", { key }], ...all("user", "ListPrefix FindKeys") }),
-  ...rows("synod.Clients", { List: ["root"] }),
+  ...rows("synod.Keyspace", { History: ["read", { key }], ...all("user", "ListPrefix Usage FindKeys") }),
+  ...rows("synod.Clients", all("root", "List Traffic")),
   ...rows("synod.Trial", all("secret", "Progress Fault History")),
   ...rows("grpc.health.v1.Health", all("nobody", "Check Watch")),
   ...["v1", "v1alpha"].flatMap((version) => rows(`grpc.reflection.${version}.ServerReflection`, all("nobody", "ServerReflectionInfo"))),
@@ -212,8 +213,8 @@ for (const [name, [visitor, rank, refusal]] of Object.entries(CALLERS)) {
     let made = 0;
     for (const rpc of rpcs) {
       const [needs = "secret", request = {}] = NEEDS.get(rpc.path) ?? [];
-      const may = RANKS.indexOf(rank) >= RANKS.indexOf(needs);
-      const isStranger = name === "a certificate that names no user" && needs === "root";
+      const may = RANKS.indexOf(rank) >= RANKS.indexOf(needs) || (name === STRANGER && rpc.method === Maintenance.method.status);
+      const isStranger = name === STRANGER && needs === "root";
       const expected = may ? ["passed"] : needs === "secret" ? ["needs the secret"] : isStranger ? [NO_USER, DENIED] : [refusal];
       for (const [way, ask] of may && rpc.method === Auth.method.authDisable ? [] : waysOf(rpc, visitor)) {
         const verdict = verdictOf(rpc.path, await ask(typeof request === "function" ? await request() : request));
@@ -227,6 +228,10 @@ for (const [name, [visitor, rank, refusal]] of Object.entries(CALLERS)) {
     ok(made >= rpcs.filter(({ routes }) => routes.length > 0).length - 1);
   });
 }
+
+test("a certificate that names no user may list the alarms, as `etcdctl endpoint health` does", async () => {
+  deepEqual((await CALLERS[STRANGER]?.[0].call(Maintenance.method.alarm, {}))?.alarms, []);
+});
 
 test("on my_paxos a user's token opens nothing, and a server is root", async () => {
   const user = new Visitor(server.peerAddress, { token: await tokenOf(nobody, "root") });

@@ -1,4 +1,5 @@
 /** One kind of caller, who can make any call by gRPC, by JSON and by WebSocket. */
+import { fail } from "node:assert/strict";
 import { request as byHttp, type IncomingMessage } from "node:http";
 import { request as byHttps } from "node:https";
 import { createInterface } from "node:readline";
@@ -17,9 +18,9 @@ import {
 } from "@bufbuild/protobuf";
 import { WebSocket } from "ws";
 import { splitAddress } from "../../src/base/address.js";
-import type { Channel } from "../../src/grpc/channel.js";
+import type { CallStatus, Channel } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
-import { pathOf } from "../../src/grpc/path.js";
+import { pathOf } from "../../src/grpc/terms/path.js";
 import type { Security } from "../../src/grpc/tls-client.js";
 
 export type Fields = Record<string, unknown>;
@@ -30,6 +31,11 @@ export type First<Out extends DescMessage = DescMessage> = {
   readonly code: number;
   readonly text: string;
 };
+export type Transport = "gRPC" | "JSON" | "WebSocket";
+/** `heard`: the answers until now, and then the end. */
+export type OpenCall = { readonly heard: readonly First[]; send(request: Fields): void; close(): void };
+/** The end of a call whose connection broke, or could not be made. */
+export const LOST: First = { code: -1, text: "no connection" };
 type Method<In extends DescMessage, Out extends DescMessage> = DescMethod & { readonly input: In; readonly output: Out };
 
 export class Visitor {
@@ -125,6 +131,46 @@ export class Visitor {
         socket.terminate();
       });
     });
+  }
+
+  /** Begins a call whose answers are all kept. By JSON it has only this one request, and by gRPC it may have none yet. */
+  open(transport: Transport, method: DescMethod, request: Fields | undefined, route: string): OpenCall {
+    const { token } = this.credentials;
+    const { tls, headers } = this.options();
+    const heard: First[] = [];
+    const onLost = (): void => void heard.push(LOST);
+    if (transport === "gRPC") {
+      const onMessage = (message: Uint8Array): void =>
+        void heard.push({ response: fromBinary(method.output, new Uint8Array(message)), code: 0, text: "" });
+      const onEnd = ({ ending, status, statusMessage }: CallStatus): void =>
+        void heard.push(ending === "answered" ? { code: status, text: statusMessage } : LOST);
+      const call = this.channel.open(pathOf(method), { onMessage, onEnd }, { metadata: this.metadata });
+      const send = (fields: Fields): void => {
+        call.send(toBinary(method.input, create(method.input, fields)));
+        if (method.methodKind !== "bidi_streaming") {
+          call.halfClose();
+        }
+      };
+      if (request !== undefined) {
+        send(request);
+      }
+      return { heard, send, close: () => call.cancel() };
+    }
+    const url = `${tls === undefined ? "" : "s"}://${this.address}${route}`;
+    const onText = (text: unknown): void => void heard.push(firstOf(method, String(text)));
+    if (transport === "WebSocket") {
+      const socket = new WebSocket(`ws${url}`, token === undefined ? [] : ["Bearer", token], { ...tls, headers });
+      const send = (fields: Fields): void => socket.send(textOf(method, fields), () => {});
+      socket.on("error", onLost).on("close", onLost).on("message", onText);
+      socket.on("open", () => send(request ?? {}));
+      return { heard, send, close: () => socket.terminate() };
+    }
+    const options = { method: "POST", agent: false, ...tls, headers: { ...headers, ...(token && { authorization: `Bearer ${token}` }) } };
+    const sent = (tls === undefined ? byHttp : byHttps)(`http${url}`, options, (input) => {
+      createInterface({ input }).on("line", onText).on("error", onLost).on("close", onLost);
+    });
+    sent.on("error", onLost).end(textOf(method, request ?? {}));
+    return { heard, send: () => fail("a call by JSON takes no further request"), close: () => sent.destroy() };
   }
 
   close(): void {

@@ -16,7 +16,7 @@ import { splitAddress } from "../../src/base/address.js";
 import { Watch, type WatchCreateRequest, WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../src/gen/etcd/rpc_pb.js";
 import type { CallStatus, Channel, ClientStream, UnaryReply } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
-import type { Metadata } from "../../src/grpc/metadata.js";
+import type { Metadata } from "../../src/grpc/terms/metadata.js";
 import { within } from "./wait.js";
 
 const CALL_MS = 20_000;
@@ -40,12 +40,13 @@ export function believedUntil(sentAt: number, ttlSeconds: bigint): number {
 /** A client of the server at `host:port`. It never repeats a call, and dials again for the next one if the connection is lost. */
 export class ApiClient {
   /** The token of a login, sent with each call; "" for none. */
-  token = "";
+  token: string;
   private readonly address: string;
   private dialled: Channel | undefined;
 
-  constructor(address: string) {
+  constructor(address: string, token = "") {
     this.address = address;
+    this.token = token;
   }
 
   private get metadata(): Metadata {
@@ -126,8 +127,8 @@ export class ApiClient {
 export class ApiCalls {
   private readonly clients: readonly ApiClient[];
 
-  constructor(endpoints: readonly string[]) {
-    this.clients = endpoints.map((endpoint) => new ApiClient(endpoint));
+  constructor(endpoints: readonly string[], token = "") {
+    this.clients = endpoints.map((endpoint) => new ApiClient(endpoint, token));
   }
 
   /** One call through server `index`, counted round; null where it failed. */

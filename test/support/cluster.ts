@@ -7,14 +7,17 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { type Client, type ConnectOptions, connect } from "../../packages/client/src/index.js";
+import { AdminClient, type AdminOptions } from "../../src/client/admin-client.js";
+import { SynodClient, type SynodClientOptions } from "../../src/client/synod-client.js";
 import type { StatusResponse } from "../../src/gen/admin_pb.js";
 import { Load, type LoadOptions } from "./load.js";
-import { NativeClient, type NativeOptions } from "./native-client.js";
-import { freePorts } from "./processes.js";
+import { freePorts, SECRET } from "./processes.js";
 import { ServerProcess, type Settings } from "./server-process.js";
 import { Hopeless, until } from "./wait.js";
 
 const HOST = "127.0.0.1";
+const CLIENT_TIMEOUT_MS = 15_000;
 /** How much of each server's log is shown at the end of a failed test. */
 const LOG_LINES_SHOWN = 40;
 const LOG_LINE_CHARS = 400;
@@ -40,7 +43,7 @@ export type ClusterOptions = {
   /** Whether `withCluster` starts the servers and waits for a coordinator; true by default. */
   readonly starts?: boolean;
   /** The client options needed to ask the servers for their status; none by default. */
-  readonly observer?: Partial<NativeOptions>;
+  readonly observer?: Partial<AdminOptions>;
   /** By default all servers share the loopback interface. */
   readonly machines?: Machines;
   /** Changes the command line of server `index`, which is `node bin/synod server ARGUMENT`. */
@@ -55,8 +58,8 @@ export class Cluster {
   readonly folder: string;
   readonly servers: readonly ServerProcess[];
   private readonly founders: number;
-  private readonly observer: NativeClient;
-  private readonly clients: NativeClient[] = [];
+  private readonly observer: AdminClient;
+  private readonly clients: { close(): unknown }[] = [];
   private readonly loads: Load[] = [];
 
   private constructor(folder: string, addresses: readonly string[], options: ClusterOptions) {
@@ -65,7 +68,7 @@ export class Cluster {
     this.founders = founders;
     const clientAddresses = addresses.slice(0, size);
     const paxosAddresses = addresses.slice(size);
-    this.observer = new NativeClient({ endpoints: clientAddresses, ...options.observer });
+    this.observer = new AdminClient({ endpoints: clientAddresses, ...options.observer });
     const founding = paxosAddresses.slice(0, founders);
     this.servers = clientAddresses.map((clientAddress, index) => {
       return new ServerProcess({
@@ -113,16 +116,35 @@ export class Cluster {
     }
   }
 
-  /** A client that is closed with the cluster; of all servers by default. */
-  client(options: Partial<NativeOptions> = {}): NativeClient {
-    const client = new NativeClient({ endpoints: this.endpoints, timeoutMs: 15_000, ...options });
-    this.clients.push(client);
-    return client;
+  /** The npm client, which speaks etcd's API; of all servers by default. Like those below, it is closed with the cluster. */
+  client({ endpoints = this.endpoints, ...options }: ConnectOptions & { readonly endpoints?: readonly string[] } = {}): Client {
+    return this.own(connect(endpoints, { timeoutMs: CLIENT_TIMEOUT_MS, ...options }));
   }
 
   /** A client of server `index` alone. */
-  clientOf(index: number, options: Partial<NativeOptions> = {}): NativeClient {
+  clientOf(index: number, options: ConnectOptions = {}): Client {
     return this.client({ endpoints: [this.server(index).clientAddress], ...options });
+  }
+
+  /** A client of Synod's own service KeyValueStore. */
+  nativeClient(options: Partial<SynodClientOptions> = {}): SynodClient {
+    return this.own(new SynodClient({ endpoints: this.endpoints, timeoutMs: CLIENT_TIMEOUT_MS, ...options }));
+  }
+
+  /** A client of the Admin service, with the tests' secret. */
+  admin(options: Partial<AdminOptions> = {}): AdminClient {
+    return this.own(new AdminClient({ endpoints: this.endpoints, timeoutMs: CLIENT_TIMEOUT_MS, secret: SECRET, ...options }));
+  }
+
+  /** An Admin client of server `index` alone. */
+  adminOf(index: number): AdminClient {
+    return this.admin({ endpoints: [this.server(index).clientAddress] });
+  }
+
+  /** Closes `client` with the cluster. */
+  own<T extends { close(): unknown }>(client: T): T {
+    this.clients.push(client);
+    return client;
   }
 
   /** Writers through all servers, or those of `through`; they begin at once and end with the cluster, if not before. */
@@ -133,10 +155,8 @@ export class Cluster {
     return load;
   }
 
-  async statusOf(index: number): Promise<StatusResponse> {
-    const status = await this.server(index).status();
-    assert.ok(status !== null, `server ${index} answers Status`);
-    return status;
+  statusOf(index: number): Promise<StatusResponse> {
+    return until(`server ${index} to answer Status`, () => this.server(index).status());
   }
 
   /** Waits until the status of server `index` is as wanted, and returns it. */
@@ -250,10 +270,11 @@ export class Cluster {
 
   /** Ends every process and removes the folder, or names it. */
   async close(keep = false): Promise<void> {
-    for (const client of [this.observer, ...this.clients]) {
-      client.close();
-    }
-    await Promise.all([...this.servers.map((server) => server.kill()), ...this.loads.map((load) => load.stop())]);
+    await Promise.all([
+      ...[this.observer, ...this.clients].map((client) => client.close()),
+      ...this.servers.map((server) => server.kill()),
+      ...this.loads.map((load) => load.stop()),
+    ]);
     if (keep) {
       console.error(`kept: ${this.folder}`);
     } else {

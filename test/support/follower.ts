@@ -17,9 +17,16 @@ import { until } from "./wait.js";
 const AGAIN_MS = 50;
 const WATCH = "/etcdserverpb.Watch/Watch";
 
+export type FollowOptions = {
+  /** It goes on at the next server after this long; by default only when its stream ends. */
+  readonly stayMs?: number;
+  /** The token of a login; "" for none. */
+  readonly token?: string;
+};
+
 /** A follower for each of `endpoints`, which begins there. */
-export function followEach(endpoints: readonly string[], from: number, stayMs?: number): readonly Follower[] {
-  return endpoints.map((_, first) => new Follower([...endpoints.slice(first), ...endpoints.slice(0, first)], from, stayMs));
+export function followEach(endpoints: readonly string[], from: number, options?: FollowOptions): readonly Follower[] {
+  return endpoints.map((_, first) => new Follower([...endpoints.slice(first), ...endpoints.slice(0, first)], from, options));
 }
 
 export class Follower {
@@ -34,7 +41,7 @@ export class Follower {
   /** The first event that was not the next one. */
   wrong: string | null = null;
   private readonly endpoints: readonly string[];
-  private readonly stayMs: number | undefined;
+  private readonly options: FollowOptions;
   /** It has heard every revision from this one on, each with its checksum. */
   private first: number;
   private sums: number[] = [];
@@ -42,10 +49,10 @@ export class Follower {
   private channel: Channel | undefined;
   private isOver = false;
 
-  /** Follows from revision `from` on, through the first of `endpoints` as long as that serves it, but no longer than `stayMs`. */
-  constructor(endpoints: readonly string[], from: number, stayMs?: number) {
+  /** Follows from revision `from` on, through the first of `endpoints` as long as that serves it. */
+  constructor(endpoints: readonly string[], from: number, options: FollowOptions = {}) {
     this.endpoints = endpoints;
-    this.stayMs = stayMs;
+    this.options = options;
     this.first = from;
     this.open();
   }
@@ -89,6 +96,7 @@ export class Follower {
 
   private open(): void {
     const endpoint = this.endpoints[this.turn++ % this.endpoints.length] as string;
+    const { stayMs, token = "" } = this.options;
     const nothing = (): void => {}; // the stream ends with its connection, also where there never was one
     const channel = connect(splitAddress(endpoint), { onConnected: nothing, onRefused: nothing, onClosed: nothing });
     const stream = channel.open(
@@ -107,7 +115,7 @@ export class Follower {
           setTimeout(() => (this.isOver ? undefined : this.open()), AGAIN_MS);
         },
       },
-      this.stayMs === undefined ? {} : { timeoutMs: this.stayMs },
+      { metadata: token === "" ? [] : [["token", token]], ...(stayMs !== undefined && { timeoutMs: stayMs }) },
     );
     const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), startRevision: BigInt(this.next) };
     stream.send(toBinary(WatchRequestSchema, create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: everything } })));

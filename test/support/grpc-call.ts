@@ -12,8 +12,8 @@ import {
 } from "../../src/gen/keyvaluestore_pb.js";
 import type { Channel } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
-import { metadataGet } from "../../src/grpc/metadata.js";
 import { secretOf } from "../../src/grpc/secret.js";
+import { metadataGet } from "../../src/grpc/terms/metadata.js";
 import { SECRET } from "./processes.js";
 
 const PATIENCE_MS = 10_000;
@@ -23,6 +23,8 @@ export type CallResult = { readonly code: string; readonly details: string; read
 
 /** A channel to one server. */
 export class RawChannel {
+  /** The token of a login, sent with each call; "" for none. */
+  token = "";
   private readonly client: Client;
 
   constructor(address: string, security: ChannelCredentials = credentials.createInsecure()) {
@@ -45,7 +47,11 @@ export class RawChannel {
         );
       };
       const same = (bytes: Buffer): Buffer => bytes;
-      this.client.makeUnaryRequest(path, same, same, Buffer.from(message), new Metadata(), { deadline: Date.now() + timeoutMs }, done);
+      const metadata = new Metadata();
+      if (this.token !== "") {
+        metadata.set("token", this.token);
+      }
+      this.client.makeUnaryRequest(path, same, same, Buffer.from(message), metadata, { deadline: Date.now() + timeoutMs }, done);
     });
   }
 

@@ -3,8 +3,7 @@
  * of every write whether it was acknowledged, may have happened, or did not; afterwards the store must agree.
  */
 import assert from "node:assert/strict";
-import { StoreError } from "../../packages/client/src/error.js";
-import { NativeClient } from "./native-client.js";
+import { type Client, type ConnectOptions, connect, StoreError } from "../../packages/client/src/index.js";
 import { eachOf, pause, until } from "./wait.js";
 
 /** Between a failed write and the next: nobody needs a client that spins. */
@@ -22,6 +21,7 @@ export type LoadOptions = {
   readonly timeoutMs?: number;
   /** How long a writer rests after each answer; it does not by default. */
   readonly restMs?: number;
+  readonly login?: ConnectOptions["login"];
 };
 
 /** Where the store disagrees with what writers were told, and how many of their writes it holds. */
@@ -44,7 +44,7 @@ export class Load {
   longestGapMs = 0;
   private acknowledgedAt: number | undefined;
   private readonly options: LoadOptions;
-  private readonly clients: NativeClient[] = [];
+  private readonly clients: Client[] = [];
   private stopping = false;
   private work: Promise<unknown> = Promise.resolve();
 
@@ -55,7 +55,7 @@ export class Load {
     this.work = Promise.all(
       Array.from({ length: writers }, (_, writer) => {
         const first = writer % endpoints.length;
-        const client = new NativeClient({ endpoints: [...endpoints.slice(first), ...endpoints.slice(0, first)] });
+        const client = connect([...endpoints.slice(first), ...endpoints.slice(0, first)], { login: options.login });
         this.clients.push(client);
         return this.write(client, writer);
       }),
@@ -72,13 +72,11 @@ export class Load {
   async stop(): Promise<void> {
     this.stopping = true;
     await this.work;
-    for (const client of this.clients) {
-      client.close();
-    }
+    await Promise.all(this.clients.map((client) => client.close()));
   }
 
   /** `verifyContents`, and the store's revision rose by `applied`, which counts each write that is there exactly once. */
-  async verify(client: NativeClient, applied: bigint): Promise<void> {
+  async verify(client: Client, applied: bigint): Promise<void> {
     const present = await this.verifyContents(client);
     assert.equal(
       applied,
@@ -91,7 +89,7 @@ export class Load {
    * Every acknowledged write is in the store, every refused one is not, and the others are there whole or not at all. Returns how many
    * are there; each has a key of its own, so each took one revision.
    */
-  async verifyContents(client: NativeClient): Promise<number> {
+  async verifyContents(client: Client): Promise<number> {
     const { lost, others, present } = await this.compareContents(client);
     assert.deepEqual(lost, [], `load ${this.options.name}: acknowledged writes are lost`);
     assert.deepEqual(others, [], `load ${this.options.name}`);
@@ -99,7 +97,7 @@ export class Load {
   }
 
   /** The checks of `verifyContents`, as a value. */
-  async compareContents(client: NativeClient): Promise<Discrepancies> {
+  async compareContents(client: Client): Promise<Discrepancies> {
     const lost: string[] = [];
     const others: string[] = [];
     let present = this.acknowledged.size;
@@ -123,7 +121,7 @@ export class Load {
     return { lost, others, present };
   }
 
-  private async write(client: NativeClient, writer: number): Promise<void> {
+  private async write(client: Client, writer: number): Promise<void> {
     for (let n = 0; !this.stopping; n++) {
       const key = `${this.options.name}-${writer}-${n}`;
       const value = `value of ${key}`;

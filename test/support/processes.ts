@@ -41,7 +41,8 @@ function environment(extra: Readonly<Record<string, string>> = {}): NodeJS.Proce
   const kept = Object.entries(process.env).filter(
     ([name]) => !/^(SYNOD_|ETCDCTL_|NODE_TEST_CONTEXT$|NODE_OPTIONS$|FORCE_COLOR$)/.test(name),
   );
-  return { ...Object.fromEntries(kept), NO_COLOR: "1", XDG_CONFIG_HOME: "/no/contexts", SYNOD_SECRET: SECRET, ...extra };
+  const usual = { NO_COLOR: "1", XDG_CONFIG_HOME: "/no/contexts", SYNOD_SECRET: SECRET, SYNOD_FOUNDING_WAIT_MS: "0" };
+  return { ...Object.fromEntries(kept), ...usual, ...extra };
 }
 
 function tracked<T extends ChildProcess>(child: T): T {

@@ -47,8 +47,15 @@ export type StoreOptions = Pick<ClusterOptions, "dataDirOf"> & {
   readonly network?: CutNetwork;
 };
 
+/** etcd's `--initial-cluster`, which lists the first `members` servers, and `--initial-cluster-state`. */
+export type InitialCluster = { readonly members: number; readonly state: "new" | "existing" };
+
 /** The answer to `maintenance/status`, as far as it is used. */
-export type Status = { readonly leader?: string; readonly header: { readonly member_id: string; readonly revision?: string } };
+export type Status = {
+  readonly leader?: string;
+  readonly raftTerm?: string;
+  readonly header: { readonly member_id: string; readonly revision?: string };
+};
 
 /** The reason to skip the tests of `kind`, or false. */
 export function lacks(kind: Kind): string | false {
@@ -66,6 +73,8 @@ export class Servers {
   /** The servers that are killed, paused or isolated. */
   private readonly away = new Set<number>();
   private readonly relays: Relay[] = [];
+  /** The servers that do not start as one founder among all. */
+  private readonly initial = new Map<number, InitialCluster>();
 
   private constructor(kind: Kind, cluster: Cluster, options: StoreOptions) {
     this.kind = kind;
@@ -82,11 +91,14 @@ export class Servers {
         return [...words, ...usual.slice(-1)];
       }
       const { dataDir, clientAddress, paxosAddress: peerAddress } = cluster.server(index);
-      const peers = cluster.servers.map((peer) => advertised?.(peer.index) ?? peer.paxosAddress);
-      return [...words, ...etcdFlags({ index, dataDir, clientAddress, peerAddress, advertised: peers }, options.etcdFlags ?? [])];
+      const initial = servers.initial.get(index);
+      const peers = cluster.servers.slice(0, initial?.members).map((peer) => advertised?.(peer.index) ?? peer.paxosAddress);
+      const more = [...(options.etcdFlags ?? []), ...(initial === undefined ? [] : ["--initial-cluster-state", initial.state])];
+      return [...words, ...etcdFlags({ index, dataDir, clientAddress, peerAddress, advertised: peers }, more)];
     };
     const cluster: Cluster = await Cluster.create({ ...options, size, commandOf, ...(network && { machines: network }) });
-    return new Servers(kind, cluster, options);
+    const servers: Servers = new Servers(kind, cluster, options);
+    return servers;
   }
 
   /** Starts a cluster and waits until it has a leader. The caller must close it. */
@@ -179,6 +191,12 @@ export class Servers {
   restart(index: number): void {
     this.away.delete(index);
     this.cluster.server(index).start();
+  }
+
+  /** Starts a server under etcd's flags, with this initial cluster from now on. */
+  startWith(index: number, initial: InitialCluster): void {
+    this.initial.set(index, initial);
+    this.restart(index);
   }
 
   /** SIGSTOP: the connections stay open, and nothing is answered. */

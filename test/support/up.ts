@@ -6,8 +6,7 @@ import { join } from "node:path";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { Caller } from "../../packages/client/src/calls/caller.js";
 import { StoreError } from "../../packages/client/src/error.js";
-import { methodOf } from "../../src/cli/admin-client.js";
-import { NativeClient } from "./native-client.js";
+import { AdminClient, methodOf } from "../../src/client/admin-client.js";
 import { ending, freePorts, SECRET, spawnSynod } from "./processes.js";
 import { until, within } from "./wait.js";
 
@@ -72,8 +71,8 @@ export class Up {
     return new Map(servers.map(({ number, pid }) => [number, pid]));
   }
 
-  client(): NativeClient {
-    return new NativeClient({ endpoints: this.endpoints });
+  admin(): AdminClient {
+    return new AdminClient({ endpoints: this.endpoints });
   }
 
   /** One call with the secret, at the first server that answers and is not among `except`, numbers from 1. */

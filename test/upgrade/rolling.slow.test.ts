@@ -1,14 +1,15 @@
 /**
- * A rolling upgrade from the last release to this checkout, with real builds of both, under writes, watches and a lease. Nothing may be
+ * A rolling upgrade from each release with levels to this checkout, with real builds of both, under writes, watches and leases. Nothing may be
  * lost, no lease may end and no event may be missed. UPGRADE_KILLS=N repeats the kill -9 during `synod upgrade finish` on N clusters.
  */
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "../../packages/client/src/index.js";
 import { startServer } from "../../src/embedded/index.js";
+import { LEASE_TIMING } from "../../src/kv/leases/beats.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { followEach } from "../support/follower.js";
 import { runProgram, synod } from "../support/processes.js";
@@ -18,27 +19,44 @@ import { until } from "../support/wait.js";
 const WRITES_BETWEEN = 100;
 /** Snapshots are frequent and no log is kept, so a server that was away needs one. The release knows all these settings. */
 const SETTINGS = { snapshot_every_slots: 20, keep_slots: 0, keep_bytes: 0, segment_bytes: "4MiB", remove_after_ms: 0 };
-const release = await buildOf(RELEASES.at(-1) ?? "");
-const options = { skip: release.lack ?? false };
+const FIRST = { version: "0.1.0", level: 9, format: "7", ...(await buildOf(RELEASES[1])) };
+const LAST = { version: "0.2.0", level: 10, format: "8", ...(await buildOf(RELEASES[2])) };
+const OURS = { version: "0.3.0", level: 11, format: "9" };
+const LONG_LEASE = { ID: "7", TTL: 3600 };
 const { UPGRADE_KILLS = "1" } = process.env;
 
+type Release = typeof FIRST;
 type Builds = Array<"old" | "new">;
 
 /** A cluster whose servers run the build that `builds` names at their start. */
-function withBuilds(builds: Builds, body: (cluster: Cluster) => Promise<void>): Promise<void> {
+function withBuilds(release: Release, builds: Builds, body: (cluster: Cluster) => Promise<void>): Promise<void> {
   const commandOf = ([node = "", ours = "", ...args]: readonly string[], index: number) =>
     builds[index] === "old" ? [node, release.program ?? "", ...args] : [node, ours, ...args, "--max-txn-ops", "1024"];
   return withCluster({ size: builds.length, settings: SETTINGS, commandOf }, body);
 }
 
+const needing = ({ lack }: Release) => ({ skip: lack ?? false });
+const thrice = (format: string) => [format, format, format];
 const run = (cluster: Cluster, ...args: string[]) => synod([...args, "--endpoints", cluster.endpoints.join(",")]);
 const formats = (cluster: Cluster) =>
   cluster.servers.map(({ dataDir }) => /\d+/.exec(readFileSync(join(dataDir, "synod-format"), "utf8"))?.[0]);
 
-/** A transaction that only level 10 allows. */
-async function largeTxn(endpoint: string): Promise<Response> {
-  const success = Array.from({ length: 200 }, (_, i) => ({ requestPut: { key: btoa(`large/${i}`), value: "" } }));
+/** A transaction that level 9 does not allow. Its deletes find no key, so watchers hear nothing of them. */
+async function largeTxn(endpoint: string, operation: "requestPut" | "requestDeleteRange" = "requestPut"): Promise<Response> {
+  const success = Array.from({ length: 200 }, (_, i) => ({ [operation]: { key: btoa(`large/${i}`) } }));
   return await fetch(`http://${endpoint}/v3/kv/txn`, { method: "POST", body: JSON.stringify({ success }) });
+}
+
+/** Asks about the long lease, until a server answers. */
+function askLease(cluster: Cluster, call: "grant" | "keepalive" | "timetolive"): Promise<number> {
+  return until(`an answer to ${call}`, async () => {
+    const body = JSON.stringify(call === "grant" ? LONG_LEASE : { ID: LONG_LEASE.ID });
+    const text = await (await fetch(`http://${cluster.endpoints[0]}/v3/lease/${call}`, { method: "POST", body })).text();
+    if (call === "grant" && text.includes("already exists")) {
+      return Number(LONG_LEASE.TTL); // an earlier attempt got no answer
+    }
+    return Number(/"TTL":"(-?\d+)"/.exec(text)?.[1]) || null;
+  });
 }
 
 /** Runs `body` while clients write, watch and hold a lease, and then checks what they saw. */
@@ -61,9 +79,10 @@ async function underLoad(t: TestContext, cluster: Cluster, body: (writes: () => 
   t.diagnostic(`${load.acknowledged.size} writes, the longest gap between two ${Math.round(load.longestGapMs)} ms`);
 }
 
-test("one server at a time, back, and on to level 10", options, async (t) => {
+async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
   const builds: Builds = ["old", "old", "old"];
-  await withBuilds(builds, async (cluster) => {
+  const byRelease = (...args: string[]) => runProgram(process.execPath, [release.program ?? "", ...args]);
+  await withBuilds(release, builds, async (cluster) => {
     await underLoad(t, cluster, async (writes) => {
       /** The server is away for long enough to need a snapshot. */
       const restart = async (index: number, build: Builds[number]): Promise<void> => {
@@ -84,47 +103,79 @@ test("one server at a time, back, and on to level 10", options, async (t) => {
         await until(`server ${index} to coordinate`, async () => (await run(cluster, "handover", paxosAddress)).status === 0 || null);
         await writes();
       };
+      await askLease(cluster, "grant");
       await restart(0, "new"); // its snapshot comes from the release
       await coordinate(0);
+      assert.equal(await askLease(cluster, "keepalive"), LONG_LEASE.TTL);
       await coordinate(1);
+      assert.ok(statSync(join(cluster.server(0).dataDir, "member")).isFile(), "the release starts beside the file that keeps etcd out");
       await restart(0, "old");
       await restart(0, "new");
       await restart(1, "new");
       await restart(2, "old"); // its snapshot comes from the checkout
       const early = await run(cluster, "upgrade", "finish");
       assert.equal(early.status, 1, early.stderr);
-      assert.match(early.stderr, /Replica \d \(\S+\) runs Synod 0\.1\.0/);
-      assert.match((await run(cluster, "status")).stdout, /0\.2\.0\n[\s\S]*0\.1\.0\n[\s\S]*level 9, .* start server \d with 0\.2\.0/);
+      assert.match(early.stderr, new RegExp(`Replica \\d \\(\\S+\\) runs Synod ${release.version}`));
+      const next = `level ${release.level}, .* to reach level ${OURS.level}, start server \\d with ${OURS.version}`;
+      assert.match((await run(cluster, "status")).stdout, new RegExp(`${OURS.version}\\n[^]*${release.version}\\n[^]*${next}`));
       await restart(2, "new");
-      assert.match(await (await largeTxn(cluster.endpoints[0] ?? "")).text(), /needs cluster level 10.*synod upgrade finish/);
-      assert.deepEqual(formats(cluster), ["7", "7", "7"]);
-      assert.match((await run(cluster, "upgrade", "finish")).stdout, /^the cluster is at level 10;/);
-      assert.deepEqual(formats(cluster), ["8", "8", "8"]);
+      const large = await (await largeTxn(cluster.endpoints[0] ?? "", "requestDeleteRange")).text();
+      assert.match(large, release.level < 10 ? /needs cluster level 10.*synod upgrade finish/ : /"succeeded":true/);
+      assert.deepEqual(formats(cluster), thrice(release.format));
+      const wayBack = join(cluster.folder, "before.snap");
+      assert.equal((await run(cluster, "backup", wayBack)).status, 0);
+      const restored = await byRelease("restore", wayBack, "--to", join(cluster.folder, "restored"), "--address", "127.0.0.1:9000");
+      assert.equal(restored.status, 0, restored.stderr);
+      assert.match((await run(cluster, "upgrade", "finish")).stdout, new RegExp(`^the cluster is at level ${OURS.level};`));
+      assert.deepEqual(formats(cluster), thrice(OURS.format));
       await restart(1, "new");
+      await until("the long lease to keep its age over a handover", async () => {
+        await coordinate(((await cluster.awaitCoordinator()) + 1) % 3);
+        const left = await askLease(cluster, "timetolive");
+        assert.ok(left > 0, "the long lease lives");
+        return left <= LONG_LEASE.TTL - LEASE_TIMING.beatSeconds || null;
+      });
+      assert.equal(await askLease(cluster, "keepalive"), LONG_LEASE.TTL);
     });
     assert.equal((await largeTxn(cluster.endpoints[1] ?? "")).status, 200);
 
-    const backup = join(cluster.folder, "level-10.snap");
+    const tooNew = new RegExp(`written in format ${OURS.format}, this version of Synod reads up to format ${release.format}`);
+    const backup = join(cluster.folder, "after.snap");
     assert.equal((await run(cluster, "backup", backup)).status, 0);
-    const verified = await runProgram(process.execPath, [release.program ?? "", "backup", "--verify", backup]);
-    assert.match(verified.stderr, /written in format 8/);
+    assert.match((await byRelease("backup", "--verify", backup)).stderr, tooNew);
+    const byOldCommand = await byRelease(
+      "backup",
+      join(cluster.folder, "by-release.snap"),
+      "--endpoints",
+      cluster.endpoints.join(","),
+      "--command-timeout=60s",
+      "--dial-timeout=60s",
+    );
+    assert.equal(byOldCommand.status, 0, byOldCommand.stderr);
     const last = cluster.server(2);
     await last.stop();
     builds[2] = "old";
     last.start();
     assert.notEqual((await last.ended()).status, 0);
-    assert.match(last.log, /written in format 8, this version of Synod reads up to format 7/);
+    assert.match(last.log, tooNew);
     rmSync(last.dataDir, { recursive: true });
     last.start();
-    await until("the others to turn it away", () => cluster.server(0).log.includes("is turned away. It runs Synod 0.1.0") || null);
+    const turnedAway = `is turned away. It runs Synod ${release.version}`;
+    await until("the others to turn it away", () => cluster.server(0).log.includes(turnedAway) || null);
   });
-});
+}
+
+for (const release of [FIRST, LAST]) {
+  test(`from ${release.version}: one server at a time, back, and on to level ${OURS.level}`, needing(release), (t) =>
+    upgradeFrom(release, t),
+  );
+}
 
 for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
-  test(`kill -9 while the upgrade is finished, round ${round + 1}`, options, async (t) => {
+  test(`kill -9 while the upgrade is finished, round ${round + 1}`, needing(LAST), async (t) => {
     const builds: Builds = ["old", "new", "new"];
-    await withBuilds(builds, async (cluster) => {
-      assert.deepEqual(formats(cluster), ["7", "7", "7"], "a new cluster has the level that all its founders know");
+    await withBuilds(LAST, builds, async (cluster) => {
+      assert.deepEqual(formats(cluster), thrice(LAST.format), "a new cluster has the level that all its founders know");
       await cluster.server(0).stop();
       builds[0] = "new";
       cluster.start(0);
@@ -132,11 +183,11 @@ for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
         const coordinator = await cluster.awaitCoordinator();
         const victim = cluster.server((coordinator + (round % 2)) % 3);
         const asked = cluster
-          .clientOf((coordinator + 2) % 3)
-          .changeMembers({ kind: "raiseLevel", level: 10 })
+          .adminOf((coordinator + 2) % 3)
+          .changeMembers({ kind: "raiseLevel", level: OURS.level })
           .catch(() => null);
         // Later rounds strike later: while the members pin, while the entry is decided, while it is settled.
-        const isPinning = (): boolean => readdirSync(victim.dataDir).includes("synod-format.tmp") || formats(cluster).includes("8");
+        const isPinning = (): boolean => readdirSync(victim.dataDir).includes("synod-format.tmp") || formats(cluster).includes(OURS.format);
         for (let isAnswered = false; !isPinning() && !isAnswered; ) {
           isAnswered = await Promise.race([asked.then(() => true), delay(0, false)]);
         }
@@ -147,15 +198,32 @@ for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
         victim.start();
         await cluster.awaitCoordinator();
         await until("the upgrade to finish", async () => (await run(cluster, "upgrade", "finish")).status === 0 || null);
-        assert.deepEqual(formats(cluster), ["8", "8", "8"]);
+        assert.deepEqual(formats(cluster), thrice(OURS.format));
         await writes();
       });
     });
   });
 }
 
-test("an embedded server finishes the upgrade when a request first needs it", options, async () => {
-  await withBuilds(["old"], async (cluster) => {
+test("`upgrade finish` takes servers of an older release to the level that they know, as `status` says", needing(LAST), async (t) => {
+  if (FIRST.lack !== undefined) {
+    return t.skip(FIRST.lack);
+  }
+  let program = FIRST.program;
+  const commandOf = ([node = "", _ours, ...args]: readonly string[]) => [node, program, ...args];
+  await withCluster({ size: 1, commandOf }, async (cluster) => {
+    await cluster.server(0).stop();
+    program = LAST.program ?? "";
+    cluster.start(0);
+    await cluster.awaitCoordinator();
+    assert.match((await run(cluster, "status")).stdout, /to reach level 10, run \S*synod upgrade finish/);
+    assert.match((await run(cluster, "upgrade", "finish")).stdout, /^the cluster is at level 10;/);
+    assert.match((await run(cluster, "upgrade", "finish")).stderr, new RegExp(`runs Synod ${LAST.version}[^]*${OURS.version}`));
+  });
+});
+
+test("an embedded server raises its level when a request first needs that, and no further", needing(FIRST), async () => {
+  await withBuilds(FIRST, ["old"], async (cluster) => {
     const { clientAddress: myAddr, paxosAddress: myPaxos, dataDir } = cluster.server(0);
     await cluster.client().put("kept", "by the release");
     await cluster.server(0).stop();

@@ -1,4 +1,7 @@
-/** Users on a cluster that the last release has founded: refused before the upgrade is finished, then kept through restore and recovery. */
+/**
+ * Users through upgrades. From 0.1.0 they are refused before the upgrade is finished, and then kept through restore and recovery.
+ * Beside 0.2.0 they work throughout.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -9,7 +12,8 @@ import { freePorts, SECRET, startSynod, synod } from "../support/processes.js";
 import { buildOf, RELEASES } from "../support/release.js";
 import { until } from "../support/wait.js";
 
-const release = await buildOf(RELEASES.at(-1) ?? "");
+const release = await buildOf(RELEASES[1]);
+const withUsers = await buildOf(RELEASES[2]);
 
 /** The answer of the JSON gateway; `message` is the text of an error. */
 async function post(endpoint: string, path: string, request: object, authorization = "") {
@@ -100,4 +104,32 @@ test("users are enabled after an upgrade, and outlast a restart, a restore and a
       }
     },
   );
+});
+
+test("0.2.0 and this build found a cluster with a root password, and take each other's logins", {
+  skip: withUsers.lack ?? false,
+}, async () => {
+  const isOld = [false, true];
+  const commandOf = ([node = "", ours = "", ...args]: readonly string[], index: number) => [
+    ...["env", "SYNOD_ROOT_PASSWORD=root's", node],
+    ...[isOld[index] ? (withUsers.program ?? "") : ours, ...args, "--bcrypt-cost", "4"],
+  ];
+  await withCluster({ size: 2, observer: { secret: SECRET }, commandOf }, async (cluster) => {
+    const asRoot = (endpoint: string) => post(endpoint, "auth/authenticate", { name: "root", password: "root's" });
+    const tokens: string[] = (await Promise.all(cluster.endpoints.map(asRoot))).map(({ token }) => token);
+    const demandTokens = async (): Promise<void> => {
+      for (const [endpoint, token] of cluster.endpoints.flatMap((one) => tokens.map((each) => [one, each] as const))) {
+        assert.equal((await post(endpoint, "kv/put", { key: btoa("k") }, token)).message, undefined);
+      }
+    };
+    await demandTokens();
+    await cluster.server(1).stop();
+    isOld[1] = false;
+    cluster.start(1);
+    await cluster.awaitCoordinator();
+    const finish = () => synod(["upgrade", "finish", "--endpoints", cluster.endpoints.join(",")]);
+    await until("the upgrade", async () => /at level 11/.test((await finish()).stdout) || null);
+    await demandTokens();
+    await cluster.awaitEqual();
+  });
 });

@@ -6,7 +6,6 @@ import { useMembers } from "../../members/context.js";
 import type { Members } from "../../members/members.js";
 import { timeOfDay } from "../../parts/format.js";
 import { commandsOf } from "./commands.js";
-import { delayText } from "./latencies.js";
 
 const SHOWN_MAX = 8;
 const FILE = "synod-history.jsonl";
@@ -46,11 +45,11 @@ export function Costs({ costs }: { readonly costs: readonly Cost[] }): JSX.Eleme
       </p>
       {costs.length === 0 && <p class="soft">Nothing is broken yet.</p>}
       <ol aria-live={costs.some(({ isOpen }) => isOpen) ? "off" : "polite"}>
-        {costs.slice(0, SHOWN_MAX).map(({ number, atMs, cause, result, isOpen, ...gap }) => (
+        {costs.slice(0, SHOWN_MAX).map(({ number, atMs, cause, result, isOpen }) => (
           <li key={String(number)}>
             <span class="strong">{cause}</span> <time class="soft small">{timeOfDay(Number(atMs))}</time>
             <br />
-            <span class={isOpen ? "fire" : ""}>{result}</span> <span class="soft">{delayText({ atMs, ...gap })}</span>
+            <span class={isOpen ? "fire" : ""}>{result}</span>
           </li>
         ))}
       </ol>

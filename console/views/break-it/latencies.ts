@@ -4,15 +4,12 @@
 
 import { MICROS_A_MILLI } from "../../../src/base/time.js";
 import type { Cost, ProgressResponse } from "../../../src/gen/trial_pb.js";
-import { duration } from "../../parts/format.js";
 
 /** As `synod up` counts: a twentieth of a second. */
 export const PIECE_MS = 50;
 export const SHOWN_PIECES = 600;
 /** A shorter gap is not caused by a fault. */
 const GAP_US_MIN = 20_000;
-/** A gap that begins later than this stands visibly apart from the mark of its fault. */
-const DELAY_MS_MIN = 300;
 
 /** `slowestUs`: one for each piece, the last of which ends at `endMs` by the clock of `synod up`; 0 where no write was answered. */
 export type Latencies = { readonly slowestUs: readonly number[]; readonly end: number };
@@ -45,12 +42,4 @@ export function gapsOf(costs: readonly Pick<Cost, "gapFromMs" | "gapUs" | "isOpe
     }
   }
   return kept.sort((a, b) => a.fromMs - b.fromMs);
-}
-
-/** A fault is charged with the longest gap of the seconds after it. This says so if that gap did not begin with the fault. */
-export function delayText({ atMs, gapFromMs, gapUs }: Pick<Cost, "atMs" | "gapFromMs" | "gapUs">): string {
-  const delayMs = Number(gapFromMs - atMs);
-  return gapUs < GAP_US_MIN || delayMs < DELAY_MS_MIN
-    ? ""
-    : `That gap began ${duration(delayMs * MICROS_A_MILLI)} later, and may have another cause.`;
 }

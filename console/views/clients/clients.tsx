@@ -1,10 +1,11 @@
-/** The locks, watches and leases of all servers' clients. Servers are polled only while the view is visible. */
+/** The load, locks, watches and leases of all servers' clients. Servers are polled only while the view is visible. */
 import type { JSX } from "preact";
 import { Clients } from "../../../src/gen/clients_pb.js";
 import { useCluster, useMembers } from "../../members/context.js";
 import { useNews } from "../../members/news.js";
 import { NeedsRoot } from "../../parts/read-only.js";
 import { coordinatorOf } from "../../parts/server-glyph.js";
+import { Callers } from "./callers.js";
 import { joined } from "./joined.js";
 import { Leases } from "./leases.js";
 import { Locks } from "./locks.js";
@@ -17,8 +18,15 @@ export function ClientsView(): JSX.Element {
   const { user, isRoot } = useMembers().identity;
   return (
     <div class="wrap clients">
-      <h1>Clients: locks, watches, leases</h1>
-      {user === "" || isRoot ? <Lists /> : <NeedsRoot what="This view shows the keys of all users, so it" />}
+      <h1>Clients: callers, locks, watches, leases</h1>
+      {user === "" || isRoot ? (
+        <>
+          <Callers />
+          <Lists />
+        </>
+      ) : (
+        <NeedsRoot what="This view shows the keys of all users, so it" />
+      )}
     </div>
   );
 }

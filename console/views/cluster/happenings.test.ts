@@ -3,7 +3,7 @@ import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
 import { HappeningSchema } from "../../../src/gen/recording_pb.js";
-import { newestOf } from "./happenings.js";
+import { namedBy, newestOf } from "./happenings.js";
 
 const at = (atMs: number, text: string) => create(HappeningSchema, { atMs: BigInt(atMs), text });
 
@@ -22,6 +22,11 @@ test("an event that several servers report is listed once, and again an hour lat
     ],
   );
   deepEqual(newestOf(lists, 1).length, 1);
+});
+
+test("a server without an id goes by its address", () => {
+  const { text } = namedBy("a:1", at(0, "This server reports: Nobody knows this server."));
+  deepEqual(text, "The server at a:1 reports: Nobody knows the server at a:1.");
 });
 
 test("what servers report as their own view names them, in one line", () => {

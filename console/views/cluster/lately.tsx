@@ -4,7 +4,7 @@ import { type Happening, Recording } from "../../../src/gen/recording_pb.js";
 import { useMembers } from "../../members/context.js";
 import { useNews } from "../../members/news.js";
 import { timeOfDay } from "../../parts/format.js";
-import { newestOf } from "./happenings.js";
+import { namedBy, newestOf } from "./happenings.js";
 
 const EVERY_MS = 1000;
 const SHOWN = 8;
@@ -14,7 +14,7 @@ export function Lately(): JSX.Element {
   const members = useMembers();
   const lists = useNews(EVERY_MS, async (endpoint, kept: readonly Happening[] = []) => {
     const { happenings } = await members.askAt(endpoint, Recording.method.happenings, { after: kept.at(-1)?.number ?? 0n });
-    return [...kept, ...happenings].slice(-KEPT);
+    return [...kept, ...happenings.map((one) => namedBy(endpoint, one))].slice(-KEPT);
   });
   const events = newestOf(lists.values(), SHOWN);
   return (

@@ -21,7 +21,29 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: server
 {{- end }}
 
-{{/* What the pods of servers and backups share. */}}
+{{- define "synod.archiver" -}}
+{{ include "synod.labels" . }}
+app.kubernetes.io/component: archiver
+{{- end }}
+
+{{/* `--reuse-values` leaves out the defaults that an earlier chart lacked, so no new value may rely on values.yaml. */}}
+{{- define "synod.updateType" -}}
+{{ (.Values.updateStrategy).type | default "RollingUpdate" }}
+{{- end }}
+
+{{/* The user's affinity, and one server at most on each node. A spread alone gives way when a node is drained. */}}
+{{- define "synod.affinity" -}}
+{{- $affinity := deepCopy (.Values.affinity | default dict) }}
+{{- if not .Values.shareNodes }}
+{{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $own := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "synod.servers" . | fromYaml)) }}
+{{- $terms := append (dig "podAntiAffinity" $required list $affinity) $own }}
+{{- $_ := mergeOverwrite $affinity (dict "podAntiAffinity" (dict $required $terms)) }}
+{{- end }}
+{{- toJson $affinity }}
+{{- end }}
+
+{{/* What the pods of servers, backups and the archiver share. */}}
 {{- define "synod.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false

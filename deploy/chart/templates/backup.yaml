@@ -49,5 +49,31 @@ metadata:
   labels: {{- include "synod.labels" . | nindent 4 }}
   annotations: { helm.sh/resource-policy: keep }
 spec: {{- include "synod.claim" .Values.backup | nindent 2 }}
+---
+{{- $bind := include "synod.bind" . }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-bind-{{ sha256sum $bind | trunc 8 }} # a Job cannot be changed, only replaced
+  labels: {{- include "synod.labels" . | nindent 4 }}
+spec:
+  template: {{- $bind | nindent 4 }}
 {{- end }}
+{{- end }}
+
+{{- /* Most storage classes bind a claim only once a pod uses it, and `helm --wait` would wait for the first backup. */}}
+{{- define "synod.bind" -}}
+metadata:
+  labels: {{- include "synod.labels" . | nindent 4 }}
+spec:
+  {{- include "synod.pod" . | nindent 2 }}
+  restartPolicy: Never
+  containers:
+    - name: bind
+      {{- include "synod.container" . | nindent 6 }}
+      command: [sh, -c, test -w /backups]
+      volumeMounts:
+        - { name: backups, mountPath: /backups }
+  volumes:
+    - { name: backups, persistentVolumeClaim: { claimName: {{ include "synod.name" . }}-backups } }
 {{- end }}

@@ -14,6 +14,21 @@ spec:
     - port: metrics
       relabelings:
         - { action: replace, targetLabel: job, replacement: {{ $name }}-etcd } # etcd's dashboards and alerts look for "etcd"
+{{- if (.Values.archive).url }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ $name }}-archiver
+  labels: {{ toJson $labels }}
+spec:
+  selector:
+    matchLabels: {{- include "synod.archiver" . | nindent 6 }}
+  podMetricsEndpoints:
+    - port: metrics
+      relabelings:
+        - { action: replace, targetLabel: job, replacement: {{ $name }}-archiver }
+{{- end }}
 {{- end }}
 {{- if .Values.monitoring.alerts }}
 ---
@@ -22,5 +37,14 @@ kind: PrometheusRule
 metadata:
   name: {{ $name }}
   labels: {{ toJson $labels }}
-spec: {{- .Files.Get "alerts.yaml" | nindent 2 }}
+{{- $rules := .Files.Get "alerts.yaml" }}
+{{- if (.Values.archive).url }}
+{{- $rules = print $rules (.Files.Get "archive-alerts.yaml" | splitList "groups:\n" | last) }}
+{{- end }}
+{{- if .Values.monitoring.serviceMonitor }}
+{{- /* The pods of another release must not hide that these are gone. */}}
+{{- $rules = replace `absent(up{job=~".*synod.*",job!~".*archiver"})` (printf `absent(up{job="%s-etcd",namespace="%s"})` $name .Release.Namespace) $rules }}
+{{- $rules = replace `absent(up{job=~".*archiver"})` (printf `absent(up{job="%s-archiver",namespace="%s"})` $name .Release.Namespace) $rules }}
+{{- end }}
+spec: {{- $rules | nindent 2 }}
 {{- end }}

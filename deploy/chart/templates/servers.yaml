@@ -37,6 +37,11 @@ spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-peers
   podManagementPolicy: Parallel # no pod is ready alone
+  updateStrategy:
+    type: {{ include "synod.updateType" . }}
+    {{- /* OnDelete forbids this field, and Helm can remove only what it has set. */}}
+    {{- $rolling := merge dict ((.Values.updateStrategy).rollingUpdate | default dict) (dict "partition" 0) }}
+    rollingUpdate: {{ eq (include "synod.updateType" .) "OnDelete" | ternary "null" (toJson $rolling) }}
   selector:
     matchLabels: {{- include "synod.servers" . | nindent 6 }}
   template:
@@ -45,7 +50,7 @@ spec:
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
       {{- include "synod.pod" . | nindent 6 }}
-      affinity: {{ toJson .Values.affinity }}
+      affinity: {{ include "synod.affinity" . }}
       topologySpreadConstraints:
         {{- range $key, $otherwise := dict "kubernetes.io/hostname" "DoNotSchedule" "topology.kubernetes.io/zone" "ScheduleAnyway" }}
         - topologyKey: {{ $key }}
@@ -62,6 +67,9 @@ spec:
             - sh
             - -c
             - |
+              {{- range $pod, $priority := .Values.coordinatorPriorities }}
+              case $POD in *-{{ $pod }}) export SYNOD_COORDINATOR_PRIORITY={{ toString $priority | squote }} ;; esac
+              {{- end }}
               case $POD in
                 *-[012]) exec synod server --replica "$FOUNDERS" ;;
                 *) exec synod server --join "$FOUNDERS" ;;

@@ -37,8 +37,11 @@ export interface ConnectOptions {
 }
 
 export interface TlsOptions {
+  /** The authorities that may sign the servers' certificates: PEM text, not a path. Default: those of Node. */
   readonly ca?: string | Uint8Array | undefined;
+  /** This client's certificate, as PEM text. Without `login`, its common name is the user. */
   readonly cert?: string | Uint8Array | undefined;
+  /** The private key of `cert`, as PEM text without a passphrase. */
   readonly key?: string | Uint8Array | undefined;
   /** The name that the server's certificate must have, where it is not the host of the endpoint. */
   readonly serverName?: string | undefined;
@@ -125,6 +128,7 @@ export interface ReadOptions extends RequestOptions {
 export interface ListOptions extends ReadOptions {
   /** The last keys first. */
   readonly reverse?: boolean | undefined;
+  /** At most this many. Default: all. */
   readonly limit?: number | undefined;
 }
 export interface PutOptions extends RequestOptions {
@@ -145,16 +149,30 @@ export interface HoldOptions extends RequestOptions {
 
 /** A view of the store: all keys under a prefix (at first the empty one), with values of type `V`. Views cost nothing. */
 export interface Store<V> {
-  /** The same store seen from `prefix`: keys are given and returned without it, also those of locks and elections. */
+  /**
+   * The same store seen from `prefix`: keys are given and returned without it, also those of locks and elections.
+   * @example
+   * await db.namespace("app/").put("city", "Paris"); // stores app/city
+   */
   namespace(prefix: string): Store<V>;
-  /** The same keys with another kind of value. */
+  /**
+   * The same keys with another kind of value.
+   * @example
+   * const jobs = db.namespace("jobs/").as(json<{ tries: number }>());
+   * await jobs.put("mail", { tries: 0 });
+   */
   as<W>(codec: Codec<W>): Store<W>;
 
   // One key
+  /** The value; `undefined` if the key is absent. */
   get(key: Key, options?: ReadOptions): Promise<V | undefined>;
   /** The value with its revisions and lease. */
   entry(key: Key, options?: ReadOptions): Promise<Entry<V> | undefined>;
-  /** Resolves once a majority of the servers has it on disk. */
+  /**
+   * Resolves once a majority of the servers has it on disk.
+   * @example
+   * await db.put("session/ada", "active", { ttlSeconds: 60 });
+   */
   put(key: Key, value: V, options?: PutOptions): Promise<Revision>;
   /** Puts only if the key is absent; `undefined` if it exists. */
   create(key: Key, value: V, options?: PutOptions): Promise<Revision | undefined>;
@@ -172,10 +190,17 @@ export interface Store<V> {
   history(key: Key, options?: ListOptions): Pages<Entry<V>>;
 
   // Many keys; without a range: all of this view
-  /** Reads in pages, as large as a message may be, all at the revision of the first. */
+  /**
+   * Reads in pages, as large as a message may be, all at the revision of the first.
+   * @example
+   * for await (const { key, value } of db.list({ prefix: "app/" })) console.log(key, value);
+   */
   list(range?: Range, options?: ListOptions): Pages<Entry<V>>;
+  /** As `list`, without the values. */
   keys(range?: Range, options?: ListOptions): Pages<string>;
+  /** As `list`, all in one map. */
   getAll(range?: Range, options?: ListOptions): Promise<Map<string, V>>;
+  /** The number of keys. It reads none of them. */
   count(range?: Range, options?: ReadOptions): Promise<number>;
   /** How many keys were deleted. The range must be given: `{ prefix: "" }` empties the view. */
   deleteRange(range: Range, options?: RequestOptions): Promise<number>;
@@ -184,18 +209,35 @@ export interface Store<V> {
   /**
    * Every change of a key or range from now on, or `after` a revision: none left out, none twice, in order, also across server failures.
    * A slow reader is waited for. Throws `compacted` if the store forgot changes before they were read; `live` goes on even then.
+   * @example
+   * for await (const change of db.watch({ prefix: "app/" })) console.log(change.type, change.key, change.value);
    */
   watch(what?: Key | Range, options?: WatchOptions): AsyncIterable<Change<V>>;
-  /** A map of a range in memory that follows the store. Resolves once it is filled. */
+  /**
+   * A map of a range in memory that follows the store. Resolves once it is filled.
+   * @example
+   * await using settings = await db.live({ prefix: "app/" });
+   * console.log(settings.get("app/city"));
+   */
   live(range?: Range, options?: RequestOptions): Promise<Live<V>>;
 
   // Several keys at once
   /**
    * Runs `body` as if alone: its reads see one revision, its writes are applied together or not at all. It runs again if a key it read was
    * changed meanwhile, so it must do nothing but read, compute and write here. At most 128 keys read and 128 written (a limit of etcd).
+   * @example
+   * await db.transact(async (tx) => {
+   *   tx.put("new", (await tx.get("old")) ?? "");
+   *   tx.delete("old");
+   * });
    */
   transact<T>(body: (tx: Transaction<V>) => Promise<T> | T, options?: RequestOptions): Promise<T>;
-  /** The single round trip beneath it: tests conditions, then does one list of steps or the other. */
+  /**
+   * The single round trip beneath it: tests conditions, then does one list of steps or the other.
+   * @example
+   * const { succeeded } = await db.txn((step) => ({ if: [step.absent("owner")], do: [step.put("owner", "ada")] }));
+   * console.log(succeeded);
+   */
   txn<const Do extends Steps, const Else extends Steps = readonly []>(
     plan: (step: Planner<V>) => Plan<Do, Else>,
     options?: RequestOptions,
@@ -205,17 +247,28 @@ export interface Store<V> {
   /**
    * Keeps a key for as long as this process lives, and puts it again if it was lost or deleted. For registries and presence.
    * The key should name the process: of two that announce the same key, the later one wins.
+   * @example
+   * await using presence = await db.announce("servers/web-1", "starting");
+   * await presence.update("ready");
    */
   announce(key: Key, value: V, options?: HoldOptions): Promise<Announcement<V>>;
   /** Waits for its turn, for ever unless `timeoutMs` is given. The same lock as that of `etcdctl lock` and of Go's concurrency package. */
   lock(name: string, options?: HoldOptions): Promise<Lock>;
-  /** Locks, works, unlocks. Rejects with `lost` if the lock was lost before `work` was done. */
+  /**
+   * Locks, works, unlocks. Rejects with `lost` if the lock was lost before `work` was done.
+   * @example
+   * await db.lock("locks/report", async ({ signal }) => fetch("https://example.org/report", { signal }));
+   */
   lock<T>(name: string, work: (lock: Lock) => Promise<T>, options?: HoldOptions): Promise<T>;
   /** `undefined` if somebody else has it. */
   tryLock(name: string, options?: HoldOptions): Promise<Lock | undefined>;
   /**
    * Stands for election. Each turn of the loop is one term as leader; its end resigns, and the next turn waits for the next term. Leave the
    * loop to stand no more. There is never a second turn before the first has ended. The same election as that of `etcdctl elect`.
+   * @example
+   * for await (const { signal } of db.elect("scheduler", "web-1")) {
+   *   await new Promise((lost) => signal.addEventListener("abort", lost)); // lead until then
+   * }
    */
   elect(name: string, value: V, options?: HoldOptions): AsyncIterable<Term<V>>;
   /** The value of the current leader. */

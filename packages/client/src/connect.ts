@@ -15,6 +15,9 @@ const DEFAULT_ENDPOINT = "localhost:2379";
  * Without endpoints it reads SYNOD_ENDPOINTS, else ETCDCTL_ENDPOINTS, else it dials localhost:2379. It then also reads these variables of
  * etcdctl, which `options` override: ETCDCTL_CACERT, _CERT, _KEY, _INSECURE_SKIP_TLS_VERIFY, _USER, _PASSWORD, _COMMAND_TIMEOUT and
  * _DIAL_TIMEOUT.
+ * @example
+ * await using db = connect("localhost:8000", { login: { user: "ada", password: "secret" } });
+ * await db.put("city", "Paris");
  */
 export function connect(endpoints?: string | readonly string[], options: ConnectOptions = {}): Client {
   checked(endpoints === undefined ? CONNECT_BY_DEFAULT : CONNECT, options);

@@ -10,14 +10,14 @@ import type { Candidate } from "../../../src/paxos/terms/state.js";
 import { Violation } from "../../observer.js";
 
 /**
- * A soft grant must end once the coordinator's process is known to be gone (PROTOCOL §2.2). This does not apply if another cluster's
+ * A grant must end once the coordinator's process is known to be gone (PROTOCOL §2.2). This does not apply if another cluster's
  * server, or another disk, last spoke from that address.
  */
 export function checkGone({ grant, now, configurations, durable, peers }: Readonly<ReplicaState>, gone: Address): void {
   const owner = configurations.at(-1)?.configuration.roster.find(({ replica }) => replica === grant?.owner);
   const peer = peers.get(gone);
   const isKnown = peer?.foreign === false && peer.replica === grant?.owner;
-  if (grant !== null && isKnown && owner?.address === gone && grant.until > Math.max(now, grant.hardUntil)) {
+  if (grant !== null && isKnown && owner?.address === gone && grant.until > now) {
     throw new Violation("gone", `replica ${durable.replica} waits for ${gone} although it knows that it is gone`);
   }
 }

@@ -21,6 +21,7 @@ import {
   entriesOf,
   governing,
   type History,
+  noteStart,
   readFloor,
 } from "../../../src/paxos/invariants/cluster.js";
 import { isSameConfiguration, settledFault } from "../../../src/paxos/invariants/configuration.js";
@@ -41,6 +42,7 @@ import { checkGone, checkGrant, checkIdentity, checkNomination, checkPong } from
 import { Hearing } from "./hearing.js";
 import { checkCopies, checkElected, checkVotesKept } from "./majority.js";
 import { checkRecovered, type DiskPast, hasGoneBack } from "./recovered.js";
+import { Timings } from "./timings.js";
 import { WrongDisks } from "./wrong-disks.js";
 
 /** The checker's record of a server's current life. */
@@ -48,6 +50,8 @@ type Life = {
   readonly state: Readonly<ReplicaState>;
   /** The disk is an older copy, so the server's statements are wrong and must not count (PROTOCOL §6). */
   readonly isOlder: boolean;
+  /** The disk has lost nothing, so others have no reason to ignore the server. */
+  readonly isIntact: boolean;
   /** What the server was told, whatever its replica believes. */
   readonly policy: Policy;
   promised: Ballot;
@@ -65,6 +69,8 @@ type Life = {
   settled: ReplicaState["membership"]["settling"];
   /** After the last step the server was a member that still needed a snapshot. */
   isJoining: boolean;
+  readonly decidedAtStart: Slot;
+  readonly timings: Timings;
   readonly hearing: Hearing;
 };
 
@@ -105,9 +111,11 @@ export class ProtocolChecker implements Observer {
     }
     this.disks.set(server, copyDurable(durable));
     this.count(server, durable);
+    const timings = new Timings(state.options);
     this.lives.set(server, {
       state,
       isOlder: past.restored,
+      isIntact: !past.restored && !past.forgetful,
       policy,
       promised,
       decided: 0 as Slot,
@@ -118,7 +126,9 @@ export class ProtocolChecker implements Observer {
       grant: null,
       settled: null,
       isJoining: false,
-      hearing: new Hearing(),
+      decidedAtStart: durableDecided(durable),
+      timings,
+      hearing: new Hearing(timings),
     });
   }
 
@@ -130,6 +140,16 @@ export class ProtocolChecker implements Observer {
   /** The synced state of a server's disk; undefined if no server has started on it. */
   diskOf(server: number): Readonly<Durable> | undefined {
     return this.disks.get(server);
+  }
+
+  /** The last slot that a server's disk showed as decided when it started; 0 while it does not run. */
+  decidedAtStart(server: number): number {
+    return this.lives.get(server)?.decidedAtStart ?? 0;
+  }
+
+  /** Undefined while the server does not run. */
+  timingsOf(server: number): Timings | undefined {
+    return this.lives.get(server)?.timings;
   }
 
   /** The synced id of a server; UNASSIGNED for an empty disk. */
@@ -183,6 +203,7 @@ export class ProtocolChecker implements Observer {
   private count(server: number, durable: Durable): void {
     const at = { address: present(this.addresses[server], "a server of the run"), replica: durable.replica };
     const { clusterId, lineage, replica, trimmed, trimmedConfiguration } = durable;
+    noteStart(this.history, at.address, durable.diskId);
     if (replica === UNASSIGNED) {
       return;
     }
@@ -295,7 +316,10 @@ export class ProtocolChecker implements Observer {
     }
     checkAlarms(effects);
     life.isJoining = needsSnapshot(state);
-    life.hearing.note(event, state);
+    life.timings.note(event, effects);
+    if (event.kind === "receive" && event.message.kind === "pong" && this.lives.get(this.addresses.indexOf(event.address))?.isIntact) {
+      life.hearing.note(event, state);
+    }
     this.checkEffects(life, state, effects);
     for (const name of casesOfStep(state, event, effects)) {
       this.tally.add(name);

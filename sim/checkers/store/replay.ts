@@ -2,6 +2,7 @@
 import { assert } from "../../../src/base/assert.js";
 import { NOBODY } from "../../../src/kv/auth/model.js";
 import { SESSIONS_MAX } from "../../../src/kv/limits.js";
+import type { Operation, OperationResult } from "../../../src/kv/model.js";
 import { BatchCursor } from "../../../src/kv/operations/batch.js";
 import { type Command, decodeCommand, readSignature } from "../../../src/kv/operations/command.js";
 import type { Reply } from "../../../src/kv/operations/reply.js";
@@ -10,7 +11,7 @@ import { labelOf } from "../../workload/texts.js";
 
 /** The prefix of keys that are locks. Their holders keep no history, so writes to them are not reported. */
 export const LOCK = "lock";
-/** The prefix of the keys that users write. Each such write begins with a put, and goes to `onTenantWrite`. */
+/** The prefix of the keys that users write. They have checks of their own. */
 export const TENANT = "tenant";
 
 /** One event of the history; `value` is null for a delete. */
@@ -35,7 +36,8 @@ export type Execution = {
   readonly seq: number;
 };
 
-type Write = Pick<Execution, "kind" | "key" | "value" | "expected">;
+/** A command's write of one key. */
+type Write = Pick<Execution, "kind" | "key" | "value" | "expected" | "result">;
 
 /** The model, as far as the log is decided. */
 export class Replay {
@@ -44,11 +46,13 @@ export class Replay {
   slot = 0;
   /** The model's versions, with labels. */
   readonly changes: Change[] = [];
+  /** The encoded commands that ran, with their replies, by the revision of the reply. */
+  readonly runs = new Map<number, { readonly command: Uint8Array; readonly reply: Reply }[]>();
+  /** Called after every command that runs. */
+  onRan: (origin: Origin, command: Command, reply: Reply) => void = () => {};
   onLeaseGranted: (id: bigint) => void = () => {};
   /** Called when a lease ends, with the time at which its slot was first applied. */
   onLeaseEnded: (id: bigint, at: number) => void = () => {};
-  onUsersChanged: (slot: number) => void = () => {};
-  onTenantWrite: (value: string, reply: Reply) => void = () => {};
   private readonly onExecution: (execution: Execution) => void;
 
   constructor(onExecution: (execution: Execution) => void, sessionsMax: number = SESSIONS_MAX) {
@@ -76,73 +80,78 @@ export class Replay {
     this.skip(slot);
     const cursor = new BatchCursor(payload);
     while (cursor.nextGroup()) {
-      while (cursor.nextCommand()) {
+      for (let continuesGroup = false; cursor.nextCommand(); continuesGroup = true) {
         const { session, seq, firstUnacked } = cursor;
         const signature = { caller: NOBODY, passwordStamp: 0 };
         const from = readSignature(payload, cursor.commandFrom, cursor.commandEnd, signature);
-        this.run({ slot, session, seq, firstUnacked, signature }, decodeCommand(payload.subarray(from, cursor.commandEnd)), at);
+        this.run({ slot, session, seq, firstUnacked, signature, continuesGroup }, payload.subarray(from, cursor.commandEnd), at);
       }
     }
   }
 
-  private run(origin: Origin, command: Command, at: number): void {
-    const { model, changes } = this;
+  private run(origin: Origin, bytes: Uint8Array, at: number): void {
+    const { model, changes, runs } = this;
+    const command = decodeCommand(bytes);
     const { executed } = model.counts;
     const reply = model.request(origin, command);
     if (model.counts.executed === executed) {
       return;
     }
-    const write = writeOf(command);
-    for (const { revision, key } of model.versions.all.slice(changes.length)) {
-      changes.push({ revision, key: write?.key ?? labelOf(key), value: write?.value ?? null });
+    for (const { revision, key, pair } of model.versions.all.slice(changes.length)) {
+      changes.push({ revision, key: labelOf(key), value: pair === undefined ? null : labelOf(pair.value) });
     }
-    if (reply.kind === "auth") {
-      this.onUsersChanged(origin.slot);
-    } else if (write?.key.startsWith(TENANT) === true) {
-      this.onTenantWrite(write.value ?? "", reply);
-    } else if (reply.kind === "leaseGranted") {
+    const atRevision = runs.get(reply.revision) ?? [];
+    runs.set(reply.revision, atRevision);
+    atRevision.push({ command: bytes, reply });
+    this.onRan(origin, command, reply);
+    const writes = writesOf(command, reply);
+    if (reply.kind === "leaseGranted") {
       this.onLeaseGranted(reply.lease);
     } else if (reply.kind === "leaseEnded" && (command.kind === "endLease" || command.kind === "revokeLease")) {
       this.onLeaseEnded(command.lease, at);
-    } else if (write !== null && !write.key.startsWith(LOCK)) {
-      const { slot, session, seq } = origin;
-      this.onExecution({ slot, session, seq, at, result: resultOf(reply), revision: reply.revision, ...write });
+    }
+    const { slot, session, seq } = origin;
+    for (const write of writes.filter(({ key }) => !key.startsWith(LOCK) && !key.startsWith(TENANT))) {
+      this.onExecution({ slot, session, seq, at, revision: reply.revision, ...write });
     }
   }
 }
 
-/** The client's operation that a command stands for; null for other commands. */
-function writeOf(command: Command): Write | null {
-  switch (command.kind) {
-    case "put":
-      return { kind: "put", key: labelOf(command.key), value: labelOf(command.value), expected: null };
-    case "deleteRange":
-      assert(command.rangeEnd === undefined, "simulated clients delete one key at a time");
-      return { kind: "delete", key: labelOf(command.key), value: null, expected: null };
-    case "txn": {
-      const [compare] = command.compares;
-      const [put, ...others] = [...command.success, ...command.failure];
-      if (put === undefined) {
-        return null;
-      }
-      if (put.kind === "put" && labelOf(put.key).startsWith(TENANT)) {
-        return writeOf(put);
-      }
-      assert(compare !== undefined && put.kind === "put" && others.length === 0, "simulated transactions compare and swap");
-      const expected = compare.target === "value" ? labelOf(compare.operand) : null;
-      return { kind: "cas", key: labelOf(put.key), value: labelOf(put.value), expected };
-    }
-    default:
-      return null;
+/** A transaction with a compare is a compare-and-set of its first key. Its other writes count only if the compare holds. */
+function writesOf(command: Command, reply: Reply): readonly Write[] {
+  if (command.kind === "put" || command.kind === "deleteRange") {
+    return writesOfStep(command, reply);
   }
+  if (command.kind !== "txn") {
+    return [];
+  }
+  const [compare] = command.compares;
+  const hasFailed = reply.kind === "txn" && !reply.succeeded;
+  const steps = command.success.slice(0, hasFailed ? 1 : undefined);
+  const [first, ...others] = steps.flatMap((step, at) => writesOfStep(step, reply.kind === "txn" ? reply.results[at] : reply));
+  if (first === undefined || compare === undefined) {
+    return first === undefined ? [] : [first, ...others];
+  }
+  const expected = compare.target === "value" ? labelOf(compare.operand) : null;
+  return [{ ...first, kind: "cas", expected, result: hasFailed ? "not-swapped" : first.result }, ...others];
 }
 
-function resultOf(reply: Reply): Execution["result"] {
-  if (reply.kind === "txn" && !reply.succeeded) {
-    return "not-swapped";
+/** The delete of a range counts for the keys that it found, which clients always ask for. */
+function writesOfStep(step: Operation, result: Reply | OperationResult | undefined): readonly Write[] {
+  const done = result?.kind === "error" ? "refused" : "done";
+  if (step.kind === "put") {
+    return [{ kind: "put", key: labelOf(step.key), value: labelOf(step.value), expected: null, result: done }];
   }
-  if (reply.kind === "deleteRange" && reply.deleted === 0) {
-    return "nothing";
+  if (step.kind !== "deleteRange") {
+    return [];
   }
-  return reply.kind === "error" ? "refused" : "done";
+  const found = result?.kind === "deleteRange" ? result : undefined;
+  const gone = step.rangeEnd === undefined ? [step] : (found?.previous ?? []);
+  return gone.map(({ key }) => ({
+    kind: "delete",
+    key: labelOf(key),
+    value: null,
+    expected: null,
+    result: found?.deleted === 0 ? "nothing" : done,
+  }));
 }

@@ -1,18 +1,26 @@
 /** Checks a watcher's events against the log: every change of its keys, once, in order, and in whole revisions (PROTOCOL §5.4). */
 import type { HistoryEvent } from "../../../src/kv/model.js";
+import { nameOf } from "../../model/versions.js";
 import { Violation } from "../../observer.js";
 import { labelOf } from "../../workload/texts.js";
+import { isEqual, show } from "./answers.js";
 import type { Change, Replay } from "./replay.js";
 
-/** A watcher's name, its keys, and the first revision that it has not yet received. */
-export type WatchPosition = { readonly who: string; readonly wants: (key: string) => boolean; readonly next: number };
+/** A watcher's name, what it has asked for, and the first revision that it has not yet received. */
+export type WatchPosition = {
+  readonly who: string;
+  readonly wants: (key: string) => boolean;
+  readonly kinds: readonly HistoryEvent["kind"][];
+  readonly withPrevious: boolean;
+  readonly next: number;
+};
 
 /** Checks that `events` are exactly the changes from `position` up to `revision`, with the right previous pairs. */
 export function demandExact(replay: Replay, position: WatchPosition, events: readonly HistoryEvent[], revision: number): void {
   if (revision > replay.revision) {
     throw new Violation("48", `${position.who} is told of revision ${revision}, and the log ends at ${replay.revision}`);
   }
-  const due = changesBetween(replay, position.next, revision).filter(({ key }) => position.wants(key));
+  const due = changesDue(replay, position, revision);
   const told = events.map(changeOf);
   for (let i = 0; i < Math.max(due.length, told.length); i++) {
     if (describe(due[i]) !== describe(told[i])) {
@@ -21,31 +29,34 @@ export function demandExact(replay: Replay, position: WatchPosition, events: rea
     }
   }
   for (const event of events) {
-    demandPrevious(replay, position, event);
+    demandPairs(replay, position, event);
   }
 }
 
 /** Checks that the watcher has every event up to the reported progress. */
 export function demandProgress(replay: Replay, position: WatchPosition, revision: number): void {
-  const [missing] = changesBetween(replay, position.next, revision).filter(({ key }) => position.wants(key));
+  const [missing] = changesDue(replay, position, revision);
   if (missing !== undefined || revision + 1 < position.next || revision > replay.revision) {
     const text = missing === undefined ? `it has everything below ${position.next}` : `it was not told ${describe(missing)}`;
     throw new Violation("50", `${position.who} hears of progress up to revision ${revision}, and ${text}`);
   }
 }
 
-function demandPrevious(replay: Replay, { who }: WatchPosition, event: HistoryEvent): void {
-  if (event.previous !== undefined) {
-    const { key, revision } = changeOf(event);
-    const due = replay.versionAt(key, revision - 1);
-    const told = labelOf(event.previous.value);
-    if (due?.value !== told || due.revision !== event.previous.modRevision) {
-      throw new Violation("48", `${who} is told that ${key} was ${told} before revision ${revision}; the log says ${due?.value}`);
-    }
+/** The previous pair may be missing once it is compacted. */
+function demandPairs({ model: { versions } }: Replay, { who, withPrevious }: WatchPosition, event: HistoryEvent): void {
+  const { key, modRevision } = event.kind === "put" ? event.pair : event;
+  const name = nameOf(key);
+  const mayLack = event.previous === undefined && modRevision - 1 <= versions.compacted;
+  const due = {
+    pair: versions.get(name, modRevision),
+    previous: withPrevious && !mayLack ? versions.get(name, modRevision - 1) : undefined,
+  };
+  if (!isEqual({ pair: event.kind === "put" ? event.pair : undefined, previous: event.previous }, due)) {
+    throw new Violation("48", `${who} is told ${show(event)}; the log says ${show(due)}`);
   }
 }
 
-function changesBetween({ changes }: Replay, first: number, last: number): readonly Change[] {
+function changesDue({ changes }: Replay, { wants, kinds, next }: WatchPosition, last: number): readonly Change[] {
   const positionOf = (revision: number): number => {
     let low = 0;
     let high = changes.length;
@@ -59,7 +70,9 @@ function changesBetween({ changes }: Replay, first: number, last: number): reado
     }
     return low;
   };
-  return changes.slice(positionOf(first), positionOf(last + 1));
+  return changes
+    .slice(positionOf(next), positionOf(last + 1))
+    .filter(({ key, value }) => wants(key) && kinds.includes(value === null ? "delete" : "put"));
 }
 
 function changeOf(event: HistoryEvent): Change {

@@ -5,16 +5,23 @@
  * - That revision is at least as new as any that was reported before the request.
  * - A write runs at most once, between request and answer, and never if it was reported as failed.
  */
+
 import { SESSIONS_MAX } from "../../../src/kv/limits.js";
 import type { Input, Operation, Output } from "../../../src/linearizability/operation.js";
 import type { Batch } from "../../../src/paxos/terms/batch.js";
 import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
 import { describeInput, describeOperation, seconds } from "../../narrate/words.js";
-import { type Observer, Violation } from "../../observer.js";
+import { type Exchange, type Observer, Violation } from "../../observer.js";
+import { NEW_BUILD } from "../../scenario/scenario.js";
+import type { LevelAt } from "../levels.js";
+import { demandAnswer, describeExchange } from "./answers.js";
 import { type Execution, Replay } from "./replay.js";
 
 /** Deletes have no unique value, so they are matched by time and revision. */
 type Deletion = { readonly execution: Execution; claimed: boolean };
+
+/** An answer, or the part of one that concerns one key. */
+type Told = Operation | Exchange;
 
 /** One per lineage; it owns the replay that the other store checks use. */
 export class WitnessChecker implements Observer {
@@ -28,10 +35,12 @@ export class WitnessChecker implements Observer {
   /** When answers came, and the highest revision told by then; both rise. */
   private readonly toldAt: number[] = [];
   private readonly told: number[] = [];
-  private readonly toldBy: Operation[] = [];
+  private readonly toldBy: Told[] = [];
+  private readonly levelAt: LevelAt;
 
   /** `sessionsMax` is the store's limit on sessions. `beginsWithRoot`: the cluster is founded with a root password. */
-  constructor(sessionsMax: number = SESSIONS_MAX, beginsWithRoot = false) {
+  constructor(sessionsMax: number = SESSIONS_MAX, beginsWithRoot = false, levelAt: LevelAt = () => NEW_BUILD) {
+    this.levelAt = levelAt;
     this.beginsWithRoot = beginsWithRoot;
     this.replay = new Replay((execution) => this.onExecution(execution), sessionsMax);
     if (beginsWithRoot) {
@@ -40,8 +49,8 @@ export class WitnessChecker implements Observer {
   }
 
   /** The witness for the `log` that a forced recovery leaves. That log may hold earlier clients' writes, and revisions must not go back. */
-  afterRecovery(log: readonly Batch[], sessionsMax: number, at: number): WitnessChecker {
-    const next = new WitnessChecker(sessionsMax, this.beginsWithRoot);
+  afterRecovery(log: readonly Batch[], sessionsMax: number, at: number, levelAt: LevelAt): WitnessChecker {
+    const next = new WitnessChecker(sessionsMax, this.beginsWithRoot, levelAt);
     for (const [value, askedAt] of this.asks) {
       next.asks.set(value, askedAt);
     }
@@ -77,6 +86,7 @@ export class WitnessChecker implements Observer {
 
   private follow(slot: number, batch: Batch, at: number): void {
     if (batch.kind === "commands") {
+      this.replay.model.level = this.levelAt(slot);
       this.replay.apply(slot, batch.payload, at);
     } else {
       this.replay.skip(slot);
@@ -89,9 +99,8 @@ export class WitnessChecker implements Observer {
     if (outcome !== "ok" || output === null || end === null) {
       return;
     }
-    if (output.revision === null || output.revision > this.replay.revision) {
-      const text = `the newest revision of the log is ${this.replay.revision}`;
-      throw new Violation("25", `an answer from the future: ${describeOperation(operation)}; ${text}`);
+    if (output.revision === null) {
+      throw new Violation("25", `an answer without a revision: ${describeOperation(operation)}`);
     }
     this.checkOrder(operation, output.revision);
     if (operation.input.op === "get") {
@@ -102,6 +111,16 @@ export class WitnessChecker implements Observer {
       this.checkWrite(operation, output, output.revision);
     }
     this.tell(operation, end, output.revision);
+  }
+
+  /** Checks an answer as a whole, after its parts. */
+  replied(at: number, exchange: Exchange): void {
+    const { result } = exchange;
+    if (result !== "compacted") {
+      this.checkOrder(exchange, result.revision);
+      this.tell(exchange, at, result.revision);
+    }
+    demandAnswer(this.replay, exchange);
   }
 
   /** Checks at the end of a run that failed writes never ran, and that writes of unknown outcome ran at most once. */
@@ -154,14 +173,17 @@ export class WitnessChecker implements Observer {
     this.writes.set(value, execution);
   }
 
-  /** A request that begins after an answer must see a state at least as new. */
-  private checkOrder(operation: Operation, revision: number): void {
-    const last = this.lastBefore(operation.start);
-    const told = this.told[last] ?? 0;
-    if (revision < told) {
+  /** A request that begins after an answer must see a state at least as new, unless it is serializable. */
+  private checkOrder(answer: Told, revision: number): void {
+    if (revision > this.replay.revision) {
+      const text = `the newest revision of the log is ${this.replay.revision}`;
+      throw new Violation("25", `an answer from the future: ${describeTold(answer)}; ${text}`);
+    }
+    const last = this.lastBefore(answer.start);
+    if (revision < (this.told[last] ?? 0) && !("isStale" in answer && answer.isStale)) {
       const earlier = this.toldBy[last];
-      const text = earlier === undefined ? "" : describeOperation(earlier);
-      throw new Violation("linearizability", `an answer from the past: ${describeOperation(operation)}; before it began: ${text}`);
+      const text = earlier === undefined ? "" : describeTold(earlier);
+      throw new Violation("linearizability", `an answer from the past: ${describeTold(answer)}; before it began: ${text}`);
     }
   }
 
@@ -220,7 +242,7 @@ export class WitnessChecker implements Observer {
     own.claimed = true;
   }
 
-  private tell(operation: Operation, end: number, revision: number): void {
+  private tell(operation: Told, end: number, revision: number): void {
     const last = this.told.length - 1;
     const highest = this.told[last] ?? 0;
     this.toldAt.push(Math.max(end, this.toldAt[last] ?? 0));
@@ -282,6 +304,10 @@ function checkAsked(key: string, executions: readonly Execution[], asked: readon
       throw new Violation("20", `a delete that nobody asked for, or that ran twice: ${describeExecution(execution)}; ${text}`);
     }
   }
+}
+
+function describeTold(told: Told): string {
+  return "operation" in told ? describeExchange(told) : describeOperation(told);
 }
 
 function isSame({ key, input }: Operation, execution: Execution): boolean {

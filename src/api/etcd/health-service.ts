@@ -9,19 +9,22 @@ import {
   HealthCheckResponseSchema,
   HealthCheckResponse_ServingStatus as Status,
 } from "../../gen/etcd/health_pb.js";
-import { GRPC_STATUS } from "../../grpc/status.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Server } from "../../server/server.js";
-import { SERVICE_NAMES } from "../catalog.js";
-import { decode, encode } from "../messages.js";
-import { cold, type Rpc, streaming } from "../rpc.js";
-import type { RawStreamHandler } from "../who.js";
-import { type CallOptions, serverStream } from "./calls.js";
-import { Refusal } from "./errors.js";
+import { SERVICE_NAMES } from "../rpc/catalog.js";
+import { Refusal } from "../rpc/etcd-errors.js";
+import { type CallOptions, serverStream } from "../rpc/handlers.js";
+import { decode, encode } from "../rpc/messages.js";
+import { cold, type Rpc, streaming } from "../rpc/rpc.js";
+import { every } from "../rpc/timers.js";
+import type { RawStreamHandler } from "../rpc/who.js";
 
 /** How often the status is checked for Watch calls. Milliseconds. */
 const CHECK_INTERVAL_MS = 250;
 
-type HealthBackend = Pick<Server, "serves" | "coordinator" | "nowMicros">;
+type HealthBackend = Pick<Server, "isAlive" | "serves" | "coordinator" | "nowMicros" | "clock"> & {
+  readonly knowledge: Pick<Server["knowledge"], "has" | "awaitsVote">;
+};
 
 export function healthService(options: CallOptions & { readonly server: HealthBackend }): readonly Rpc[] {
   const { server } = options;
@@ -29,16 +32,18 @@ export function healthService(options: CallOptions & { readonly server: HealthBa
     if (service !== "" && !SERVICE_NAMES.includes(service)) {
       return Status.SERVICE_UNKNOWN;
     }
-    return server.serves && (service === "" || server.coordinator !== null) ? Status.SERVING : Status.NOT_SERVING;
+    const { knowledge } = server;
+    const isReady = server.serves && server.coordinator !== null && knowledge.has("caught-up") && !knowledge.awaitsVote;
+    return (service === "" ? server.isAlive : isReady) ? Status.SERVING : Status.NOT_SERVING;
   };
-  const check = cold(Health.method.check, { access: "everybody" }, ({ service }) => {
+  const check = cold(Health.method.check, { access: "everybody", needs: "nothing" }, ({ service }) => {
     const status = statusOf(service);
     if (status === Status.SERVICE_UNKNOWN) {
-      throw new Refusal({ status: GRPC_STATUS.NOT_FOUND, text: `There is no service ${service}.`, trailers: [] });
+      throw new Refusal({ status: GRPC_STATUS.NOT_FOUND, text: `There is no service ${service}.` });
     }
     return { status };
   });
-  return [check, streaming(Health.method.watch, { access: "everybody" }, watchHandler(server, statusOf))];
+  return [check, streaming(Health.method.watch, { access: "everybody", needs: "nothing" }, watchHandler(server, statusOf))];
 }
 
 /** Tells the status at once, and each change; ends with the server. */
@@ -51,14 +56,14 @@ function watchHandler(server: HealthBackend, statusOf: (service: string) => Stat
       if (status !== told && stream.send(encode(HealthCheckResponseSchema, { status }))) {
         told = status;
       }
-      if (!server.serves) {
+      if (!server.isAlive) {
         stream.end(GRPC_STATUS.UNAVAILABLE, "This server is stopping.");
       }
       if (stream.closed) {
-        clearInterval(timer);
+        timer.cancel();
       }
     };
-    const timer = setInterval(check, CHECK_INTERVAL_MS);
+    const timer = every(server.clock, CHECK_INTERVAL_MS, check);
     check();
   });
 }

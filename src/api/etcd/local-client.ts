@@ -4,9 +4,10 @@
  */
 
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { SHORT_SLICE_UNITS } from "../../base/slices.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
-import type { Caller } from "../../grpc/caller.js";
-import { GRPC_STATUS } from "../../grpc/status.js";
+import type { Caller } from "../../grpc/terms/caller.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import type { Found, HistoryEvent, RangeRequest, RangeResult } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
 import type { Reply } from "../../kv/operations/reply.js";
@@ -15,24 +16,25 @@ import type { WriteWaiter } from "../../server/requests/write.js";
 import type { Server } from "../../server/server.js";
 import type { Interest } from "../../server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../server/watch/watcher.js";
-import { REQUEST_MS_MAX } from "../calls.js";
-import { type Call, type ColdDoor, cold, type Rpc } from "../rpc.js";
-import { SLICE_UNITS, turns } from "../turns.js";
-import type { Keys, Right, Who } from "../who.js";
-import type { CallOptions } from "./calls.js";
-import { ofKvError, ofStoreError, Refusal, stopped } from "./errors.js";
+import { checkLapse } from "../rpc/auth/lapse.js";
+import { type Failure, REQUEST_MS_MAX } from "../rpc/calls.js";
+import { ofKvError, ofStoreError, Refusal, stopped } from "../rpc/etcd-errors.js";
+import type { CallOptions } from "../rpc/handlers.js";
+import { type Call, type ColdOptions, cold, type Rpc } from "../rpc/rpc.js";
+import { turnsOf } from "../rpc/turns.js";
+import type { Keys, Right, Who } from "../rpc/who.js";
 
 const CANCELLED = { status: GRPC_STATUS.CANCELLED, text: "etcdserver: request canceled", trailers: [] };
 
 export type LocalOptions = CallOptions & {
-  readonly server: Pick<Server, "submit" | "read" | "readStale" | "store" | "watches" | "identity">;
+  readonly server: Pick<Server, "submit" | "read" | "readStale" | "store" | "watches" | "identity" | "clock">;
 };
 
 /** Declares a cold call that takes its steps through a LocalClient. */
 export function inSteps(options: LocalOptions) {
   return <In extends DescMessage, Out extends DescMessage>(
     method: DescMethodUnary<In, Out>,
-    door: ColdDoor<NoInfer<In>>,
+    door: ColdOptions<NoInfer<In>>,
     serve: (request: MessageShape<In>, client: LocalClient) => NoInfer<Promise<MessageInitShape<Out>>>,
   ): Rpc => cold(method, door, (request, call) => serve(request, clientOf(options, call)));
 }
@@ -93,12 +95,7 @@ export class LocalClient {
   /** Waits until this server has applied everything that was decided before. */
   catchUp(): Promise<void> {
     return this.wait((resolve, reject) => {
-      const answer = (): number => {
-        if (this.mayGoOn(reject)) {
-          resolve();
-        }
-        return 0;
-      };
+      const answer = () => this.mayGoOn(reject) && resolve();
       this.options.server.read({ ...this.patience(), answer, fail: (error) => reject(new Refusal(ofStoreError(error))) });
     });
   }
@@ -107,15 +104,15 @@ export class LocalClient {
   range(request: RangeRequest & { readonly isStale?: boolean }, onPair?: (pair: Found) => void): Promise<RangeResult> {
     const { server } = this.options;
     return this.wait((resolve, reject) => {
-      const answer = (): number => {
+      const answer = (): void => {
         if (!this.mayGoOn(reject)) {
-          return 0;
+          return;
         }
         const scan = server.store.openRange(request, onPair);
-        turns.start(() => {
+        turnsOf(server).start(() => {
           if (this.isCancelled) {
             scan.close();
-          } else if (scan.step(SLICE_UNITS)) {
+          } else if (scan.step(SHORT_SLICE_UNITS)) {
             const result = scan.result();
             "kind" in result ? reject(new Refusal(ofKvError(result))) : resolve(result);
           } else {
@@ -123,7 +120,6 @@ export class LocalClient {
           }
           return true;
         });
-        return 0;
       };
       server[request.isStale === true ? "readStale" : "read"]({
         ...this.patience(),
@@ -168,18 +164,19 @@ export class LocalClient {
     });
   }
 
-  /** The same for a wait without a timeout, which also rejects when the caller loses its right. */
+  /** The same for a wait without a timeout, which also rejects when the caller loses its right or its proof. */
   async waitLong<T>(begin: Begin<T>): Promise<T> {
-    const unfollow = this.who.follow(() => void this.mayGoOn(this.interrupt));
+    const mayWait = (reject: (refusal: Refusal) => void): boolean => this.mayGoOn(reject, checkLapse(this.who, "continue"));
+    const unfollow = this.who.follow(() => void mayWait(this.interrupt));
     try {
-      return await this.wait<T>((resolve, reject) => this.mayGoOn(reject) && begin(resolve, reject));
+      return await this.wait<T>((resolve, reject) => mayWait(reject) && begin(resolve, reject));
     } finally {
       unfollow();
     }
   }
 
-  private mayGoOn(reject: (refusal: Refusal) => void): boolean {
-    const refused = this.who.check(this.need?.right, this.need?.keys);
+  private mayGoOn(reject: (refusal: Refusal) => void, lapse?: Failure): boolean {
+    const refused = lapse ?? this.who.check(this.need?.right, this.need?.keys);
     if (refused !== undefined) {
       reject(new Refusal(refused));
     }
@@ -187,7 +184,7 @@ export class LocalClient {
   }
 
   private waiterOf(done: (reply: Reply) => void, reject: (refusal: Refusal) => void): WriteWaiter {
-    return { ...this.patience(), done, fail: (error) => reject(new Refusal(ofStoreError(error))) };
+    return { ...this.patience(), connection: this.caller.address, done, fail: (error) => reject(new Refusal(ofStoreError(error))) };
   }
 
   /** As for unary calls without a deadline. */

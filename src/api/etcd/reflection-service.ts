@@ -9,12 +9,12 @@ import {
   ServerReflectionRequestSchema,
   ServerReflectionResponseSchema,
 } from "../../gen/etcd/reflection_pb.js";
-import type { StreamHandler } from "../../grpc/service.js";
-import { GRPC_STATUS } from "../../grpc/status.js";
-import { FILES, SERVICE_NAMES } from "../catalog.js";
-import { decode, encode } from "../messages.js";
-import { type Rpc, streaming } from "../rpc.js";
-import { answering } from "./calls.js";
+import type { StreamHandler } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { FILES, SERVICE_NAMES } from "../rpc/catalog.js";
+import { answering } from "../rpc/handlers.js";
+import { decode, encode } from "../rpc/messages.js";
+import { type Rpc, streaming } from "../rpc/rpc.js";
 
 /** Both versions have the same messages. */
 export function reflectionService(): readonly Rpc[] {
@@ -30,7 +30,7 @@ export function reflectionService(): readonly Rpc[] {
     );
     stream.onHalfClose(() => stream.end());
   };
-  const v1 = streaming(ServerReflection.method.serverReflectionInfo, { access: "everybody" }, info);
+  const v1 = streaming(ServerReflection.method.serverReflectionInfo, { access: "everybody", needs: "nothing" }, info);
   return [v1, { ...v1, path: v1.path.replace(".v1.", ".v1alpha.") }];
 }
 

@@ -7,6 +7,7 @@ import { setImmediate } from "node:timers/promises";
 import { create, createFileRegistry, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
+import { NodeClock } from "../../adapters/node-clock.js";
 import {
   HealthCheckResponse_ServingStatus as Health,
   HealthCheckRequestSchema,
@@ -16,14 +17,15 @@ import { ServerReflectionRequestSchema, ServerReflectionResponseSchema } from ".
 import * as wire from "../../gen/etcd/rpc_pb.js";
 import { connect } from "../../grpc/client.js";
 import { GrpcServer } from "../../grpc/server.js";
-import type { Handlers } from "../../grpc/service.js";
-import { GRPC_STATUS } from "../../grpc/status.js";
+import type { Handlers } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Address, address } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../../server/config.js";
 import { randomOf } from "../../server/testing/random-of.js";
-import { usersOf } from "../auth/testing/users-of.js";
-import { BackupStreams } from "../backup/backup-streams.js";
+import { Gate } from "../rpc/gate.js";
+import { BackupStreams } from "../rpc/long/backup-streams.js";
 import { handlersOf } from "../testing/handlers.js";
+import { usersOf } from "../testing/users-of.js";
 import { healthService } from "./health-service.js";
 import { maintenanceService } from "./maintenance/maintenance-service.js";
 import { snapshotService } from "./maintenance/snapshot-service.js";
@@ -49,7 +51,11 @@ async function alarmsOf(
 ): Promise<readonly wire.AlarmMember[] | number> {
   const { unary } = handlersOf(maintenanceService({ server: cluster.server(0), config }));
   const handler = unary.get("/etcdserverpb.Maintenance/Alarm");
-  const ended = await callUnary(handler, [wire.AlarmRequestSchema, wire.AlarmResponseSchema], { action, alarm, memberID: MEMBER });
+  const call = callUnary(handler, [wire.AlarmRequestSchema, wire.AlarmResponseSchema], { action, alarm, memberID: MEMBER });
+  while ((await Promise.race([call, setImmediate()])) === undefined) {
+    await cluster.run(1);
+  }
+  const ended = await call;
   return "response" in ended ? ended.response.alarms : ended.status;
 }
 
@@ -132,14 +138,8 @@ test("an alarm while the store is full; it ends by itself, and never by hand", a
 test("an alarm that an operator raises stops the puts on every server until it is disarmed", async () => {
   const cluster = await TestCluster.started(3);
   const { ACTIVATE, DEACTIVATE, GET } = wire.AlarmRequest_AlarmAction;
-  const membersAfter = async (action: wire.AlarmRequest_AlarmAction) => {
-    let alarms: Awaited<ReturnType<typeof alarmsOf>> | undefined;
-    void alarmsOf(cluster, action).then((answer) => {
-      alarms = answer;
-    });
-    await cluster.until(() => alarms !== undefined);
-    return (alarms as readonly wire.AlarmMember[]).map(({ memberID }) => memberID);
-  };
+  const membersAfter = async (action: wire.AlarmRequest_AlarmAction) =>
+    ((await alarmsOf(cluster, action)) as readonly wire.AlarmMember[]).map(({ memberID }) => memberID);
   deepEqual([await membersAfter(ACTIVATE), await membersAfter(ACTIVATE), await membersAfter(GET)], [[MEMBER], [MEMBER], [MEMBER]]);
   equal(await cluster.outcomeOf(cluster.put(1, "k", "v")), "quota-exceeded");
   deepEqual((await statusOf(cluster, 1)).errors, [`memberID:${MEMBER} alarm:NOSPACE `]);
@@ -172,7 +172,8 @@ test("a member that has none of the data yet gives no snapshot", async (t) => {
   await cluster.until(() => server.identity !== null);
   cluster.kill(1);
   cluster.kill(2);
-  const services = handlersOf(snapshotService({ server, config, backups: new BackupStreams(server) }));
+  const gate = new Gate({ server, ...usersOf(server) }, { ...config, adminFrom: "loopback" });
+  const services = gate.handlersOf(snapshotService({ server, config, backups: new BackupStreams(server) }));
   const { call, next } = await open(t, services, "/etcdserverpb.Maintenance/Snapshot");
   call.send(new Uint8Array(0));
   const answer = next();
@@ -211,9 +212,13 @@ test("a snapshot has Synod's format at level 9, so that a rollback can restore i
 });
 
 test("health: of the process without a service, of what it can do with one", async (t) => {
-  const server: { serves: boolean; coordinator: Address | null; nowMicros: () => number } = {
+  const knowledge = { has: () => true, awaitsVote: false };
+  const server = {
     serves: true,
-    coordinator: null,
+    isAlive: true,
+    knowledge,
+    coordinator: null as Address | null,
+    clock: new NodeClock(),
     nowMicros: () => 0,
   };
   const services = handlersOf(healthService({ server, config }));
@@ -235,7 +240,12 @@ test("health: of the process without a service, of what it can do with one", asy
   equal(await status(), Health.NOT_SERVING);
   server.coordinator = address("127.0.0.1:9000");
   equal(await status(), Health.SERVING);
-  server.serves = false;
+  for (const lack of [{ has: () => false }, { awaitsVote: true }]) {
+    server.knowledge = { ...knowledge, ...lack };
+    deepEqual([await check(""), await check("etcdserverpb.KV")], [Health.SERVING, Health.NOT_SERVING]);
+    server.knowledge = knowledge;
+  }
+  Object.assign(server, { serves: false, isAlive: false });
   equal(await status(), Health.NOT_SERVING);
   equal(await next(), GRPC_STATUS.UNAVAILABLE, "a server that stops does not wait for who watches it");
 });

@@ -2,9 +2,10 @@
 
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
+import { NodeClock } from "../../adapters/node-clock.js";
 import { Lease } from "../../gen/etcd/rpc_pb.js";
-import type { ServerStream } from "../../grpc/service.js";
-import { streaming } from "../rpc.js";
+import type { ServerStream } from "../../grpc/terms/service.js";
+import { streaming } from "../rpc/rpc.js";
 import { handlersOf } from "../testing/handlers.js";
 import { StreamGuard } from "./stream-guard.js";
 
@@ -23,7 +24,9 @@ function open(server: { withoutCoordinatorMs: number; takesStreams: boolean }, h
     const handler = (): void => {
       isTaken = true;
     };
-    const rpc = new StreamGuard(server, 1).around(streaming(Lease.method.leaseKeepAlive, { access: "writer" }, handler));
+    const rpc = new StreamGuard(Object.assign(server, { clock: new NodeClock() }), 1).around(
+      streaming(Lease.method.leaseKeepAlive, { access: "writer", needs: "caught-up" }, handler),
+    );
     handlersOf([rpc]).streaming.get(rpc.path)?.(stream as unknown as ServerStream);
   });
   return { ended, isTaken };

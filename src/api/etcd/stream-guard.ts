@@ -3,40 +3,50 @@
  * Clients then move to another server; otherwise they would wait here for ever.
  */
 
-import type { ServerStream } from "../../grpc/service.js";
+import type { ServerStream } from "../../grpc/terms/service.js";
 import type { Server } from "../../server/server.js";
-import type { Failure } from "../calls.js";
-import type { Rpc } from "../rpc.js";
-import type { RawStreamHandler } from "../who.js";
-import { CUT_OFF, NO_LEADER, stopped } from "./errors.js";
-import { lacksLeader, needsLeader } from "./require-leader.js";
+import type { Failure } from "../rpc/calls.js";
+import { CUT_OFF, NO_LEADER, stopped } from "../rpc/etcd-errors.js";
+import { lacksLeader, needsLeader } from "../rpc/require-leader.js";
+import type { Rpc } from "../rpc/rpc.js";
+import { Poller } from "../rpc/timers.js";
+import type { RawStreamHandler } from "../rpc/who.js";
 
 /** As in etcd, a stream survives this many election timeouts without a leader. */
 const ELECTIONS_MAX = 3;
 
-/** A call under guard, and how many checks in a row found no coordinator. */
-type Guarded = { readonly stream: ServerStream; readonly end: (why: Failure) => void; misses: number };
+type GuardedServer = Pick<Server, "clock" | "withoutCoordinatorMs" | "takesStreams">;
 
 export class StreamGuard {
-  private readonly server: Pick<Server, "withoutCoordinatorMs" | "takesStreams">;
-  private readonly electionMs: number;
-  private guarded: Guarded[] = [];
-  private timer: NodeJS.Timeout | undefined;
+  private readonly server: GuardedServer;
+  private readonly poller: Poller;
 
   /** `electionMs`: how long an election takes to begin. */
-  constructor(server: Pick<Server, "withoutCoordinatorMs" | "takesStreams">, electionMs: number) {
+  constructor(server: GuardedServer, electionMs: number) {
     this.server = server;
-    this.electionMs = electionMs;
+    this.poller = new Poller(server.clock, electionMs);
   }
 
   /** Calls `end` when `stream` has to end: at once where it wants a server with a leader and this one has none. Returns whether it goes on. */
   admit(stream: ServerStream, end: (why: Failure) => void): boolean {
-    if (lacksLeader(this.server, stream.metadata)) {
+    const { server } = this;
+    if (lacksLeader(server, stream.metadata)) {
       end(NO_LEADER);
       return false;
     }
-    this.guarded.push({ stream, end, misses: 0 });
-    this.timer ??= setInterval(() => this.check(), this.electionMs).unref();
+    let misses = 0;
+    this.poller.add(() => {
+      if (stream.closed) {
+        return true;
+      }
+      misses = server.withoutCoordinatorMs > 0 ? misses + 1 : 0;
+      if (!server.takesStreams) {
+        end(stopped("This server takes no requests any more."));
+      } else if (misses >= ELECTIONS_MAX) {
+        end(needsLeader(stream.metadata) ? NO_LEADER : CUT_OFF);
+      }
+      return false;
+    });
     return true;
   }
 
@@ -51,22 +61,5 @@ export class StreamGuard {
       }
     };
     return { ...rpc, handler };
-  }
-
-  private check(): void {
-    const { withoutCoordinatorMs, takesStreams } = this.server;
-    this.guarded = this.guarded.filter(({ stream }) => !stream.closed);
-    for (const call of this.guarded) {
-      call.misses = withoutCoordinatorMs > 0 ? call.misses + 1 : 0;
-      if (!takesStreams) {
-        call.end(stopped("This server takes no requests any more."));
-      } else if (call.misses >= ELECTIONS_MAX) {
-        call.end(needsLeader(call.stream.metadata) ? NO_LEADER : CUT_OFF);
-      }
-    }
-    if (this.guarded.length === 0) {
-      clearInterval(this.timer);
-      this.timer = undefined;
-    }
   }
 }

@@ -1,8 +1,8 @@
 /** How answers of the JSON gateway are written: status, headers and body. Programs match on these texts, so nothing may be added to them. */
 import { type ServerResponse, STATUS_CODES } from "node:http";
-import type { Metadata } from "../../grpc/metadata.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../grpc/status.js";
-import type { Failure } from "../calls.js";
+import type { Metadata } from "../../grpc/terms/metadata.js";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
+import type { Failure } from "../rpc/calls.js";
 
 export const JSON_TYPE = "application/json";
 export const OK = 200;

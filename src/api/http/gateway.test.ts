@@ -6,9 +6,9 @@ import { type TestContext, test } from "node:test";
 import { connect } from "node:tls";
 import { present } from "../../base/assert.js";
 import { PutResponseSchema, WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
-import type { ServerStream } from "../../grpc/service.js";
-import { GRPC_STATUS } from "../../grpc/status.js";
-import { encode } from "../messages.js";
+import type { ServerStream } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { encode } from "../rpc/messages.js";
 import { ask, post, type Serving, say, serve } from "./testing/serving.js";
 
 test("the rules of access are those of gRPC: a port for TLS alone says so in plain text", async (t) => {

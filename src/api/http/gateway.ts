@@ -3,6 +3,7 @@
  * It must never take a call from a page of another website: a browser sends those to localhost, too.
  */
 
+import type { EventEmitter } from "node:events";
 import {
   createServer,
   type Server as HttpServer,
@@ -14,26 +15,28 @@ import {
 import type { Socket } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { Watch } from "../../gen/etcd/rpc_pb.js";
-import type { Caller } from "../../grpc/caller.js";
 import type { Conversation } from "../../grpc/connections.js";
-import { DEFAULT_LIMITS, type GrpcLimits } from "../../grpc/limits.js";
-import { pathOf } from "../../grpc/path.js";
+import { DEFAULT_LIMITS } from "../../grpc/limits.js";
 import type { Secret } from "../../grpc/secret.js";
 import type { Newcomer } from "../../grpc/server.js";
-import type { GrpcServices } from "../../grpc/service.js";
-import { GRPC_STATUS } from "../../grpc/status.js";
+import type { Caller } from "../../grpc/terms/caller.js";
+import type { GrpcLimits } from "../../grpc/terms/limits.js";
+import { pathOf } from "../../grpc/terms/path.js";
+import type { GrpcServices } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { formatClusterId } from "../../paxos/terms/ids.js";
 import type { Server } from "../../server/server.js";
-import type { Failure } from "../calls.js";
-import { type Rpc, routesOf } from "../rpc.js";
+import type { Failure } from "../rpc/calls.js";
+import { type Rpc, routesOf } from "../rpc/rpc.js";
 import { failure, NOT_FOUND, sendFailure, sendStatus } from "./answers.js";
 import { HttpConnection } from "./http-connection.js";
 import { callByJson, noMethod } from "./json-call.js";
-import { type Page, pagesOf } from "./pages.js";
+import type { Page } from "./pages.js";
 import { metadataOf, readBody } from "./request.js";
 import { unservedCall } from "./routes.js";
 import { allowPage, Site, type SiteOptions, sendPreflight } from "./site.js";
 import { secretBehind } from "./token.js";
+import { TokenCalls } from "./token-calls.js";
 import { WebFiles } from "./web-files.js";
 import { authorizationOf, lackOfWebSockets, WebSockets, withoutUpgrade } from "./web-socket.js";
 
@@ -55,11 +58,11 @@ const BEARER = /^Bearer (\S+)$/i;
 
 export type GatewayOptions = SiteOptions & {
   readonly config: { readonly maxTxnOps?: number };
-  readonly server: Pick<Server, "identity" | "watches">;
+  readonly server: Pick<Server, "identity" | "clock"> & { readonly watches: Pick<Server["watches"], "has"> };
   readonly services: GrpcServices & { readonly rpcs: readonly Rpc[] };
   /** The secrets that are currently valid. */
   readonly secrets: () => readonly Secret[];
-  /** Pages that need more than the services, by path. */
+  /** The pages besides the web console, by path. */
   readonly pages?: ReadonlyMap<string, Page>;
   /** The folder with the files of the web page. Without it there is no page. */
   readonly webFolder?: string;
@@ -78,6 +81,7 @@ export class Gateway {
   private readonly webSockets: WebSockets;
   private readonly files: WebFiles | null;
   private readonly pages: ReadonlyMap<string, Page>;
+  private readonly tokenCalls = new TokenCalls((token) => this.secretOf(token) !== undefined);
 
   constructor({ services, secrets, pages = new Map(), webFolder, ...site }: GatewayOptions) {
     this.server = site.server;
@@ -98,7 +102,7 @@ export class Gateway {
     this.http.on("clientError", (error, socket) => this.onUnreadable(error, socket as Socket));
     // It is given connections and never listens, but Node looks for late requests only from this event on.
     this.http.emit("listening");
-    this.pages = new Map([...pagesOf(services), ...pages]);
+    this.pages = pages;
     this.site = new Site(site);
     this.webSockets = new WebSockets(this.limits.messageBytesMax * JSON_SHARE);
     this.files = webFolder === undefined ? null : new WebFiles(webFolder, this.site);
@@ -111,6 +115,11 @@ export class Gateway {
     this.http.emit("connection", newcomer.socket);
     return connection;
   };
+
+  /** Ends the calls whose tokens were made from a secret that is gone. */
+  onSecretsChanged(): void {
+    this.tokenCalls.checkAll();
+  }
 
   /** Stops Node's timer for late requests, which would keep a stopped server in memory. */
   close(): void {
@@ -144,7 +153,7 @@ export class Gateway {
     } else if (!(page === undefined ? ["POST"] : ["GET", "HEAD"]).includes(incoming.method ?? "")) {
       sendStatus(response, METHOD_NOT_ALLOWED);
     } else {
-      const caller = this.callerOf(connection, headers);
+      const caller = this.callerOf(connection, headers, response);
       // Pages are for probes and operators, and so for guests.
       const barred = this.services.bar?.(pathOf(method), page === undefined ? caller : { ...caller, isGuest: false });
       const { messageBytesMax, streamQueueBytesMax: queueBytesMax } = this.limits;
@@ -156,7 +165,8 @@ export class Gateway {
         } else if (page !== undefined) {
           page.show(request);
         } else {
-          callByJson(method, body, request, { services: this.services, bodyBytesMax, queueBytesMax, maxTxnOps: this.maxTxnOps });
+          const { server, services, maxTxnOps } = this;
+          callByJson(method, body, request, { server, services, bodyBytesMax, queueBytesMax, maxTxnOps });
         }
       });
     }
@@ -183,7 +193,7 @@ export class Gateway {
       const method = this.routes.get(targetOf(incoming)[0]);
       const handler = method && this.services.streaming.get(pathOf(method));
       const withToken = { ...headers, authorization: authorizationOf(headers) };
-      const caller = this.callerOf(connection, withToken);
+      const caller = this.callerOf(connection, withToken, socket);
       const refused = this.site.refusalOf(headers, caller);
       const barred = method && this.services.bar?.(pathOf(method), caller);
       if (refused !== undefined) {
@@ -201,21 +211,29 @@ export class Gateway {
           refuseUpgrade(incoming, failure(GRPC_STATUS.UNAVAILABLE, lack));
           return;
         }
-        const options = { caller, metadata: metadataOf(withToken), queueBytesMax: this.limits.streamQueueBytesMax };
+        const options = { server: this.server, caller, metadata: metadataOf(withToken), queueBytesMax: this.limits.streamQueueBytesMax };
         const isWaiting = (): boolean => method !== Watch.method.watch || this.server.watches.has(caller);
         this.webSockets.begin(incoming, head, { method, handler, connection, isWaiting, options });
       }
     }
   }
 
-  private callerOf({ caller }: HttpConnection, { origin, authorization = "", ...others }: IncomingHttpHeaders): Caller {
+  /** `call` emits `close` at its end. */
+  private callerOf(connection: HttpConnection, { origin, authorization = "", ...others }: IncomingHttpHeaders, call: EventEmitter): Caller {
     const [, token = ""] = BEARER.exec(authorization) ?? [];
-    const { identity } = this.server;
-    const clusterId = identity === null ? "" : formatClusterId(identity.clusterId);
-    const secret = secretBehind(token, { secrets: this.secrets(), clusterId }, Date.now());
+    const secret = this.secretOf(token);
+    if (secret !== undefined) {
+      this.tokenCalls.add(token, connection, call);
+    }
     // Only browsers send sec-fetch-site. It identifies them even when they omit Origin from a form's request.
     const isPage = origin !== undefined || others["sec-fetch-site"] !== undefined;
-    return { ...caller, isPage, ...(secret !== undefined && { token: secret.fingerprint }) };
+    return { ...connection.caller, isPage, ...(secret !== undefined && { token: secret.fingerprint }) };
+  }
+
+  private secretOf(token: string): Secret | undefined {
+    const { identity } = this.server;
+    const clusterId = identity === null ? "" : formatClusterId(identity.clusterId);
+    return secretBehind(token, { secrets: this.secrets(), clusterId }, Date.now());
   }
 }
 

@@ -4,9 +4,9 @@
  */
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { Caller } from "../../grpc/caller.js";
 import type { Conversation } from "../../grpc/connections.js";
 import type { Newcomer } from "../../grpc/server.js";
+import type { Caller } from "../../grpc/terms/caller.js";
 
 /** Requests that may wait for the one that runs. */
 const AHEAD_MAX = 100;

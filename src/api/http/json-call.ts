@@ -1,13 +1,15 @@
 /** A call with JSON request and responses. It runs the gRPC handler, which never sees the difference. */
+
 import { gunzipSync } from "node:zlib";
 import type { DescMessage, DescMethod } from "@bufbuild/protobuf";
 import { asUtf8 } from "../../base/encoding.js";
-import { pathOf } from "../../grpc/path.js";
-import type { GrpcServices, Outflow } from "../../grpc/service.js";
-import { GRPC_STATUS } from "../../grpc/status.js";
-import type { Failure } from "../calls.js";
-import { refusal } from "../etcd/errors.js";
-import { outflowOf } from "../long/outflows.js";
+import { pathOf } from "../../grpc/terms/path.js";
+import type { GrpcServices, Outflow } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import type { Failure } from "../rpc/calls.js";
+import { refusal } from "../rpc/etcd-errors.js";
+import { outflowOf } from "../rpc/long/outflows.js";
+import type { Clocked } from "../rpc/per-server.js";
 import { failure, JSON_TYPE, OK, sendFailure, sendJson } from "./answers.js";
 import { bytesOfEachJson, bytesOfJson, jsonOfBytes } from "./json.js";
 import { JsonFlow, SHORT_BYTES } from "./long-answer.js";
@@ -19,6 +21,7 @@ import { UnaryCall } from "./unary-call.js";
 const REASON_CHARS_MAX = 500;
 
 export type JsonCallOptions = {
+  readonly server: Clocked;
   readonly services: GrpcServices;
   /** The most bytes that a body may have, also once it is unpacked. */
   readonly bodyBytesMax: number;
@@ -43,9 +46,9 @@ export function callByJson(method: DescMethod, body: Buffer | null, request: Htt
   if ("status" in messages) {
     sendFailure(response, messages);
   } else if (onUnary !== undefined) {
-    onUnary(messages[0] ?? new Uint8Array(), unaryCall(method, request), 1);
+    onUnary(messages[0] ?? new Uint8Array(), unaryCall(method, request, options), 1);
   } else if (onStream !== undefined) {
-    const call = streamCall(method, request, options.queueBytesMax);
+    const call = streamCall(method, request, options);
     onStream(call);
     for (const message of messages) {
       call.take(message);
@@ -62,26 +65,26 @@ export function noMethod(path: string, services: GrpcServices): Failure {
 }
 
 /** Answers with the outcome of the call. */
-function unaryCall({ output }: DescMethod, request: HttpRequest): UnaryCall {
+function unaryCall({ output }: DescMethod, request: HttpRequest, { server }: JsonCallOptions): UnaryCall {
   const { connection, caller, metadata, response } = request;
   const call = new UnaryCall(caller, metadata, (outcome) => {
     if (!(outcome instanceof Uint8Array)) {
       sendFailure(response, outcome);
     } else if (outcome.length > SHORT_BYTES) {
-      sendLong(output, outflowOf(outcome.slice()), request);
+      sendLong(server, output, outflowOf(outcome.slice()), request);
     } else {
       connection.answered(outcome.length);
       sendJson(response, OK, jsonOfBytes(output, outcome));
     }
   });
-  call.onLong = (outflow) => sendLong(output, outflow, request);
+  call.onLong = (outflow) => sendLong(server, output, outflow, request);
   response.once("close", () => call.cancel());
   return call;
 }
 
 /** Answers with the one message of `outflow`. */
-function sendLong(output: DescMessage, outflow: Outflow, { connection, response }: HttpRequest): void {
-  const flow = new JsonFlow(output, outflow, {
+function sendLong(server: Clocked, output: DescMessage, outflow: Outflow, { connection, response }: HttpRequest): void {
+  const flow = new JsonFlow(server, output, outflow, {
     get hasRoom(): boolean {
       return !response.writableNeedDrain;
     },
@@ -96,7 +99,11 @@ function sendLong(output: DescMessage, outflow: Outflow, { connection, response 
 }
 
 /** Answers with a line for each message of the call. */
-function streamCall({ output }: DescMethod, { connection, caller, metadata, response }: HttpRequest, queueBytesMax: number): StreamCall {
+function streamCall(
+  { output }: DescMethod,
+  { connection, caller, metadata, response }: HttpRequest,
+  { server, queueBytesMax }: JsonCallOptions,
+): StreamCall {
   const line = {
     get waitingBytes(): number {
       return response.writableLength;
@@ -114,7 +121,7 @@ function streamCall({ output }: DescMethod, { connection, caller, metadata, resp
     pause: (): void => {}, // the requests have already arrived
     resume: (): void => {},
   };
-  const call = new StreamCall(line, { caller, metadata, output, queueBytesMax, connection });
+  const call = new StreamCall(line, { server, caller, metadata, output, queueBytesMax, connection });
   response.on("drain", () => call.drained());
   response.once("close", () => call.gone());
   return call;

@@ -5,7 +5,6 @@
 import {
   type DescField,
   type DescMessage,
-  fromBinary,
   fromJson,
   isFieldSet,
   type JsonObject,
@@ -14,6 +13,7 @@ import {
   ScalarType,
   toBinary,
 } from "@bufbuild/protobuf";
+import { fromBytes } from "../rpc/messages.js";
 
 /**
  * Matches whole strings (so that their content is not misread), numbers, brackets and commas.
@@ -106,7 +106,7 @@ function base64Digits(text: string, name: string): string {
 
 /** The text for a message in bytes. Written by hand: `toJson` of protobuf-es takes 0.2 s for each MB, and a server has one thread. */
 export function jsonOfBytes(schema: DescMessage, bytes: Uint8Array): string {
-  return JSON.stringify(jsonOf(schema, fromBinary(schema, bytes)));
+  return JSON.stringify(jsonOf(schema, fromBytes(schema, bytes)));
 }
 
 function jsonOf(schema: DescMessage, message: Message): JsonObject {

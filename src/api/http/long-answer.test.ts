@@ -1,12 +1,14 @@
 /** Long answers by JSON: the same as if they were written at once, and made while others are answered. */
+
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
+import { NodeClock } from "../../adapters/node-clock.js";
 import { present } from "../../base/assert.js";
+import { messagePrefix } from "../../base/message-prefix.js";
 import { LeaseTimeToLiveResponseSchema, RangeResponseSchema, TxnResponseSchema, WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
-import type { OutflowSink } from "../../grpc/service.js";
-import { messagePrefix } from "../../http2/sender.js";
-import { encode } from "../messages.js";
+import type { OutflowSink } from "../../grpc/terms/service.js";
+import { encode } from "../rpc/messages.js";
 import { jsonOfBytes } from "./json.js";
 import { JsonFlow } from "./long-answer.js";
 import { ask, serve } from "./testing/serving.js";
@@ -29,7 +31,11 @@ function jsonPieces(schema: DescMessage, message: Uint8Array, step: number): Pro
   };
   const outflow = { heldBytes: 0, begin: (sink: OutflowSink) => (to = sink), pull, close: () => {} };
   return new Promise((resolve) =>
-    new JsonFlow(schema, outflow, { hasRoom: true, write: (text) => texts.push(text), end: () => resolve(texts) }).resume(),
+    new JsonFlow({ clock: new NodeClock() }, schema, outflow, {
+      hasRoom: true,
+      write: (text) => texts.push(text),
+      end: () => resolve(texts),
+    }).resume(),
   );
 }
 

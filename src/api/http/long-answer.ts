@@ -2,16 +2,18 @@
  * Long answers by JSON: the pieces of an outflow become text in slices between other requests. It must never hold the text or the message as
  * a whole, nor make more of either than the client takes.
  */
+
 import type { DescField, DescMessage } from "@bufbuild/protobuf";
 import { ScalarType } from "@bufbuild/protobuf";
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.js";
 import { FIELD_BYTES_MAX } from "../../base/field-writer.js";
-import type { Outflow } from "../../grpc/service.js";
+import { MESSAGE_PREFIX_BYTES } from "../../base/message-prefix.js";
+import type { Outflow } from "../../grpc/terms/service.js";
 import { readU32 } from "../../http2/frames.js";
-import { MESSAGE_PREFIX_BYTES } from "../../http2/sender.js";
-import type { Failure } from "../calls.js";
-import { turns } from "../turns.js";
+import type { Failure } from "../rpc/calls.js";
+import type { Clocked } from "../rpc/per-server.js";
+import { turnsOf } from "../rpc/turns.js";
 import { jsonOfBytes } from "./json.js";
 
 /** Up to this many bytes a message becomes text at once, in less than a millisecond. */
@@ -33,6 +35,7 @@ export interface TextSink {
 }
 
 export class JsonFlow {
+  private readonly server: Clocked;
   private readonly outflow: Outflow;
   private readonly sink: TextSink;
   private readonly input = new Input();
@@ -41,14 +44,15 @@ export class JsonFlow {
   private state: "working" | "full" | "over" = "full";
 
   /** Writes the messages of `outflow`, which are of type `schema`, from the first `resume` on. */
-  constructor(schema: DescMessage, outflow: Outflow, sink: TextSink) {
+  constructor(server: Clocked, schema: DescMessage, outflow: Outflow, sink: TextSink) {
+    this.server = server;
     this.outflow = outflow;
     this.sink = sink;
     this.texts = messagesText(schema, this.input);
     outflow.begin({
       take: (piece, isLast) => {
         this.input.add(piece, isLast);
-        turns.start(this.slice);
+        turnsOf(this.server).start(this.slice);
       },
       fail: (status, text, trailers) => this.end({ status, text, trailers }),
     });
@@ -62,7 +66,7 @@ export class JsonFlow {
   resume(): void {
     if (this.state === "full") {
       this.state = "working";
-      turns.start(this.slice);
+      turnsOf(this.server).start(this.slice);
     }
   }
 

@@ -1,7 +1,7 @@
 /** A request by HTTP/1, and how its body is read. The body must never take more memory than is counted for its connection. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
-import type { Caller } from "../../grpc/caller.js";
-import { type Metadata, metadataFromFields } from "../../grpc/metadata.js";
+import type { Caller } from "../../grpc/terms/caller.js";
+import { type Metadata, metadataFromFields } from "../../grpc/terms/metadata.js";
 import type { HttpConnection } from "./http-connection.js";
 
 /** Memory that a chunk takes besides its bytes: a client may send one byte in each. */

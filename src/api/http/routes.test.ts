@@ -2,8 +2,8 @@
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { FILES } from "../catalog.js";
-import { routesOf } from "../rpc.js";
+import { FILES } from "../rpc/catalog.js";
+import { routesOf } from "../rpc/rpc.js";
 import { declaredCalls } from "../testing/table.js";
 import { ask, serve } from "./testing/serving.js";
 

@@ -5,12 +5,12 @@
  */
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import { canonicalOf, isLoopback, isSameAddress, joinAddress, parseAddress, socketPathOf } from "../../base/address.js";
-import type { Caller } from "../../grpc/caller.js";
+import type { Caller } from "../../grpc/terms/caller.js";
 import type { ServerConfig } from "../../server/config.js";
 import type { Server } from "../../server/server.js";
 
 export type SiteOptions = {
-  readonly server: Pick<Server, "replicaStatus">;
+  readonly server: { replicaStatus(): Pick<ReturnType<Server["replicaStatus"]>, "members"> };
   readonly config: Pick<ServerConfig, "clientListen" | "allowedHosts">;
 };
 

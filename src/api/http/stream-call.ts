@@ -2,14 +2,17 @@
  * One streaming call by JSON: answers leave at once, each as a text of its own. Clients such as Patroni decode piece by piece as they come, so
  * only a long answer may be split.
  */
+
 import { STATUS_CODES } from "node:http";
 import type { DescMessage } from "@bufbuild/protobuf";
 import { concatBytes } from "../../base/bytes.js";
-import type { Caller } from "../../grpc/caller.js";
-import type { Metadata } from "../../grpc/metadata.js";
-import type { CancelReason, Outflow, ServerStream } from "../../grpc/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../grpc/status.js";
-import type { Failure } from "../calls.js";
+import type { Caller } from "../../grpc/terms/caller.js";
+import type { Metadata } from "../../grpc/terms/metadata.js";
+import type { CancelReason, Outflow, ServerStream, Tally } from "../../grpc/terms/service.js";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
+import { tallied } from "../../grpc/terms/tallied.js";
+import type { Failure } from "../rpc/calls.js";
+import type { Clocked } from "../rpc/per-server.js";
 import { httpStatusOf, OK } from "./answers.js";
 import type { HttpConnection } from "./http-connection.js";
 import { jsonOfBytes } from "./json.js";
@@ -37,6 +40,7 @@ export interface Line {
 }
 
 export type StreamCallOptions = {
+  readonly server: Clocked;
   readonly caller: Caller;
   readonly metadata: Metadata;
   /** The form of its answers. */
@@ -51,6 +55,7 @@ export class StreamCall implements ServerStream {
   readonly caller: Caller;
   readonly metadata: Metadata;
   closed = false;
+  tally: Tally | undefined;
   private readonly line: Line;
   private readonly options: StreamCallOptions;
   private isOpen = false;
@@ -140,6 +145,7 @@ export class StreamCall implements ServerStream {
     }
     const whole = rest === undefined ? message : concatBytes([message, rest]);
     this.open(OK);
+    this.tally?.sent(whole.length);
     this.options.connection.answered(whole.length);
     this.line.write(`${RESULT}${jsonOfBytes(this.options.output, whole)}}`, true);
     return true;
@@ -152,7 +158,7 @@ export class StreamCall implements ServerStream {
     const { line } = this;
     let [opening, gathered] = [RESULT, ""];
     this.open(OK);
-    const flow = new JsonFlow(this.options.output, outflow, {
+    const flow = new JsonFlow(this.options.server, this.options.output, tallied(outflow, this.tally), {
       get hasRoom(): boolean {
         return line.hasRoom;
       },

@@ -25,11 +25,16 @@ export type Issuers = { readonly secrets: readonly Secret[]; readonly clusterId:
 /** The secret that `token` was made from; undefined if it is not among `secrets`, or the token is another cluster's or has expired. */
 export function secretBehind(token: string, { secrets, clusterId }: Issuers, nowMs: number): Secret | undefined {
   const [, end = "", signature = ""] = TOKEN.exec(token) ?? [];
-  if (Number(end) * MILLIS_A_SECOND <= nowMs) {
+  if (endOf(token) <= nowMs) {
     return undefined;
   }
   const given = Buffer.from(signature, "base64url");
   return secrets.find(({ key }) => timingSafeEqual(signatureOf(key, clusterId, end), given));
+}
+
+/** When `token` expires, in milliseconds since 1970; 0 if it is none. */
+export function endOf(token: string): number {
+  return Number(TOKEN.exec(token)?.[1] ?? 0) * MILLIS_A_SECOND;
 }
 
 function signatureOf(key: Uint8Array, clusterId: string, end: string): Buffer {

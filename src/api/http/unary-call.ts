@@ -1,29 +1,29 @@
 /** One unary call that did not come by gRPC: the same handlers answer it, and its outcome goes to a callback, exactly once. */
-import type { Caller } from "../../grpc/caller.js";
-import { EMPTY_METADATA, type Metadata } from "../../grpc/metadata.js";
-import type { CancelReason, Outflow, Responder } from "../../grpc/service.js";
-import type { GrpcStatus } from "../../grpc/status.js";
-import type { Failure } from "../calls.js";
-import { gather } from "../long/outflows.js";
+import type { Caller } from "../../grpc/terms/caller.js";
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
+import type { CancelReason, Outflow, Responder, Tally } from "../../grpc/terms/service.js";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
+import { tallied } from "../../grpc/terms/tallied.js";
+import type { Failure } from "../rpc/calls.js";
+import { gather } from "../rpc/long/outflows.js";
 
 /** The bytes of the response are valid until the callback returns. */
 export type Outcome = Uint8Array | Failure;
 
 export class UnaryCall implements Responder {
   readonly caller: Caller;
+  tally: Tally | undefined;
   /** Gets a long answer in place of `done`. By default it is read into memory, and is an outcome like any other. */
   onLong = (outflow: Outflow): void => gather(outflow, this.done, (status, text, trailers) => this.done({ status, text, trailers }));
   private readonly given: Metadata;
   private readonly done: (outcome: Outcome) => void;
-  private readonly withinMs: number | undefined;
   private isWaiting = true;
   private onGone: (reason: CancelReason) => void = () => {};
 
-  constructor(caller: Caller, metadata: Metadata, done: (outcome: Outcome) => void, withinMs?: number) {
+  constructor(caller: Caller, metadata: Metadata, done: (outcome: Outcome) => void) {
     this.caller = caller;
     this.given = metadata;
     this.done = done;
-    this.withinMs = withinMs;
   }
 
   get closed(): boolean {
@@ -33,7 +33,7 @@ export class UnaryCall implements Responder {
   /** Its client is gone. */
   cancel(): void {
     if (this.isWaiting) {
-      this.isWaiting = false;
+      this.finish(GRPC_STATUS.CANCELLED);
       this.onGone("disconnected");
     }
   }
@@ -44,8 +44,8 @@ export class UnaryCall implements Responder {
 
   replyLong(_stream: number, outflow: Outflow): void {
     if (this.isWaiting) {
-      this.isWaiting = false;
-      this.onLong(outflow);
+      this.finish(GRPC_STATUS.OK);
+      this.onLong(tallied(outflow, this.tally));
     } else {
       outflow.close();
     }
@@ -55,12 +55,16 @@ export class UnaryCall implements Responder {
     this.end({ status, text, trailers });
   }
 
+  charge(_stream: number, tally: Tally): void {
+    this.tally = tally;
+  }
+
   metadata(): Metadata {
     return this.isWaiting ? this.given : EMPTY_METADATA;
   }
 
-  deadlineMs(): number | undefined {
-    return this.withinMs;
+  deadlineMs(): undefined {
+    return undefined;
   }
 
   onCancel(_stream: number, callback: (reason: CancelReason) => void): void {
@@ -73,8 +77,14 @@ export class UnaryCall implements Responder {
 
   private end(outcome: Outcome): void {
     if (this.isWaiting) {
-      this.isWaiting = false;
+      this.tally?.sent(outcome instanceof Uint8Array ? outcome.length : 0);
+      this.finish(outcome instanceof Uint8Array ? GRPC_STATUS.OK : outcome.status);
       this.done(outcome);
     }
+  }
+
+  private finish(status: GrpcStatus): void {
+    this.isWaiting = false;
+    this.tally?.end(status);
   }
 }

@@ -8,9 +8,9 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { WebSocket } from "ws";
 import { present } from "../../base/assert.js";
 import { WatchRequestSchema, WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
-import type { ServerStream } from "../../grpc/service.js";
-import { GRPC_STATUS } from "../../grpc/status.js";
-import { encode } from "../messages.js";
+import type { ServerStream } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { encode } from "../rpc/messages.js";
 import { ask, post, SECRET, type Serving, say, serve } from "./testing/serving.js";
 import { makeToken, TOKEN_MS } from "./token.js";
 

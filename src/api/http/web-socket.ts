@@ -7,7 +7,7 @@ import { createRequire } from "node:module";
 import type { Duplex } from "node:stream";
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { WebSocket, WebSocketServer } from "ws";
-import type { StreamHandler } from "../../grpc/service.js";
+import type { StreamHandler } from "../../grpc/terms/service.js";
 import type { HttpConnection } from "./http-connection.js";
 import { messageOfJson } from "./json-call.js";
 import { StreamCall, type StreamCallOptions } from "./stream-call.js";

@@ -1,20 +1,24 @@
 /** The handlers of calls without the gate before them, as they behave while users are off. */
 
-import type { Caller } from "../../grpc/caller.js";
-import type { Handlers, StreamHandler, UnaryHandler } from "../../grpc/service.js";
+import { NodeClock } from "../../adapters/node-clock.js";
+import type { Caller } from "../../grpc/terms/caller.js";
+import type { Handlers, StreamHandler, UnaryHandler } from "../../grpc/terms/service.js";
 import { AuthTable } from "../../kv/auth/auth-table.js";
-import { ANONYMOUS } from "../auth/identity.js";
-import type { Rpc } from "../rpc.js";
-import { type Guard, Who } from "../who.js";
+import { ANONYMOUS } from "../rpc/auth/identity.js";
+import type { Rpc } from "../rpc/rpc.js";
+import { type AuthContext, Who } from "../rpc/who.js";
 
 const nothing = (): void => {};
-const guard: Guard = {
+const guard: AuthContext = {
   server: {
     store: { auth: new AuthTable() },
     rights: { onRightsChanged: () => nothing },
     read: nothing,
+    clock: new NodeClock(),
     nowMicros: () => 0,
     coordinator: null,
+    withoutCoordinatorMs: 0,
+    knowledge: { has: () => true, await: nothing, isCutOff: false },
   },
   logins: { identify: () => ANONYMOUS, lapseOf: () => undefined, hold: () => nothing },
   audit: { isOn: false, wantsWrites: false, record: nothing },

@@ -2,9 +2,9 @@
 import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import type { ServerConfig } from "../../server/config.js";
 import { randomOf } from "../../server/testing/random-of.js";
-import { usersOf } from "../auth/testing/users-of.js";
-import type { Rpc } from "../rpc.js";
+import type { Rpc } from "../rpc/rpc.js";
 import { clientRpcs, paxosRpcs, type ServicesOptions } from "../services.js";
+import { usersOf } from "./users-of.js";
 
 export async function declaredCalls(): Promise<{ readonly client: readonly Rpc[]; readonly paxos: readonly Rpc[] }> {
   const server = (await TestCluster.started(1)).server(0);

@@ -1,8 +1,8 @@
 /** What `synod certs` prints: the files, and commands to paste. It must never print a key or a password. */
-import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
-import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
-import { harmless, printable } from "../../../packages/client/src/ctl/output/text.js";
+import { asTyped, harmless, printable, renderTable, shellWord } from "#client";
 import { isLoopback, joinAddress } from "../../base/address.js";
+import { DEFAULT_DATA_DIR } from "../local-cluster.js";
+import { isClusterOfUp } from "../up/state.js";
 import type { Folder, Issued } from "./folder.js";
 
 /** Signs servers and nothing else, so that no client can pass as a server. */
@@ -10,6 +10,8 @@ export const SERVER_CA = "ca";
 /** Signs users. */
 export const CLIENT_CA = "client-ca";
 export const PASSWORD_FILE = "root-password";
+/** Only for servers on several machines, which share no home directory. */
+export const SECRET_FILE = "secret";
 
 const CLIENT_PORT = 8000;
 const PAXOS_PORT = 9000;
@@ -21,14 +23,20 @@ export function report(folder: Folder, isFirst: boolean): string {
   const file = (name: string): string => shellWord(folder.pathOf(name));
   const rows = folder.issued.map((one) => [`${one.stem}.{crt,key}`, one.notAfter.toISOString().slice(0, 10), purposeOf(one)]);
   const password = isFirst ? [[PASSWORD_FILE, "", "the password of the user root"]] : [];
+  const hasSecret = folder.read(SECRET_FILE) !== undefined;
+  const secret = isFirst && hasSecret ? [[SECRET_FILE, "", "the cluster's secret, for servers and operators"]] : [];
+  const secretFlag = hasSecret ? ` --secret-file ${file(SECRET_FILE)}` : "";
   const fresh = folder.issued.filter(({ isRenewed }) => !isRenewed);
   const servers = fresh.flatMap(({ stem, subject }) => (subject.kind === "server" ? [{ stem, host: subject.hosts[0] ?? "" }] : []));
   const users = fresh.flatMap(({ stem, subject }) => (subject.kind === "user" ? [{ stem, name: subject.name }] : []));
   const endpoints =
     servers.length === 0 ? "" : ` --endpoints ${shellWord(servers.map(({ host }) => joinAddress(host, CLIENT_PORT)).join())}`;
   const parts = [
-    `Wrote to ${folder.pathOf("")}:\n${renderTable(["FILES", "EXPIRES", "FOR"], [...rows, ...password]).trimEnd()}`,
-    ...(isFirst ? startOf(servers, file) : servers.map((one) => `Add to the command of ${one.host}:\n  ${flagsOf(one, file)}`)),
+    `Wrote to ${folder.pathOf("")}:\n${renderTable(["FILES", "EXPIRES", "FOR"], [...rows, ...password, ...secret]).trimEnd()}`,
+    ...(isFirst
+      ? startOf(servers, file, secretFlag)
+      : servers.map((one) => `Add to the command of ${one.host}:\n  ${flagsOf(one, file)}${secretFlag}`)),
+    ...(isFirst && hasSecret ? [`Check the cluster:\n  ${asTyped("synod status")}${endpoints}${secretFlag}`] : []),
     ...users.map(({ stem, name }) =>
       [
         `Connect as ${printable(name)}${name === "root" ? "" : ", once that user has a role"}:`,
@@ -41,14 +49,30 @@ export function report(folder: Folder, isFirst: boolean): string {
   return harmless(`${parts.join("\n\n")}\n`);
 }
 
-function startOf(servers: readonly Server[], file: (name: string) => string): readonly string[] {
+/** Whether servers with these first hosts are a cluster of `synod up`. */
+export function isForUp(hosts: readonly string[]): boolean {
+  return hosts.length === 1 && hosts.every(isLoopback);
+}
+
+function startOf(servers: readonly Server[], file: (name: string) => string, secretFlag: string): readonly string[] {
   const [first] = servers;
-  if (first !== undefined && servers.length === 1 && isLoopback(first.host)) {
+  if (first !== undefined && isForUp(servers.map(({ host }) => host))) {
     const variables = [
       `SYNOD_CERT=${file(`${first.stem}.crt`)} SYNOD_KEY=${file(`${first.stem}.key`)}`,
       `SYNOD_CLIENT_CA=${file(`${CLIENT_CA}.crt`)} SYNOD_ROOT_PASSWORD_FILE=${file(PASSWORD_FILE)}`,
     ];
-    return [`Start a cluster on this machine, with TLS and users:\n  ${variables.join(" \\\n    ")} ${asTyped("synod up")}`];
+    const up = `${variables.join(" \\\n    ")} ${asTyped("synod up")}`;
+    if (!isClusterOfUp(DEFAULT_DATA_DIR)) {
+      return [`Start a cluster on this machine, with TLS and users:\n  ${up}`];
+    }
+    return [
+      `Start the cluster in ${DEFAULT_DATA_DIR} again, with TLS:\n  ${up}`,
+      [
+        "A root password counts only for a new cluster. If this one has no users yet, turn them on while it runs:",
+        `  ${asTyped("synod user add")} root --interactive=false < ${file(PASSWORD_FILE)}`,
+        `  ${asTyped("synod auth enable")}`,
+      ].join("\n"),
+    ];
   }
   const address = (host: string, port: number): string => shellWord(joinAddress(host, port));
   const replicas = servers.map(({ host }) => `--replica ${address(host, PAXOS_PORT)}`).join(" ");
@@ -56,7 +80,7 @@ function startOf(servers: readonly Server[], file: (name: string) => string): re
     const own = `--my-addr ${address(server.host, CLIENT_PORT)} --my-paxos ${address(server.host, PAXOS_PORT)}`;
     const lines = [
       `${asTyped("synod server")} ${own} --root-password-file ${file(PASSWORD_FILE)}`,
-      `${replicas} --quorum majority`,
+      `${replicas} --quorum majority${secretFlag}`,
       flagsOf(server, file),
     ];
     return `On ${server.host}, with a copy of the files that the command names:\n  ${lines.join(" \\\n    ")}`;
@@ -77,8 +101,4 @@ function purposeOf({ stem, subject, isRenewed }: Issued): string {
   }
   const purpose = subject.kind === "user" ? `the user ${printable(subject.name)}` : `the server ${subject.hosts.join(", ")}`;
   return isRenewed ? `${purpose} (renewed)` : purpose;
-}
-
-function shellWord(text: string): string {
-  return /^[\w./@+,:%][\w./@+,:%-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

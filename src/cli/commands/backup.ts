@@ -1,42 +1,67 @@
 /** `synod backup` and `synod restore`: save a running store to a file, verify such a file, and start a new cluster from it. */
 import { resolve } from "node:path";
-import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
-import { progressLine } from "../../../packages/client/src/ctl/output/progress.js";
+import { asTyped, EXIT, type Flags, interruption, isSet, type Pipe, pipeFor, progressLine } from "#client";
+import { AdminClient } from "../../client/admin-client.js";
 import type { BackupFacts } from "../../main/last-resort.js";
 import { clientAddressBeside } from "../../operator/join-command.js";
-import { AdminClient } from "../admin-client.js";
 import { operatorOptions } from "../client-options.js";
-import { storageError } from "../storage-error.js";
+import { counted, inputPath, reading, told, warn } from "./file-work.js";
 import { target } from "./recover.js";
+
+const NEWER = "The backup has a newer format, and only its checksum was verified. To restore it, use the version of the servers.";
 
 /** Resolves to the exit status. */
 export async function runBackup(file: string, flags: Flags): Promise<number> {
-  const path = resolve(file);
-  const { saveBackup, inspectBackup } = await import("../../main/last-resort.js");
   if (isSet(flags, "verify")) {
-    const facts = await told(inspectBackup(path, { onProgress: progressLine("Reading") }));
-    process.stdout.write(`${path}: whole.\n${factLines(facts)}`);
-    warn(facts.warnings);
+    await verify(inputPath(file));
     return EXIT.ok;
   }
+  const pipe = await pipeFor(file, "backup");
   const client = new AdminClient(await operatorOptions(flags));
   try {
-    const { slot, bytes } = await told(saveBackup(path, client.backup()));
-    process.stdout.write(`${path}: the state of slot ${slot}, ${bytes} bytes, read back and verified.\n`);
+    await (pipe === undefined ? saveToFile(client, resolve(file)) : saveToPipe(client, pipe));
     return EXIT.ok;
   } finally {
     client.close();
   }
 }
 
+async function verify(path: string): Promise<void> {
+  const { inspectBackup } = await import("../../main/last-resort.js");
+  const facts = await told(inspectBackup(path, reading()));
+  process.stdout.write(`${path}: whole.\n${factLines(facts)}`);
+  warn(facts.warnings);
+}
+
+async function saveToFile(client: AdminClient, path: string): Promise<void> {
+  const { saveBackup } = await import("../../main/last-resort.js");
+  const signal = interruption();
+  const watching = { catchSignals: () => signal, onWritten: progressLine("Saving"), onRead: progressLine("Verifying") };
+  const { index: slot, bytes, isNewer } = await told(saveBackup(path, client.backup({ signal }), watching));
+  process.stdout.write(`${path}: the state of slot ${slot}, ${bytes} bytes, read back and verified.\n`);
+  warn(isNewer ? [NEWER] : []);
+}
+
+async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
+  const { saveBackup } = await import("../../main/last-resort.js");
+  const onWritten = progressLine("Saving");
+  let written = 0;
+  const write = (piece: Uint8Array): Promise<void> => {
+    written += piece.length;
+    onWritten(written);
+    return pipe.write(piece);
+  };
+  const { index: slot, bytes, isNewer } = await told(saveBackup(write, client.backup()));
+  process.stderr.write(`${pipe.name}: the state of slot ${slot}, ${bytes} bytes.\n`);
+  warn(isNewer ? [NEWER] : []);
+}
+
 /** Resolves to the exit status. */
 export async function runRestore(file: string, flags: Flags): Promise<number> {
   const { to, address } = target(flags);
-  const path = resolve(file);
+  const path = inputPath(file);
   const { restore } = await import("../../main/last-resort.js");
-  const made = await told(restore(path, to, address, { onProgress: progressLine("Reading") }));
+  const made = await told(restore(path, to, address, { ...reading(), onWritten: progressLine("Writing"), catchSignals: interruption }));
   process.stdout.write(
     asTyped(`${path}: whole.
 ${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId}. Revisions go on at ${made.revision + made.skip.by}. Now:
@@ -51,32 +76,17 @@ ${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId
   return EXIT.ok;
 }
 
-export function warn(warnings: readonly (string | null)[]): void {
-  for (const warning of warnings.filter((text) => text !== null)) {
-    process.stderr.write(`warning: ${warning}\n`);
-  }
-}
-
-function factLines({ kind, slot, revision, keys, dataBytes, sessions, leases, users, bytes, stateHash, members }: BackupFacts): string {
+function factLines(facts: BackupFacts): string {
+  const { kind, slot, revision, keys, pairBytes, historyBytes, sessions, leases, users, bytes, stateHash, members } = facts;
+  const pairs = `${counted(keys, "key")}, ${counted(pairBytes, "byte")} of data, ${historyBytes} bytes of history`;
+  const content = `${pairs}, ${counted(leases, "lease")}, ${counted(users, "user")}`;
   if (kind === "etcd") {
     return `  etcd's format, revision ${revision}, state hash ${stateHash}
-  ${keys} keys, ${dataBytes} bytes of data, ${leases} leases, ${users} users, ${bytes} bytes in the file
+  ${content}, ${bytes} bytes in the file
 `;
   }
   return `  slot ${slot}, revision ${revision}, state hash ${stateHash}
-  ${keys} keys, ${dataBytes} bytes of data, ${sessions} sessions, ${bytes} bytes in the file
+  ${content}, ${counted(sessions, "session")}, ${bytes} bytes in the file
   members then: ${members.join(", ")}
 `;
-}
-
-/** Runs `work`, and words a storage failure for the user. */
-export async function told<T>(work: Promise<T>): Promise<T> {
-  try {
-    return await work;
-  } catch (error) {
-    const isBroken = error instanceof Error && error.name === "BackupBroken";
-    throw isBroken
-      ? new CliError(error.message, { exitCode: EXIT.io, hint: "the same command again", cause: error })
-      : (storageError(error) ?? error);
-  }
 }

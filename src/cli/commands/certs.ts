@@ -1,15 +1,15 @@
-/** `synod certs`: two CAs, certificates for servers and users, and a root password. A module of its own, as its library is large. */
+/** `synod certs`: two CAs, certificates for servers and users, a root password and a secret. A module of its own, as its library is large. */
 import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
 import { isIP } from "node:net";
 import { domainToASCII } from "node:url";
-import { badArgument, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, numberFlag, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
-import { readPath } from "../../../packages/client/src/ctl/input/path.js";
-import { printable } from "../../../packages/client/src/ctl/output/text.js";
+import { badArgument, EXIT, type Flags, numberFlag, printable, readPath, textFlag } from "#client";
 import { isWildcard, parseAddress } from "../../base/address.js";
+import { SECRET_BYTES } from "../../grpc/secret.js";
 import { DAY_MS, Folder } from "../certs/folder.js";
-import { CLIENT_CA, PASSWORD_FILE, report, SERVER_CA } from "../certs/report.js";
+import { CLIENT_CA, isForUp, PASSWORD_FILE, report, SECRET_FILE, SERVER_CA } from "../certs/report.js";
 
+const DIRECTORY_USUAL = "synod-certs";
 const DAYS_USUAL = 365;
 const DAYS_MAX = 36_500;
 /** RFC 5280, ub-common-name. */
@@ -24,7 +24,7 @@ export async function runCerts(flags: Flags): Promise<number> {
   if (days > DAYS_MAX) {
     throw badArgument(`--days is ${days}; expected at most ${DAYS_MAX}`, `--days ${DAYS_USUAL}`);
   }
-  const directory = readPath(textFlag(flags, "dir") ?? "synod-certs", "--dir", (text) => process.stderr.write(`Warning: ${text}\n`));
+  const directory = readPath(textFlag(flags, "dir") ?? usualDirectory(), "--dir", (text) => process.stderr.write(`Warning: ${text}\n`));
   const folder = new Folder(directory, new Date(Date.now() + days * DAY_MS));
   const isFirst = [SERVER_CA, CLIENT_CA].every((stem) => folder.read(`${stem}.crt`) === undefined);
   const named = listFlag(flags, "server").map(hostsOf);
@@ -56,9 +56,18 @@ export async function runCerts(flags: Flags): Promise<number> {
   if (isFirst) {
     folder.addSecret(PASSWORD_FILE, `${randomBytes(16).toString("hex")}\n`);
   }
+  if (isFirst && !isForUp(servers.map(([host = ""]) => host))) {
+    folder.addSecret(SECRET_FILE, `${randomBytes(SECRET_BYTES).toString("hex")}\n`);
+  }
   folder.save();
   process.stdout.write(report(folder, isFirst));
   return EXIT.ok;
+}
+
+/** Inside an earlier run's folder, that folder: new CAs there would sign certificates that no server takes. */
+function usualDirectory(): string {
+  const isInside = !existsSync(DIRECTORY_USUAL) && [SERVER_CA, CLIENT_CA].every((stem) => existsSync(`${stem}.crt`));
+  return isInside ? "." : DIRECTORY_USUAL;
 }
 
 function listFlag(flags: Flags, name: string): readonly string[] {

@@ -3,11 +3,7 @@
  * must never print a verdict on a history that it did not read to the end.
  */
 import { createReadStream, writeFileSync } from "node:fs";
-import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
-import { decodeLines } from "../../../packages/client/src/ctl/input/decode.js";
-import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
-import { harmless, strayAt } from "../../../packages/client/src/ctl/output/text.js";
+import { badArgument, CliError, decodeLines, EXIT, type Flags, harmless, renderTable, strayAt, textFlag } from "#client";
 import { byKey, checkHistory } from "../../linearizability/check.js";
 import { explain } from "../../linearizability/explain.js";
 import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "../../linearizability/history-format.js";

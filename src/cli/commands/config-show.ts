@@ -1,14 +1,12 @@
 /** `synod config show`: every setting, its value and where the value comes from. It must never start anything. */
 
-import { badArgument, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
-import { bytesFor, warn } from "../../../packages/client/src/ctl/output/print.js";
-import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
-import { SettingError } from "../../main/config/raw-settings.js";
-import { meaningOf, resolveServerConfig, type ShownSetting, showSettings } from "../../main/config/server-config.js";
+import { badArgument, bytesFor, EXIT, type Flags, renderTable, textFlag, warn } from "#client";
 import { readVersion } from "../../main/package.js";
-import { loadSources, type Sources } from "../config/read-sources.js";
-import { quoteText } from "../config/text-format.js";
+import { SettingError } from "../../settings/raw-settings.js";
+import { meaningOf, resolveServerConfig, type ShownSetting, showSettings } from "../../settings/server-config.js";
+import { checkFilesExist } from "../../settings/sources/named-files.js";
+import { loadSources, type Sources } from "../../settings/sources/read-sources.js";
+import { quoteText } from "../../settings/sources/text-format.js";
 
 /** A server needs one of these settings. */
 const MEMBER_LISTS = ["replica", "join"];
@@ -21,12 +19,13 @@ export async function runConfigShow(text: string | undefined, flags: Flags): Pro
   const shown = showSettings({ ...sources, workingDir: process.cwd() });
   const format = textFlag(flags, "writeOut");
   process.stdout.write(bytesFor(process.stdout, renderShown(shown, format)));
-  const { config } = resolve(sources);
+  const resolved = resolve(sources);
   if (format === "table") {
-    for (const warning of [...sources.notes, ...config.warnings]) {
+    for (const warning of [...sources.notes, ...resolved.config.warnings]) {
       warn(warning);
     }
   }
+  checkFilesExist(resolved);
   return EXIT.ok;
 }
 

@@ -1,9 +1,8 @@
 /** `synod console`: prints the address of the web page with a fresh token. It must never print the secret that the token is made from. */
 
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
+import { CliError, EXIT, type Flags } from "#client";
+import { AdminClient } from "../../client/admin-client.js";
 import { webAddress } from "../../main/web-address.js";
-import { AdminClient } from "../admin-client.js";
 import { operatorOptions } from "../client-options.js";
 
 /** The address alone goes to stdout, so that other commands can take it. */
@@ -16,7 +15,7 @@ export async function runConsole(flags: Flags): Promise<number> {
       hint: "--secret-file with the file of a server's user, or a copy of it",
     });
   }
-  using client = new AdminClient(options);
+  using client = new AdminClient({ ...options, login: undefined }); // the link needs only the secret, and a login needs a quorum
   const { clientAddress, clusterId } = await client.status();
   const scheme = await schemeOf(clientAddress, options.timeoutMs);
   process.stdout.write(`${webAddress(`${scheme}://${clientAddress}`, secret, clusterId)}\n`);

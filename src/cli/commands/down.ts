@@ -2,8 +2,7 @@
  * `synod down`: stops the servers that `synod up` started, and removes their data on request. It must never end a process that is not ours.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
+import { CliError, EXIT, type Flags, isSet } from "#client";
 import { STOP_MS_MAX } from "../up/cluster.js";
 import { upDataDir } from "../up/plan.js";
 import { isRunning, type ProcessRecord } from "../up/processes.js";

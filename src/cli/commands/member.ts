@@ -3,14 +3,11 @@
  * settled, and reports it.
  */
 
-import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, isSet, parseTimeout, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
-import { painter } from "../../../packages/client/src/ctl/output/table.js";
+import { asTyped, CliError, EXIT, type Flags, isSet, painter, parseTimeout, textFlag } from "#client";
+import type { MemberChange } from "../../client/admin-client.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import { joinCommand } from "../../operator/join-command.js";
 import { describeMember, membersOf, newestAt } from "../../operator/members.js";
-import type { MemberChange } from "../admin-client.js";
 import { operatorOptions } from "../client-options.js";
 import { arrive, newAddress } from "../members/arrive.js";
 import { findMember, idOf, isIdentity, isNobody } from "../members/names.js";
@@ -106,14 +103,25 @@ export async function runMemberReplace(oldName: string, newText: string, flags: 
 /** Lets another voter coordinate. */
 export async function runHandover(name: string | undefined, flags: Flags): Promise<number> {
   using operator = await operatorOf(flags);
-  const successor = name === undefined ? undefined : await addressOf(operator, name);
+  const view = await operator.view();
+  const successor = name === undefined ? undefined : await addressOf(operator, view, name);
   const coordinator = await operator.handover(successor);
+  process.stderr.write(priorityNote(view, coordinator));
   process.stdout.write(formatOf(flags) === "json" ? `${JSON.stringify({ result: "OK", coordinator })}\n` : `${coordinator} coordinates\n`);
   return EXIT.ok;
 }
 
-async function addressOf(operator: Operator, name: string): Promise<string> {
-  const view = await operator.view();
+/** Says for how long a coordinator stays although another has a higher priority. `before`: the view before the handover. */
+function priorityNote(before: StatusResponse, chosen: string): string {
+  const priorityAt = (address: string): number => newestAt(before, address)?.coordinatorPriority ?? 0;
+  if (priorityAt(before.coordinator) > priorityAt(chosen)) {
+    return `${chosen} has a lower coordinator_priority. It stays for 5 minutes, or until ${before.coordinator} stops.\n`;
+  }
+  const preferred = membersOf(before).find(({ coordinatorPriority }) => coordinatorPriority > priorityAt(chosen));
+  return preferred === undefined ? "" : `${preferred.paxosAddress} has a higher coordinator_priority, and will take over when it is due.\n`;
+}
+
+async function addressOf(operator: Operator, view: StatusResponse, name: string): Promise<string> {
   const member = findMember(view, name, await operator.self());
   if (member === undefined) {
     throw new CliError(`'${name}' is not a member; the members are ${membersOf(view).map(describeMember).join(", ")}`, {

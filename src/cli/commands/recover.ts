@@ -4,15 +4,10 @@
  */
 import { realpathSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
-import { createInterface } from "node:readline/promises";
-import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
-import { badArgument, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, isSet, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { asTyped, badArgument, CliError, EXIT, type Flags, interruption, progressLine, textFlag } from "#client";
 import { parseAddress } from "../../base/address.js";
-import { storageError } from "../storage-error.js";
-
-/** The word that the user types to confirm. */
-const WORD = "recover";
+import { confirm } from "../confirm.js";
+import { told } from "./file-work.js";
 
 /** Resolves to the exit status. */
 export async function runRecover(flags: Flags): Promise<number> {
@@ -28,19 +23,20 @@ export async function runRecover(flags: Flags): Promise<number> {
     );
   }
   const { prepare } = await import("../../main/last-resort.js");
+  const watching = { onRead: progressLine("Reading"), onWritten: progressLine("Writing"), catchSignals: interruption };
   try {
-    const recovery = await prepare(from, to, address);
+    const recovery = await told(prepare(from, to, address, watching));
     try {
       process.stdout.write(`${recovery.report.join("\n")}\n`);
-      await confirm(isSet(flags, "yes"));
-      await recovery.carryOut();
+      await confirm(flags, { word: "recover", purpose: "make it", otherwise: "nothing was made" });
+      await told(recovery.carryOut());
     } finally {
       await recovery.release();
     }
     process.stdout.write(asTyped(nextSteps(recovery.replica, to, address)));
     return EXIT.ok;
   } catch (error) {
-    throw refusal(error) ?? storageError(error) ?? error;
+    throw refusal(error) ?? error;
   }
 }
 
@@ -91,22 +87,6 @@ function paxosAddress(text: string): string {
     throw badArgument(`--address '${text}' ${address.problem}; expected ${address.allowed}`, "--address 127.0.0.1:9000");
   }
   return address.canonical;
-}
-
-async function confirm(isAgreed: boolean): Promise<void> {
-  if (isAgreed) {
-    return;
-  }
-  if (!process.stdin.isTTY) {
-    throw new CliError("nothing was made: confirmation needs a terminal", { exitCode: EXIT.error, hint: "--yes, if you agree" });
-  }
-  const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  // Ctrl-C and Ctrl-D are answers too.
-  const answer = await terminal.question(`Type "${WORD}" to make it: `).catch(() => "");
-  terminal.close();
-  if (answer.trim() !== WORD) {
-    throw new CliError("nothing was made", { exitCode: EXIT.error });
-  }
 }
 
 /** Recognises the error for mismatched directories by its name, so that this file need not load the protocol. */

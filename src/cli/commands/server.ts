@@ -4,14 +4,14 @@
  * certificates.
  */
 
-import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, isSet } from "../../../packages/client/src/ctl/frame/flags.js";
+import { CliError, type Flags, isSet } from "#client";
 import { joinAddress, socketPathOf } from "../../base/address.js";
-import { resolveServerConfig } from "../../main/config/server-config.js";
+import { findAlias } from "../../main/alias.js";
 import { readVersion } from "../../main/package.js";
 import type { ServerConfig } from "../../server/config.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
-import { loadSources } from "../config/read-sources.js";
+import { resolveServerConfig } from "../../settings/server-config.js";
+import { loadSources } from "../../settings/sources/read-sources.js";
 import { storageError } from "../storage-error.js";
 
 /** Shells report a death by signal as 128 plus the signal's number. */
@@ -26,7 +26,8 @@ export async function runServerCommand(text: string | undefined, flags: Flags): 
   }
   const sources = { ...(await loadSources(text, flags)), version: readVersion(), workingDir: process.cwd() };
   const { config } = resolveServerConfig(sources);
-  const configFor = (owner: string | null) => resolveServerConfig({ ...sources, layers: sources.layersFor(owner) }).config;
+  const configFor = async (owner: string | null) =>
+    resolveServerConfig({ ...sources, layers: sources.layersFor(owner, await findAlias(config, owner)) }).config;
   const { runServer } = await import("../../main/main.js");
   const server = await runServer({ draft: config, configFor, notes: sources.notes }).catch((error: unknown) =>
     Promise.reject(startFailure(error, config)),

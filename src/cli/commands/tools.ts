@@ -2,6 +2,8 @@
  * The commands for operators, loaded as one module. Separate modules would split the package into dozens of small files.
  * `synod server` must never be among them: a server should not hold their code in memory.
  */
+export { runDu } from "../top/du.js";
+export { runTop } from "../top/top.js";
 export { runBackup, runRestore } from "./backup.js";
 export { runCheckHistory } from "./check-history.js";
 export { runClient } from "./client.js";

@@ -3,33 +3,37 @@
  * It must never leave a server running when it ends, and never remove data.
  */
 
-import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
-import { CliError, EXIT, renderError } from "../../../packages/client/src/ctl/frame/errors.js";
-import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
-import { readLine } from "../../../packages/client/src/ctl/frame/stdin.js";
-import { renderTable } from "../../../packages/client/src/ctl/output/table.js";
+import { asTyped, CliError, EXIT, type Flags, harmless, isSet, readLine, renderError, renderTable } from "#client";
+import { AdminClient, type AdminOptions } from "../../client/admin-client.js";
 import { webAddress } from "../../main/web-address.js";
 import { judge } from "../../operator/health.js";
-import { AdminClient, type AdminOptions } from "../admin-client.js";
 import { dataDirFlag } from "../local-cluster.js";
 import { historyPath } from "../repl/history.js";
 import { Interpreter } from "../repl/interpreter.js";
 import { runPiped } from "../repl/piped.js";
 import { Prompt } from "../repl/prompt.js";
 import { openStore } from "../repl/store.js";
+import { type Access, clientFlags, hasUsers, prepareAccess } from "../up/access.js";
 import { waitForAgreement } from "../up/agreement.js";
 import { Cluster, describeReady, describeReturn, describeServerEnding } from "../up/cluster.js";
 import { clusterCommands } from "../up/commands.js";
 import { clusterFileOf, paxosOf, planUp, type UpPlan, upDataDir } from "../up/plan.js";
 import { checkPortsFree } from "../up/ports.js";
-import { secretFor } from "../up/secret.js";
 import { lockUp, readClusterFile, refuseForeign, refuseIfRunning, writeClusterFile } from "../up/state.js";
 import { Trial } from "../up/trial/trial.js";
+import { warningsOnce } from "../up/warnings.js";
 
 /** How long to wait for a coordinator before the prompt opens anyway. Milliseconds. */
 const AGREE_MS_MAX = 15_000;
 /** The timeout of one status call. It is short because the call is repeated. Milliseconds. */
 const STATUS_MS = 1000;
+
+/** Where news of the servers go. A prompt takes both over, so that they do not break the line that is being typed. */
+type Reports = Record<"announce" | "warn", (text: string) => void>;
+const PLAIN_REPORTS: Readonly<Reports> = {
+  announce: (text) => void process.stdout.write(`${text}\n`),
+  warn: (text) => void process.stderr.write(`${text}\n`),
+};
 
 /** Requests to stop: the first is graceful, the second immediate. */
 type Stops = { readonly asked: AbortController; readonly hurry: AbortController; isTerminalGone: boolean };
@@ -41,13 +45,13 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
   refuseForeign(dataDir, shown);
   const saved = readClusterFile(dataDir);
   const plan = planUp(count, flags, saved);
-  const secret = await secretFor(plan);
+  const access = await prepareAccess(plan, saved?.protection, isSet(flags, "forget"));
   await checkPortsFree(plan);
-  writeClusterFile(dataDir, clusterFileOf(plan));
+  writeClusterFile(dataDir, { ...clusterFileOf(plan), protection: access.protection });
   lockUp(dataDir, shown);
   const isResumed = saved !== undefined;
   const stops = listenForStops();
-  const reports = { announce: (text: string): void => void process.stdout.write(`${text}\n`) };
+  const reports = { ...PLAIN_REPORTS };
   const ended = new AbortController();
   const cluster = new Cluster(plan, (server, ending) => {
     const back = process.stdin.isTTY ? `. ${asTyped(describeReturn(server.planned, ending))}` : "";
@@ -57,17 +61,18 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
       ended.abort();
     }
   });
-  const options = { endpoints: plan.servers.map((server) => server.clientAddress), secret: secret.text };
-  const url = `${secret.plainText ? "http" : "https"}://${options.endpoints[0]}`;
+  const options = { endpoints: plan.servers.map((server) => server.clientAddress), secret: access.secret };
+  const url = `${access.plainText ? "http" : "https"}://${options.endpoints[0]}`;
   const trial = new Trial(cluster, options, url);
   cluster.answer = trial.answer;
+  cluster.onWarning = warningsOnce((text) => reports.warn(asTyped(harmless(text))));
   let endedAlone = false;
   let exitCode: number = EXIT.ok;
   try {
     process.stdout.write(`${intro(plan, isResumed)}\n`);
-    cluster.startAll(secret.plainText ? "" : "https://");
-    const web = (clusterId: string): string => webAddress(url, secret.text, clusterId);
-    await reportAgreement(cluster, { ...options, web }, AbortSignal.any([stops.asked.signal, ended.signal]));
+    cluster.startAll(access.plainText ? "" : "https://");
+    const web = (clusterId: string): string => webAddress(url, access.secret, clusterId);
+    await reportAgreement(cluster, { ...options, web, access }, AbortSignal.any([stops.asked.signal, ended.signal]));
     if (!stops.asked.signal.aborted && !ended.signal.aborted) {
       exitCode = await serve(cluster, options, { trial, stops, ended: ended.signal, reports });
     }
@@ -89,7 +94,7 @@ type ServeContext = {
   readonly trial: Trial;
   readonly stops: Stops;
   readonly ended: AbortSignal;
-  readonly reports: { announce: (text: string) => void };
+  readonly reports: Reports;
 };
 
 /** Runs the prompt, or the commands of a pipe. Resolves to the exit status. */
@@ -110,10 +115,11 @@ async function serve(cluster: Cluster, options: AdminOptions, context: ServeCont
     input: process.stdin,
     output: process.stdout,
   });
-  context.reports.announce = (text) => prompt.announce(text);
+  const announce = (text: string): void => prompt.announce(text);
+  Object.assign(context.reports, { announce, warn: announce });
   stop.addEventListener("abort", () => prompt.close(), { once: true });
   await prompt.done;
-  context.reports.announce = (text) => void process.stdout.write(`${text}\n`);
+  Object.assign(context.reports, PLAIN_REPORTS);
   return EXIT.ok;
 }
 
@@ -127,9 +133,9 @@ async function servePipe(interpreter: Interpreter, stop: AbortSignal): Promise<n
   return await Promise.race([stopped, piped.then(({ isExit, exitCode }) => (isExit ? exitCode : stopped))]);
 }
 
-type AgreementOptions = AdminOptions & { readonly web: (clusterId: string) => string };
+type AgreementOptions = AdminOptions & { readonly web: (clusterId: string) => string; readonly access: Access };
 
-async function reportAgreement(cluster: Cluster, { web, ...options }: AgreementOptions, signal: AbortSignal): Promise<void> {
+async function reportAgreement(cluster: Cluster, { web, access, ...options }: AgreementOptions, signal: AbortSignal): Promise<void> {
   using client = new AdminClient({ ...options, timeoutMs: STATUS_MS });
   const endpoints = (): readonly string[] => cluster.running.map((server) => server.planned.clientAddress);
   const { coordinator, rows } = await waitForAgreement(client, endpoints, {
@@ -142,7 +148,8 @@ async function reportAgreement(cluster: Cluster, { web, ...options }: AgreementO
   }
   if (coordinator !== undefined) {
     const clusterId = rows.map(({ status }) => status?.clusterId).find(Boolean) ?? "";
-    process.stdout.write(asTyped(`${describeReady(coordinator, web(clusterId), cluster.plan)}\n`));
+    const flags = clientFlags(cluster.plan, access, await hasUsers(options));
+    process.stdout.write(`${describeReady(coordinator, web(clusterId), cluster.plan, flags)}\n`);
     return;
   }
   const health = judge(rows);

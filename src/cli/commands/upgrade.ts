@@ -1,8 +1,7 @@
 /** `synod upgrade finish`: raises the cluster's level, which ends the way back to the earlier release. The coordinator checks every member. */
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { CliError, EXIT, type Flags, textFlag } from "#client";
 import { LEVEL_MAX, LEVEL_MIN, rulesOf } from "../../base/levels.js";
-import { levelIn } from "../../operator/levels.js";
+import { levelIn, upgradeTarget } from "../../operator/levels.js";
 import { operatorOptions } from "../client-options.js";
 import { Operator } from "../members/operator.js";
 
@@ -12,18 +11,21 @@ const SETTLE_MS = 30_000;
 export async function runUpgradeFinish(flags: Flags): Promise<number> {
   using operator = new Operator(await operatorOptions(flags));
   const view = await operator.view();
-  const old = (await operator.answers()).filter(({ levelMax }) => (levelMax || LEVEL_MIN) < LEVEL_MAX);
+  const answers = await operator.answers();
+  // The servers may run another release than this command.
+  const target = upgradeTarget(answers) ?? { levelMax: LEVEL_MAX, version: rulesOf(LEVEL_MAX).release };
+  const old = answers.filter(({ levelMax }) => (levelMax || LEVEL_MIN) < target.levelMax);
   if (old.length > 0) {
     // Such a server would not understand the request.
     const names = old.map(({ replicaId, paxosAddress, version }) => `Replica ${replicaId} (${paxosAddress}) runs Synod ${version}.`);
     throw new CliError(`The upgrade needs every member. ${names.join(" ")}`, {
       exitCode: EXIT.error,
-      hint: `restarting each with Synod ${rulesOf(LEVEL_MAX).release} or later, one at a time`,
+      hint: `restarting each with Synod ${target.version} or later, one at a time`,
     });
   }
-  const slot = levelIn(view) >= LEVEL_MAX ? 0 : await operator.change({ kind: "raiseLevel", level: LEVEL_MAX });
+  const slot = levelIn(view) >= target.levelMax ? 0 : await operator.change({ kind: "raiseLevel", level: target.levelMax });
   const { isSettled, view: after } = await operator.settled(slot, SETTLE_MS);
-  const level = Math.max(levelIn(after), LEVEL_MAX);
+  const level = Math.max(levelIn(after), target.levelMax);
   const text =
     slot === 0 ? `the cluster is at level ${level} already` : `the cluster is at level ${level}; older releases can no longer be started`;
   const json = JSON.stringify({ result: "OK", level, slot, settled: isSettled });

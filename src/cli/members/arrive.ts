@@ -3,8 +3,7 @@
  * by their disks. Nothing is written for a server that never starts.
  */
 
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { StoreError } from "../../../packages/client/src/error.js";
+import { CliError, EXIT, StoreError } from "#client";
 import { parseAddress } from "../../base/address.js";
 import { formatDuration } from "../../base/quantities.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";

@@ -3,7 +3,7 @@
  * for the server that is asked. It must never guess between two members.
  */
 
-import { badInput, CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { badInput, CliError, EXIT } from "#client";
 import { memberIdOf } from "../../api/etcd/header.js";
 import { parseAddress } from "../../base/address.js";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";

@@ -3,17 +3,17 @@
  * all client addresses, so it can continue if the server that it asked first is removed.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { ConnectionOptions } from "../../../packages/client/src/ctl/connect/options.js";
-import { StoreError } from "../../../packages/client/src/error.js";
+import { type ConnectionOptions, StoreError } from "#client";
+import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../../client/admin-client.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
-import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../admin-client.js";
+import { StatusClient } from "../status-client.js";
 
 /** The interval between status calls during a wait. Milliseconds. */
 const POLL_MS = 200;
 
 export class Operator {
   private readonly options: ConnectionOptions;
-  private readonly client: AdminClient;
+  private readonly client: StatusClient;
   /** The given endpoints, then those of discovered members. */
   private endpoints: readonly string[];
   /** The view on which the requested changes are based. */
@@ -21,7 +21,7 @@ export class Operator {
 
   constructor(options: ConnectionOptions) {
     this.options = options;
-    this.client = new AdminClient(options);
+    this.client = new StatusClient(options, () => options.secret);
     this.endpoints = options.endpoints;
   }
 

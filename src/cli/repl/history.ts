@@ -1,8 +1,7 @@
 /** The history file of the prompt. A file that cannot be read or written must never stop the prompt. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Environment, variable } from "../../../packages/client/src/ctl/frame/flags.js";
-import { homeDirectory } from "../../../packages/client/src/ctl/input/path.js";
+import { type Environment, homeDirectory, variable } from "#client";
 
 /** Lines kept. */
 export const HISTORY_MAX = 1000;

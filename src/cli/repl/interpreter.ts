@@ -2,12 +2,7 @@
  * The language of the prompt: finds the command of a line, checks its words, runs it. Both the prompt and the piped mode use it,
  * and `synod up` adds its own commands. It must never read from a terminal.
  */
-import type { StoreClient } from "../../../packages/client/src/client.js";
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import type { Line } from "../../../packages/client/src/ctl/output/print.js";
-import { bytesOf, printable } from "../../../packages/client/src/ctl/output/text.js";
-import { levelLines, readLevel } from "../../../packages/client/src/ctl/tools/browse.js";
-import { KV } from "../../../packages/client/src/wire/etcd.js";
+import { bytesOf, CliError, EXIT, KV, type Line, levelLines, narrowedText, printable, readLevel, type StoreClient } from "#client";
 import { toCliError } from "../failures.js";
 import { parseLine } from "./parse.js";
 import { PromptWatch } from "./watch.js";
@@ -176,7 +171,8 @@ export class Interpreter {
         wordsMin: 0,
         wordsMax: 1,
         run: async ([prefix = ""], signal) => {
-          const level = await readLevel(client.core.caller, prefix, { signal });
+          const onNarrowed = (user: string): void => this.announce(narrowedText(user));
+          const level = await readLevel(client.core.caller, prefix, { signal, onNarrowed });
           for (const key of [...level.keys()].filter((path) => !path.endsWith("/"))) {
             this.seen(key);
           }

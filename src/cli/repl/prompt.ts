@@ -3,8 +3,7 @@
  * a line, or leaves. It must never run two lines at once.
  */
 import { clearLine, createInterface, cursorTo, type Interface } from "node:readline";
-import { renderError } from "../../../packages/client/src/ctl/frame/errors.js";
-import { bytesFor } from "../../../packages/client/src/ctl/output/print.js";
+import { bytesFor, renderError } from "#client";
 import { HISTORY_MAX, loadHistory, saveHistory } from "./history.js";
 import type { Interpreter } from "./interpreter.js";
 

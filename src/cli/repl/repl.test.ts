@@ -7,7 +7,7 @@ import { PassThrough, Readable } from "node:stream";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
 import fc from "fast-check";
-import { decodeLines } from "../../../packages/client/src/ctl/input/decode.js";
+import { decodeLines } from "#client";
 import { type FakeBehaviour, FakeFailure, type FakeServer, startFakeServer } from "../../../packages/client/src/testing/fake-server.js";
 import { Interpreter, type ReplCommand } from "./interpreter.js";
 import { parseLine, quoteWord } from "./parse.js";

@@ -1,7 +1,6 @@
 /** The client behind a prompt. */
-import { Caller } from "../../../packages/client/src/calls/caller.js";
-import { StoreClient } from "../../../packages/client/src/client.js";
-import type { AdminOptions } from "../admin-client.js";
+import { Caller, StoreClient } from "#client";
+import type { AdminOptions } from "../../client/admin-client.js";
 
 /** A person at a prompt wants to hear of an outage at once, so reads ask each server only once. */
 export function openStore(options: AdminOptions): StoreClient {

@@ -1,7 +1,6 @@
 /** The tour of `synod client ADDR true`: fills the store with sample pairs, then shows DELETE, GET and PUT, each with its result. */
 import type { Writable } from "node:stream";
-import { EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { bytesFor } from "../../../packages/client/src/ctl/output/print.js";
+import { bytesFor, EXIT } from "#client";
 import type { Interpreter } from "./interpreter.js";
 import { quoteWord } from "./parse.js";
 

@@ -1,7 +1,7 @@
 /** Polls servers until they agree on a coordinator, or until one answers. It must never wait without a timeout. */
 import { setTimeout as delay } from "node:timers/promises";
+import type { AdminClient } from "../../client/admin-client.js";
 import { gatherStatus, type ServerRow } from "../../operator/gather.js";
-import type { AdminClient } from "../admin-client.js";
 
 const POLL_MS = 100;
 

@@ -3,14 +3,14 @@
  * that the user has not asked for.
  */
 
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { GRPC_STATUS } from "../../grpc/status.js";
+import { asTyped, CliError, EXIT } from "#client";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";
-import { DEFAULT_DATA_DIR } from "../local-cluster.js";
 import { FaultPlan } from "./faults.js";
 import type { PlannedServer, UpPlan } from "./plan.js";
 import { type AnswerTrial, describeEnding, type Ending, ServerProcess } from "./server-process.js";
 import { unlockUp, writeEndpoints, writeUpFile } from "./state.js";
+import type { WarningListener } from "./warnings.js";
 
 /** How long a server may take to stop gracefully before it is killed. Milliseconds. */
 export const STOP_MS_MAX = 10_000;
@@ -25,6 +25,8 @@ export class Cluster {
   readonly faults: FaultPlan;
   /** Answers the web page's requests that servers pass on to this process. */
   answer: AnswerTrial = async () => ({ status: GRPC_STATUS.UNAVAILABLE, text: "`synod up` is still starting. Try again." });
+  /** Hears the warnings and errors that the servers log. */
+  onWarning: WarningListener = () => {};
   private readonly processes = new Map<number, ServerProcess>();
   private readonly onDeath: DeathListener;
 
@@ -130,7 +132,10 @@ export class Cluster {
   }
 
   private launch(planned: PlannedServer): ServerProcess {
-    const server = new ServerProcess(planned, this.faults.of(planned.number), (method, message) => this.answer(method, message));
+    const server = new ServerProcess(planned, this.faults.of(planned.number), {
+      answer: (method, message) => this.answer(method, message),
+      onWarning: (warning) => this.onWarning(planned.number, warning),
+    });
     this.processes.set(planned.number, server);
     this.save();
     server.ended.then((ending) => {
@@ -195,14 +200,10 @@ export function describeFailedStart(server: PlannedServer, ending: Ending): stri
   return ending.code === EXIT_STATUS.halted ? `${describeReturn(server, ending)}; or see ${log}` : log;
 }
 
-/**
- * The lines that say how to reach the cluster from outside; `web` is the address of its web page. Clients find a cluster in the usual data
- * directory by themselves.
- */
-export function describeReady(coordinator: string, web: string, { servers, dataDirShown }: UpPlan): string {
-  const endpoints = servers.map((server) => server.clientAddress).join(",");
-  const flag = dataDirShown === DEFAULT_DATA_DIR ? "" : ` --endpoints ${endpoints}`;
+/** The lines that say how to reach the cluster from outside: `web` is the address of its web page, and commands need `flags`. */
+export function describeReady(coordinator: string, web: string, { servers }: UpPlan, flags: string): string {
   const server = servers.find(({ paxosAddress }) => paxosAddress === coordinator);
   const who = server === undefined ? coordinator : `server ${server.number}`;
-  return `Ready. The coordinator is ${who}.\nIn a browser:\n  ${web}\nIn another terminal, in this directory:\n  synod put city Paris${flag}\n  synod status${flag}\n`;
+  const commands = ["synod put city Paris", "synod status"].map((command) => `  ${asTyped(command)}${flags}\n`);
+  return `Ready. The coordinator is ${who}.\nIn a browser:\n  ${web}\nIn another terminal, in this directory:\n${commands.join("")}`;
 }

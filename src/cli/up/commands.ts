@@ -1,14 +1,14 @@
 /** The commands that the prompt of `synod up` has besides those of the store: SERVERS, STATUS, KILL, STOP, START. */
 
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import { painter } from "../../../packages/client/src/ctl/output/table.js";
-import { gatherStatus } from "../../operator/gather.js";
+import { CliError, EXIT, painter } from "#client";
+import type { AdminClient } from "../../client/admin-client.js";
+import { gatherStatus, type ServerRow } from "../../operator/gather.js";
 import { judge } from "../../operator/health.js";
-import type { AdminClient } from "../admin-client.js";
 import type { ReplCommand } from "../repl/interpreter.js";
 import { renderStatus } from "../views/status.js";
 import { waitForAnswer } from "./agreement.js";
 import { type Cluster, describeFailedStart, describeServerEnding } from "./cluster.js";
+import { describeNumbers, findServer } from "./naming.js";
 import { paxosOf } from "./plan.js";
 import type { ServerProcess } from "./server-process.js";
 import type { Trial } from "./trial/trial.js";
@@ -20,11 +20,11 @@ const START_MS_MAX = 10_000;
 export function clusterCommands(cluster: Cluster, client: AdminClient, trial: Trial): readonly ReplCommand[] {
   const byNumber = (name: string, summary: string, run: (number: number, signal: AbortSignal) => Promise<string>): ReplCommand => ({
     name,
-    usage: `${name} number`,
+    usage: `${name} server`,
     summary,
     wordsMin: 1,
     wordsMax: 1,
-    run: ([text = ""], signal) => run(readNumber(text, cluster.plan.servers.length), signal),
+    run: async ([text = ""], signal) => run(await findServer(text, cluster.plan, () => rowsOf(cluster, client)), signal),
   });
   return [
     {
@@ -43,7 +43,7 @@ export function clusterCommands(cluster: Cluster, client: AdminClient, trial: Tr
       wordsMax: 0,
       run: async () => cluster.describe(),
     },
-    byNumber("KILL", "crash a server (kill -9)", async (number) => {
+    byNumber("KILL", "crash a server (kill -9): KILL 1, or KILL coordinator", async (number) => {
       await trial.cause("kill", [number]);
       return `server ${number} is killed. START ${number} starts it again`;
     }),
@@ -78,23 +78,13 @@ async function startedText(server: ServerProcess, client: AdminClient, signal: A
     : `server ${number} is started but does not answer yet; its log is ${server.planned.logFile}`;
 }
 
-async function statusText(cluster: Cluster, client: AdminClient): Promise<string> {
-  const rows = await gatherStatus(
-    client,
-    cluster.plan.servers.map((server) => server.clientAddress),
-    paxosOf(cluster.plan),
-  );
-  const view = { format: "table", columns: process.stdout.columns, paint: painter(process.stdout, process.env) } as const;
-  return renderStatus(rows, judge(rows), view).trimEnd();
+function rowsOf({ plan }: Cluster, client: AdminClient): Promise<readonly ServerRow[]> {
+  const paxos = paxosOf(plan);
+  return gatherStatus(client, [...paxos.keys()], paxos);
 }
 
-function readNumber(text: string, count: number): number {
-  const number = /^[0-9]+$/.test(text) ? Number(text) : 0;
-  if (number < 1 || number > count) {
-    throw new CliError(`'${text}' is not a server; servers are numbered from 1 to ${count}`, {
-      exitCode: EXIT.invalidInput,
-      hint: "SERVERS",
-    });
-  }
-  return number;
+async function statusText(cluster: Cluster, client: AdminClient): Promise<string> {
+  const rows = await rowsOf(cluster, client);
+  const view = { format: "table", columns: process.stdout.columns, paint: painter(process.stdout, process.env) } as const;
+  return `${renderStatus(rows, judge(rows), view)}${describeNumbers(cluster.plan, rows)}`.trimEnd();
 }

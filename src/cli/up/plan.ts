@@ -3,11 +3,10 @@
  * servers of existing data.
  */
 import { join, resolve } from "node:path";
-import { badArgument } from "../../../packages/client/src/ctl/frame/errors.js";
-import { type Flags, isSet, textFlag } from "../../../packages/client/src/ctl/frame/flags.js";
+import { badArgument, type Flags, isSet, textFlag } from "#client";
 import { isWildcard, joinAddress, parseAddress } from "../../base/address.js";
 import { QUORUM_POLICIES, REPLICAS_MAX } from "../../server/config.js";
-import { quoteText } from "../config/text-format.js";
+import { quoteText } from "../../settings/sources/text-format.js";
 import { DEFAULT_DATA_DIR, dataDirFlag } from "../local-cluster.js";
 import type { ClusterFile } from "./state.js";
 

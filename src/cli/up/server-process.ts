@@ -2,10 +2,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
-import type { ApiError } from "../../api/errors.js";
+import { CliError, EXIT } from "#client";
+import type { ApiError } from "../../api/rpc/synod-errors.js";
 import { LAUNCHER } from "../../main/package.js";
-import type { Faults, ToServer, ToSupervisor, UP_VARIABLE } from "../../main/supervisor.js";
+import type { Faults, ToServer, ToSupervisor, UP_VARIABLE, Warning } from "../../main/supervisor.js";
 import { makeDirectories } from "./directories.js";
 import type { PlannedServer } from "./plan.js";
 import { type ProcessRecord, recordOf } from "./processes.js";
@@ -20,6 +20,8 @@ export type Ending = {
 
 /** Answers a call of synod.Trial that a server passes on. */
 export type AnswerTrial = (method: string, message: Uint8Array) => Promise<Uint8Array | ApiError>;
+
+type Listeners = { readonly answer: AnswerTrial; readonly onWarning: (warning: Warning) => void };
 
 /** Tells a server that `up` is its parent. The name is repeated here, because the server's module is slow to load. */
 const UP_MARK: { readonly [name in typeof UP_VARIABLE]: string } = { SYNOD_UP: "1" };
@@ -42,7 +44,7 @@ export class ServerProcess {
   private isStopped = false;
 
   /** Starts it with `faults`. Throws `CliError` if the log cannot be written. */
-  constructor(planned: PlannedServer, faults: Faults, answer: AnswerTrial) {
+  constructor(planned: PlannedServer, faults: Faults, { answer, onWarning }: Listeners) {
     this.planned = planned;
     const log = openLog(planned.logFile);
     this.logStart = log.size;
@@ -51,11 +53,15 @@ export class ServerProcess {
       stdio: ["ignore", log.descriptor, log.descriptor, "ipc"],
       serialization: "advanced", // keeps byte arrays intact
       detached: true,
-      env: { SYNOD_LOG_FORMAT: "pretty", ...process.env, ...UP_MARK },
+      env: { SYNOD_LOG_FORMAT: "pretty", SYNOD_FOUNDING_WAIT_MS: "0", ...process.env, ...UP_MARK },
     });
     this.tell({ kind: "faults", faults });
-    this.child.on("message", ({ id, method, message }: ToSupervisor) => {
-      void answer(method, message).then((told) => this.tell({ kind: "answer", id, answer: told }));
+    this.child.on("message", (said: ToSupervisor) => {
+      if (said.kind === "warning") {
+        onWarning(said);
+      } else {
+        void answer(said.method, said.message).then((told) => this.tell({ kind: "answer", id: said.id, answer: told }));
+      }
     });
     closeSync(log.descriptor);
     this.record = recordOf(this.child.pid ?? 0);

@@ -16,10 +16,11 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { CliError, EXIT } from "../../../packages/client/src/ctl/frame/errors.js";
+import { CliError, EXIT } from "#client";
 import { dataDirFlag, ENDPOINTS_NAME } from "../local-cluster.js";
 import { makeDirectories } from "./directories.js";
 import { isRunning, type ProcessRecord, recordOf } from "./processes.js";
+import type { Protection } from "./protection.js";
 
 /** The content of cluster.json. */
 export type ClusterFile = {
@@ -30,6 +31,8 @@ export type ClusterFile = {
   readonly paxosPort: number;
   /** Absent if the servers use their default. */
   readonly quorum?: string;
+  /** Absent in the files of earlier releases. */
+  readonly protection?: Protection;
 };
 /** The content of up.json. */
 export type UpFile = { readonly up: ProcessRecord; readonly servers: ReadonlyArray<ProcessRecord & { readonly number: number }> };
@@ -56,10 +59,15 @@ export function refuseForeign(dataDir: string, shown: string): void {
   }
 }
 
+/** Whether an earlier `up` has used `dataDir`. */
+export function isClusterOfUp(dataDir: string): boolean {
+  return existsSync(join(dataDir, CLUSTER_NAME));
+}
+
 /** The cluster file of an earlier `up`, if any. Throws `CliError` if it is damaged. */
 export function readClusterFile(dataDir: string): ClusterFile | undefined {
   const path = join(dataDir, CLUSTER_NAME);
-  if (!existsSync(path)) {
+  if (!isClusterOfUp(dataDir)) {
     return undefined;
   }
   const parsed = parseJson(path);

@@ -7,12 +7,12 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { CliError } from "../../../packages/client/src/ctl/frame/errors.js";
-import type { Flags } from "../../../packages/client/src/ctl/frame/flags.js";
-import { resolveServerConfig } from "../../main/config/server-config.js";
-import { fromText } from "../config/sources.js";
-import { resolve } from "../config/testing/resolve.js";
+import { CliError, type Flags } from "#client";
+import { resolveServerConfig } from "../../settings/server-config.js";
+import { fromText } from "../../settings/sources/sources.js";
+import { resolve } from "../../settings/sources/testing/resolve.js";
 import { describeFailedStart, describeReturn } from "./cluster.js";
+import { describeNumbers, findServer } from "./naming.js";
 import { clusterFileOf, planUp } from "./plan.js";
 import { checkPortsFree } from "./ports.js";
 import { isRunning, recordOf } from "./processes.js";
@@ -120,6 +120,22 @@ test("the plan of a resume judges ports by the servers that the data holds", () 
 test("the plan refuses to make another cluster of the same data", () => {
   assert.throws(() => planUp("5", {}, SAVED), /\.\/synod-data has the data of 3 servers at 127\.0\.0\.1:9000, not of 5 servers/);
   assert.throws(() => planUp(undefined, { paxosPort: "9500" }, SAVED), /not of 3 servers at 127\.0\.0\.1:9500/);
+});
+
+test("a server is found by its number, an address, or the id that it got after a recovery", async () => {
+  const plan = planUp("3", {}, undefined);
+  const rows = [4, 6, 5].map((replicaId, at) => ({
+    endpoint: "",
+    paxosAddress: `127.0.0.1:900${at}`,
+    replicaId,
+    status: undefined,
+    error: "",
+  }));
+  const find = (text: string) => findServer(text, plan, async () => rows);
+  assert.deepEqual(await Promise.all(["2", "127.0.0.1:8001", "127.0.0.1:9001", "6"].map(find)), [2, 2, 2, 2]);
+  await assert.rejects(find("7"), /'7' is not a server; servers are numbered from 1 to 3/);
+  await assert.rejects(find("coordinator"), /no server is the coordinator now/);
+  assert.match(describeNumbers(plan, rows), /id 4 is server 1, id 6 is server 2, id 5 is server 3/);
 });
 
 test("a process counts as ours only while it is the very one", async () => {

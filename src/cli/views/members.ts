@@ -1,6 +1,6 @@
 /** Renders members and changes as a table, comma-separated lines or JSON. It must never ask a server. */
 
-import { type Paint, renderTable } from "../../../packages/client/src/ctl/output/table.js";
+import { type Paint, renderTable } from "#client";
 import type { Member, StatusResponse } from "../../gen/admin_pb.js";
 import { levelIn } from "../../operator/levels.js";
 import { configurationLine, memberNote, membersOf, tieBreakOf } from "../../operator/members.js";
@@ -57,7 +57,19 @@ function row(view: StatusResponse, member: Member): string[] {
   ];
 }
 
-function memberJson({ replicaId, name, paxosAddress, clientAddress, kind, electable, live, lag, version, levelMax }: Member) {
+function memberJson({
+  replicaId,
+  name,
+  paxosAddress,
+  clientAddress,
+  kind,
+  electable,
+  live,
+  lag,
+  version,
+  levelMax,
+  coordinatorPriority,
+}: Member) {
   return {
     replicaId: Number(replicaId),
     name,
@@ -69,5 +81,6 @@ function memberJson({ replicaId, name, paxosAddress, clientAddress, kind, electa
     lag: lag === undefined ? null : Number(lag),
     version,
     levelMax,
+    ...(coordinatorPriority > 0 && { coordinatorPriority }),
   };
 }

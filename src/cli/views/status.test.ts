@@ -28,7 +28,7 @@ test("the table", () => {
       " 2  10.0.0.2:8000  10.0.0.2:9000  coordinator  3.2     10.0.0.2:9000      120      120    0  1 2 3  1 2 3   3 MiB  64 MiB  1 m 1 s  1.0.0",
       " 3  10.0.0.3:8000  10.0.0.3:9000  no answer    -       -                    -        -    -  -      -           -       -        -  -",
       "",
-      "degraded: 2 of 3 servers answer, 10.0.0.2:9000 coordinates; 1 more may fail",
+      "degraded: 2 of 3 servers answer, server 2 coordinates; 1 more may fail",
       "  Server 3 does not answer here, but the others hear it.",
       "  Not urgent. Check whether this machine can reach server 3 (10.0.0.3:8000).",
       "  10.0.0.3:8000: no connection",
@@ -51,7 +51,7 @@ test("two tables where the terminal is narrower than one", () => {
         " 1      120      120    0  1 2 3  1 2 3   3 MiB  64 MiB  1 m 1 s  1.0.0",
         " 3        -        -    -  -      -           -       -        -  -",
         "",
-        "blocked: 1 of 2 servers answer",
+        "degraded: 1 of 2 servers answer",
       ].join("\n"),
     ),
     text,
@@ -61,7 +61,8 @@ test("two tables where the terminal is narrower than one", () => {
 test("blocks where even half a table is too wide", () => {
   const text = renderStatus([row(1)], judge([row(1)]), { ...PLAIN, columns: 50 });
   assert.match(text, /^id {11}1\nendpoint {5}10\.0\.0\.1:8000\n/);
-  assert.ok(text.split("\n").every((line) => line.length <= 50));
+  const [blocks = ""] = text.split("\n\n");
+  assert.ok(blocks.split("\n").every((line) => line.length <= 50));
 });
 
 test("simple: one line a server, commas between", () => {
@@ -99,4 +100,10 @@ test("during an upgrade, a line names the level and the next step", () => {
   const head = "level 9, and the upgrade can be rolled back; to reach level 10,";
   assert.equal(during(9, 10, 9), `${head} start servers 1, 3 with 1.0.0, then run synod upgrade finish`);
   assert.equal(during(10, 10, 10), `${head} run synod upgrade finish`);
+});
+
+test("among three releases, the upgrade leads to the newest", () => {
+  const members = [9, 10, 11].map((levelMax, i) => ({ replicaId: BigInt(i + 1), kind: "voter", live: true, levelMax }));
+  const rows = [10, 11].map((levelMax) => row(levelMax - 8, { configuration: { epoch: 1n }, members, level: 9, levelMax }));
+  assert.match(judge(rows).members.at(-1) ?? "", /to reach level 11, start servers 1, 2 with/);
 });

@@ -3,8 +3,7 @@
  * cluster's health.
  */
 
-import { asTyped } from "../../../packages/client/src/ctl/frame/as-typed.js";
-import { type Paint, renderTable, width } from "../../../packages/client/src/ctl/output/table.js";
+import { asTyped, type Paint, renderTable, width } from "#client";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import type { StatusResponse } from "../../gen/admin_pb.js";
 import type { ServerRow } from "../../operator/gather.js";
@@ -59,10 +58,12 @@ function renderPeople(rows: readonly ServerRow[], health: Health, view: StatusVi
 
 const URGENCY = { none: "", later: "Not urgent. ", now: "Urgent. " } as const;
 
-/** The headline of the web page; nothing if all is well. */
+/** The headline of the web page; nothing if all is well, and every server has told its status. */
 function advice(rows: readonly ServerRow[], health: Health): readonly string[] {
   const { headline, remedy, urgency } = explain(rows, health);
-  return health.state === "healthy" ? [] : [headline, ...(remedy === "" ? [] : [`${URGENCY[urgency]}${remedy}`])];
+  return health.state === "healthy" && rows.every(({ status }) => status !== undefined)
+    ? []
+    : [headline, ...(remedy === "" ? [] : [`${URGENCY[urgency]}${remedy}`])];
 }
 
 /** The columns whose heading is wanted. */
@@ -83,7 +84,12 @@ function cells(row: ServerRow, paint: Paint): readonly Cell[] {
   const { status } = row;
   const show = (text: (answer: StatusResponse) => string): string => (status === undefined ? NOTHING : text(status) || NOTHING);
   const coordinates = status?.role === "coordinator";
-  const role = status === undefined ? paint("no answer", "red") : coordinates ? paint(status.role, "bold") : status.role;
+  const role =
+    status === undefined
+      ? paint(row.refusal ?? "no answer", row.refusal === undefined ? "red" : "yellow")
+      : coordinates
+        ? paint(status.role, "bold")
+        : status.role;
   const ids = idsByAddress(row);
   return [
     { heading: "ID", text: row.replicaId === 0 ? NOTHING : String(row.replicaId) },
@@ -132,6 +138,7 @@ function renderJson(rows: readonly ServerRow[], health: Health): string {
       paxosAddress: row.paxosAddress,
       answers: row.status !== undefined,
       error: row.error ?? null,
+      refusal: row.refusal,
       ...fields,
     };
   });

@@ -1,8 +1,8 @@
 /** The services that tests of the gRPC layer call: one of each kind, and unary handlers that answer late or never. */
 
-import type { GrpcLimits } from "../limits.js";
-import type { CancelReason, GrpcServices, Responder, ServerStream } from "../service.js";
-import { GRPC_STATUS } from "../status.js";
+import type { GrpcLimits } from "../terms/limits.js";
+import type { CancelReason, GrpcServices, Responder, ServerStream } from "../terms/service.js";
+import { GRPC_STATUS } from "../terms/status.js";
 
 /** The handlers' observations, for the test to check. */
 export interface ServiceLog {

@@ -4,15 +4,16 @@
 
 import { assert } from "../../base/assert.js";
 import { concatBytes } from "../../base/bytes.js";
+import { messagePrefix } from "../../base/message-prefix.js";
 import { encodeFrame, encodeSettings, FLAG, FRAME, FRAME_HEADER_BYTES, readU24, readU31, readU32, writeU32 } from "../../http2/frames.js";
 import { HpackDecoder } from "../../http2/hpack-decoder.js";
 import { HpackEncoder } from "../../http2/hpack-encoder.js";
-import { messagePrefix } from "../../http2/sender.js";
 import type { SessionPort } from "../../http2/session.js";
-import { callerOf } from "../caller.js";
-import { DEFAULT_LIMITS, type GrpcLimits } from "../limits.js";
+import { DEFAULT_LIMITS } from "../limits.js";
 import { ServerConnection } from "../server-connection.js";
-import type { GrpcServices } from "../service.js";
+import { callerOf } from "../terms/caller.js";
+import type { GrpcLimits } from "../terms/limits.js";
+import type { GrpcServices } from "../terms/service.js";
 
 /** A frame that came out, header blocks decoded. */
 export interface SeenFrame {

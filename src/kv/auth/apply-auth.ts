@@ -1,6 +1,7 @@
 /** The changes of users, roles and tokens, with etcd's rules and in the order of its checks. `rights.ts` has let the caller pass. */
 import { unreachable } from "../../base/assert.js";
 import { compareBytes, EMPTY_BYTES, equalBytes } from "../../base/bytes.js";
+import { rulesOf } from "../../base/levels.js";
 import { type KvErrorKind, kvError } from "../error.js";
 import { revision } from "../model.js";
 import { type ApplyContext, refusal } from "../operations/context.js";
@@ -17,9 +18,9 @@ type Refused = KvErrorKind | undefined;
 /** Commands name their caller in 32 bits. */
 const USER_LAST = 0xffff_ffff;
 
-export function applyAuth({ auth, mvcc, slot, caller }: ApplyContext, change: AuthChange): Reply {
+export function applyAuth({ auth, mvcc, slot, caller, level }: ApplyContext, change: AuthChange): Reply {
   const callerName = auth.userOf(caller)?.name ?? "";
-  const refused = applyChange(auth, change, slot);
+  const refused = applyChange(auth, change, { slot, level });
   if (refused !== undefined) {
     return refusal(mvcc, kvError(refused));
   }
@@ -27,12 +28,12 @@ export function applyAuth({ auth, mvcc, slot, caller }: ApplyContext, change: Au
   return { kind: "auth", revision: revision(mvcc.visibleRevision), authRevision: auth.revision, slot };
 }
 
-function applyChange(auth: AuthTable, change: AuthChange, slot: number): Refused {
+function applyChange(auth: AuthTable, change: AuthChange, { slot, level }: Pick<ApplyContext, "slot" | "level">): Refused {
   switch (change.kind) {
     case "enable":
       return enable(auth);
     case "disable":
-      return disable(auth);
+      return disable(auth, level);
     case "addUser":
       return addUser(auth, change);
     case "deleteUser":
@@ -87,11 +88,14 @@ function enable(auth: AuthTable): Refused {
   return undefined;
 }
 
-function disable(auth: AuthTable): undefined {
+function disable(auth: AuthTable, level: number): undefined {
   if (auth.isEnabled) {
     auth.isEnabled = false;
     auth.endAllTokens();
     auth.revision++;
+    for (const user of rulesOf(level).disablingEndsJwts ? auth.users.values() : []) {
+      auth.setUser({ ...user, passwordRevision: auth.revision });
+    }
   }
 }
 

@@ -92,6 +92,18 @@ test("a login fails if the password is no longer the one that was checked", () =
   equal(login(store, "ann", "third"), "auth-not-enabled");
 });
 
+test("from level 11 on, disabling raises the password revisions, to which JWTs are bound", () => {
+  const hasRisen = [10, 11].map((level) => {
+    const store = storeWith({ ann: [] });
+    const { revision } = store.auth;
+    const command: Command = { kind: "auth", change: { kind: "disable" } };
+    const payload = signedPayload({ caller: OPERATOR, passwordStamp: 0 }, { session: 0, seq: 1, firstUnacked: 0, command });
+    store.applyBatch(store.appliedSlot + 1, payload, DEAF, level);
+    return [...store.auth.users.values()].map(({ passwordRevision }) => passwordRevision > revision);
+  });
+  deepEqual(hasRisen.flat(), [false, false, true, true]);
+});
+
 test("a new password, deleting the user, disabling and a restore end tokens; other changes do not", () => {
   const auth = (change: AuthChange): Command => ({ kind: "auth", change });
   const cases: readonly (readonly [Command, readonly string[]])[] = [

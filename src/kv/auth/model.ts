@@ -33,7 +33,7 @@ export type Account = {
   readonly roles: readonly string[];
 };
 
-/** `passwordRevision`: the auth revision right after the user was added or last got a password. */
+/** `passwordRevision`: the auth revision right after the user was added or last got a password, or users were last turned off. */
 export type User = Account & { readonly id: Caller; readonly passwordRevision: number };
 
 /** A login. `digest` is a hash of the token, so that no file reveals the token itself. `slot` is that of the login. */

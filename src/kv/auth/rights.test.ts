@@ -118,6 +118,8 @@ test("the servers' own commands need no caller, and only servers end tokens", ()
     { kind: "expireSessions", usedBelowSlot: 1 },
     { kind: "endLease", lease: OWN, grantSlot: store.leases.get(OWN)?.grantSlot ?? 0, takeOvers: 0 },
     { kind: "takeOverLeases", office: 1n },
+    { kind: "beat", number: 1 },
+    { kind: "renewLease", lease: OWN },
   ];
   deepEqual(new Set(own.map((command) => outcomeOf(runAs(store, NOBODY, command)))), new Set([OK]));
   equal(manage(store, { kind: "endTokens", digests: [] }), DENIED);

@@ -86,6 +86,8 @@ export function checkCommand(auth: Auth, caller: Caller, command: Command | Oper
     case "skipRevisions":
     case "endLease":
     case "takeOverLeases":
+    case "beat":
+    case "renewLease":
       return undefined;
     default:
       return unreachable(command);

@@ -8,7 +8,7 @@ import { SortedRows } from "../index/sorted-rows.js";
 import { LEASE_OVERHEAD_BYTES, LEASE_TTL_SECONDS_MAX, LEASES_MAX } from "../limits.js";
 import { type LeaseId, NO_LEASE, revision } from "../model.js";
 import type { Sliced } from "../operations/budget.js";
-import type { EndLease, GrantLease } from "../operations/command.js";
+import type { Command, EndLease, GrantLease } from "../operations/command.js";
 import { type ApplyContext, refusal } from "../operations/context.js";
 import type { Reply } from "../operations/reply.js";
 import { WriteSet } from "../operations/write.js";
@@ -49,6 +49,16 @@ export function* applyEnd(context: ApplyContext, { lease: id, grantSlot, takeOve
   return lease === undefined || lease.grantSlot !== grantSlot || leases.takeOvers !== takeOvers
     ? refusal(context.mvcc, kvError("lease-not-found"))
     : yield* removeLease(context, lease);
+}
+
+/** A beat or a renewal. Neither makes a revision or needs room. Nobody reads their reply, so they share that of a take-over. */
+export function applyAging({ mvcc }: ApplyContext, command: Extract<Command, { readonly kind: "beat" | "renewLease" }>): Reply {
+  if (command.kind === "beat") {
+    mvcc.leases.beat(command.number);
+  } else {
+    mvcc.leases.renew(command.lease);
+  }
+  return { kind: "leasesTakenOver", revision: revision(mvcc.visibleRevision) };
 }
 
 function* removeLease({ mvcc, budget }: ApplyContext, lease: Lease): Sliced<Reply> {

@@ -1,6 +1,6 @@
 /**
  * All leases, each with its time to live, the slot that granted it, and its keys. Only a command ends a lease: this table has no clock.
- * It also counts take-overs, so that the End of a deposed coordinator can be recognised (PROTOCOL §5.3).
+ * It counts take-overs, so that the End of a deposed coordinator can be recognised, and beats, which give leases an age (PROTOCOL §5.3).
  * Only an image walks over all leases, and its reader sets the pace.
  */
 import { assert } from "../../base/assert.js";
@@ -19,6 +19,8 @@ export class Lease {
   readonly ttlSeconds: number;
   /** The slot that granted it: an End names it, and does nothing to a later lease of the same id. */
   readonly grantSlot: number;
+  /** The count of beats at its grant or its last logged renewal. Below 0 if it was imported with an age. */
+  stamp = 0;
   /** The table's change count at its grant and at its end. They determine which images include it. */
   readonly born: number;
   died = Number.POSITIVE_INFINITY;
@@ -87,14 +89,18 @@ export interface LeaseListener {
 /** A point-in-time view of the leases, in grant order, that stays valid while the table changes. Close it. */
 export class LeaseImage {
   readonly size: number;
+  readonly beats: number;
+  /** The stamps that leases had before they were renewed. */
+  private readonly stamps = new Map<Lease, number>();
   private readonly moment: number;
   private readonly onClose: () => void;
   private at: Lease | undefined;
   private closed = false;
 
-  constructor(oldest: Lease | undefined, size: number, moment: number, onClose: () => void) {
+  constructor(oldest: Lease | undefined, { size, beats }: LeaseTable, moment: number, onClose: () => void) {
     this.at = oldest;
     this.size = size;
+    this.beats = beats;
     this.moment = moment;
     this.onClose = onClose;
   }
@@ -114,6 +120,17 @@ export class LeaseImage {
     return lease !== undefined && lease.died > this.moment ? lease : undefined;
   }
 
+  ageOf(lease: Lease): number {
+    return this.beats - (this.stamps.get(lease) ?? lease.stamp);
+  }
+
+  /** The stamp of `lease` is about to change. */
+  keepStamp(lease: Lease): void {
+    if (lease.born <= this.moment && !this.stamps.has(lease)) {
+      this.stamps.set(lease, lease.stamp);
+    }
+  }
+
   close(): void {
     if (!this.closed) {
       this.closed = true;
@@ -127,15 +144,19 @@ export class LeaseTable {
   takeOvers = 0;
   /** A random number of the last coordinator that took over, by which it knows its own entry. */
   office = 0n;
+  /** 0 below level 11, and until there is a long lease. */
+  beats = 0;
   listener: LeaseListener | undefined;
   /** Sum over all leases; its `bytes` count for the quota. */
   readonly sum = new HashSum();
+  /** Sum over the stamps other than 0. It is kept apart, so that a state without beats has the hash that it has at level 10. */
+  readonly stamps = new HashSum();
   private readonly versions: Versions;
   private readonly leases = new Map<LeaseId, Lease>();
   private readonly hasher = new ItemHasher();
   private readonly order = new Chain<Lease>();
   private moment = 0;
-  private images = 0;
+  private readonly images = new Set<LeaseImage>();
   /** Ended leases that stay linked in `order`, because an open image may still need them. */
   private readonly buried: Lease[] = [];
 
@@ -152,13 +173,14 @@ export class LeaseTable {
   }
 
   /** The id must be free. */
-  grant(id: LeaseId, ttlSeconds: number, slot: number): Lease {
+  grant(id: LeaseId, ttlSeconds: number, slot: number, stamp = this.beats): Lease {
     assert(!this.leases.has(id), "a lease is granted once");
     const lease = new Lease(id, ttlSeconds, slot, ++this.moment);
     this.order.append(lease);
     this.leases.set(id, lease);
     this.hash(lease);
     this.sum.add(this.hasher.high, this.hasher.low, LEASE_OVERHEAD_BYTES);
+    this.setStamp(lease, stamp);
     this.listener?.onGranted(lease);
     return lease;
   }
@@ -170,7 +192,8 @@ export class LeaseTable {
     this.leases.delete(lease.id);
     this.hash(lease);
     this.sum.subtract(this.hasher.high, this.hasher.low, LEASE_OVERHEAD_BYTES);
-    if (this.images > 0) {
+    this.setStamp(lease, 0);
+    if (this.images.size > 0) {
       this.buried.push(lease);
     } else {
       this.order.remove(lease);
@@ -181,6 +204,25 @@ export class LeaseTable {
   takeOver(office: bigint): void {
     this.takeOvers++;
     this.office = office;
+  }
+
+  /** Counts each number once: two coordinators may both propose it, with no time between them. */
+  beat(number: number): void {
+    if (number === this.beats + 1) {
+      this.beats++;
+    }
+  }
+
+  renew(id: LeaseId): void {
+    const lease = this.leases.get(id);
+    if (lease !== undefined) {
+      this.setStamp(lease, this.beats);
+    }
+  }
+
+  /** The beats since the lease's grant or its last logged renewal. */
+  ageOf({ stamp }: Lease): number {
+    return this.beats - stamp;
   }
 
   /** `row`, which has just become the newest version of its key, belongs to the lease that it names. */
@@ -203,26 +245,46 @@ export class LeaseTable {
 
   /** A view of all leases as of now, to be read in slices. */
   openImage(): LeaseImage {
-    this.images++;
-    return new LeaseImage(this.order.first, this.size, this.moment, () => this.images--);
+    const image: LeaseImage = new LeaseImage(this.order.first, this, this.moment, () => this.images.delete(image));
+    this.images.add(image);
+    return image;
   }
 
   /** Unlinks one ended lease that no image needs any more. Returns false if there is none. */
   unlinkEnded(): boolean {
-    const lease = this.images === 0 ? this.buried.pop() : undefined;
+    const lease = this.images.size === 0 ? this.buried.pop() : undefined;
     if (lease !== undefined) {
       this.order.remove(lease);
     }
     return lease !== undefined;
   }
 
-  private hash(lease: Lease): void {
+  private setStamp(lease: Lease, stamp: number): void {
+    if (stamp === lease.stamp) {
+      return;
+    }
+    for (const image of this.images) {
+      image.keepStamp(lease);
+    }
+    const { hasher, stamps } = this;
+    if (lease.stamp !== 0) {
+      this.hash(lease, lease.stamp);
+      stamps.subtract(hasher.high, hasher.low, 0);
+    }
+    lease.stamp = stamp;
+    if (stamp !== 0) {
+      this.hash(lease, stamp);
+      stamps.add(hasher.high, hasher.low, 0);
+    }
+  }
+
+  private hash(lease: Lease, detail = lease.grantSlot): void {
     this.hasher
       .begin(HASH_SEED.lease)
       .word(Number(BigInt.asUintN(32, lease.id)))
       .word(Number(BigInt.asUintN(32, lease.id >> 32n)))
       .number(lease.ttlSeconds)
-      .number(lease.grantSlot)
+      .number(detail)
       .end();
   }
 }

@@ -5,7 +5,7 @@ import { applyAuth } from "../auth/apply-auth.js";
 import { type Caller, NOBODY } from "../auth/model.js";
 import { checkApplied } from "../auth/rights.js";
 import { isKvError, kvError } from "../error.js";
-import { applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.js";
+import { applyAging, applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.js";
 import { type DeleteRangeRequest, type PutRequest, revision, type TxnRequest } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import type { Sliced } from "./budget.js";
@@ -37,7 +37,7 @@ function* applyAny(context: ApplyContext, command: Command, owner: Caller): Slic
     case "compact":
       return applyCompact(mvcc, command.revision);
     case "registerSession": {
-      const session = sessions.register(context.slot, command.secret, auth.isEnabled ? context.caller : NOBODY);
+      const session = sessions.register(context.slot, command.secret, auth.isEnabled ? context.caller : NOBODY, context.level);
       return { kind: "registered", revision: revision(mvcc.visibleRevision), session, nonce: command.nonce };
     }
     case "expireSessions":
@@ -65,6 +65,9 @@ function* applyAny(context: ApplyContext, command: Command, owner: Caller): Slic
     case "takeOverLeases":
       mvcc.leases.takeOver(command.office);
       return { kind: "leasesTakenOver", revision: revision(mvcc.visibleRevision) };
+    case "beat":
+    case "renewLease":
+      return applyAging(context, command);
     case "auth":
       return applyAuth(context, command.change);
   }

@@ -6,6 +6,7 @@
 import { assert } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import { uncleared } from "../../base/native.js";
+import { SESSION_OUTSTANDING_MAX } from "../limits.js";
 import type { SessionId } from "../model.js";
 
 /**
@@ -41,6 +42,7 @@ export class BatchBuilder {
   /**
    * Appends one request. `command` is from encodeCommand and is not copied before `finish`. Every request of the session below
    * `firstUnacked` has been answered and will not be asked again. Consecutive requests of one session share a group.
+   * A group acknowledges none of its own requests, so it must not be longer than a session may have open.
    */
   add(session: SessionId, seq: number, firstUnacked: number, command: Uint8Array): void {
     assert(
@@ -49,7 +51,7 @@ export class BatchBuilder {
     );
     assert(command.length > 0 && command.length <= COMMAND_BYTES_MAX, "a command has 1 to 2^28 - 1 bytes");
     const last = this.groups[this.groups.length - 1];
-    if (last !== undefined && last.session === session && last.firstSeq + last.count === seq) {
+    if (last !== undefined && last.session === session && last.firstSeq + last.count === seq && last.count < SESSION_OUTSTANDING_MAX) {
       last.count++;
       last.firstUnacked = Math.max(last.firstUnacked, Math.min(firstUnacked, last.firstSeq));
     } else {

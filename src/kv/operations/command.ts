@@ -59,6 +59,10 @@ export type Command =
   | ({ readonly kind: "endLease" } & EndLease)
   /** `office`: 64 bits drawn for the ballot, by which its coordinator knows its own take-over. */
   | { readonly kind: "takeOverLeases"; readonly office: bigint }
+  /** Raises the count of beats to `number`, if it is one less. */
+  | { readonly kind: "beat"; readonly number: number }
+  /** Sets the age of a lease to 0. A late or repeated one can only prolong a lease. */
+  | { readonly kind: "renewLease"; readonly lease: LeaseId }
   | { readonly kind: "auth"; readonly change: AuthChange };
 
 /** The first byte of a command, which gives its kind. Never change an existing number. */
@@ -83,6 +87,8 @@ export const COMMAND_TAG = {
   takeOverLeases: 15,
   setQuota: 16,
   setAlarm: 17,
+  beat: 18,
+  renewLease: 19,
   auth: 32,
 } as const;
 
@@ -176,7 +182,11 @@ function writeCommand(writer: ByteWriter, command: Command): ByteWriter {
       writer.big64(command.lease).varint(command.ttlSeconds);
       break;
     case "revokeLease":
+    case "renewLease":
       writer.big64(command.lease);
+      break;
+    case "beat":
+      writer.varint(command.number);
       break;
     case "endLease":
       writer.big64(command.lease).varint(command.grantSlot).varint(command.takeOvers);
@@ -271,6 +281,10 @@ function readBody(tag: number, reader: ByteReader): Command {
       return { kind: "endLease", lease: leaseId(reader.big64()), grantSlot: reader.varint(), takeOvers: reader.varint() };
     case COMMAND_TAG.takeOverLeases:
       return { kind: "takeOverLeases", office: reader.big64() };
+    case COMMAND_TAG.beat:
+      return { kind: "beat", number: reader.varint() };
+    case COMMAND_TAG.renewLease:
+      return { kind: "renewLease", lease: leaseId(reader.big64()) };
     case COMMAND_TAG.auth:
       return { kind: "auth", change: readChange(reader) };
     default:
@@ -333,6 +347,9 @@ export function levelOfCommand(command: Command): number {
   }
   if (command.kind === "setAlarm") {
     return lowestLevel(({ hasAlarms }) => hasAlarms) ?? LEVEL_MIN;
+  }
+  if (command.kind === "beat" || command.kind === "renewLease") {
+    return lowestLevel(({ hasBeats }) => hasBeats) ?? LEVEL_MIN;
   }
   if (command.kind === "auth") {
     return lowestLevel(({ hasUsers }) => hasUsers) ?? LEVEL_MIN;

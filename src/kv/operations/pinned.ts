@@ -2,7 +2,9 @@
  * Reads for answers that are sent as their clients take them. Each is gone through twice, to measure and to encode, and gives the same pairs
  * both times whatever is written or compacted meanwhile. Only a sorted range holds more than a slice of them.
  */
+
 import { assert } from "../../base/assert.js";
+import { SHORT_SLICE_UNITS } from "../../base/slices.js";
 import type { KvError } from "../error.js";
 import type { EventsWanted, PinnedPairs, PinnedRange } from "../kv-store.js";
 import type { PairList, Pin, RangeRequest, RangeResult } from "../model.js";
@@ -11,8 +13,7 @@ import type { Mvcc } from "../versions/mvcc.js";
 import { Rows } from "../versions/rows.js";
 import { RangeWork, sorts } from "./range.js";
 
-/** The work of one slice, in units of about a microsecond, and the events that take as long. */
-const SLICE_UNITS = 400;
+/** The events that take as long as a short slice. */
 const SLICE_EVENTS = 1000;
 const FEW_UNITS = 25;
 /** A range of at most this many pairs is remembered, so that it is read only once. */
@@ -54,7 +55,7 @@ export class PinnedRangeRead implements PinnedRange {
     }
     const work = this.begin();
     let isAll = true;
-    while (!work.step(SLICE_UNITS)) {
+    while (!work.step(SHORT_SLICE_UNITS)) {
       isAll &&= rows.length <= REMEMBERED_MAX;
       yield isAll ? new Rows(this.mvcc) : rows;
       if (!isAll) {

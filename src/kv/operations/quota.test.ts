@@ -61,6 +61,13 @@ test("an alarm refuses puts and grants until each member's is ended, also after 
   deepEqual(outcomes(), ["put", "leaseGranted"]);
 });
 
+test("a snapshot with an alarm and a session can be read, although it has no users", () => {
+  const store = storeOf("a");
+  equal(run(store, { kind: "registerSession", nonce: 1n, secret: bytes("12345678") }, LEVEL_MAX).kind, "registered");
+  run(store, { kind: "setAlarm", member: 0n, isRaised: true }, LEVEL_MAX);
+  equal(restoreFrom(chunksOf(store.openReadView())).stateHash(), store.stateHash());
+});
+
 test("an alarm needs level 10", () => {
   equal(levelOfCommand({ kind: "setAlarm", member: 0n, isRaised: true }), 10);
 });

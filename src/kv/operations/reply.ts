@@ -27,10 +27,22 @@ export type Reply =
 
 type WriteResult = Exclude<OperationResult, { readonly kind: "range" }>;
 
+/** The command that has just run. It can be asked only until `onReply` returns. */
+export interface Execution {
+  slot(): number;
+  /** Its bytes in the log. */
+  command(): Uint8Array;
+  /** Of a command that ended a lease: the first keys that it deleted, and the number of all. */
+  keysOfLease(most: number): { readonly keys: readonly Uint8Array[]; readonly count: number };
+}
+
 /** Receives each reply in the order of application. The reply may be kept. Must not call the store. */
 export interface ReplySink {
-  /** `seq` is the request's number in its session; under NO_SESSION, as the batch numbered it. */
-  onReply(session: SessionId, seq: number, reply: Reply): void;
+  /**
+   * `seq` is the request's number in its session; under NO_SESSION, as the batch numbered it.
+   * `execution` is "repeat" for a kept reply, and missing if the session refused the request.
+   */
+  onReply(session: SessionId, seq: number, reply: Reply, execution?: Execution | "repeat"): void;
 }
 
 /** Whether a reply has copies of all its pairs. Otherwise it cannot be encoded: see `Listed`. */

@@ -5,11 +5,13 @@
  */
 import { assert } from "../../base/assert.js";
 import { Chain } from "../../base/chain.js";
+import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { type Caller, NOBODY } from "../auth/model.js";
 import { CACHED_REPLIES_MAX, CACHED_REPLY_BYTES_MAX, SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../limits.js";
 import { type SessionId, sessionId } from "../model.js";
 import { HashSum, ItemHasher } from "../versions/state-hash.js";
 import { type KeptReply, REPLY_STATE, Session } from "./session.js";
+import { type Resource, Shares } from "./shares.js";
 
 /** How a session treats a request. */
 export type Admission = "execute" | "repeat" | "stale" | "too-many" | "expired";
@@ -32,6 +34,7 @@ export class SessionTable {
   private readonly hasher = new ItemHasher();
   /** In the order of last use. */
   private readonly order = new Chain<Session>();
+  private readonly shares = new Shares();
   private replies = 0;
 
   constructor(limits: SessionLimits) {
@@ -42,18 +45,13 @@ export class SessionTable {
     return this.sessions.size;
   }
 
-  /** Kept replies of all sessions. */
-  get keptReplies(): number {
-    return this.replies;
-  }
-
-  /** A new session, used at `slot`; where there are too many, the one used least recently expires. Keeps `secret`. */
-  register(slot: number, secret: Uint8Array, owner: Caller = NOBODY): SessionId {
+  /** A new session, used at `slot`; where there are too many, one is evicted by the rule of `level`. Keeps `secret`. */
+  register(slot: number, secret: Uint8Array, owner: Caller = NOBODY, level: number = LEVEL_MIN): SessionId {
     const session = new Session(sessionId(this.nextId++), secret, owner);
     session.lastSlot = slot;
     this.insert(session);
     if (this.sessions.size > this.limits.sessions) {
-      this.expire(this.order.first as Session);
+      this.expire(this.nextToGo("sessions", level));
     }
     return session.id;
   }
@@ -72,6 +70,7 @@ export class SessionTable {
     if (session !== this.order.last) {
       this.order.remove(session);
       this.order.append(session);
+      this.shares.use(session);
     }
     return session;
   }
@@ -107,15 +106,19 @@ export class SessionTable {
     return session.stateOf(seq) === REPLY_STATE.none ? "execute" : "repeat";
   }
 
-  /** Keeps the reply of a request that `admit` let execute. Sessions used least recently go when there are too many replies in all. */
-  keep(session: Session, seq: number, reply: KeptReply): void {
+  /** Keeps the reply of a request that `admit` let execute. Other sessions are evicted when there are too many replies in all. */
+  keep(session: Session, seq: number, reply: KeptReply, level: number): void {
     const room = this.limits.replyBytes - this.sum.bytes;
     const kept =
       reply.bytes !== undefined && reply.bytes.length > room ? { ...reply, state: REPLY_STATE.dropped, bytes: undefined } : reply;
     session.keep(seq, kept);
     this.addReply(session, seq, 1);
-    while (this.replies > this.limits.replies && this.order.first !== session) {
-      this.expire(this.order.first as Session);
+    while (this.replies > this.limits.replies) {
+      const evicted = this.nextToGo("replies", level);
+      if (evicted === session) {
+        return;
+      }
+      this.expire(evicted);
     }
   }
 
@@ -173,7 +176,13 @@ export class SessionTable {
     }
   }
 
+  /** The session that is evicted when `resource` runs out. */
+  private nextToGo(resource: Resource, level: number): Session {
+    return rulesOf(level).sharesSessions ? this.shares.oldestOfLargest(resource) : (this.order.first as Session);
+  }
+
   private insert(session: Session): void {
+    this.shares.add(session);
     this.sessions.set(session.id, session);
     this.order.append(session);
     this.addHead(session, 1);
@@ -188,6 +197,7 @@ export class SessionTable {
       }
     }
     this.order.remove(session);
+    this.shares.remove(session);
     this.sessions.delete(session.id);
     session.isExpired = true;
   }
@@ -222,6 +232,7 @@ export class SessionTable {
     session.hashReply(this.hasher, seq);
     this.addItem(sign, session.bytesKeptFor(seq));
     this.replies += sign;
+    this.shares.countReply(session, sign);
   }
 
   private addItem(sign: 1 | -1, bytes: number): void {

@@ -2,14 +2,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES } from "../../base/bytes.js";
+import { stampOf } from "../auth/rights.js";
 import type { KvStore } from "../kv-store.js";
 import { SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../limits.js";
 import { sessionId } from "../model.js";
 import type { Command } from "../operations/command.js";
 import type { Reply } from "../operations/reply.js";
 import { Store } from "../store.js";
-import { bytes, chunksOf, DEAF, payloadOf, type Request, restoreFrom, run, runIn } from "../testing/kit.js";
-import { SESSION_LIMITS } from "./session-table.js";
+import { bytes, chunksOf, DEAF, payloadOf, Recorder, type Request, restoreFrom, run, runIn } from "../testing/kit.js";
+import { idOf, manage, settingUp, signedPayload } from "../testing/users.js";
+import { SESSION_LIMITS, type SessionLimits } from "./session-table.js";
 
 const command = (key: string): Command => ({ kind: "put", key: bytes(key), value: bytes("v") });
 
@@ -80,6 +82,17 @@ test("both copies of a request in one batch apply once, and in another order of 
     [2, 4],
     [1, 3],
   ]);
+});
+
+test("a client that keeps within its open numbers is not refused, however many of its requests share a batch", () => {
+  const store = Store.empty();
+  const session = register(store);
+  const request = (_: unknown, seq: number): Request => ({ session, seq, firstUnacked: seq, command: command("k") });
+  const kinds = new Set<string>();
+  store.applyBatch(store.appliedSlot + 1, payloadOf(Array.from({ length: SESSION_OUTSTANDING_MAX + 1 }, request)), {
+    onReply: (_session, _seq, reply) => kinds.add(kindOf(reply)),
+  });
+  assert.deepEqual([...kinds], ["put"]);
 });
 
 test("an acknowledged number is stale, one too far ahead is refused, and neither leaves a trace", () => {
@@ -170,6 +183,86 @@ test("too many kept replies: sessions used least recently go, never the one at w
   }
   assert.equal(kindOf(ask(store, a, 0)), "session-expired");
   assert.equal(kindOf(ask(store, b, 0)), "put");
+});
+
+/** A store with the users bob and eve, who have no rights, and their requests at `level`. */
+function sharedBy(limits: SessionLimits, level: number) {
+  let store: KvStore = Store.empty(limits);
+  for (const change of settingUp({ bob: [], eve: [] })) {
+    manage(store, change);
+  }
+  const apply = (name: string, request: Request): Reply | undefined => {
+    const [caller, recorder] = [idOf(store, name), new Recorder()];
+    store.applyBatch(
+      store.appliedSlot + 1,
+      signedPayload({ caller, passwordStamp: stampOf(store.auth, caller) }, request),
+      recorder,
+      level,
+    );
+    return recorder.heard[0]?.reply;
+  };
+  return {
+    register(name: string): number {
+      const reply = apply(name, {
+        session: 0,
+        seq: 1,
+        firstUnacked: 0,
+        command: { kind: "registerSession", nonce: 1n, secret: bytes("a secret") },
+      });
+      assert.ok(reply?.kind === "registered");
+      return reply.session;
+    },
+    /** Also a refusal is kept as a reply. */
+    isAlive(name: string, session: number, seq = 0): boolean {
+      const reply = apply(name, { session, seq, firstUnacked: 0, command: command("k") });
+      return reply !== undefined && kindOf(reply) !== "session-expired";
+    },
+    restart(): void {
+      store = restoreFrom(chunksOf(store.openReadView()), 1e9, limits);
+    },
+  };
+}
+
+for (const [level, isSpared] of [
+  [10, false],
+  [11, true],
+] as const) {
+  const whose = isSpared ? "its own" : "those of others";
+
+  test(`at level ${level}, a user who fills the table with sessions evicts ${whose}`, () => {
+    const table = sharedBy({ ...SESSION_LIMITS, sessions: 6 }, level);
+    const bobs = [table.register("bob"), table.register("bob")];
+    const eves = Array.from({ length: 4 }, () => table.register("eve"));
+    table.restart();
+    table.isAlive("eve", eves[0] ?? 0);
+    eves.push(table.register("eve"), table.register("eve"));
+    assert.deepEqual(
+      [...bobs.map((id) => table.isAlive("bob", id)), ...eves.map((id) => table.isAlive("eve", id))],
+      [isSpared, isSpared, true, !isSpared, !isSpared, true, true, true],
+    );
+  });
+
+  test(`at level ${level}, a user who fills the table with replies evicts ${whose}`, () => {
+    const table = sharedBy({ ...SESSION_LIMITS, replies: 10 }, level);
+    const bobs = table.register("bob");
+    table.isAlive("bob", bobs);
+    for (let count = 0; count < 5; count++) {
+      const eves = table.register("eve");
+      assert.ok([0, 1, 2, 3].every((seq) => table.isAlive("eve", eves, seq)));
+      table.restart();
+    }
+    assert.equal(table.isAlive("bob", bobs), isSpared);
+  });
+}
+
+test("at level 11, a user gets its half of a table that another has filled", () => {
+  const table = sharedBy({ ...SESSION_LIMITS, sessions: 6 }, 11);
+  const eves = Array.from({ length: 6 }, () => table.register("eve"));
+  const bobs = Array.from({ length: 5 }, () => table.register("bob"));
+  assert.deepEqual(
+    [eves.filter((id) => table.isAlive("eve", id)), bobs.filter((id) => table.isAlive("bob", id))],
+    [eves.slice(3), bobs.slice(2)],
+  );
 });
 
 test("a reply too large to keep: a repeat is told so, and is not executed", () => {

@@ -4,6 +4,7 @@
  * All of it is replicated state: which session expires and which reply is kept depends on the log alone.
  */
 import { assert } from "../../base/assert.js";
+import type { Chain } from "../../base/chain.js";
 import { type Caller, NOBODY } from "../auth/model.js";
 import type { SessionId } from "../model.js";
 import { HASH_SEED, type ItemHasher } from "../versions/state-hash.js";
@@ -26,6 +27,10 @@ export const REPLY_STATE = {
 
 /** One kept reply. `bytes` is there exactly for REPLY_STATE.bytes. */
 export type KeptReply = { state: number; revision: number; detail: number; bytes: Uint8Array | undefined };
+
+/** What one owner holds of the table. `order` is that of last use. */
+export type Share = { sessions: number; replies: number; readonly order: Chain<Place> };
+export type Place = { readonly session: Session; readonly share: Share; before: Place | undefined; after: Place | undefined };
 
 const RING_MIN = 8;
 /** A ring above this is given up once it is empty. */
@@ -50,6 +55,8 @@ export class Session {
   /** Neighbours in the order of last use. */
   before: Session | undefined;
   after: Session | undefined;
+  /** Its place among the sessions of its owner, while it is in a table. */
+  place: Place | undefined;
   /** Request `seq` is at `seq % states.length`, a power of two. */
   private states = new Uint8Array(RING_MIN);
   private revisions = new Float64Array(RING_MIN);

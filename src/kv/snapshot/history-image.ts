@@ -1,11 +1,12 @@
 /** See `HistoryImage`. The first walk sorts the leases, and the versions that are older than the history: eight bytes for each. */
+import { SLICE_UNITS } from "../../base/slices.js";
 import type { Auth } from "../auth/auth-table.js";
 import { listUsers } from "../auth/listing.js";
 import { IndexCursor } from "../index/index-cursor.js";
 import { type RowOrder, SortedRows } from "../index/sorted-rows.js";
-import type { HistoryImage } from "../kv-store.js";
+import type { HistoryImage, PortableLease } from "../kv-store.js";
+import { LEASE_TIMING, secondsPassed } from "../leases/beats.js";
 import type { Lease, LeaseImage } from "../leases/lease-table.js";
-import { SLICE_UNITS } from "../limits.js";
 import { FIRST_KEY, OPEN_END, type Pair, revision } from "../model.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
@@ -36,10 +37,13 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth): HistoryImage {
         yield mvcc.lentPairOf(log.at(position));
       }
     },
-    *leases(): Paced<Lease> {
+    *leases(): Paced<PortableLease> {
       leaseOrder ??= yield* sorted(gather(leaseImage, leases), (a, b) => (idOf(a) < idOf(b) ? -1 : 1));
       for (const at of leaseOrder) {
-        yield leases[at];
+        const lease = leases[at] as Lease;
+        const { id, ttlSeconds } = lease;
+        const age = ttlSeconds < LEASE_TIMING.longSeconds ? 0 : leaseImage.ageOf(lease);
+        yield { id, ttlSeconds, secondsPassed: secondsPassed(age, LEASE_TIMING) };
       }
     },
     close(): void {

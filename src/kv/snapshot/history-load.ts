@@ -5,11 +5,12 @@
 import { AuthTable } from "../auth/auth-table.js";
 import { IndexCursor } from "../index/index-cursor.js";
 import type { KvStore } from "../kv-store.js";
+import { LEASE_TIMING } from "../leases/beats.js";
 import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Pair } from "../model.js";
 import { Quota } from "../operations/quota.js";
 import { SESSION_LIMITS, SessionTable } from "../sessions/session-table.js";
 import { Mvcc } from "../versions/mvcc.js";
-import { NO_BYTES, NO_ROW } from "../versions/versions.js";
+import { NO_BYTES, NO_ROW, type Row } from "../versions/versions.js";
 import type { RestoredState } from "./snapshot-restore.js";
 
 /** The slot that a loaded store has applied. Slot 0 is that of the empty store. */
@@ -30,9 +31,32 @@ export class HistoryLoad {
     return this.mvcc.memoryBytes;
   }
 
-  /** Each lease once, before the versions. */
-  addLease(id: LeaseId, ttlSeconds: number): void {
-    this.mvcc.leases.grant(id, ttlSeconds, LOADED_SLOT);
+  /**
+   * Before the versions, or after `addLeasesOfKeys`. A lease that was added already stays as it is.
+   * A long one keeps its age, as if it had been granted that many beats before the first.
+   */
+  addLease(id: LeaseId, ttlSeconds: number, secondsPassed = 0): void {
+    const { leases } = this.mvcc;
+    const beats = ttlSeconds < LEASE_TIMING.longSeconds ? 0 : Math.floor(secondsPassed / LEASE_TIMING.beatSeconds);
+    if (leases.get(id) === undefined) {
+      leases.grant(id, ttlSeconds, LOADED_SLOT, 0 - beats);
+      if (beats > 0) {
+        leases.beat(1);
+      }
+    }
+  }
+
+  /** After the versions and before any other lease: adds those of `ttlsSeconds` that have a key. */
+  addLeasesOfKeys(ttlsSeconds: ReadonlyMap<LeaseId, number>): void {
+    const { versions, leases } = this.mvcc;
+    for (const row of this.newestRows()) {
+      const id = versions.leaseOf(row) as LeaseId;
+      const ttlSeconds = ttlsSeconds.get(id);
+      if (ttlSeconds !== undefined) {
+        this.addLease(id, ttlSeconds);
+        leases.attach(row);
+      }
+    }
   }
 
   /** In the order in which they were written. A deletion has only its key and `modRevision`. */
@@ -71,11 +95,9 @@ export class HistoryLoad {
 
   /** A key must not name a lease that is gone: if that id is granted again, only the servers that load a later snapshot would attach it. */
   private freeOrphans(): number {
-    const { versions, index, leases, retained } = this.mvcc;
-    const cursor = new IndexCursor(index, FIRST_KEY, OPEN_END);
+    const { versions, leases, retained } = this.mvcc;
     let orphans = 0;
-    cursor.resume();
-    for (let row = cursor.next(); row !== NO_ROW; row = cursor.next()) {
+    for (const row of this.newestRows()) {
       if (versions.leaseOf(row) !== NO_LEASE && leases.ofRow(row) === undefined) {
         retained.subtract(versions.hashHighOf(row), versions.hashLowOf(row), versions.weightOf(row));
         versions.clearLease(row);
@@ -84,5 +106,13 @@ export class HistoryLoad {
       }
     }
     return orphans;
+  }
+
+  private *newestRows(): Generator<Row, void> {
+    const cursor = new IndexCursor(this.mvcc.index, FIRST_KEY, OPEN_END);
+    cursor.resume();
+    for (let row = cursor.next(); row !== NO_ROW; row = cursor.next()) {
+      yield row;
+    }
   }
 }

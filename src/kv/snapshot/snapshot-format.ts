@@ -9,7 +9,7 @@
 /** First field of the header record. */
 export const SNAPSHOT_MAGIC = "synod-kv";
 /** Raise it with any change of layout; a reader refuses what is newer than itself, and reads what is older. */
-export const SNAPSHOT_VERSION = 6;
+export const SNAPSHOT_VERSION = 7;
 /** The first version in which sessions have secrets. */
 export const SECRETS_VERSION = 2;
 /** The first version with leases. */
@@ -20,6 +20,8 @@ export const LIVE_QUOTA_VERSION = 4;
 export const USERS_VERSION = 5;
 /** The first version with alarms. It is written only while one is raised. */
 export const ALARMS_VERSION = 6;
+/** The first version with beats and the ages of leases. It is written only once there was a beat. */
+export const BEATS_VERSION = 7;
 
 /** First byte of a chunk. */
 export const CHUNK_KIND = {

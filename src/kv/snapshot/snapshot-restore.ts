@@ -19,6 +19,7 @@ import { Mvcc } from "../versions/mvcc.js";
 import { NO_BYTES, NO_ROW, type Row } from "../versions/versions.js";
 import {
   ALARMS_VERSION,
+  BEATS_VERSION,
   CHUNK_KIND,
   LEASES_VERSION,
   LIVE_QUOTA_VERSION,
@@ -51,6 +52,7 @@ type Header = {
   readonly wantedBytes: number;
   readonly auth: Pick<AuthTable, "isEnabled" | "revision" | "nextUser"> | undefined;
   readonly alarms: readonly bigint[];
+  readonly beats: number;
 };
 
 /** The state that a finished restore passes to the new store. */
@@ -92,6 +94,7 @@ function readHeader(reader: ByteReader): Header {
     wantedBytes: version < LIVE_QUOTA_VERSION ? 0 : reader.varint(),
     auth: version < USERS_VERSION ? undefined : { isEnabled: reader.boolean(), revision: reader.varint(), nextUser: reader.varint() },
     alarms: version < ALARMS_VERSION ? [] : Array.from({ length: reader.u8() }, () => reader.big64()),
+    beats: version < BEATS_VERSION ? 0 : reader.varint(),
   };
 }
 
@@ -240,6 +243,7 @@ export class SnapshotRestore implements Restore {
     this.mvcc.compactedRevision = header.compactedRevision;
     this.mvcc.leases.takeOvers = header.takeOvers;
     this.mvcc.leases.office = header.office;
+    this.mvcc.leases.beats = header.beats;
     this.sessions.nextId = header.nextSession;
     Object.assign(this.auth, header.auth);
   }
@@ -247,7 +251,7 @@ export class SnapshotRestore implements Restore {
   private readSession(reader: ByteReader): number {
     const id = sessionId(reader.varint());
     const secret = this.hasSecrets ? readSecret(reader) : EMPTY_BYTES;
-    const session = new Session(id, secret, this.header?.auth === undefined ? NOBODY : (reader.u32() as Caller));
+    const session = new Session(id, secret, this.auth.isUnused ? NOBODY : (reader.u32() as Caller)); // users come before sessions
     session.lastSlot = reader.varint();
     session.prunedTo = reader.varint();
     session.executedEnd = session.prunedTo;
@@ -275,7 +279,8 @@ export class SnapshotRestore implements Restore {
     if (this.mvcc.leases.get(id) !== undefined || this.versions > 0) {
       throw new MalformedBytes(`lease ${id} twice, or behind versions`);
     }
-    this.mvcc.leases.grant(id, reader.varint(), reader.varint());
+    const { leases } = this.mvcc;
+    leases.grant(id, reader.varint(), reader.varint(), leases.beats > 0 ? leases.beats - reader.varint() : 0);
     return 0.5;
   }
 

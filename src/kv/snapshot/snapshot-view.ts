@@ -2,9 +2,11 @@
  * A read view of the whole state: the snapshot of the moment at which it was opened, streamed while writes go on. Versions are
  * never changed, so holding back reclamation keeps them; sessions are copied before they change. Never changes the state.
  */
+
 import { assert } from "../../base/assert.js";
 import { ByteWriter } from "../../base/bytes.js";
 import type { Hash64 } from "../../base/hash64.js";
+import { LEVEL_MAX, lowestLevel } from "../../base/levels.js";
 import type { AuthTable } from "../auth/auth-table.js";
 import { type AuthItem, writeItem } from "../auth/codec.js";
 import { IndexCursor } from "../index/index-cursor.js";
@@ -20,6 +22,7 @@ import type { Mvcc } from "../versions/mvcc.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
 import {
   ALARMS_VERSION,
+  BEATS_VERSION,
   CHUNK_KIND,
   EVENTS_PER_RECORD,
   RECORD_TAG,
@@ -36,6 +39,7 @@ export type ViewSource = {
   readonly slot: number;
   readonly quota: Quota;
   readonly auth: AuthTable;
+  readonly withBeats: boolean;
   readonly stateHash: Hash64;
 };
 
@@ -73,7 +77,9 @@ export class SnapshotView implements ReadView {
   private readonly eventEnd: number;
   private readonly image: SessionImage;
   private readonly leases: LeaseImage;
+  readonly levelMin: number;
   private readonly hasUsers: boolean;
+  private readonly hasBeats: boolean;
   private readonly authItems: Iterable<AuthItem>;
   private readonly budget: Budget = { left: 0 };
   private readonly chunks: Chunks;
@@ -94,6 +100,12 @@ export class SnapshotView implements ReadView {
     this.image = sessions.openImage();
     this.leases = mvcc.leases.openImage();
     this.hasUsers = !source.auth.isUnused;
+    const hasAlarms = source.quota.alarms.length > 0;
+    this.hasBeats = source.withBeats && this.leases.beats > 0;
+    const { hasUsers, hasBeats } = this;
+    this.levelMin =
+      lowestLevel((rules) => (rules.hasUsers || !hasUsers) && (rules.hasAlarms || !hasAlarms) && (rules.hasBeats || !hasBeats)) ??
+      LEVEL_MAX;
     this.authItems = source.auth.items();
     mvcc.holds++;
     this.writer.u8(CHUNK_KIND.records);
@@ -131,7 +143,8 @@ export class SnapshotView implements ReadView {
 
   private writeHeader(): void {
     const { mvcc, sessions, slot, quota, auth, stateHash } = this.source;
-    const version = quota.alarms.length > 0 ? ALARMS_VERSION : this.hasUsers ? USERS_VERSION : USERS_VERSION - 1;
+    const usual = this.hasUsers ? USERS_VERSION : USERS_VERSION - 1;
+    const version = this.hasBeats ? BEATS_VERSION : quota.alarms.length > 0 ? ALARMS_VERSION : usual;
     this.writer.u8(RECORD_TAG.header).text(SNAPSHOT_MAGIC).varint(version);
     this.writer.varint(slot).varint(mvcc.visibleRevision).varint(mvcc.compactedRevision);
     this.writer.varint(quota.bytes).varint(sessions.nextId);
@@ -147,6 +160,9 @@ export class SnapshotView implements ReadView {
       for (const member of quota.alarms) {
         this.writer.big64(member);
       }
+    }
+    if (version >= BEATS_VERSION) {
+      this.writer.varint(this.leases.beats);
     }
   }
 
@@ -296,6 +312,9 @@ export class SnapshotView implements ReadView {
       if (lease !== undefined) {
         yield* this.makeRoom(VERSION_FIELDS_BYTES);
         this.writer.u8(RECORD_TAG.lease).big64(lease.id).varint(lease.ttlSeconds).varint(lease.grantSlot);
+        if (this.hasBeats) {
+          this.writer.varint(this.leases.ageOf(lease));
+        }
       }
       this.budget.left -= 0.2;
       if (this.budget.left <= 0) {

@@ -104,11 +104,6 @@ export class Versions {
     return this.words.length * CHUNK_BYTES + this.slab.memoryBytes;
   }
 
-  /** One above the highest row ever used. */
-  get rowEnd(): Row {
-    return this.nextRow;
-  }
-
   /** Stores the version in `draft` and returns its row. */
   add(): Row {
     const { draft } = this;

@@ -1,7 +1,7 @@
 /** Status answers of servers, for tests: all is well unless a test says otherwise. */
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { StatusResponseSchema } from "../../gen/admin_pb.js";
-import type { ServerRow } from "../gather.js";
+import type { Refusal, ServerRow } from "../gather.js";
 
 export type Init = MessageInitShape<typeof StatusResponseSchema>;
 
@@ -44,4 +44,8 @@ export function row(id: number, changes: Init = {}): ServerRow {
 
 export function silent(id: number): ServerRow {
   return { endpoint: `10.0.0.${id}:8000`, paxosAddress: paxos(id), replicaId: id, status: undefined, error: "no connection" };
+}
+
+export function refusing(id: number, refusal: Refusal = "refuses us"): ServerRow {
+  return { ...silent(id), status: undefined, error: "another secret", refusal };
 }

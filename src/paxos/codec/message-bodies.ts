@@ -4,8 +4,9 @@
  */
 import { assert } from "../../base/assert.js";
 import { type ByteReader, type ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
+import { ORIGIN_LEVEL } from "../../base/levels.js";
 import { BATCH_PAYLOAD_MAX } from "../terms/batch.js";
-import { MEMBERS_MAX, ORIGIN_LEVEL, readOrigin, readReplicaId } from "../terms/configuration.js";
+import { MEMBERS_MAX, readOrigin, readReplicaId } from "../terms/configuration.js";
 import { type Address, BOOTS_END, type ReplicaId, type Slot } from "../terms/ids.js";
 import { readLabel, writeLabel } from "../terms/label.js";
 import type {
@@ -116,14 +117,17 @@ export function readReminder(reader: ByteReader): Reminder {
   };
 }
 
+/** Ping and Pong each have a field that is sent as 0 and never used. */
+const RESERVED = 0;
+
 export function writePing(writer: ByteWriter, ping: Ping): void {
   writer.varint(ping.seq).boolean(ping.coordinator !== null);
   if (ping.coordinator !== null) {
     writeInform(writer, ping.coordinator.inform);
-    const { wantGrant, hardMs, settling } = ping.coordinator;
+    const { wantGrant, settling } = ping.coordinator;
     writer
       .boolean(wantGrant)
-      .varint(hardMs)
+      .varint(RESERVED)
       .boolean(settling !== null);
     if (settling !== null) {
       writer.varint(settling);
@@ -142,16 +146,16 @@ export function writePing(writer: ByteWriter, ping: Ping): void {
   writeHears(writer, ping.hears);
 }
 
+function readCoordinatorPart(reader: ByteReader): Ping["coordinator"] {
+  const inform = readInform(reader);
+  const wantGrant = reader.boolean();
+  reader.varint(); // RESERVED
+  return { inform, wantGrant, settling: reader.boolean() ? readSlot(reader) : null };
+}
+
 export function readPing(reader: ByteReader): Ping {
   const seq = reader.varint();
-  const coordinator = reader.boolean()
-    ? {
-        inform: readInform(reader),
-        wantGrant: reader.boolean(),
-        hardMs: reader.varint(),
-        settling: reader.boolean() ? readSlot(reader) : null,
-      }
-    : null;
+  const coordinator = reader.boolean() ? readCoordinatorPart(reader) : null;
   const preVote = reader.boolean();
   const decided = readSlot(reader);
   const checkpoint = reader.boolean() ? { slot: readSlot(reader), chain: readHash(reader), stateHash: readHash(reader) } : null;
@@ -164,7 +168,7 @@ export function writePong(writer: ByteWriter, pong: Pong): void {
   writeBallot(writer, pong.promised);
   writer.boolean(pong.okFor);
   writeOptionalBallot(writer, pong.granting);
-  writer.varint(pong.hardMs).varint(pong.decided);
+  writer.varint(RESERVED).varint(pong.decided);
   writeHears(writer, pong.hears);
   writer
     .varint(pong.highestRound)
@@ -183,14 +187,14 @@ export function readPong(reader: ByteReader): Pong {
   const promised = readBallot(reader);
   const okFor = reader.boolean();
   const granting = readOptionalBallot(reader);
-  const hardMs = reader.varint();
+  reader.varint(); // RESERVED
   const decided = readSlot(reader);
   const hears = readHears(reader);
   const highestRound = reader.varint();
   const disk = readDiskState(reader);
   const isEager = reader.boolean();
   const compared = reader.boolean() ? { slot: readSlot(reader), chain: readHash(reader) } : null;
-  return { kind: "pong", seq, ballot, promised, okFor, granting, hardMs, decided, hears, highestRound, disk, isEager, compared };
+  return { kind: "pong", seq, ballot, promised, okFor, granting, decided, hears, highestRound, disk, isEager, compared };
 }
 
 function readDiskState(reader: ByteReader): DiskState {

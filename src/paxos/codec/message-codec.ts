@@ -8,7 +8,7 @@ import { ByteReader, ByteWriter, concatBytes, MalformedBytes } from "../../base/
 import { LEVEL_MIN } from "../../base/levels.js";
 import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.js";
 import { EPOCHS_END } from "../terms/ids.js";
-import { type Header, type Message, PEER_VERSION } from "../terms/message.js";
+import { type Header, type Message, PEER_VERSION, PRIORITY_MAX } from "../terms/message.js";
 import { readChange, readChangeReply, readJoinReply, writeChange, writeChangeReply, writeJoinReply } from "./membership-bodies.js";
 import {
   FORWARD_BYTES_MAX,
@@ -87,6 +87,7 @@ export const MESSAGE_KIND = {
   pin: 31,
   pinAck: 32,
   supportedRead: 33,
+  priority: 34,
 } as const satisfies Record<Message["kind"], number>;
 
 /** Largest snapshot chunk, in bytes. */
@@ -242,6 +243,9 @@ type OtherMessage = Exclude<
 
 function writeOther(writer: ByteWriter, message: OtherMessage): void {
   switch (message.kind) {
+    case "priority":
+      writer.varint(message.boot).varint(message.priority).boolean(message.isPaused);
+      return;
     case "catchUp":
       writer.varint(message.from).varint(message.maxBytes);
       return;
@@ -345,6 +349,13 @@ function readMessage(reader: ByteReader, kind: number, peerVersion: number): Mes
       return { kind: "pin", level: readLevel(reader) };
     case MESSAGE_KIND.pinAck:
       return { kind: "pinAck", level: readLevel(reader) };
+    case MESSAGE_KIND.priority:
+      return {
+        kind: "priority",
+        boot: reader.varint(),
+        priority: reader.below(PRIORITY_MAX + 1, "a priority"),
+        isPaused: reader.boolean(),
+      };
     case MESSAGE_KIND.settleAck:
       return { kind: "settleAck", epoch: reader.below(EPOCHS_END, "an epoch"), slot: readSlot(reader) };
     default:

@@ -29,6 +29,7 @@ import {
   createHistory,
   type History,
   InvariantViolation,
+  noteStart,
 } from "./cluster.js";
 
 const where = (n: number) => address(`n${n}:1`);
@@ -294,4 +295,17 @@ test("39: no Prepare leaves before all listed servers hold Genesis", () => {
   made.founded.delete(where(3));
   const prepare = { kind: "prepare", ballot: b1, from: slot(1), handoverOf: null } as const;
   violates(39, () => checkPledge(made, pledge(1, prepare), { boot: 1, synced: synced(b1) }));
+});
+
+test("39: a founder on another disk is not waited for, if a majority holds Genesis", () => {
+  const made = history();
+  const prepare = pledge(1, { kind: "prepare", ballot: b1, from: slot(1), handoverOf: null });
+  const replace = (replica: number): void => {
+    made.founded.delete(where(replica));
+    noteStart(made, where(replica), diskId("f".repeat(32)));
+  };
+  replace(3);
+  checkPledge(made, prepare, { boot: 1, synced: synced(b1) });
+  replace(2);
+  violates(39, () => checkPledge(made, prepare, { boot: 1, synced: synced(b1) }));
 });

@@ -9,7 +9,7 @@ import { BALLOT_ZERO, type Ballot, compareBallots, formatBallot } from "../terms
 import { type Batch, NOOP_BATCH } from "../terms/batch.js";
 import type { Configuration } from "../terms/configuration.js";
 import type { Effect, PledgeSend } from "../terms/effect.js";
-import type { Address, ReplicaId, Slot } from "../terms/ids.js";
+import type { Address, DiskId, ReplicaId, Slot } from "../terms/ids.js";
 import type { PromiseEntry, PromiseReply, SnapshotMeta } from "../terms/message.js";
 import type { Durable, WalRecord } from "../terms/record.js";
 import { configurationFault, diskOf, type Fault, isQuorumOf, isSameConfiguration, settledFault } from "./configuration.js";
@@ -55,6 +55,8 @@ export type History = {
   readonly obligations: Map<string, Hash64>;
   /** Addresses that ever held Genesis durably. */
   readonly founded: Set<Address>;
+  /** The disks that each address was ever started on. */
+  readonly disks: Map<Address, Set<DiskId>>;
   /** Batches of which a replica said that it never proposed them. */
   readonly refused: Set<Hash64>;
 };
@@ -74,6 +76,7 @@ export function createHistory(): History {
     pledged: new Map(),
     obligations: new Map(),
     founded: new Set(),
+    disks: new Map(),
     refused: new Set(),
   };
 }
@@ -104,6 +107,11 @@ export function noteRestoredFounding(history: History, restored: Batch, genesis:
     addDecided(history, genesis);
     takeEffect(history, history.decided.length + 1, genesis.configuration);
   }
+}
+
+/** The server at `address` starts on `disk`. */
+export function noteStart({ disks }: History, address: Address, disk: DiskId): void {
+  disks.set(address, (disks.get(address) ?? new Set<DiskId>()).add(disk));
 }
 
 /** The last slot that any replica ever decided. */
@@ -234,8 +242,11 @@ function checkPrepare(history: History, ballot: Ballot, use: BallotUse): void {
     () => `ballot ${key} is used in life ${held?.boot}, and again in life ${use.boot}`,
   );
   history.ballots.set(key, use);
-  for (const listed of history.configurations[0]?.configuration.roster ?? []) {
-    demand(history.founded.has(listed.address), 39, () => `prepare ${key} leaves before ${listed.address} holds Genesis`);
+  const founders = history.configurations[0]?.configuration.roster ?? [];
+  const lacking = founders.filter(({ address }) => !history.founded.has(address));
+  for (const { address, diskId } of lacking) {
+    const isReplaced = [...(history.disks.get(address) ?? [])].some((disk) => disk !== diskId);
+    demand(isReplaced && 2 * lacking.length < founders.length, 39, () => `prepare ${key} leaves before ${address} holds Genesis`);
   }
 }
 

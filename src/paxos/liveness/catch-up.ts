@@ -277,6 +277,8 @@ export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { 
       loading: false,
       stalled: false,
       isAskedAnew: false,
+      begunAt: state.now,
+      chunkAt: state.now,
       at: state.now,
       wait: micros(ASK_TIMEOUT_MS),
     };
@@ -342,11 +344,11 @@ function retryReceiving(state: ReplicaState, out: Outbox): void {
 }
 
 /**
- * Whether the source was asked again and still owes the first chunk, so that nothing is lost by leaving it. One that has failed before gets
- * the longest wait, because every source may be that slow.
+ * Whether the source was asked again, and has owed a chunk for longer than all earlier chunks took: leaving it then loses less than waiting
+ * has. One that has failed before gets the longest wait, because every source may be that slow.
  */
-function isWorthLeaving({ catchUp }: ReplicaState, { next, wait, source }: Receiving): boolean {
-  return next === 0 && wait >= micros(OFFER_AGAIN_MS) && !catchUp.failed.includes(source);
+function isWorthLeaving({ catchUp, now }: ReplicaState, { begunAt, chunkAt, wait, source }: Receiving): boolean {
+  return now - chunkAt > chunkAt - begunAt && wait >= micros(OFFER_AGAIN_MS) && !catchUp.failed.includes(source);
 }
 
 export function onSnapshotRequest(state: ReplicaState, out: Outbox, peer: Peer, { index, chunk }: SnapshotRequest): void {
@@ -373,6 +375,7 @@ export function onSnapshotChunk(state: ReplicaState, out: Outbox, { index, chunk
   receiving.next++;
   receiving.stalled = false;
   receiving.isAskedAnew = false;
+  receiving.chunkAt = state.now;
   receiving.at = state.now;
   receiving.wait = Math.max(Math.floor(receiving.wait / 2), micros(ASK_TIMEOUT_MS));
   out.push({ kind: "storeChunk", index, chunk, bytes });

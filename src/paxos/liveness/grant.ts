@@ -1,20 +1,23 @@
 /**
  * A grant is an acceptor's commitment to refuse other candidates for a while, so that a working coordinator is not deposed (PROTOCOL §2.2).
- * Grants are soft: safety never depends on them. Only a Propose or Ping of an active coordinator creates or renews one (invariant 38).
+ * Safety never depends on grants. Only a Propose or Ping of an active coordinator creates or renews one (invariant 38).
  */
 import { assert } from "../../base/assert.js";
 import { nextInt } from "../../base/prng.js";
 import { currentConfiguration } from "../safety/log.js";
 import { patienceWith } from "../safety/patience.js";
-import { peerOf, sameCluster } from "../safety/peers.js";
+import { hasQuorum, isCounted, otherVoters, peerOf, sameCluster } from "../safety/peers.js";
+import { isDiskOk, isLive } from "../safety/suspicion.js";
 import { type Ballot, compareBallots } from "../terms/ballot.js";
-import type { Address, ReplicaId } from "../terms/ids.js";
+import type { Address, Micros, ReplicaId } from "../terms/ids.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 
 /** Bounds of the wait beyond the grant before nominating against a silent coordinator, ms. */
 const SILENT_WAIT_MS = { from: 50, end: 350 } as const;
 /** When the coordinator is gone, the remaining voters spread their first attempts over this span, ms. */
 const RANKED_SPAN_MS = 50;
+/** A grant may always grow to this multiple of grantMs: a busy coordinator is a little late, and its successor would be as busy. */
+const BUSY_FACTOR = 1.5;
 
 /** The grant in force, which may be to this replica itself. */
 export function currentGrant(state: ReplicaState): NonNullable<ReplicaState["grant"]> | null {
@@ -44,9 +47,8 @@ export function renewGrant(state: ReplicaState, ballot: Ballot): void {
   if (held !== null && compareBallots(ballot, held.ballot) < 0) {
     return;
   }
-  const until = state.now + patienceWith(state, peerOf(state, ballot.replica), state.options.grantMs);
-  const hardUntil = held !== null && compareBallots(ballot, held.ballot) === 0 ? held.hardUntil : 0;
-  state.grant = { owner: ballot.replica, ballot, until, hardUntil };
+  const until = state.now + grantTime(state, ballot.replica);
+  state.grant = { owner: ballot.replica, ballot, until };
   if (ballot.replica !== state.durable.replica) {
     const { election } = state;
     election.attempts = 0;
@@ -57,16 +59,36 @@ export function renewGrant(state: ReplicaState, ballot: Ballot): void {
   }
 }
 
-/** The coordinator's process is gone: a soft grant ends at once, and the remaining voters try in turn (PROTOCOL §2.2). */
+/** A grant grows with its owner's delay, but not beyond what the quickest quorum without the owner would need (PROTOCOL §2.4). */
+function grantTime(state: ReplicaState, owner: ReplicaId): Micros {
+  const { grantMs, windowSlots } = state.options;
+  const patience = patienceWith(state, peerOf(state, owner), grantMs);
+  const busy = Math.floor(BUSY_FACTOR * micros(grantMs));
+  if (patience <= busy) {
+    return patience;
+  }
+  const able = otherVoters(state)
+    .filter((peer) => peer.replica !== owner && isCounted(state, peer) && isLive(state, peer))
+    .filter((peer) => peer.disk === "ok" && peer.lag <= windowSlots)
+    .map((peer) => ({ voter: peer.replica, needs: patienceWith(state, peer, grantMs) }));
+  if (isDiskOk(state)) {
+    able.push({ voter: state.durable.replica, needs: busy });
+  }
+  const isEnough = (time: Micros): boolean =>
+    hasQuorum(state, (replica) => able.some(({ voter, needs }) => voter === replica && needs <= time));
+  return Math.max(busy, Math.min(patience, ...able.map(({ needs }) => needs).filter(isEnough)));
+}
+
+/** The coordinator's process is gone: its grant ends at once, and the remaining voters try in turn (PROTOCOL §2.2). */
 export function voidGrantOfGone(state: ReplicaState, peer: Peer): void {
   const { grant, election } = state;
   // A server of another lineage may have the coordinator's id. A late message from before a recovery says nothing about the coordinator.
   if (grant === null || grant.owner !== peer.replica || peer.replica === state.durable.replica || !sameCluster(state, peer)) {
     return;
   }
-  grant.until = Math.min(grant.until, Math.max(state.now, grant.hardUntil));
+  grant.until = Math.min(grant.until, state.now);
   election.coordinatorGone = true;
-  election.waitUntil = Math.max(state.now, grant.hardUntil) + rankedDelay(state, peer.replica);
+  election.waitUntil = state.now + rankedDelay(state, peer.replica);
 }
 
 /** Ends the grant to ourselves when our ballot is retired. */

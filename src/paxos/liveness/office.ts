@@ -3,10 +3,10 @@
  * way when another voter can do better. A wrong guess here costs an election, never agreement.
  */
 import { nextInt } from "../../base/prng.js";
-import { patienceWithBatches } from "../safety/patience.js";
+import { patienceWith, patienceWithBatches } from "../safety/patience.js";
 import { hasQuorum, isCounted, otherVoters, peerOf, quorumWithMe } from "../safety/peers.js";
 import { stepDown } from "../safety/proposer.js";
-import { isDiskOk, isLive, longestDelay, supports, unsyncedFor } from "../safety/suspicion.js";
+import { isDiskOk, isHeard, isLive, longestDelay, supports, unsyncedFor } from "../safety/suspicion.js";
 import { isVoter } from "../terms/configuration.js";
 import type { Micros, ReplicaId } from "../terms/ids.js";
 import type { Outbox } from "../terms/outbox.js";
@@ -23,6 +23,11 @@ const STUCK_MS = 2000;
 
 /** A disk does better than ours only if it is this many times faster, so that equally slow disks do not pass the office around. */
 const FASTER_BY = 4;
+/** A peer's disk counts as slow for this long after it has stalled, ms. */
+const STALL_MEMORY_MS = 30_000;
+
+/** The support of a voter that is still heard lasts this many grants. Under overload its Pongs wait behind batches. */
+const LATE_GRANTS = 3;
 
 /** How long an Inform waits for a Propose or Ping to carry it, ms. Under write load one always comes. */
 const INFORM_PATIENCE_MS = 1;
@@ -94,7 +99,7 @@ export function tickCoordinator(state: ReplicaState, out: Outbox): void {
   if (coordinator === null) {
     return;
   }
-  if (!quorumWithMe(state, (peer) => supports(state, peer))) {
+  if (!quorumWithMe(state, (peer) => supports(state, peer) || isMerelyLate(state, peer))) {
     stepDown(state, out, "no quorum of the voters answers");
   } else if (isStuck(state, coordinator) && abler(state, (peer) => peer.disk !== "stalled") !== undefined) {
     letOthersTry(state);
@@ -107,12 +112,15 @@ export function tickCoordinator(state: ReplicaState, out: Outbox): void {
   }
 }
 
+function isMerelyLate(state: ReplicaState, peer: Peer): boolean {
+  return isHeard(state, peer) && state.now - peer.okSentAt <= LATE_GRANTS * patienceWith(state, peer, state.options.grantMs);
+}
+
 /** Hands over from a stalled disk to faster ones, and from a full disk to any that has room. */
 function relieveDisk(state: ReplicaState, out: Outbox): void {
   if (!isDiskOk(state)) {
     const limit = unsyncedFor(state) / FASTER_BY;
-    const diskTimeOf = (peer: Peer): Micros => Math.max(peer.diskTime, state.now - (peer.owesSince ?? state.now)) - peer.roundTrip;
-    const successor = abler(state, (peer) => peer.disk === "ok" && diskTimeOf(peer) <= limit);
+    const successor = abler(state, (peer) => peer.disk === "ok" && answerTime(state, peer) <= limit);
     if (successor !== undefined) {
       beginHandover(state, out, { successor: successor.address, asked: false });
     }
@@ -121,18 +129,32 @@ function relieveDisk(state: ReplicaState, out: Outbox): void {
   }
 }
 
-/** A voter that hears a quorum of voters that keep up and have fit disks. A voter that does not answer us is taken to be well. */
+/** The longest that the peer has lately taken to accept a batch. Its round trip counts too: an overloaded peer is no better than we are. */
+function answerTime(state: ReplicaState, peer: Peer): Micros {
+  const { now, options } = state;
+  const stall = hasStalledLately(state, peer) ? micros(options.suspectMs) : 0;
+  return Math.max(peer.diskTime, now - (peer.owesSince ?? now), peer.delay, stall);
+}
+
+export function hasStalledLately({ now }: ReplicaState, peer: Peer): boolean {
+  return now - peer.diskStalledAt <= micros(STALL_MEMORY_MS);
+}
+
 function abler(state: ReplicaState, isDiskFit: (peer: Peer) => boolean): Peer | undefined {
+  return otherVoters(state).find((peer) => isAbler(state, peer, isDiskFit));
+}
+
+/** Whether `rival` hears a quorum of voters that keep up and have fit disks. A voter that does not answer us is taken to be well. */
+export function isAbler(state: ReplicaState, rival: Peer, isDiskFit: (peer: Peer) => boolean): boolean {
   const isAble = (peer: Peer): boolean => isCounted(state, peer) && peer.lag <= state.options.windowSlots && isDiskFit(peer);
   const isWell = (voter: ReplicaId): boolean => {
     const peer = peerOf(state, voter);
     return voter === state.durable.replica ? isDiskOk(state) : peer === undefined || !isLive(state, peer) || isAble(peer);
   };
-  return otherVoters(state).find(
-    (peer) =>
-      isLive(state, peer) &&
-      isAble(peer) &&
-      hasQuorum(state, (voter) => voter === peer.replica || (peer.hears.includes(voter) && isWell(voter))),
+  return (
+    isLive(state, rival) &&
+    isAble(rival) &&
+    hasQuorum(state, (voter) => voter === rival.replica || (rival.hears.includes(voter) && isWell(voter)))
   );
 }
 

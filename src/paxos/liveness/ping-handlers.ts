@@ -48,7 +48,6 @@ export function onPing(state: ReplicaState, out: Outbox, peer: Peer, ping: Ping)
       promised: state.durable.promised,
       okFor: compareBallots(state.durable.promised, ballot) <= 0,
       granting: currentGrant(state)?.ballot ?? null,
-      hardMs: 0,
       decided: state.decided,
       hears: heardReplicas(state),
       highestRound: state.highestRound,
@@ -71,6 +70,7 @@ export function onPong(state: ReplicaState, out: Outbox, peer: Peer, pong: Pong)
   if (pong.seq >= peer.pongSeq) {
     peer.pongSeq = pong.seq; // an older Pong would bring stale values
     peer.disk = pong.disk;
+    peer.diskStalledAt = pong.disk === "stalled" ? state.now : peer.diskStalledAt;
     peer.isEager = pong.isEager;
     peer.hears = pong.hears;
     peer.lag = Math.max(0, state.rhythm.decidedBefore - pong.decided);

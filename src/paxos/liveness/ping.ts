@@ -74,7 +74,7 @@ function ping(state: ReplicaState, out: Outbox, peers: readonly Peer[], { preVot
   send(state, out, to, {
     kind: "ping",
     seq,
-    coordinator: coordinator === null ? null : { inform: informPart(state), wantGrant, hardMs: 0, settling: settlingSlot(state) },
+    coordinator: coordinator === null ? null : { inform: informPart(state), wantGrant, settling: settlingSlot(state) },
     preVote,
     decided: state.decided,
     checkpoint: state.checkpoint,
@@ -89,6 +89,13 @@ export function sendInform(state: ReplicaState, out: Outbox): void {
   present(state.coordinator, "only a coordinator informs").informDue = NOT_DUE;
   const to = otherVoters(state).map((peer) => peer.address);
   send(state, out, to, { kind: "inform", inform: informPart(state) });
+}
+
+/** Sends the pending Inform to one peer ahead of the others. */
+export function informOne(state: ReplicaState, out: Outbox, to: Address): void {
+  if (state.coordinator !== null && state.coordinator.informDue !== NOT_DUE) {
+    send(state, out, [to], { kind: "inform", inform: informPart(state) });
+  }
 }
 
 /** Forgets Pings so old that their Pongs no longer matter. */

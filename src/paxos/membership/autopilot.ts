@@ -18,10 +18,10 @@ import { applyChange } from "./change.js";
 import { pumpChanges } from "./change-requests.js";
 import { hasLiveQuorum, isCaughtUp, isUnfit, mayChange } from "./fitness.js";
 import { withLabels } from "./labels.js";
-import { concludeSettling } from "./settling.js";
+import { concludeSettling, newestEntrySlot } from "./settling.js";
 
 /** The wait before a vote is given back doubles with each time it was lost, up to this, ms. */
-const STABLE_MS_MAX = 300_000;
+export const STABLE_MS_MAX = 300_000;
 const STABLE_DOUBLINGS_MAX = 16;
 
 function watchedOf({ membership }: ReplicaState, replica: ReplicaId): Watched {
@@ -141,24 +141,32 @@ function readmitOne(state: ReplicaState, out: Outbox): boolean {
     if (fitSince == null || !entry.electable) {
       continue;
     }
-    if (
-      state.now - fitSince >= stableTime(state, entry) &&
-      change(state, out, { kind: "promote", replica: entry.replica }, `${entry.address} votes`)
-    ) {
+    if (isDueToVote(state, entry, fitSince) && change(state, out, { kind: "promote", replica: entry.replica }, `${entry.address} votes`)) {
       return true;
     }
   }
   return false;
 }
 
+/** Under `majority` a member serves no client until it votes, and cannot lose its vote, so it waits for nothing but its log. */
+function isDueToVote(state: ReplicaState, entry: RosterEntry, fitSince: Micros): boolean {
+  return state.options.quorum === "majority"
+    ? (peerOf(state, entry.replica)?.decided ?? 0) >= Math.max(1, newestEntrySlot(state))
+    : state.now - fitSince >= stableTime(state, entry);
+}
+
 /** How long this observer must keep up before it votes again. */
 function stableTime({ membership, options }: ReplicaState, { replica }: RosterEntry): Micros {
   const times = membership.flaps.get(replica)?.times ?? 1;
-  return micros(Math.min(options.stableMs * 2 ** Math.min(times - 1, STABLE_DOUBLINGS_MAX), Math.max(STABLE_MS_MAX, options.stableMs)));
+  return doubledWait(options.stableMs, times - 1);
+}
+
+export function doubledWait(firstMs: number, doublings: number): Micros {
+  return micros(Math.min(firstMs * 2 ** Math.min(doublings, STABLE_DOUBLINGS_MAX), Math.max(STABLE_MS_MAX, firstMs)));
 }
 
 function change(state: ReplicaState, out: Outbox, wanted: Parameters<typeof applyChange>[1], text: string): boolean {
-  const result = applyChange(currentConfiguration(state), wanted, state.durable.replica, state.options.quorum);
+  const result = applyChange(currentConfiguration(state), wanted, state.durable.replica);
   if (result.kind !== "next" || !hasLiveQuorum(state, result.configuration)) {
     return false;
   }

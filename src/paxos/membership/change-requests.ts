@@ -4,6 +4,7 @@
  * would lose the quorum. Requests are idempotent: a change that is already in effect is reported as done.
  */
 
+import { MOVE_LEVEL } from "../../base/levels.js";
 import { REFUSAL_TEXT_MAX } from "../codec/membership-bodies.js";
 import { followedCoordinator } from "../liveness/grant.js";
 import { currentConfiguration } from "../safety/log.js";
@@ -11,7 +12,7 @@ import { currentLevel, hasIdentity, hasQuorum, lifeOf, peerOf } from "../safety/
 import { propose } from "../safety/proposer.js";
 import { isHeard, isUnresponsive } from "../safety/suspicion.js";
 import { configurationBatch } from "../terms/batch.js";
-import { type Configuration, MOVE_LEVEL, rosterEntry } from "../terms/configuration.js";
+import { type Configuration, rosterEntry } from "../terms/configuration.js";
 import { address, type ReplicaId, SLOT_ZERO, type Slot } from "../terms/ids.js";
 import type { Change, ChangeReply, Join, MembershipChange } from "../terms/message.js";
 import { isNamed, notice, type Outbox, send } from "../terms/outbox.js";
@@ -233,7 +234,7 @@ function take(state: ReplicaState, out: Outbox, request: ChangeRequest): void {
   if (isOutdated(state, request)) {
     return;
   }
-  const result = applyChange(current, request.change, state.durable.replica, state.options.quorum);
+  const result = applyChange(current, request.change, state.durable.replica);
   if (result.kind === "done") {
     answer(state, out, request, { slot: SLOT_ZERO });
     return;

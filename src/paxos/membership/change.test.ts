@@ -45,7 +45,10 @@ function checkStep(before: Configuration, after: Configuration): void {
   assert.equal(after.prevEpoch, before.epoch);
   const gone = before.voters.filter((voter) => !after.voters.includes(voter));
   const come = after.voters.filter((voter) => !before.voters.includes(voter));
-  assert.ok(gone.length + come.length <= 1, "at most one voter differs");
+  const machines = before.roster.filter(({ replica }) => gone.includes(replica) || come.includes(replica)).map(({ address }) => address);
+  assert.ok(come.length <= 1 && new Set(machines).size <= 1, "the votes of one machine differ at most");
+  const votes = after.roster.filter(({ replica }) => after.voters.includes(replica)).map(({ address }) => address);
+  assert.equal(new Set(votes).size, votes.length, "no machine has two votes");
   assert.ok(after.voters.length > 0 && after.voters.includes(after.tieBreak));
   assert.deepEqual(
     [...after.voters],
@@ -64,7 +67,7 @@ function checkStep(before: Configuration, after: Configuration): void {
   assert.equal(new Set(observers).size, observers.length, "at most one observer at an address");
 }
 
-test("a random walk: every step changes one voter at most, and no id is ever given again", () => {
+test("a random walk: every step changes one machine's vote at most, and no id is ever given again", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const prng = seedPrng(seed);
     const disks = { next: 100 };
@@ -170,4 +173,27 @@ test("a change that is already in effect is done", () => {
   const removed = next(genesis(3), { kind: "remove", replica: replicaId(3) });
   assert.equal(applyChange(removed, { kind: "remove", replica: replicaId(3) }, ONE).kind, "done");
   assert.equal(applyChange(removed, { kind: "suspend", replica: replicaId(3) }, ONE).kind, "done");
+});
+
+test("a server that may be a listed one under another spelling is refused by name", () => {
+  const cases = [
+    ["db4:1", "10.0.0.4:1", "refused"],
+    ["10.0.0.4:1", "db4:1", "refused"],
+    ["db4:1", "db4.example.org:1", "refused"],
+    ["[::1]:1", "[0:0:0:0:0:0:0:1]:1", "refused"],
+    ["db4:1", "10.0.0.4:2", "next"],
+    ["db4:1", "db41:1", "next"],
+    ["10.0.0.4:1", "10.0.0.5:1", "next"],
+  ] as const;
+  for (const [[listed, own, kind], electable] of cases.flatMap((one) => [[one, true] as const, [one, false] as const])) {
+    const reserved = next(genesis(1), { kind: "reserve", address: address(listed), electable });
+    const join = (text: string, n: number) => ({ kind: "join", address: address(text), diskId: disk(n), electable: true }) as const;
+    const result = applyChange(reserved, join(own, 3), ONE);
+    // A learner that has not started may be at any host.
+    assert.equal(result.kind, !electable && own.endsWith(":1") ? "refused" : kind, `${listed} ${own}`);
+    assert.ok(result.kind !== "refused" || result.text.includes(listed));
+    next(next(reserved, { kind: "reserve", address: address(own), electable: true }), join(own, 3));
+    // Once the listed server runs, only another form of its IPv6 address can still mean it, unless it is a learner.
+    assert.equal(applyChange(next(reserved, join(listed, 2)), join(own, 3), ONE).kind, own.startsWith("[") || !electable ? kind : "next");
+  }
 });

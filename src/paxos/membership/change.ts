@@ -2,17 +2,9 @@
  * Pure functions that compute the next configuration from a requested change, or the reason to refuse it (PROTOCOL §4.1, §4.2, §4.7).
  * Each change affects the vote of at most one server. Checking that enough voters are alive is left to the coordinator.
  */
+import { isSameAddress, mayBeSameAddress, splitAddress } from "../../base/address.js";
 import { assert } from "../../base/assert.js";
-import {
-  atLevel,
-  type Configuration,
-  isVoter,
-  levelOf,
-  MEMBERS_MAX,
-  type QuorumPolicy,
-  type RosterEntry,
-  rosterEntry,
-} from "../terms/configuration.js";
+import { atLevel, type Configuration, isVoter, levelOf, MEMBERS_MAX, type RosterEntry, rosterEntry } from "../terms/configuration.js";
 import { EPOCHS_END, REPLICA_IDS_END, type ReplicaId, replicaId } from "../terms/ids.js";
 import type { MembershipChange } from "../terms/message.js";
 
@@ -25,19 +17,14 @@ export type ChangeResult =
 const DONE: ChangeResult = { kind: "done" };
 
 /** The configuration after `change`. Its proposer `by` gets the tie-break if it is still a voter. */
-export function applyChange(
-  current: Configuration,
-  change: MembershipChange,
-  by: ReplicaId,
-  policy: QuorumPolicy = "shrinking",
-): ChangeResult {
+export function applyChange(current: Configuration, change: MembershipChange, by: ReplicaId): ChangeResult {
   switch (change.kind) {
     case "reserve":
       return reserve(current, change, by);
     case "join":
       return join(current, change, by);
     case "promote":
-      return promote(current, change.replica, by, policy);
+      return promote(current, change.replica, by);
     case "remove":
       return remove(current, change.replica, by);
     case "suspend":
@@ -73,7 +60,23 @@ function join(
   }
   // A new disk has the standing of the one before it, whatever it asks for: a learner stays a learner.
   const before = current.roster.filter((entry) => entry.address === address);
+  // Under another spelling it would become a further member, and vote although it is meant to be a learner.
+  const alike = current.roster.find((entry) => mayBeAt(entry, address));
+  if (before.length === 0 && alike !== undefined) {
+    return {
+      kind: "refused",
+      text: `Replica ${alike.replica} is listed as ${alike.address}. If that is this server, start it with that spelling. If not, add it first with \`etcdctl member add\`.`,
+    };
+  }
   return add(current, { address, diskId, electable: before.length === 0 ? electable : before.some((entry) => entry.electable) }, by);
+}
+
+/** The harm of a wrong "no" is greatest for a learner, and a server that has not started yet may have any name. */
+function mayBeAt({ address: listed, diskId, electable }: RosterEntry, address: string): boolean {
+  if (diskId === null && !electable) {
+    return splitAddress(listed).port === splitAddress(address).port;
+  }
+  return (diskId === null || !electable ? mayBeSameAddress : isSameAddress)(listed, address);
 }
 
 /** Lists `member` under the next ReplicaId. */
@@ -90,8 +93,8 @@ function add(current: Configuration, member: Omit<RosterEntry, "replica">, by: R
   return next(current, { voters: current.voters, roster: [...kept, entry], nextReplicaId: replicaId(current.nextReplicaId + 1) }, by);
 }
 
-/** Under `majority` the same entry drops the lost disk at that address, so that the number of voters never changes on the way. */
-function promote(current: Configuration, replica: ReplicaId, by: ReplicaId, policy: QuorumPolicy): ChangeResult {
+/** The same entry drops the lost disk at that address. Its vote would count as a server that is down, although every server is ready. */
+function promote(current: Configuration, replica: ReplicaId, by: ReplicaId): ChangeResult {
   const entry = rosterEntry(current, replica);
   if (entry === undefined) {
     return refuseUnknown(current, replica);
@@ -106,10 +109,7 @@ function promote(current: Configuration, replica: ReplicaId, by: ReplicaId, poli
     return { kind: "refused", text: `Replica ${replica} at ${entry.address} lost its disk: a newer replica has its place.` };
   }
   const roster = current.roster
-    .filter(
-      (other) =>
-        other.address !== entry.address || other.replica === replica || (policy === "shrinking" && isVoter(current, other.replica)),
-    )
+    .filter((other) => other.address !== entry.address || other.replica === replica)
     .map((other) => (other.replica === replica ? { ...other, electable: true } : other));
   const voters = [...current.voters, replica].filter((voter) => roster.some((other) => other.replica === voter)).sort((a, b) => a - b);
   return next(current, { voters, roster }, by);

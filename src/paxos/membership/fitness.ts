@@ -27,7 +27,7 @@ function hasWorseDisk(state: ReplicaState, peer: Peer): boolean {
   return peer.disk === "full" || (peer.disk === "stalled" && !isOwnDiskSlow(state));
 }
 
-export function isOwnDiskSlow(state: ReplicaState): boolean {
+function isOwnDiskSlow(state: ReplicaState): boolean {
   return 2 * ownDiskTime(state) > micros(state.options.suspectMs);
 }
 

@@ -4,6 +4,7 @@
  * lists its disk. An empty disk at a known address must never vote under the identity that was lost.
  */
 import { assert } from "../../base/assert.js";
+import { ORIGIN_LEVEL } from "../../base/levels.js";
 import { nextU32 } from "../../base/prng.js";
 import { scheduleFirstNomination } from "../liveness/election.js";
 import { voidGrantOfGone } from "../liveness/grant.js";
@@ -11,7 +12,7 @@ import { askEverythingAgain, hastenResend } from "../liveness/resend.js";
 import { hasForgotten, isContinued, isFormerLife, noteDisk, remind } from "../safety/disk-memory.js";
 import { currentConfiguration, recoverLog } from "../safety/log.js";
 import { allPeers, currentLevel, hasIdentity, isCounted, sameCluster } from "../safety/peers.js";
-import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, ORIGIN_LEVEL, rosterEntry } from "../terms/configuration.js";
+import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, rosterEntry } from "../terms/configuration.js";
 import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
 import type { DiskMemory, Genesis, Header, Hello } from "../terms/message.js";
@@ -27,7 +28,15 @@ import { answerNewServer } from "./welcome.js";
 /** Interval at which Hello is repeated, so that a late or lost one does not mislead a peer for long, ms. */
 export const HELLO_MS = 1000;
 
+/** A server whose Hellos have stopped for this long is taken for dead, ms. */
+export const SILENT_MS = 3 * HELLO_MS;
+
 function ownHello(state: ReplicaState): Hello {
+  return { ...plainHello(state), ...originPart(state) };
+}
+
+/** Our Hello, without the state that we would found a cluster with. */
+export function plainHello(state: ReplicaState): Hello {
   const { options, durable, beginning } = state;
   return {
     kind: "hello",
@@ -41,7 +50,6 @@ function ownHello(state: ReplicaState): Hello {
     list: options.join.length > 0 ? [] : sorted(options.list),
     decided: state.decided,
     highestRound: state.highestRound,
-    ...originPart(state),
   };
 }
 
@@ -118,6 +126,7 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
     tryFound(state, out);
     return;
   }
+  noteReplacement(state, peer, hello);
   if (isTooOld(state, peer)) {
     notice(state, out, "warn", "too-old", `${peer.address} is turned away. It ${tooOldText(buildOf(hello), currentLevel(state))}.`);
   } else if (header.from === UNASSIGNED) {
@@ -131,6 +140,38 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
       hastenResend(state, peer); // the stream may be new, so resend unanswered requests soon
     }
   }
+}
+
+/** Notes whether a new server has taken the place of a founder, whose GenesisAck will then never come (`isFounded`). */
+function noteReplacement(state: ReplicaState, peer: Peer, hello: Hello): void {
+  const founder = state.highestRound > 0 ? undefined : currentConfiguration(state).roster.find(({ address }) => address === peer.address);
+  if (founder !== undefined && founder.diskId !== hello.diskId && peer.replica === UNASSIGNED) {
+    state.founding.replaced.add(founder.replica);
+  } else if (founder !== undefined) {
+    state.founding.replaced.delete(founder.replica);
+  }
+}
+
+/** Drops the Hellos of new servers that are gone or silent. They may come back on other disks, which Genesis would not list. */
+export function forgetDeadFounders(state: ReplicaState): void {
+  for (const peer of hasIdentity(state) ? [] : state.peers.values()) {
+    if (peer.replica === UNASSIGNED && (peer.gone || state.now - peer.lastHeard > micros(SILENT_MS))) {
+      peer.hello = null;
+    }
+  }
+}
+
+/** Whether a lone server must still wait for the members of an existing cluster: for their call, their answer, or to join them. */
+function awaitsCallers(state: ReplicaState): boolean {
+  const { options, founding, peers } = state;
+  if (options.list.length > 1 || fingerprintOf(state.durable) !== undefined) {
+    return false;
+  }
+  return (
+    state.now - founding.startedAt < micros(options.foundingWaitMs ?? 0) ||
+    [...founding.callers.values()].some(({ isCleared }) => !isCleared) ||
+    [...peers.values()].some(({ replica }) => replica !== UNASSIGNED)
+  );
 }
 
 /**
@@ -160,12 +201,15 @@ function explainPeer(state: ReplicaState, out: Outbox, peer: Peer): void {
 }
 
 /**
- * Founds the cluster if this is the lowest address, and all listed servers said hello in this life: as new servers with the same list,
+ * Founds the cluster if this is the lowest address, and all listed servers run and have said hello: as new servers with the same list,
  * each on a disk of its own, all empty or all restored to the same state.
  */
 export function tryFound(state: ReplicaState, out: Outbox): void {
   const list = sorted(state.options.list);
   if (hasIdentity(state) || list[0] !== state.options.address || state.options.join.length > 0 || state.founding.joining !== null) {
+    return;
+  }
+  if (awaitsCallers(state)) {
     return;
   }
   const members: { address: Address; diskId: DiskId }[] = [];

@@ -1,9 +1,11 @@
 /** A member whose address in the roster is not the one that it runs at (PROTOCOL §4.7). */
+
+import { MOVE_LEVEL } from "../../base/levels.js";
 import { currentConfiguration } from "../safety/log.js";
 import { currentLevel } from "../safety/peers.js";
 import { propose } from "../safety/proposer.js";
 import { configurationBatch } from "../terms/batch.js";
-import { MOVE_LEVEL, rosterEntry } from "../terms/configuration.js";
+import { rosterEntry } from "../terms/configuration.js";
 import { notice, type Outbox } from "../terms/outbox.js";
 import { NEVER, type ReplicaState } from "../terms/state.js";
 import { applyChange } from "./change.js";

@@ -26,7 +26,7 @@ export const PEERS_MAX = 2 * MEMBERS_MAX;
 /** A server that is not a member and was silent for this long is forgotten, ms. */
 const STRANGER_MS = 60_000;
 
-function addPeer(state: ReplicaState, out: Outbox, address: Address): Peer {
+export function addPeer(state: ReplicaState, out: Outbox, address: Address): Peer {
   const peer = newPeer(address, state.now);
   state.peers.set(address, peer);
   out.push({ kind: "dial", address });

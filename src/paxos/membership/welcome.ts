@@ -60,6 +60,9 @@ export function answerNewServer(state: ReplicaState, out: Outbox, peer: Peer, he
     return;
   }
   const { clusterId, lineage } = state.durable;
-  const listed = configuration.roster.some((entry) => entry.address === hello.address && entry.diskId !== null);
+  // A reserved address counts for a server that would otherwise found a cluster of one.
+  const listed = configuration.roster.some(
+    ({ address, diskId }) => address === hello.address && (diskId !== null || hello.list.length === 1),
+  );
   send(state, out, [peer.address], { kind: "joinReply", clusterId, lineage, listed, configuration: isMember ? configuration : null });
 }

@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { LEVEL_MIN } from "../../base/levels.js";
-import { type Configuration, isMajority, isQuorum, isVoter, levelOf, rosterEntry } from "../terms/configuration.js";
+import { type Configuration, FOUNDING_EPOCH, isMajority, isQuorum, isVoter, levelOf, rosterEntry } from "../terms/configuration.js";
 import { type Address, BOOTS_END, type ReplicaId, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf, type Origin } from "../terms/kinship.js";
 import type { Peer, ReplicaState } from "../terms/state.js";
@@ -122,12 +122,23 @@ export function quorumWithMe(state: ReplicaState, isIn: (peer: Peer) => boolean)
 /**
  * Whether elections may begin: all initial members have the first configuration (Genesis) on disk, or a ballot already exists.
  * Without this wait, one member could decide a value alone and then lose its disk. With no trace of the cluster left, it would create the
- * cluster a second time (PROTOCOL §4.8, invariant 39).
+ * cluster a second time (PROTOCOL §4.8, invariant 39). A founder that lost its disk is not waited for, if a majority has Genesis.
  */
 export function isFounded(state: ReplicaState): boolean {
   if (state.highestRound > 0) {
     return true;
   }
+  const { holders, replaced } = state.founding;
   const { roster } = currentConfiguration(state);
-  return roster.every((entry) => entry.replica === state.durable.replica || state.founding.holders.has(entry.replica));
+  const lacking = roster.filter(({ replica }) => replica !== state.durable.replica && !holders.has(replica));
+  return 2 * lacking.length < roster.length && lacking.every(({ replica }) => replaced.has(replica));
+}
+
+/**
+ * Whether this server founded an empty cluster alone, and its configuration has never changed. `synod restore` writes such a first
+ * configuration too, but without the label, which only a running server has.
+ */
+export function isLoneFounder(state: ReplicaState): boolean {
+  const configuration = hasIdentity(state) ? currentConfiguration(state) : null;
+  return configuration?.epoch === FOUNDING_EPOCH && configuration.roster.length === 1 && configuration.roster[0]?.label !== undefined;
 }

@@ -6,6 +6,7 @@ import { SLOT_ZERO, type Slot } from "../terms/ids.js";
 import { type Outbox, persist } from "../terms/outbox.js";
 import type { QuarantineCause } from "../terms/record.js";
 import type { ReplicaState } from "../terms/state.js";
+import { isLoneFounder } from "./peers.js";
 import { stepDown } from "./proposer.js";
 
 /** Marks the disk as untrustworthy after `slot`. From the next step on, the replica ignores every event. */
@@ -28,8 +29,22 @@ export function tellQuarantine(state: ReplicaState, out: Outbox): void {
   }
 }
 
+/** A cluster of one has no majority to differ from, so only another cluster can have shown that its log is the wrong one. */
+export function isSecondStore(state: ReplicaState): boolean {
+  return isQuarantined(state) && state.durable.quarantineCause === "log" && isLoneFounder(state);
+}
+
 /** The problem and its remedy, for the operator. */
-export function quarantineText({ durable }: ReplicaState): string {
+export function quarantineText(state: ReplicaState): string {
+  const { durable } = state;
+  if (isSecondStore(state)) {
+    return (
+      "This server founded a cluster of its own, but another cluster has a member at its address: it does not serve. " +
+      "Set its data directory aside and start it with an empty one; it joins that cluster. " +
+      "The writes that it acknowledged are only in that directory. To keep them, or if the other cluster is obsolete, " +
+      "run `synod recover` on it."
+    );
+  }
   return (
     `${WRONG[durable.quarantineCause](durable.quarantinedAt)}: it neither votes nor serves. ` +
     "Set its data directory aside and start it with an empty one; it joins again under a new id."

@@ -257,7 +257,3 @@ function readRosterDiskId(reader: ByteReader): DiskId | null {
 
 /** The epoch of the configuration that Genesis names. */
 export const FOUNDING_EPOCH = 1;
-/** The lowest level of a cluster with an origin, or with restored founders. */
-export const ORIGIN_LEVEL = 10;
-/** The lowest level at which a member may change its address. */
-export const MOVE_LEVEL = 10;

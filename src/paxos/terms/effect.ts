@@ -39,10 +39,14 @@ export type Event =
   | { readonly kind: "keepDecided"; readonly now: Micros }
   /** No more proposals follow for now, so send any pending Inform to servers with watching clients. */
   | { readonly kind: "inform"; readonly now: Micros }
+  /** `address` is about to get replies to its clients' writes, and must apply them before it answers. */
+  | { readonly kind: "informOne"; readonly address: Address; readonly now: Micros }
   /** The clocks disagree about the time that passed: the machine was suspended. */
   | { readonly kind: "clockGap"; readonly now: Micros }
   /** Give coordination up in favour of `successor` (an address), or of the best voter. No effect where this is not the coordinator. */
   | { readonly kind: "handover"; readonly successor: Address | null; readonly now: Micros }
+  /** This server is stopping, so its priority no longer counts. */
+  | { readonly kind: "withdraw"; readonly now: Micros }
   /** Stand for election at once (at an operator's request), unless a coordinator holds our grant. */
   | { readonly kind: "nominate"; readonly now: Micros }
   /** Change the membership (PROTOCOL §4.7). `changeDone` reports the outcome by `deadline`. Ids are never reused in a life. */

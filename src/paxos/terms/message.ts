@@ -80,7 +80,6 @@ export type Ping = {
   readonly coordinator: {
     readonly inform: InformPart;
     readonly wantGrant: boolean;
-    readonly hardMs: number;
     /** The newest configuration entry, while it is not settled: asks for a SettleAck. */
     readonly settling: Slot | null;
   } | null;
@@ -109,7 +108,6 @@ export type Pong = {
   readonly okFor: boolean;
   /** The ballot this acceptor's unexpired grant is for. */
   readonly granting: Ballot | null;
-  readonly hardMs: number;
   readonly decided: Slot;
   readonly hears: readonly ReplicaId[];
   readonly highestRound: number;
@@ -258,6 +256,13 @@ export type ReadIndexReply = {
 /** The sender has retired `ballot`; the receiver may take over at once, naming it. */
 export type Handover = { readonly kind: "handover"; readonly ballot: Ballot };
 
+/**
+ * The sender's `coordinator_priority` in its life `boot`; 0 once it is stopping. Level 11.
+ * `isPaused`: an operator lately moved the office from the sender to a lower priority, so no priority counts for now.
+ */
+export type Priority = { readonly kind: "priority"; readonly boot: number; readonly priority: number; readonly isPaused: boolean };
+export const PRIORITY_MAX = 1000;
+
 /** Gives the first configuration to a new server that is listed in it. */
 export type Genesis = {
   readonly kind: "genesis";
@@ -332,6 +337,7 @@ export type Notice =
   | SupportedRead
   | ReadIndexReply
   | Handover
+  | Priority
   | Genesis
   | Join
   | JoinReply

@@ -75,8 +75,6 @@ export type Durable = {
   readonly learned: Map<Slot, Batch>;
   /** Lags the decided slot; the durable decided slot is max(hint, snapshot index). */
   hint: Slot;
-  /** Longest hard grant ever given to another, ms; 0 while reads use the Ping round. */
-  hardMs: number;
   snapshot: SnapshotMeta | null;
   /** Entries above `trimmed` are held; chain(trimmed) and the configuration of trimmed + 1 are the base of what follows. */
   trimmed: Slot;
@@ -117,7 +115,6 @@ export function emptyDurable(diskId: DiskId): Durable {
     accepted: new Map(),
     learned: new Map(),
     hint: SLOT_ZERO,
-    hardMs: 0,
     snapshot: null,
     trimmed: SLOT_ZERO,
     trimmedChain: ZERO_HASH,

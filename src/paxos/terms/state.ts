@@ -29,9 +29,11 @@ import {
   type DiskMemory,
   type DiskState,
   EMPTY_BEGINNING,
+  type Header,
   type Hello,
   type InformPart,
   type MembershipChange,
+  type Priority,
   type PromiseReply,
   type SnapshotMeta,
 } from "./message.js";
@@ -72,6 +74,10 @@ export type ReplicaOptions = {
   readonly join: readonly Address[];
   /** Whether a joining server asks to become a voter once it has caught up. */
   readonly electable: boolean;
+  /** How long an empty server that lists only itself waits for a call from an existing cluster before it founds one. Default 0. */
+  readonly foundingWaitMs?: number;
+  /** A coordinator hands over to a voter whose priority is higher. Default 0. */
+  readonly priority?: number;
 };
 
 type Changing<T> = { -readonly [K in keyof T]: T[K] };
@@ -105,6 +111,8 @@ export type Peer = {
   decided: Slot;
   /** As reported in its last Pong. */
   disk: DiskState;
+  /** When a Pong last reported a stalled disk. */
+  diskStalledAt: Micros;
   /** Its last Pong asked to be told of decisions at once. */
   isEager: boolean;
   /** Smoothed time from a Ping to its Pong. */
@@ -137,7 +145,16 @@ export type Peer = {
   asked: Slot | null;
   /** How many slots it lacked at its last Pong, of those decided here one Ping interval earlier. */
   lag: number;
+  /** Its last announcement of a priority. */
+  claim: Priority | null;
+  /** Since when it has been able to take over from us; null if it is not, or has no priority. Coordinator only. */
+  readySince: Micros | null;
+  /** How often in a row it lost the office of coordinator soon after it got it. */
+  losses: number;
 };
+
+/** A member of another cluster that calls a lone founder (membership/lone-founder.ts). `isCleared`: it has said that we are not its member. */
+export type Caller = { readonly header: Header; readonly hello: Hello; readonly lastHeard: Micros; isCleared: boolean };
 
 /** The autopilot's observations of one member (autopilot.ts). Each time is null while its condition does not hold. */
 export type Watched = {
@@ -151,7 +168,7 @@ export const NEVER: Micros = Number.NEGATIVE_INFINITY;
 export const NOT_DUE: Micros = Number.POSITIVE_INFINITY;
 
 /** An acceptor's commitment to the owner of `ballot` to refuse other replicas' Prepares for a while (PROTOCOL §2.2). */
-export type Grant = { readonly owner: ReplicaId; readonly ballot: Ballot; until: Micros; hardUntil: Micros };
+export type Grant = { readonly owner: ReplicaId; readonly ballot: Ballot; until: Micros };
 
 /** One acceptor's answers to our Prepare: the newest complete one counts, a newer one may be coming in. */
 export type PromiseCollection = {
@@ -250,6 +267,9 @@ export type Receiving = {
   stalled: boolean;
   /** The source was asked for a new offer since the last chunk. */
   isAskedAnew: boolean;
+  /** When the transfer began, and when its latest chunk came. */
+  readonly begunAt: Micros;
+  chunkAt: Micros;
   at: Micros;
   /** How long the source may be silent before it is asked again. */
   wait: Micros;
@@ -329,6 +349,13 @@ export type ReplicaState = {
   };
   candidate: Candidate | null;
   coordinator: Coordinator | null;
+  /** For liveness/priority.ts. `holder`: the last server that was seen to coordinate, or that we handed over to for its priority. */
+  readonly preference: {
+    holder: { readonly address: Address; readonly since: Micros } | null;
+    announceAt: Micros;
+    pausedUntil: Micros;
+    isWithdrawn: boolean;
+  };
   /** The content of the last `coordination` effect. */
   announced: { coordinator: Address | null; ballot: Ballot; active: boolean };
   wakeAt: Micros;
@@ -360,6 +387,11 @@ export type ReplicaState = {
   readonly founding: {
     /** Replicas known to hold Genesis durably. */
     readonly holders: Set<ReplicaId>;
+    /** Founders whose address has said Hello as a new server on another disk, since we have Genesis. */
+    readonly replaced: Set<ReplicaId>;
+    readonly callers: Map<Address, Caller>;
+    /** When this life began. */
+    startedAt: Micros;
     /** Our own identity record; Genesis is sent once it is synced. */
     identityLsn: number | null;
     /** Set when `via` has reported a cluster that does not list this disk. This new server then asks to join it. */
@@ -407,6 +439,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     lastPong: NEVER,
     decided: SLOT_ZERO,
     disk: "ok",
+    diskStalledAt: NEVER,
     roundTrip: 0,
     delay: 0,
     overdueAt: NEVER,
@@ -425,6 +458,9 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     hears: [],
     asked: null,
     lag: Number.POSITIVE_INFINITY,
+    claim: null,
+    readySince: null,
+    losses: 0,
   };
 }
 
@@ -474,13 +510,14 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     election: { waitUntil: NOT_DUE, attempts: 0, coordinatorGone: false, preVote: null, rival: null },
     candidate: null,
     coordinator: null,
+    preference: { holder: null, announceAt: 0, pausedUntil: NEVER, isWithdrawn: false },
     announced: { coordinator: null, ballot: BALLOT_ZERO, active: false },
     wakeAt: NOT_DUE,
     remembered: null,
     lagging: null,
     catchUp: { asked: null, wait: 0, failed: [], waiting: new Set(), receiving: null },
     reads: { local: new Map(), queue: [], rounds: new Map(), current: null },
-    founding: { holders: new Set(), identityLsn: null, joining: null },
+    founding: { holders: new Set(), replaced: new Set(), callers: new Map(), startedAt: 0, identityLsn: null, joining: null },
     membership: {
       noted: null,
       settling: null,

@@ -181,7 +181,6 @@ function randomLiveness(prng: Prng, kind: "hello" | "ping" | "pong"): Message {
         coordinator: orNull(prng, () => ({
           inform: randomInform(prng),
           wantGrant: nextChance(prng, 0.5),
-          hardMs: nextInt(prng, 0, 2000),
           settling: orNull(prng, randomSlot),
         })),
         preVote: nextChance(prng, 0.5),
@@ -198,7 +197,6 @@ function randomLiveness(prng: Prng, kind: "hello" | "ping" | "pong"): Message {
         promised: randomBallot(prng),
         okFor: nextChance(prng, 0.5),
         granting: orNull(prng, randomBallot),
-        hardMs: nextInt(prng, 0, 2000),
         decided: randomSlot(prng),
         hears,
         highestRound: randomNumber(prng),
@@ -296,6 +294,8 @@ function randomOther(prng: Prng, kind: OtherKind): Message {
       return { kind, payload: randomBytes(prng, 200) };
     case "readIndex":
       return { kind, life: randomNumber(prng), id };
+    case "priority":
+      return { kind, boot: nextInt(prng, 1, 4), priority: nextInt(prng, 0, 4), isPaused: nextChance(prng, 0.5) };
     case "supportedRead":
       return { kind, life: randomNumber(prng), id, ballot: randomBallot(prng) };
     case "readIndexReply":

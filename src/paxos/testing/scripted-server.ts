@@ -21,10 +21,12 @@ import {
   checkReplica,
   checkSettled,
   checkSynced,
+  createHistory,
   entriesOf,
   type History,
   historyAfterRecovery,
   noteRestoredFounding,
+  noteStart,
 } from "../invariants/cluster.js";
 import { foundersConfiguration } from "../membership/restored.js";
 import { settlingSlot } from "../membership/settling.js";
@@ -101,6 +103,7 @@ export class ScriptedServer {
   start(now: Micros): readonly Effect[] {
     assert(this.state === null && this.disk.queue.length === 0, "a server starts once it is down");
     applyRecord(this.disk.durable, { kind: "boot", diskId: this.disk.durable.diskId, boot: this.life + 1, start: ++this.starts });
+    noteStart(this.history, this.address, this.disk.durable.diskId);
     this.noteDurable();
     this.loadMachine();
     this.state = createReplica({ ...this.options, seed: this.options.seed + this.life });
@@ -114,6 +117,12 @@ export class ScriptedServer {
     decided.forEach((batch, i) => {
       applyRecord(this.disk.durable, { kind: "learn", slot: slot(i + 1), batch });
     });
+  }
+
+  /** The cluster that it founds gets another id than the first, and is judged by itself. */
+  foundApart(): void {
+    this.options = { ...this.options, seed: this.options.seed + 1000 };
+    this.history = createHistory();
   }
 
   /** Makes the empty disk that of a restored founder, with the state after `batch` in slot 1. */

@@ -39,6 +39,7 @@ const DELIVERIES_MAX = 10_000;
 const NOISE: ReadonlyMap<string, readonly string[]> = new Map([
   ["pings", ["ping", "pong"]],
   ["hellos", ["hello"]],
+  ["priorities", ["priority"]],
 ]);
 
 export function matches(filter: Filter, { from, to, message }: Flight): boolean {
@@ -75,6 +76,8 @@ export class TranscriptCluster {
   readonly failing = new Map<string, number>();
   private readonly hidden = new Set([...NOISE.values()].flat());
   now = 0;
+  /** Told of each effect after it has run. */
+  onEffect: (name: string, effect: Effect) => void = () => {};
   private readonly cuts = new Set<string>();
   private readonly queue: Flight[] = [];
   private readonly timers = new EventHeap();
@@ -150,16 +153,15 @@ export class TranscriptCluster {
   }
 
   private send(flight: Flight): void {
-    const what = `${describeMessage(flight.message, this.naming)} from ${flight.from} to ${flight.to}`;
     const receiver = this.servers.get(flight.to);
     if (this.isCut(flight.from, flight.to)) {
-      this.note(flight, `${what} is lost: the link is cut`);
+      this.note(flight, "is lost: the link is cut");
     } else if (receiver === undefined || receiver.state === null) {
-      this.note(flight, `${what} is lost: ${flight.to} is down`);
+      this.note(flight, `is lost: ${flight.to} is down`);
     } else if (this.losses.some((filter) => matches(filter, flight))) {
-      this.note(flight, `${what} is lost`);
+      this.note(flight, "is lost");
     } else if (this.holds.some((filter) => matches(filter, flight))) {
-      this.note(flight, `${what} is held`);
+      this.note(flight, "is held");
       this.held.push(flight);
     } else {
       this.forward(flight);
@@ -176,14 +178,14 @@ export class TranscriptCluster {
     }
   }
 
-  private note(flight: Flight, line: string): void {
-    if (this.isShown(flight.message)) {
-      this.write(line);
+  private note({ from, to, message }: Flight, fate: string): void {
+    if (this.isShown(message)) {
+      this.write(`${describeMessage(message, this.naming)} from ${from} to ${to} ${fate}`);
     }
   }
 
   private isShown(message: Message): boolean {
-    return !this.hidden.has(message.kind);
+    return !this.quiet && !this.hidden.has(message.kind);
   }
 
   /** Puts a message on its way whatever rules hold. */
@@ -228,7 +230,7 @@ export class TranscriptCluster {
   private runAll(name: string, effects: readonly Effect[]): void {
     const server = this.server(name);
     for (const effect of effects) {
-      if (this.isVisible(effect)) {
+      if (!this.quiet && this.isVisible(effect)) {
         this.write(`${name} ${describeEffect(effect, this.naming)}`);
       }
       if (effect.kind === "sendChunk" && !server.disk.snapshots.has(effect.index)) {
@@ -295,6 +297,7 @@ export class TranscriptCluster {
   }
 
   private ran(name: string, effect: Effect): void {
+    this.onEffect(name, effect);
     if (effect.kind === "wake") {
       this.wakes.set(name, Math.min(effect.at, this.wakes.get(name) ?? effect.at));
     } else if (effect.kind === "dial") {

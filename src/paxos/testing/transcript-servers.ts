@@ -26,6 +26,7 @@ export type Limits = {
   readonly join: readonly string[];
   /** Whether who joins may become a voter without an operator. */
   readonly electable: boolean;
+  readonly foundingWaitMs: number;
 };
 
 /** `n1` of `n1:1`. */
@@ -59,5 +60,6 @@ export function optionsOf(name: string, list: readonly string[], limits: Limits)
     minVoters: limits.minVoters,
     join: limits.join.map(addressOf),
     electable: limits.electable,
+    foundingWaitMs: limits.foundingWaitMs,
   };
 }

@@ -6,7 +6,7 @@ import { assert, present } from "../../base/assert.js";
 import { LEVEL_MAX, rulesOf } from "../../base/levels.js";
 import { utf8Encode } from "../../base/utf8.js";
 import { checkSynced } from "../invariants/cluster.js";
-import { isActiveCoordinator, statusOf } from "../replica.js";
+import { blockedSentence, isActiveCoordinator, type ReplicaOptions, statusOf } from "../replica.js";
 import { commandsBatch } from "../terms/batch.js";
 import { genesisConfiguration } from "../terms/configuration.js";
 import { clusterId, diskId, replicaId } from "../terms/ids.js";
@@ -50,7 +50,8 @@ export function runTranscript(commands: readonly string[]): readonly string[] {
   return runner.cluster.lines;
 }
 
-class Runner {
+/** Runs commands one at a time, for a caller that chooses the next by what has happened. */
+export class Runner {
   readonly cluster = new TranscriptCluster();
   /** Setup lines change disks; the first other command starts the servers on them. */
   private waiting: string[] = [];
@@ -58,6 +59,7 @@ class Runner {
   /** Of the cluster, for servers that come later. */
   private limits: Limits | null = null;
   private changes = 0;
+  private wipes = 0;
   private readonly copies = new Map<string, ScriptedDisk>();
 
   run(command: string): void {
@@ -105,6 +107,7 @@ class Runner {
       minVoters: numberOf(words, "min-voters", 1),
       join: words.named.get("join")?.split(",") ?? [],
       electable: words.named.get("electable") !== "no",
+      foundingWaitMs: numberOf(words, "founding-wait", 0),
     };
     if (verb === "cluster" || verb === "new-servers") {
       this.limits = limits;
@@ -126,17 +129,13 @@ class Runner {
         );
         return true;
       case "build":
-        for (const name of names) {
-          const server = this.cluster.server(name);
-          server.options = { ...server.options, build: { version: rulesOf(limits.levelMax).release, levelMax: limits.levelMax } };
-        }
-        return true;
+        return this.configure(names, { build: { version: rulesOf(limits.levelMax).release, levelMax: limits.levelMax } });
       case "origin":
-        for (const name of names) {
-          const server = this.cluster.server(name);
-          server.options = { ...server.options, origin: Uint8Array.of(1) };
-        }
-        return true;
+        return this.configure(names, { origin: Uint8Array.of(1) });
+      case "priority":
+        return this.configure(names, { priority: numberOf(words, "is", 0) });
+      case "policy":
+        return this.configure(names, { quorum: limits.quorum });
       case "restored":
         for (const name of names) {
           this.cluster.server(name).restore(textBatch(words));
@@ -144,6 +143,9 @@ class Runner {
         return true;
       case "carry":
         this.cluster.server(names[1] ?? "").disk = this.cluster.server(names[0] ?? "").copyDisk();
+        return true;
+      case "apart":
+        this.cluster.server(names[0] ?? "").foundApart();
         return true;
       case "other-cluster":
         this.foundElsewhere(names);
@@ -168,6 +170,14 @@ class Runner {
       default:
         return false;
     }
+  }
+
+  /** Options for the next start of these servers. */
+  private configure(names: readonly string[], options: Partial<ReplicaOptions>): true {
+    for (const server of names.map((name) => this.cluster.server(name))) {
+      server.options = { ...server.options, ...options };
+    }
+    return true;
   }
 
   private found(names: readonly string[]): void {
@@ -230,11 +240,17 @@ class Runner {
       case "handover":
         cluster.step(name, { kind: "handover", successor: rest[0] === undefined ? null : addressOf(rest[0]), now });
         return true;
+      case "withdraw":
+        cluster.step(name, { kind: "withdraw", now });
+        return true;
       case "change":
         cluster.step(name, { kind: "change", id: ++this.changes, change: changeOf(rest), deadline: now + CHANGE_MICROS, now });
         return true;
       case "members":
         this.members();
+        return true;
+      case "blocked":
+        cluster.write(`${name}: ${blockedSentence(present(cluster.server(name).state, "the server runs")) ?? "not blocked"}`);
         return true;
       case "snapshot": {
         const meta = present(cluster.server(name).takeSnapshot(), "there is a new state to take a snapshot of");
@@ -394,7 +410,7 @@ class Runner {
     const { list, join } = old.options;
     cluster.create([name], { ...this.limitsOfAll(), join: join.map(nameOf) }, list.map(nameOf));
     const { disk } = cluster.server(name);
-    disk.durable = { ...disk.durable, diskId: diskId("f".repeat(32)) };
+    disk.durable = { ...disk.durable, diskId: diskId((this.wipes++).toString(16).padEnd(32, "f")) };
     cluster.write(`the disk of ${name} is wiped`);
   }
 
@@ -416,7 +432,7 @@ class Runner {
         }
         return true;
       case "deliver":
-        for (const flight of this.takeHeld(filterOf(rest, words.named))) {
+        for (const flight of this.takeHeld(filterOf(rest, words.named), numberOf(words, "oldest", Number.POSITIVE_INFINITY))) {
           cluster.release(flight);
         }
         return true;
@@ -489,9 +505,9 @@ class Runner {
     }
   }
 
-  private takeHeld(filter: Filter): readonly Flight[] {
+  private takeHeld(filter: Filter, count?: number): readonly Flight[] {
     const { held } = this.cluster;
-    const taken = held.filter((flight) => matches(filter, flight));
+    const taken = held.filter((flight) => matches(filter, flight)).slice(0, count);
     assert(taken.length > 0, "such a message is held");
     held.splice(0, held.length, ...held.filter((flight) => !taken.includes(flight)));
     return taken;

@@ -52,7 +52,7 @@ export function hearHello(state: ReplicaState, lineage: Lineage, decided: Slot, 
 /** n2 says that it is alive and, if it has a ballot, that it coordinates. */
 export function hearPing(state: ReplicaState, coordinates: Ballot | null, now: number): void {
   const inform = coordinates === null ? null : { ballot: coordinates, decided: SLOT_ZERO, chain: state.chain };
-  const coordinator = inform === null ? null : { inform, wantGrant: true, hardMs: 0, settling: null };
+  const coordinator = inform === null ? null : { inform, wantGrant: true, settling: null };
   hear(
     state,
     { kind: "ping", seq: 1, coordinator, preVote: false, decided: SLOT_ZERO, checkpoint: null, compare: SLOT_ZERO, hears: [] },

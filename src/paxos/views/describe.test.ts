@@ -11,8 +11,9 @@ import type { Effect } from "../terms/effect.js";
 import { address, clusterId, replicaId, slot } from "../terms/ids.js";
 import type { Header, Message } from "../terms/message.js";
 import { randomMessage } from "../testing/random-message.js";
-import { describeBatch, describeEffect, describeEvent, describeMessage, type Naming, PLAIN_NAMING } from "./describe.js";
+import { describeBatch, describeEffect, describeEvent, describeMessage, type Naming } from "./describe.js";
 
+const PLAIN_NAMING: Naming = { address: (named) => named, replica: (replica) => `replica ${replica}` };
 const NAMING: Naming = { address: (named) => named.slice(0, named.indexOf(":")), replica: (replica) => `n${replica}` };
 const HEADER: Header = { clusterId: clusterId(1n), lineage: { number: 1, random: 1n }, from: replicaId(1), epoch: 1 };
 const to = [address("n2:1"), address("n3:1")];

@@ -21,9 +21,6 @@ export type Naming = {
   readonly payload?: (payload: Uint8Array) => string | null;
 };
 
-/** Names for logs: the address itself, and replica 3 as "replica 3". */
-export const PLAIN_NAMING: Naming = { address: (named) => named, replica: (replica) => `replica ${replica}` };
-
 /** Longest payload shown as text, in characters. */
 const TEXT_MAX = 40;
 
@@ -62,10 +59,14 @@ export function describeEvent(event: Event, naming: Naming): string {
       return "wants its decided slot on disk";
     case "inform":
       return "has nothing more to propose for now";
+    case "informOne":
+      return `has replies for ${naming.address(event.address)}`;
     case "clockGap":
       return "finds a gap between its clocks";
     case "handover":
       return event.successor === null ? "is asked to hand over" : `is asked to hand over to ${naming.address(event.successor)}`;
+    case "withdraw":
+      return "is stopping";
     case "nominate":
       return "is asked to nominate itself";
     case "change":
@@ -196,6 +197,8 @@ type OtherMessage = Exclude<
 
 function describeOtherMessage(message: OtherMessage, naming: Naming): string {
   switch (message.kind) {
+    case "priority":
+      return `priority ${message.priority}${message.isPaused ? " paused" : ""}`;
     case "catchUp":
       return `catchUp from=${message.from}`;
     case "catchUpReply": {

@@ -2,12 +2,11 @@
  * Explanations of founding, joining and removal, for operators. They must never change the state, and no rule may depend on their wording.
  */
 
-import { rulesOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
+import { ORIGIN_LEVEL, rulesOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
 import { fingerprintOf } from "../membership/restored.js";
 import { currentConfiguration } from "../safety/log.js";
 import { allPeers, hasIdentity } from "../safety/peers.js";
 import { ROUND_ELECTED_MAX } from "../terms/ballot.js";
-import { ORIGIN_LEVEL } from "../terms/configuration.js";
 import { type Address, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf, kinshipText } from "../terms/kinship.js";
 import type { Hello } from "../terms/message.js";
@@ -118,7 +117,7 @@ export function joiningText(state: ReplicaState): string | null {
   const how = `It has asked ${joining.via} to let it join under a new ReplicaId, and waits until the voters have decided that.`;
   return joining.listed
     ? `This server's disk is empty, but a cluster exists that knows another disk at ${state.options.address}. It does not vote under the lost identity. ${how}`
-    : `A cluster exists that ${state.options.address} has not joined yet. ${how} If it should not, check its list of replicas and its my_paxos.`;
+    : `A cluster exists that ${state.options.address} has not joined yet. ${how} If it should not, check its list of replicas and its my_paxos. If it is refused, the coordinator logs why.`;
 }
 
 /** Why this disk's promise keeps its server from voting, and what to do; null where an election may have drawn its round. */

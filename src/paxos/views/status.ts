@@ -3,6 +3,7 @@
 import type { Build } from "../../base/levels.js";
 import { highestKnownDecided } from "../liveness/catch-up.js";
 import { followedCoordinator } from "../liveness/grant.js";
+import { ownPriority, priorityOf, priorityWarning } from "../liveness/priority-of.js";
 import { labelOf } from "../membership/labels.js";
 import { newestEntrySlot, settlingSlot, unsettledVoters } from "../membership/settling.js";
 import { isRemoved } from "../membership/strangers.js";
@@ -20,7 +21,8 @@ import type { Label } from "../terms/label.js";
 import type { DiskState } from "../terms/message.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 import { diskOf, disksSentence } from "./disks.js";
-import { awaitedForFounding, differencesOf, forgedRoundText, joiningText, peerWarnings, removalText, turnedAwayText } from "./explain.js";
+import { awaitedForFounding, forgedRoundText, joiningText, peerWarnings, removalText, turnedAwayText } from "./explain.js";
+import { foundingSentence } from "./founding.js";
 import { quorumDisks, riskSentence } from "./risk.js";
 
 /** A server that this one knows: a member of the roster, or a non-member (`kind` other). An unknown label is empty. */
@@ -38,6 +40,8 @@ export type Member = Label & {
   readonly disk: DiskState;
   /** What it runs; null until it was heard. */
   readonly build: Build | null;
+  /** Its `coordinator_priority`, as last announced. */
+  readonly priority: number;
 };
 
 export type Divergence = { readonly replicas: readonly ReplicaId[]; readonly text: string };
@@ -107,7 +111,9 @@ export function statusOf(state: ReplicaState): ReplicaStatus {
     awaited: hasIdentity(state) ? unacknowledged(state) : awaitedForFounding(state),
     blocked: blockedSentence(state),
     divergence: divergenceOf(state),
-    warnings: hasIdentity(state) ? [...[riskSentence(state)].filter((text) => text !== null), ...warningsOfPeers(state)] : [],
+    warnings: hasIdentity(state)
+      ? [...[riskSentence(state), priorityWarning(state)].filter((text) => text !== null), ...warningsOfPeers(state)]
+      : [],
   };
 }
 
@@ -182,6 +188,7 @@ function memberOf(state: ReplicaState, entry: RosterEntry, isVoting: boolean): M
     lag: isSpeaker && Number.isFinite(peer.lag) ? peer.lag : null,
     disk: diskOf(state, replica),
     build: buildOfMember(state, entry),
+    priority: isSelf ? ownPriority(state) : isSpeaker ? priorityOf(peer) : 0,
   };
 }
 
@@ -197,12 +204,24 @@ function strangerOf(state: ReplicaState, peer: Peer): Member {
     lag: null,
     disk: peer.disk,
     build: hello === null ? null : buildOf(hello),
+    priority: 0,
   };
 }
 
 function ownStranger({ durable, options }: ReplicaState): Member {
   const { address, label, build } = options;
-  return { replica: durable.replica, address, ...label, kind: "other", electable: false, live: true, lag: null, disk: "ok", build };
+  return {
+    replica: durable.replica,
+    address,
+    ...label,
+    kind: "other",
+    electable: false,
+    live: true,
+    lag: null,
+    disk: "ok",
+    build,
+    priority: 0,
+  };
 }
 
 function configurationOf(state: ReplicaState): ReplicaStatus["configuration"] {
@@ -238,16 +257,6 @@ function hasLostDisk(state: ReplicaState, replica: ReplicaId): boolean {
   return peer !== undefined && peer.hello !== null && !peer.gone && peer.hello.diskId !== entry?.diskId;
 }
 
-/** Before its founding a server waits for the others' hello, and then until all have the cluster's identity on disk. */
-function foundingSentence(state: ReplicaState, awaited: readonly Address[]): string {
-  const [total, done] = hasIdentity(state)
-    ? [currentConfiguration(state).roster.length, "joined it"]
-    : [state.options.list.length, "said hello"];
-  return awaited.length > 0
-    ? `The cluster is being founded: ${total - awaited.length} of ${total} servers have ${done}; waiting for ${awaited.join(", ")}.`
-    : "The cluster is being founded.";
-}
-
 /** Why nothing can be decided now, and what is needed; null when nothing stands in the way. */
 export function blockedSentence(state: ReplicaState): string | null {
   const joining = joiningText(state);
@@ -262,8 +271,7 @@ export function blockedSentence(state: ReplicaState): string | null {
   }
   const awaited = hasIdentity(state) ? unacknowledged(state) : awaitedForFounding(state);
   if (!hasIdentity(state) || awaited.length > 0) {
-    const differences = hasIdentity(state) ? [] : [...state.peers.values()].flatMap((peer) => differencesOf(state, peer));
-    return [foundingSentence(state, awaited), ...differences].join(" ");
+    return foundingSentence(state, awaited);
   }
   if (isRemoved(state)) {
     return removalText(state);

@@ -8,6 +8,7 @@
 
 import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../base/time.js";
 import type { Leases } from "../../kv/kv-store.js";
+import { LEASE_TIMING, type LeaseTiming, secondsPassed } from "../../kv/leases/beats.js";
 import type { Lease, LeaseImage, LeaseListener } from "../../kv/leases/lease-table.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { Clock } from "../../ports/clock.js";
@@ -33,6 +34,8 @@ type Entry = {
   readonly lease: Lease;
   /** The holder may rely on the lease until then, by its own count. In lease time. */
   end: Micros;
+  /** The next coordinator may end a long lease this much before `end`. */
+  doubt: Micros;
   /** The set that holds the entry: a bucket, the overdue leases, or those whose End is proposed. */
   place: Set<Entry>;
   /** When its End was proposed last. In real time. */
@@ -43,11 +46,15 @@ export class LeaseClock implements LeaseListener {
   private readonly leases: Leases;
   private readonly clock: Pick<Clock, "nowMicros">;
   private readonly stepMicros: Micros;
+  private readonly timing: LeaseTiming;
+  private longLeases = 0;
+  /** Whether the take-over is applied. Before that the state may lack renewals, and ages mean nothing. */
+  private knowsAges = false;
   private readonly entries = new Map<Lease, Entry>();
   private readonly buckets = Array.from({ length: BUCKETS }, () => new Set<Entry>());
   private readonly overdue = new Set<Entry>();
   private readonly ending = new Set<Entry>();
-  /** The leases that there were at the start and that have no entry yet. */
+  /** The leases that there were at the start and that have no entry yet; then once more, for their ages. */
   private image: LeaseImage | undefined;
   /** Lease time at the last tick, and the real time of that tick. */
   private time: Micros = 0;
@@ -56,9 +63,10 @@ export class LeaseClock implements LeaseListener {
   private nextBucket = 0;
 
   /** All leases begin anew with their full time. */
-  constructor(leases: Leases, clock: LeaseClock["clock"], pingMs: number) {
+  constructor(leases: Leases, clock: LeaseClock["clock"], pingMs: number, timing = LEASE_TIMING) {
     this.leases = leases;
     this.clock = clock;
+    this.timing = timing;
     this.stepMicros = 2 * pingMs * MICROS_A_MILLI; // ticks at rest are a little more than pingMs apart
     this.tickedAt = clock.nowMicros();
     this.image = leases.openImage();
@@ -76,6 +84,24 @@ export class LeaseClock implements LeaseListener {
   /** Whether the last tick has left work for the next one. */
   get hasWork(): boolean {
     return this.image !== undefined || this.overdue.size > 0 || this.nextBucket * BUCKET_MICROS <= this.time;
+  }
+
+  get hasLongLeases(): boolean {
+    return this.longLeases > 0;
+  }
+
+  /** This coordinator's take-over is applied: long leases lose the time that beats prove (rule L9). Only the first call counts. */
+  onTakenOver(): void {
+    if (!this.knowsAges && this.leases.beats > 0) {
+      this.image?.close();
+      this.image = this.leases.openImage();
+    }
+    this.knowsAges = true;
+  }
+
+  /** Whether the log would keep the lease for its full time from now on, whoever coordinates (rule L8). */
+  isFresh(lease: Lease): boolean {
+    return !this.isLong(lease) || this.leases.ageOf(lease) === 0;
   }
 
   /** Time goes on; leases whose time is over become overdue. */
@@ -96,6 +122,7 @@ export class LeaseClock implements LeaseListener {
     if (entry !== undefined) {
       entry.place.delete(entry);
       this.entries.delete(lease);
+      this.longLeases -= Number(this.isLong(lease));
     }
   }
 
@@ -105,16 +132,21 @@ export class LeaseClock implements LeaseListener {
     if (entry.place === this.ending) {
       return false;
     }
-    entry.end = this.endFromNow(lease);
+    const end = this.endFromNow(lease);
+    entry.doubt = this.isFresh(lease) ? 0 : entry.doubt + end - entry.end;
+    entry.end = end;
     return true;
   }
 
-  /** Whole seconds that the lease has left; undefined where its End is proposed. */
+  /** Whole seconds that the lease surely has left; undefined where its End is proposed. */
   secondsLeft(lease: Lease): number | undefined {
     const entry = this.entries.get(lease) ?? this.add(lease);
+    if (this.image !== undefined) {
+      this.deductAge(entry);
+    }
     return entry.place === this.ending
       ? undefined
-      : Math.max(0, Math.floor((entry.end - this.timeAt(this.clock.nowMicros())) / MICROS_A_SECOND));
+      : Math.max(0, Math.floor((entry.end - entry.doubt - this.timeAt(this.clock.nowMicros())) / MICROS_A_SECOND));
   }
 
   /** The leases to propose an End for now: as many overdue ones as may be open at a time, and those whose End may have been lost. */
@@ -161,9 +193,26 @@ export class LeaseClock implements LeaseListener {
     return this.timeAt(this.clock.nowMicros()) + ttlSeconds * MICROS_A_SECOND;
   }
 
+  private isLong({ ttlSeconds }: Lease): boolean {
+    return ttlSeconds >= this.timing.longSeconds;
+  }
+
+  /** The end may lie in the past. The margin of rule L5 then shrinks too, so that elections cannot renew it for ever. */
+  private deductAge(entry: Entry): void {
+    const { lease } = entry;
+    if (this.knowsAges && !this.isFresh(lease) && entry.place !== this.ending) {
+      const age = this.leases.ageOf(lease);
+      const endAt = (beats: number): Micros => this.endFromNow(lease) - secondsPassed(beats, this.timing) * MICROS_A_SECOND;
+      entry.end = Math.min(entry.end, endAt(age));
+      entry.doubt = Math.max(0, entry.end - endAt(age + 1)); // the next beat may come at once
+      this.move(entry, this.bucketFor(entry));
+    }
+  }
+
   private add(lease: Lease): Entry {
-    const entry: Entry = { lease, end: this.endFromNow(lease), place: this.overdue, proposedAt: 0 };
+    const entry: Entry = { lease, end: this.endFromNow(lease), doubt: 0, place: this.overdue, proposedAt: 0 };
     this.entries.set(lease, entry);
+    this.longLeases += Number(this.isLong(lease));
     this.move(entry, this.bucketFor(entry));
     return entry;
   }
@@ -178,6 +227,10 @@ export class LeaseClock implements LeaseListener {
       const lease = this.image.next();
       if (lease !== undefined && !this.entries.has(lease) && this.leases.get(lease.id) === lease) {
         this.add(lease);
+      }
+      const known = lease && this.entries.get(lease);
+      if (known !== undefined) {
+        this.deductAge(known);
       }
     }
   }

@@ -6,6 +6,7 @@
 
 import { MICROS_A_MILLI } from "../../base/time.js";
 import type { KvStore } from "../../kv/kv-store.js";
+import { LEASE_TIMING, type LeaseTiming } from "../../kv/leases/beats.js";
 import type { Lease } from "../../kv/leases/lease-table.js";
 import type { LeaseId } from "../../kv/model.js";
 import { type Command, encodeCommand } from "../../kv/operations/command.js";
@@ -17,6 +18,7 @@ import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { Reads } from "../requests/reads.js";
 import type { WriteQueue } from "../requests/write-queue.js";
+import { BeatKeeper } from "./beat-keeper.js";
 import { LeaseClock } from "./lease-clock.js";
 import type { LeaseAnswer, LeaseQuestion } from "./lease-messages.js";
 
@@ -31,8 +33,9 @@ export type LeaseOfficeOptions = {
   readonly clock: Pick<Clock, "nowMicros">;
   readonly random: Random;
   readonly pingMs: number;
+  readonly leaseTiming?: LeaseTiming | undefined;
   /** Ends the turn with `flush`. */
-  readonly driver: Pick<ReplicaDriver, "wantTurn">;
+  readonly driver: Pick<ReplicaDriver, "wantTurn" | "replica">;
   readonly applier: Pick<Applier, "store">;
   readonly reads: Pick<Reads, "read">;
   readonly writes: Pick<WriteQueue, "submitOwn">;
@@ -73,6 +76,7 @@ class Office {
 
 export class LeaseOffice {
   private readonly options: LeaseOfficeOptions;
+  private readonly beats: BeatKeeper;
   /** Null while another server coordinates. */
   private office: Office | null = null;
   /** The last one, as long as no other server has taken the leases over. */
@@ -80,6 +84,7 @@ export class LeaseOffice {
 
   constructor(options: LeaseOfficeOptions) {
     this.options = options;
+    this.beats = new BeatKeeper(options, options.leaseTiming ?? LEASE_TIMING);
   }
 
   /**
@@ -108,9 +113,9 @@ export class LeaseOffice {
   }
 
   private begin(): void {
-    const { applier, clock, pingMs, random } = this.options;
+    const { applier, clock, pingMs, random, leaseTiming } = this.options;
     this.office?.ends.stop();
-    this.office = new Office(drawNonce(random), applier.store, new LeaseClock(applier.store.leases, clock, pingMs));
+    this.office = new Office(drawNonce(random), applier.store, new LeaseClock(applier.store.leases, clock, pingMs, leaseTiming));
     this.claim(this.office);
   }
 
@@ -148,12 +153,7 @@ export class LeaseOffice {
     office.fresh = [];
     this.options.reads.read({
       deadline: this.options.clock.nowMicros() + ROUND_MS_MAX * MICROS_A_MILLI,
-      answer: () => {
-        if (office === this.office) {
-          this.settle(office, all);
-        }
-        return 0;
-      },
+      answer: () => office === this.office && this.settle(office, all),
       fail: () => {
         office.waiting -= countOf(all);
       },
@@ -162,6 +162,7 @@ export class LeaseOffice {
 
   /** Rechecks the waiting questions, because the entry that they wait for may have been applied. */
   onApplied(): void {
+    this.beats.onApplied();
     const { office } = this;
     if (office === null) {
       this.forgetLast();
@@ -175,6 +176,7 @@ export class LeaseOffice {
     if (office.isInForce && office.takeOvers !== takeOvers) {
       office.takeOvers = takeOvers;
       office.ends.voidEnds();
+      office.ends.onTakenOver();
     }
     if (office.held.length > 0) {
       const { held } = office;
@@ -190,6 +192,7 @@ export class LeaseOffice {
 
   tick(now: Micros): void {
     const { office } = this;
+    this.beats.tick(now, office?.ends.hasLongLeases === true);
     if (office === null) {
       return;
     }
@@ -230,7 +233,7 @@ export class LeaseOffice {
       const answers: LeaseAnswer[] = [];
       const held: LeaseQuestion[] = [];
       for (const question of questions) {
-        const seconds = answerOf(office, question);
+        const seconds = answerOf(office, question, this.beats);
         if (seconds === undefined) {
           held.push(question);
         } else {
@@ -253,7 +256,7 @@ function countOf(all: readonly Asked[]): number {
 }
 
 /** Null: there is no such lease. Undefined: the answer depends on an undecided entry. */
-function answerOf({ store, ends, isInForce }: Office, question: LeaseQuestion): number | null | undefined {
+function answerOf({ store, ends, isInForce }: Office, question: LeaseQuestion, beats: BeatKeeper): number | null | undefined {
   const lease = store.leases.get(question.lease);
   if (lease === undefined) {
     return null;
@@ -261,8 +264,17 @@ function answerOf({ store, ends, isInForce }: Office, question: LeaseQuestion): 
   if (!isInForce) {
     return undefined;
   }
-  if (question.renews) {
-    return ends.renew(lease) ? lease.ttlSeconds : undefined;
+  ends.onTakenOver(); // a round may end in the slot of the take-over, before the office hears of that
+  if (!question.renews) {
+    return ends.secondsLeft(lease);
   }
-  return ends.secondsLeft(lease);
+  if (!ends.renew(lease)) {
+    return undefined;
+  }
+  if (!ends.isFresh(lease)) {
+    beats.renew(lease.id);
+    return undefined;
+  }
+  beats.onRenewed(lease.id);
+  return lease.ttlSeconds;
 }

@@ -218,3 +218,120 @@ test("an End that a deposed coordinator alone accepted does nothing when the nex
   ok(isHeld(cluster, third), "the End was adopted, and named a take-over of before");
   equal(await answerTo(cluster, ask(cluster, third, true)), 2);
 });
+
+// --- long leases ----------------------------------------------------------------------------------------------------
+
+const BEAT_MS = 1000;
+const LONG_MS = 8000;
+
+async function withLongLease(size: number, levelMax = 11): Promise<TestCluster> {
+  const cluster = new TestCluster(size, { quorum: "majority" }, { longSeconds: LONG_MS / 1000, beatSeconds: BEAT_MS / 1000 });
+  for (let i = 0; i < size; i++) {
+    cluster.reconfigure(i, { levelMax });
+    await cluster.start(i);
+  }
+  await cluster.until(() => cluster.coordinator() !== undefined);
+  await submit(cluster, 0, { kind: "grantLease", lease: LEASE, ttlSeconds: LONG_MS / 1000 });
+  await submit(cluster, 0, { kind: "put", key: KEY, value: KEY, lease: LEASE });
+  return cluster;
+}
+
+async function handOn(cluster: TestCluster): Promise<void> {
+  await cluster.until(() => cluster.coordinator() !== undefined);
+  const from = cluster.coordinator() ?? 0;
+  const to = (from + 1) % cluster.addresses.length;
+  cluster.server(from).elect(present(cluster.addresses[to], ""));
+  await cluster.until(() => cluster.coordinator() === to);
+}
+
+/** The coordinator changes more often than there are beats, until the lease is gone. Every answer about its time left must hold. */
+async function millisToEnd(cluster: TestCluster): Promise<number> {
+  const nowMs = (): number => cluster.engine.now / 1000;
+  const from = nowMs();
+  let promised = from;
+  while (isHeld(cluster, 0) && nowMs() < from + 2 * LONG_MS) {
+    await handOn(cluster);
+    const askedAt = nowMs();
+    promised = Math.max(promised, askedAt + 1000 * Number(await answerTo(cluster, ask(cluster, 0, false))));
+    await cluster.run(400);
+  }
+  ok(promised <= nowMs());
+  return nowMs() - from;
+}
+
+async function demandEndOnTime(cluster: TestCluster): Promise<void> {
+  const millis = await millisToEnd(cluster);
+  ok(millis > LONG_MS && millis < LONG_MS + 4 * BEAT_MS, `it ends after ${millis} ms`);
+}
+
+test("a long lease ends on time amid elections, and then the beats stop", async () => {
+  const cluster = await withLongLease(3);
+  await demandEndOnTime(cluster);
+  const { store } = cluster.server(0);
+  await submit(cluster, 0, { kind: "grantLease", lease: LEASE, ttlSeconds: LONG_MS / 1000 - 1 });
+  await cluster.run(100);
+  const slot = store.appliedSlot;
+  await cluster.run(2 * BEAT_MS);
+  equal(await answerTo(cluster, ask(cluster, 1, true)), LONG_MS / 1000 - 1);
+  equal(store.appliedSlot, slot, "a short lease needs no entries");
+});
+
+test("a long lease's renewal outlasts its coordinator, and takes one entry however often it comes between two beats", async () => {
+  const cluster = await withLongLease(3);
+  const { store } = cluster.server(0);
+  await cluster.until(() => store.leases.beats === 5);
+  const slot = store.appliedSlot;
+  for (const i of [0, 1, 2, 0]) {
+    equal(await answerTo(cluster, ask(cluster, i, true)), LONG_MS / 1000);
+  }
+  equal(store.appliedSlot, slot + 1);
+  await demandEndOnTime(cluster);
+});
+
+test("a long lease keeps its age over a restart, and the time without a quorum does not count", async () => {
+  const cluster = await withLongLease(1);
+  await cluster.until(() => cluster.server(0).store.leases.beats === 5);
+  cluster.kill(0);
+  await cluster.run(2 * LONG_MS);
+  await cluster.start(0);
+  await cluster.until(() => cluster.coordinator() === 0);
+  equal(await answerTo(cluster, ask(cluster, 0, false)), 3);
+  await cluster.run(LONG_MS - 4 * BEAT_MS);
+  ok(isHeld(cluster, 0));
+  await cluster.until(() => !isHeld(cluster, 0), 1500);
+});
+
+test("while the disks are full, a long lease is not used up, and no renewal is promised that the log lacks", async () => {
+  const cluster = await withLongLease(3);
+  const { store } = cluster.server(0);
+  await cluster.until(() => store.leases.beats === 2);
+  const mend = cluster.breakDisks("full", 0, 1, 2);
+  while (!cluster.server(0).replicaState.spaceLow) {
+    await submit(cluster, 0, { kind: "put", key: utf8Encode("filler"), value: new Uint8Array(8000) });
+  }
+  const { beats } = store.leases;
+  for (let i = 0; i < 3; i++) {
+    equal(typeof (await answerTo(cluster, ask(cluster, i, true, LONG_MS / 2))), "string");
+  }
+  equal(store.leases.beats, beats);
+  mend();
+  equal(await answerTo(cluster, ask(cluster, 1, true)), LONG_MS / 1000);
+  await demandEndOnTime(cluster);
+});
+
+test("at level 10 there are no beats; a lease that was renewed there counts from the moment when the level rises", async () => {
+  const cluster = await withLongLease(3, 10);
+  for (const i of [0, 1, 2]) {
+    await cluster.run(2 * BEAT_MS);
+    cluster.reconfigure(i, { levelMax: 11 });
+    cluster.kill(i);
+    await cluster.start(i);
+    await cluster.until(() => cluster.coordinator() !== undefined);
+  }
+  await cluster.run(3 * BEAT_MS);
+  equal(await answerTo(cluster, ask(cluster, 0, true)), LONG_MS / 1000);
+  equal(cluster.server(0).store.leases.beats, 0);
+  void cluster.server(0).change({ kind: "raiseLevel", level: 11 }, 5000);
+  await cluster.until(() => cluster.server(0).replicaStatus().level === 11);
+  await demandEndOnTime(cluster);
+});

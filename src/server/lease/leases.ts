@@ -9,15 +9,17 @@ import type { LeaseAnswer as AnswerMessage, LeaseAsk } from "../../paxos/terms/m
 import { drawSeed } from "../draws.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
+import type { Notices } from "../monitors/notices.js";
 import type { StoreError } from "../requests/store-error.js";
-import type { Notices } from "../upkeep/notices.js";
+import type { ExpiryListener, Witnesses } from "../requests/witnesses.js";
 import { LeaseCalls, type LeaseWaiter } from "./lease-calls.js";
 import { readAnswers, readQuestions, writeAnswers, writeQuestions } from "./lease-messages.js";
 import { LeaseOffice, type LeaseOfficeOptions } from "./lease-office.js";
 
 export type LeasesOptions = Omit<LeaseOfficeOptions, "answer"> & {
+  readonly writes: { readonly witnesses: Pick<Witnesses, "onExpiry"> };
   readonly life: Pick<Lifecycle, "serves" | "absence">;
-  readonly driver: Pick<ReplicaDriver, "send" | "wantTurn">;
+  readonly driver: Pick<ReplicaDriver, "send" | "wantTurn" | "replica">;
   readonly notices: Pick<Notices, "unreadable">;
 };
 
@@ -55,6 +57,11 @@ export class Leases {
   /** The seconds left according to this server, if it coordinates. For display only. */
   secondsLeftHere(lease: LeaseId): number | undefined {
     return this.office.secondsLeft(lease);
+  }
+
+  /** Calls `listener` when this server applies the end of a lease that ran out. */
+  onExpiry(listener: ExpiryListener): void {
+    this.options.writes.witnesses.onExpiry(listener);
   }
 
   private add(lease: LeaseId, renews: boolean, waiter: LeaseWaiter): void {

@@ -20,7 +20,7 @@ const TIE_BREAK_MS = 1000;
 const STOPPING = "This server is stopping.";
 
 export type DepartureOptions = {
-  readonly config: Pick<ServerConfig, "drainMs">;
+  readonly config: Pick<ServerConfig, "drainMs" | "coordinatorPriority">;
   readonly clock: Clock;
   readonly life: Lifecycle;
   readonly driver: ReplicaDriver;
@@ -40,7 +40,7 @@ export class Departure {
 
   /** Hands over, lets running requests end, syncs, closes. A second call does nothing. */
   async stop(): Promise<void> {
-    const { clock, life, driver, proposals, endWatches } = this.options;
+    const { config, clock, life, driver, proposals, endWatches } = this.options;
     if (!life.advance("stopping")) {
       return;
     }
@@ -49,6 +49,9 @@ export class Departure {
     await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     if (life.phase === "ended") {
       return;
+    }
+    if (config.coordinatorPriority > 0) {
+      life.guard(() => driver.deliver({ kind: "withdraw" }));
     }
     await this.yieldTieBreak();
     if (proposals.coordinates) {
@@ -82,6 +85,7 @@ export class Departure {
   private async drain(): Promise<void> {
     const { config, proposals, reads } = this.options;
     await this.until(() => proposals.writes.waiting === 0 && reads.count === 0, config.drainMs);
+    this.options.life.guard(() => this.options.driver.deliver({ kind: "keepDecided" }));
     await this.until(() => this.options.driver.synced, config.drainMs);
   }
 

@@ -2,12 +2,13 @@
  * Applies decided batches to the state machine, strictly in slot order, in slices that keep every turn of the event loop short.
  * Between two batches, and never inside one, the rest of the server may look at the state.
  */
+
 import { assert } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { promptCollection } from "../../base/native.js";
+import { SLICE_UNITS } from "../../base/slices.js";
 import type { KvStore } from "../../kv/kv-store.js";
-import { SLICE_UNITS } from "../../kv/limits.js";
 import type { ReplySink } from "../../kv/operations/reply.js";
 import { Store } from "../../kv/store.js";
 import type { Batch } from "../../paxos/terms/batch.js";
@@ -23,6 +24,7 @@ const BATCH_UNITS = 5;
 export type ApplierOptions = {
   readonly store: KvStore;
   readonly sink: ReplySink;
+  readonly turnUnits?: number;
   /** Called between batches, after `slot` was applied. Returns the units of work that the callback took. */
   readonly onApplied: (slot: Slot) => number;
   /** Called whenever the state may have changed, also between the slices of a batch, and before `onApplied`. */
@@ -47,13 +49,14 @@ export class Applier {
   /** Whether `store` is only a placeholder, until `replaceStore`. */
   isDropped = false;
   /** Units that are left in this turn. */
-  private units = TURN_UNITS;
+  private units = 0;
   private appliedSlot: Slot;
 
   constructor({ store, ...options }: ApplierOptions) {
     this.options = options;
     this.kv = store;
     this.appliedSlot = slotOf(store.appliedSlot);
+    this.endTurn();
   }
 
   get store(): KvStore {
@@ -71,7 +74,7 @@ export class Applier {
 
   /** The turn of the event loop is over: the next may apply as much again. */
   endTurn(): void {
-    this.units = TURN_UNITS;
+    this.units = this.options.turnUnits ?? TURN_UNITS;
   }
 
   /** Nothing is applied any more: no client gets an answer from this state again. */

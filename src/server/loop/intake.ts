@@ -13,8 +13,8 @@ import type { Clock } from "../../ports/clock.js";
 import type { PeerEvents } from "../../ports/peer-network.js";
 import type { Leases } from "../lease/leases.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
+import type { Notices } from "../monitors/notices.js";
 import type { Proposals } from "../requests/proposals.js";
-import type { Notices } from "../upkeep/notices.js";
 import type { FailRate } from "./fail-rate.js";
 import type { ReplicaDriver } from "./replica-driver.js";
 

@@ -222,6 +222,6 @@ function isPulse(event: Event): boolean {
   return (
     event.kind === "tick" ||
     event.kind === "inform" ||
-    (event.kind === "receive" && (event.message.kind === "ping" || event.message.kind === "pong"))
+    (event.kind === "receive" && (event.message.kind === "ping" || event.message.kind === "pong" || event.message.kind === "priority"))
   );
 }

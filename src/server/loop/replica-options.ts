@@ -36,7 +36,9 @@ export function replicaOptions(config: ServerConfig, seed: number): ReplicaOptio
     removeAfterMs: config.removeAfterMs,
     stableMs: config.stableMs,
     minVoters: config.minVoters,
+    priority: config.coordinatorPriority,
     join: config.join.map(address),
     electable: config.electable,
+    foundingWaitMs: config.foundingWaitMs,
   };
 }

@@ -17,10 +17,12 @@ test("all lines reach the log, those about the cluster are kept, and name their 
   happenings.log("info", "disk", "This server accepts no new values. Free space on this server's disk.");
   state.self = UNASSIGNED;
   happenings.log("error", "whatever", "This server is new.");
+  equal(happenings.after(0)[1]?.text, "This server is new.");
+  state.self = replicaId(3);
   deepEqual(lines, ["listening", "disk", "whatever"]);
   deepEqual(
     happenings.after(0).map(({ text }) => text),
-    ["Server 3 accepts no new values. Free space on server 3's disk.", "This server is new."],
+    ["Server 3 accepts no new values. Free space on server 3's disk.", "Server 3 is new."],
   );
 });
 

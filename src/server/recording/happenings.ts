@@ -57,12 +57,13 @@ export class Happenings implements Logger {
   add(text: string): void {
     const wallMs = this.clock.wallMillis();
     const number = Math.max((this.kept.at(-1)?.number ?? 0) + 1, wallMs);
-    this.kept = [...this.kept, { number, wallMs, text: named(text, this.self()) }].slice(-HAPPENINGS_MAX);
+    this.kept = [...this.kept, { number, wallMs, text }].slice(-HAPPENINGS_MAX);
   }
 
-  /** Those later than `number`, the oldest first. */
+  /** Those later than `number`, the oldest first. They are named only now, since a new server has its first ones before its id. */
   after(number: number): readonly Happening[] {
-    return this.kept.filter((happening) => happening.number > number);
+    const self = this.self();
+    return this.kept.filter((happening) => happening.number > number).map((one) => ({ ...one, text: named(one.text, self) }));
   }
 }
 

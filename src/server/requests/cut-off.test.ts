@@ -6,15 +6,17 @@ import { present } from "../../base/assert.js";
 import { utf8Encode } from "../../base/utf8.js";
 import type { Server } from "../server.js";
 import type { StoreError } from "./store-error.js";
+import type { WriteWaiter } from "./write.js";
 
 const SETTINGS = { requestTimeoutMs: 1000, removeAfterMs: 0 };
 
 /** A write and a read with a deadline of a minute. Returns their outcomes, as they come. */
-function ask(server: Server): string[] {
+function ask(server: Server, more: Pick<WriteWaiter, "patience" | "isGone"> = {}): string[] {
   const told: string[] = [];
   const waiter = (what: string) => ({
     deadline: server.nowMicros() + 60_000_000,
     needsCoordinator: true,
+    ...more,
     done: () => void told.push(`${what} ok`),
     answer: () => told.push(`${what} ok`),
     fail: ({ code, outcome }: StoreError) => void told.push(`${what} ${code} ${outcome}`),
@@ -42,6 +44,31 @@ test("without a coordinator they wait for the request timeout, and later ones no
   deepEqual(later, ["read unavailable not-applied", "write unavailable not-applied"]);
   await cluster.start(at);
   equal(await cluster.outcomeOf(patient), "ok");
+});
+
+test("each patient request waits for a time of its own, a sent write for its outcome, and none for a client that has left", async () => {
+  const cluster = await TestCluster.started(3, SETTINGS);
+  const at = present(cluster.coordinator(), "there is a coordinator");
+  const left = (at + 1) % 3;
+  const server = cluster.server(left);
+  const patiently = (awaitsOutcome: boolean, isGone = () => false) =>
+    ask(server, { patience: { until: server.nowMicros() + 1_000_000, awaitsOutcome }, isGone });
+  await cluster.outcomeOf(cluster.put(left, "k", "v"));
+  cluster.kill(at);
+  cluster.kill((at + 2) % 3);
+  const [sent, withoutDeadline, abandoned] = [patiently(true), patiently(false), patiently(true, () => server.withoutCoordinatorMs > 0)];
+  await cluster.run(2400);
+  deepEqual(sent, ["read unavailable not-applied"]);
+  deepEqual(withoutDeadline, ["read unavailable not-applied", "write unavailable unknown"]);
+  deepEqual(abandoned, withoutDeadline);
+  const later = patiently(true);
+  await cluster.run(900);
+  deepEqual(later, []);
+  await cluster.run(300);
+  deepEqual(later, ["read unavailable not-applied", "write cut-off not-applied"]);
+  await cluster.start(at);
+  await cluster.until(() => sent.length === 2);
+  equal(sent[1], "write ok");
 });
 
 test("a server that has just started waits for its first coordinator", async () => {

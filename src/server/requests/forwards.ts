@@ -1,6 +1,6 @@
 /**
  * Forwards as the coordinator answers them: the replies to another server's writes, those of one turn of the event loop as one message.
- * They only save time: the other server has every reply when it applies the command itself.
+ * An Inform precedes them, so the other server has usually applied the commands and answered its clients when they arrive.
  */
 import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
 import { type SessionId, sessionId } from "../../kv/model.js";
@@ -24,7 +24,7 @@ export type ForwardedCommand = WriteNumber & { readonly command: Uint8Array };
 export type ForwardedReply = { readonly session: SessionId; readonly seq: number; readonly reply: Reply };
 
 export class ForwardReplies {
-  private readonly driver: Pick<ReplicaDriver, "send" | "wantTurn">;
+  private readonly driver: Pick<ReplicaDriver, "deliver" | "send" | "wantTurn">;
   private waiting: ForwardedCall[] = [];
 
   constructor(driver: ForwardReplies["driver"]) {
@@ -57,6 +57,7 @@ export class ForwardReplies {
     for (const call of this.waiting) {
       const payload = call.replies?.finish() ?? new Uint8Array(0);
       call.replies = null;
+      this.driver.deliver({ kind: "informOne", address: call.from });
       this.driver.send(call.from, { kind: "forwardReply", id: call.id, refused: false, payload });
     }
     this.waiting = [];

@@ -14,6 +14,7 @@ import { RequestMeter } from "../meters/request-meter.js";
 import { randomOf } from "../testing/random-of.js";
 import { REPLY_BYTES_MAX } from "./forwards.js";
 import { FORWARD_RETRY_MS, Proposals } from "./proposals.js";
+import type { ReadWaiter } from "./reads.js";
 
 const a = address("127.0.0.1:9000");
 const b = address("127.0.0.1:9001");
@@ -35,6 +36,8 @@ function commandsOf(payload: Uint8Array): readonly string[] {
 function harness(nonce = 5n) {
   const seen: string[] = [];
   const sent: { readonly to: Address; readonly message: Forward | ForwardReply }[] = [];
+  const informed: string[] = [];
+  const rounds: ReadWaiter[] = [];
   const state = { now: 0, room: 1000, turnsWanted: 0 };
   const proposals = new Proposals({
     caps: { bytes: 1 << 20, commands: 4 },
@@ -42,12 +45,17 @@ function harness(nonce = 5n) {
     random: randomOf(() => nonce),
     notices: { unreadable: () => seen.push("unreadable") },
     meter: new RequestMeter(new TestClock()),
+    read: (waiter) => void rounds.push(waiter),
     recorder: { proposing: () => {} },
     driver: {
       get canPropose() {
         return state.room > 0;
       },
       deliver: (event) => {
+        if (event.kind === "informOne") {
+          informed.push(`${event.address} before message ${sent.length}`);
+          return;
+        }
         assert(event.kind === "propose", "nothing else is asked of the replica");
         state.room--;
         seen.push(`propose ${commandsOf(event.batch.payload).join(" ")}`);
@@ -72,7 +80,8 @@ function harness(nonce = 5n) {
     });
   const register = (): void =>
     proposals.writes.onReply(NO_SESSION, 0, { kind: "registered", revision: revision(1), session: sessionId(3), nonce: 5n });
-  return { seen, sent, state, proposals, put, register };
+  const endRounds = () => rounds.splice(0).map((round) => round.answer());
+  return { seen, sent, informed, endRounds, state, proposals, put, register };
 }
 
 test("the coordinator cuts when the disk is idle, in batches within the caps, while the window has room", () => {
@@ -108,7 +117,7 @@ test("another server forwards a turn's commands as one, at once, and answers its
   deepEqual(seen.slice(2), ["done x", "done y"]);
 });
 
-test("the coordinator's reply answers too; a later application of the same command changes nothing", () => {
+test("the coordinator's reply follows an Inform, ends the resending, and answers only after a read round", () => {
   const origin = harness();
   origin.proposals.onCoordination(b, false);
   origin.register();
@@ -127,12 +136,18 @@ test("the coordinator's reply answers too; a later application of the same comma
   coordinator.proposals.cut(false);
   equal(coordinator.seen.at(-1), `answer ${a} ${forward.id}`);
   origin.proposals.onForwardReply(b, coordinator.sent.at(-1)?.message as ForwardReply);
+  deepEqual(coordinator.informed, [`${a} before message 0`]);
+  origin.proposals.tick(2 * FORWARD_RETRY_MS * 1000);
+  origin.proposals.cut(true);
+  deepEqual(origin.seen.slice(1), []);
+  origin.endRounds();
+  deepEqual(origin.seen.slice(1), ["done x"]);
   origin.proposals.writes.onReply(sessionId(3), 1, ok);
   deepEqual(origin.seen.slice(1), ["done x"]);
 });
 
 test("a reply that names another session settles nothing, whatever the numbers", () => {
-  const { seen, proposals, put, register } = harness();
+  const { seen, endRounds, proposals, put, register } = harness();
   proposals.onCoordination(b, false);
   register();
   put("x");
@@ -144,8 +159,10 @@ test("a reply that names another session settles nothing, whatever the numbers",
     payload: new ByteWriter().varint(session).varint(1).bytes(encodeReply(ok)).finish(),
   });
   proposals.onForwardReply(b, replyTo(2));
+  endRounds();
   equal(proposals.writes.waiting, 1);
   proposals.onForwardReply(b, replyTo(3)); // late, but to this very write
+  endRounds();
   deepEqual(seen.slice(1), ["done x"]);
 });
 
@@ -194,6 +211,7 @@ test("a command that is asked again in another Forward does not hold back the ot
   for (const { message } of coordinator.sent) {
     origin.proposals.onForwardReply(b, message as ForwardReply);
   }
+  origin.endRounds();
   deepEqual(origin.seen.slice(1), ["done x", "done y"]);
 });
 
@@ -219,6 +237,7 @@ test("a reply too large for a message is left to the other server's own applicat
   coordinator.proposals.writes.onReply(sessionId(3), 2, ok);
   coordinator.proposals.cut(false);
   origin.proposals.onForwardReply(b, coordinator.sent.at(-1)?.message as ForwardReply);
+  origin.endRounds();
   deepEqual(origin.seen.slice(1), ["done y"]);
   origin.proposals.writes.onReply(sessionId(3), 1, ok);
   deepEqual(origin.seen.slice(2), ["done x"]);
@@ -342,10 +361,11 @@ test("a batch that the replica refused is proposed again", () => {
 });
 
 test("replies that cannot be read are reported; what fails while a reply is handled is a bug, and is not hidden", () => {
-  const { seen, proposals, register } = harness();
+  const { seen, endRounds, proposals, register } = harness();
   const answer = (reply: Uint8Array): void => {
     const payload = new ByteWriter(64).varint(3).varint(1).bytes(reply).finish();
     proposals.onForwardReply(b, { kind: "forwardReply", id: 1, refused: false, payload });
+    endRounds();
   };
   proposals.onCoordination(b, false);
   register();

@@ -14,12 +14,14 @@ import type { Address, Micros } from "../../paxos/terms/ids.js";
 import type { Forward, ForwardReply } from "../../paxos/terms/message.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
+import type { ServerConfig } from "../config.js";
 import { drawNonce } from "../draws.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { RequestMeter } from "../meters/request-meter.js";
+import type { Notices } from "../monitors/notices.js";
 import type { Recorder } from "../recording/recorder.js";
-import type { Notices } from "../upkeep/notices.js";
 import { ForwardReplies, readForward, readForwardedReplies } from "./forwards.js";
+import type { ReadWaiter } from "./reads.js";
 import { type BatchCaps, WRITES_WAITING_BYTES_MAX, WriteQueue } from "./write-queue.js";
 
 /** A Forward that nobody answered for this long is sent again. */
@@ -39,11 +41,14 @@ const NONE = [] as const;
 export type ProposalsOptions = {
   readonly caps: BatchCaps;
   readonly waitingBytesMax?: number;
+  readonly config?: Pick<ServerConfig, "windowBytes">;
   readonly clock: Pick<Clock, "nowMicros">;
   readonly random: Random;
   readonly notices: Pick<Notices, "unreadable">;
   readonly meter: RequestMeter;
   readonly recorder: Pick<Recorder, "proposing">;
+  /** A linearizable read of this server. */
+  readonly read: (waiter: ReadWaiter) => void;
   /** Ends the turn with `cut`, which sends the queue. */
   readonly driver: Pick<ReplicaDriver, "canPropose" | "deliver" | "send" | "wantTurn">;
 };
@@ -64,7 +69,8 @@ export class Proposals {
     this.options = options;
     this.replies = new ForwardReplies(options.driver);
     const { driver, meter, random, waitingBytesMax = WRITES_WAITING_BYTES_MAX } = options;
-    this.writes = new WriteQueue({ nonce: drawNonce(random), driver, replies: this.replies, meter, waitingBytesMax });
+    const windowBytes = options.config?.windowBytes ?? 0;
+    this.writes = new WriteQueue({ nonce: drawNonce(random), driver, replies: this.replies, meter, waitingBytesMax, windowBytes });
     this.nextForward = Number(BigInt.asUintN(FORWARD_ID_BITS, drawNonce(options.random)));
   }
 
@@ -137,10 +143,26 @@ export class Proposals {
       }
       return;
     }
-    for (const reply of this.read(from, () => readForwardedReplies(payload)) ?? NONE) {
-      this.writes.onForwardedReply(reply);
+    const replies = this.read(from, () => readForwardedReplies(payload)) ?? NONE;
+    const unapplied = replies.flatMap((reply) => this.writes.onForwardedReply(reply) ?? NONE);
+    if (unapplied.length > 0) {
+      this.settleOnceApplied(unapplied);
     }
-    this.options.meter.mark(this.writes.waiting);
+  }
+
+  /**
+   * A server shows a write from the moment that it answers it. The read round makes an observer fetch the slot, and ends the wait of a
+   * write that was applied here before it arrived, or within a snapshot. If the round fails, the writes go on waiting for their slot.
+   */
+  private settleOnceApplied(settlers: ReadonlyArray<() => void>): void {
+    const answer = (): number => {
+      for (const settle of settlers) {
+        settle();
+      }
+      this.options.meter.mark(this.writes.waiting);
+      return 0;
+    };
+    this.options.read({ deadline: Number.POSITIVE_INFINITY, needsCoordinator: true, answer, fail: () => {} });
   }
 
   /** Sends Forwards again that were not answered in time, drops those that nobody asks for any more, and ends a pause that is over. Called several times a second. */

@@ -8,18 +8,17 @@ import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { RequestMeter } from "../meters/request-meter.js";
 import { AbandonedRequestScan } from "./abandoned-scan.js";
+import { type CutOffWaiter, givesUp } from "./cut-off.js";
 import { StoreError } from "./store-error.js";
 
 /** One request that waits to read. Exactly one of the two methods is called, once. */
-export interface ReadWaiter {
+export interface ReadWaiter extends CutOffWaiter {
   /** On the server's own clock: at or after this the request fails. */
   readonly deadline: Micros;
-  /** Whether it fails before its deadline once the server has long been without a coordinator, so that its client can try another. */
-  readonly needsCoordinator?: boolean;
   /** Whether the client has stopped waiting; omitted if that cannot be known. Called rarely. */
   isGone?(): boolean;
-  /** The state machine is recent enough: read it and answer now. Returns about how many bytes the answer has. */
-  answer(): number;
+  /** The state machine is recent enough: read it and answer now. May return about how many bytes it has sent. */
+  answer(): unknown;
   fail(error: StoreError): void;
 }
 
@@ -126,12 +125,12 @@ export class Reads {
   }
 
   /**
-   * Fails reads past their deadline and, if `isCutOff`, those that need a coordinator. Occasionally drops abandoned ones.
+   * Fails reads past their deadline and, if `isCutOff`, those that give up (cut-off.ts). Occasionally drops abandoned ones.
    * `reason` gives the error text. Free until any of that is due.
    */
   expire(now: Micros, reason: () => string, isCutOff = false): void {
-    const isScanDue = this.abandonedScan.due(now, this.waiting);
-    if (now < this.earliest && !isScanDue && !(isCutOff && this.waiting > 0)) {
+    const isScanDue = this.abandonedScan.due(now, this.waiting) || (isCutOff && this.waiting > 0);
+    if (now < this.earliest && !isScanDue) {
       return;
     }
     const late: Ends = { now, isScanDue, isCutOff, error: new StoreError("unavailable", "not-applied", reason()) };
@@ -173,7 +172,7 @@ export class Reads {
   }
 
   private expireOne(waiter: ReadWaiter, late: Ends): boolean {
-    const isDue = waiter.deadline <= late.now || (late.isCutOff && waiter.needsCoordinator === true);
+    const isDue = waiter.deadline <= late.now || (late.isCutOff && givesUp(waiter, late.now));
     if (!isDue && !(late.isScanDue && waiter.isGone?.() === true)) {
       this.earliest = Math.min(this.earliest, waiter.deadline);
       return false;
@@ -186,7 +185,8 @@ export class Reads {
   private answer({ index, group: { waiters } }: Ready): void {
     let answered = 0;
     while (answered < waiters.length && this.bytesLeft > 0) {
-      this.bytesLeft -= (waiters[answered++] as ReadWaiter).answer();
+      const bytes = (waiters[answered++] as ReadWaiter).answer();
+      this.bytesLeft -= typeof bytes === "number" ? bytes : 0;
     }
     this.waiting -= answered;
     this.answered += answered;

@@ -24,6 +24,8 @@ const REPLIES: Readonly<Record<keyof typeof COMMAND_TAG, Reply["kind"]>> = {
   revokeLease: "leaseEnded",
   endLease: "leaseEnded",
   takeOverLeases: "leasesTakenOver",
+  beat: "leasesTakenOver",
+  renewLease: "leasesTakenOver",
   auth: "auth",
 };
 

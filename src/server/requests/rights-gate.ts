@@ -25,7 +25,7 @@ export type DoubtedWrite = {
   readonly waiter: WriteWaiter;
 };
 
-type Reader = { readonly store: KvStore; read(waiter: ReadWaiter): void };
+export type Reader = { readonly store: KvStore; read(waiter: ReadWaiter): void };
 
 /** A read round precedes each refusal, because this server may not have applied a grant yet. */
 export class SecondLooks {
@@ -59,7 +59,7 @@ export class SecondLooks {
       waiter.fail(error);
     };
     this.bytes += encoded.length;
-    const { deadline, needsCoordinator = false } = waiter;
-    this.server.read({ deadline, needsCoordinator, isGone: () => waiter.isGone?.() === true, answer, fail });
+    const { deadline, needsCoordinator = false, patience } = waiter;
+    this.server.read({ deadline, needsCoordinator, patience, isGone: () => waiter.isGone?.() === true, answer, fail });
   }
 }

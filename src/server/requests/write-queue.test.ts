@@ -2,10 +2,11 @@
  * The life of a write from any source: numbers, asking again, deadlines, bounds, sessions that end.
  * Network, log and state machine are played by the test; that all parts together execute once is shown in exactly-once.test.ts.
  */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { utf8Encode } from "../../base/utf8.js";
+import type { Caller } from "../../kv/auth/model.js";
 import { type KvErrorKind, kvError } from "../../kv/error.js";
 import { SESSION_OUTSTANDING_MAX } from "../../kv/limits.js";
 import { NO_SESSION, revision, type SessionId, sessionId } from "../../kv/model.js";
@@ -16,8 +17,16 @@ import { address } from "../../paxos/terms/ids.js";
 import { RequestMeter } from "../meters/request-meter.js";
 import { isKept } from "../testing/is-kept.js";
 import { SCAN_WAITING_MIN } from "./abandoned-scan.js";
+import { Arena } from "./arena.js";
 import { readForward } from "./forwards.js";
-import { type BatchCaps, WRITES_WAITING_BYTES_MAX, WRITES_WAITING_MAX, WriteQueue } from "./write-queue.js";
+import {
+  type BatchCaps,
+  WRITES_UNDER_WAY_BYTES_MAX,
+  WRITES_UNDER_WAY_MAX,
+  WRITES_WAITING_BYTES_MAX,
+  WRITES_WAITING_MAX,
+  WriteQueue,
+} from "./write-queue.js";
 
 const CAPS = { bytes: 1 << 20, commands: 1000 };
 const MANY = { bytes: 1 << 30, commands: 1 << 20 };
@@ -38,6 +47,8 @@ type Call = {
   readonly firstUnacked?: number;
   readonly deadline?: number;
   readonly command?: Uint8Array;
+  readonly connection?: string;
+  readonly user?: Caller;
 };
 
 class World {
@@ -61,9 +72,10 @@ class World {
     this.writes.onReply(NO_SESSION, 0, { kind: "registered", revision: revision(1), session, nonce: NONCE });
   }
 
-  ask(name: string, { session = ONE, seq, firstUnacked = 1, deadline = 1000, command = COMMAND }: Call = {}): void {
+  ask(name: string, { session = ONE, seq, firstUnacked = 1, deadline = 1000, command = COMMAND, connection, user }: Call = {}): void {
     const waiter = {
       deadline,
+      connection,
       isGone: () => this.gone.has(name),
       done: (reply: Reply, isDoubtful?: boolean) => {
         const what = reply.kind === "error" ? reply.error.kind : `${reply.kind} ${reply.revision}`;
@@ -72,7 +84,22 @@ class World {
       fail: ({ code, outcome, message }: { code: string; outcome: string; message: string }) =>
         this.told.push(`${name}: ${code}, ${outcome}: ${message}`),
     };
-    this.writes.submit(command, waiter, seq === undefined ? undefined : { session, seq, firstUnacked });
+    this.writes.submit(command, waiter, seq === undefined ? undefined : { session, seq, firstUnacked }, user);
+  }
+
+  askMany(name: string, count: number, call: Call = {}): void {
+    for (let i = 0; i < count; i++) {
+      this.ask(name, call);
+    }
+  }
+
+  /** Sends what is under way under our session, and answers it. The answers are not kept in `told`. */
+  answerOurs(): void {
+    const { length } = this.told;
+    for (const sent of this.sent(MANY)) {
+      this.writes.onReply(OURS, Number(/\.(\d+)/.exec(sent)?.[1]), put(2));
+    }
+    this.told.length = length;
   }
 
   /** Another server asks for these numbers; false where it is refused. */
@@ -102,6 +129,12 @@ class World {
   askAgain(): void {
     this.writes.requeue(() => true);
   }
+}
+
+function commandOf(bytes: number): Uint8Array {
+  const command = new Uint8Array(bytes);
+  command.set(COMMAND);
+  return command;
 }
 
 function payloadOf(session: SessionId, seqs: readonly number[]): Uint8Array {
@@ -152,7 +185,7 @@ test("a repeated write keeps its number and goes first; one that was answered me
   world.ask("d");
   world.askAgain();
   world.askAgain();
-  world.writes.onForwardedReply({ session: OURS, seq: 1, reply: put(2) });
+  world.writes.onForwardedReply({ session: OURS, seq: 1, reply: put(2) })?.();
   deepEqual(world.sent(), ["7.2/2", "1.9/1", "7.3/2"]);
   deepEqual(world.told, ["a: put 2"]);
 });
@@ -236,23 +269,122 @@ test("no more writes have numbers of this server's session than it may have outs
 
 test("waiting writes are bounded in number and in bytes, those of clients and those of other servers apart", () => {
   const world = new World();
-  for (let i = 1; i <= WRITES_WAITING_MAX; i++) {
-    world.ask("many");
-  }
+  world.askMany("many", WRITES_UNDER_WAY_MAX + WRITES_WAITING_MAX);
+  deepEqual(world.told, []);
   world.ask("one more", { seq: 1 });
-  match(world.told.join(), /^one more: overloaded, not-applied: At most 65536 writes or \d+ bytes of them may wait, and 65536 do/);
+  match(world.told.join(), /^one more: overloaded, not-applied: At most 65536 writes or \d+ bytes of them may wait/);
+  ok(world.writes.waiting < WRITES_UNDER_WAY_MAX + WRITES_WAITING_MAX);
   equal(world.forward(10, [1]), true);
   const large = new World();
-  const half = new Uint8Array(WRITES_WAITING_BYTES_MAX / 2);
-  half.set(COMMAND);
-  large.ask("a", { seq: 1, command: half });
-  large.ask("b", { seq: 2, command: half });
-  large.ask("c", { seq: 3 });
-  match(large.told.join(), /^c: overloaded/);
-  large.sent();
-  large.writes.onReply(ONE, 1, put(2));
-  large.ask("d", { seq: 4, command: half });
-  deepEqual(large.told.slice(1), ["a: put 2"]);
+  const command = commandOf(WRITES_UNDER_WAY_BYTES_MAX);
+  const fitting = WRITES_WAITING_BYTES_MAX / command.length;
+  large.askMany("fits", fitting, { command });
+  large.ask("more", { command });
+  match(large.told.join(), /^more: overloaded/);
+  equal(large.sent(MANY).length, 1);
+  large.writes.onReply(OURS, 1, put(2));
+  equal(large.sent(MANY).length, 1);
+  large.told.length = 0;
+  large.ask("later", { command });
+  deepEqual(large.told, []);
+});
+
+test("a write of any size is taken, and waits until there is room", () => {
+  const world = new World();
+  world.askMany("huge", 2, { command: commandOf(WRITES_WAITING_BYTES_MAX) });
+  deepEqual([world.told, world.sent(MANY)], [[], ["7.1/1"]]);
+  equal(world.writes.hasWork, false);
+  world.writes.onReply(OURS, 1, put(2));
+  equal(world.writes.hasWork, true);
+  deepEqual(world.sent(MANY), ["7.2/2"]);
+});
+
+test("calls that repeat one write are bounded too", () => {
+  const world = new World();
+  world.askMany("many", WRITES_WAITING_MAX);
+  for (let i = 0; i <= WRITES_WAITING_MAX; i++) {
+    world.ask("repeat", { seq: 1 + (i % 1024) });
+  }
+  equal(world.told.length, 1);
+  match(world.told.join(), /^repeat: overloaded, not-applied/);
+});
+
+test("a caller with few writes passes one with many, and its session keeps its order", () => {
+  for (const polite of [{ connection: "polite" }, { connection: "greedy", user: 5 as Caller }]) {
+    const world = new World();
+    world.askMany("greedy", 3 * WRITES_UNDER_WAY_MAX, { connection: "greedy" });
+    for (const seq of [1, 2, 3, 4, 5]) {
+      world.ask("polite", { ...polite, seq });
+    }
+    world.answerOurs();
+    const next = world.sent(MANY);
+    equal(next.length, WRITES_UNDER_WAY_MAX);
+    deepEqual(next.slice(0, 5), ["1.1/1", "1.2/1", "1.3/1", "1.4/1", "1.5/1"]);
+  }
+});
+
+test("a full queue refuses the newest writes of the greediest callers, however many connections they have", () => {
+  const world = new World();
+  world.askMany("first", WRITES_UNDER_WAY_MAX);
+  world.ask("polite", { connection: "polite" });
+  for (let i = 0; i < 100; i++) {
+    world.askMany("greedy", 700, { connection: `greedy ${i}` });
+    world.ask("polite", { connection: "polite" });
+  }
+  deepEqual(new Set(world.told.map((text) => text.split(":", 2).join(":"))), new Set(["greedy: overloaded, not-applied"]));
+  equal(world.writes.waiting + world.told.length, WRITES_UNDER_WAY_MAX + 70_101);
+  ok(world.writes.waiting <= WRITES_UNDER_WAY_MAX + WRITES_WAITING_MAX);
+});
+
+test("a write that waits for its turn is never sent once it is cancelled, late or answered", () => {
+  const world = new World();
+  world.askMany("first", WRITES_UNDER_WAY_MAX);
+  world.ask("cancelled");
+  world.ask("late", { deadline: 10 });
+  world.ask("late with a number", { seq: 1, deadline: 10 });
+  world.ask("applied through another server", { seq: 2 });
+  world.ask("stays", { seq: 3 });
+  world.ask("stays and asks again", { seq: 3, connection: "new" });
+  world.writes.expire(10, () => "Late.");
+  world.gone.add("cancelled");
+  world.writes.onReply(ONE, 2, put(5));
+  world.answerOurs();
+  deepEqual(world.sent(), ["1.3/1"]);
+  deepEqual(world.told, [
+    "late with a number: unavailable, not-applied: Late. Nothing was written.",
+    "late: unavailable, not-applied: Late. Nothing was written.",
+    "applied through another server: put 5",
+  ]);
+  equal(world.writes.waiting, 2);
+});
+
+test("at a stop, each write that waits for its turn is told once that nothing was written", () => {
+  const world = new World();
+  world.askMany("sent", WRITES_UNDER_WAY_MAX);
+  world.sent(MANY);
+  world.ask("held");
+  world.ask("held", { seq: 1 });
+  world.writes.failAll("Stop.");
+  deepEqual(
+    world.told.filter((text) => text.startsWith("held")),
+    Array(2).fill("held: unavailable, not-applied: Stop. Nothing was written."),
+  );
+  deepEqual([world.writes.waiting, world.writes.hasWork], [0, false]);
+});
+
+test("a full queue does not refuse a write that is answered, or that another server asks for too", () => {
+  const world = new World();
+  world.askMany("many", WRITES_UNDER_WAY_MAX + WRITES_WAITING_MAX - 2);
+  world.ask("answered", { seq: 1 });
+  world.ask("forwarded", { seq: 2 });
+  world.writes.onReply(ONE, 1, put(5));
+  world.forward(10, [2], ONE);
+  world.ask("polite", { connection: "polite" });
+  deepEqual(
+    world.told.filter((text) => !text.startsWith("many")),
+    ["answered: put 5"],
+  );
+  equal(world.sent(MANY)[0], "1.2/1");
 });
 
 test("a call that asks for what is under way waits for the same answer, and is told once", () => {
@@ -342,7 +474,7 @@ test("the coordinator's word settles a write where it is definite", () => {
   world.ask("a", { seq: 1 });
   world.ask("b", { seq: 2 });
   world.sent();
-  const tell = (seq: number, reply: Reply, session = ONE): void => world.writes.onForwardedReply({ session, seq, reply });
+  const tell = (seq: number, reply: Reply, session = ONE): void => world.writes.onForwardedReply({ session, seq, reply })?.();
   tell(1, refusal("session-expired"));
   tell(1, refusal("stale-sequence"));
   deepEqual(world.told, []);
@@ -410,6 +542,19 @@ test("under a load that never leaves the queue empty, what was answered is not k
     });
   equal(await keptAfter(0), true);
   equal(await keptAfter(10), false);
+});
+
+test("a write that waits for its turn does not keep the buffer that it shared with others", async () => {
+  const world = new World();
+  world.askMany("greedy", WRITES_UNDER_WAY_MAX);
+  const kept = await isKept(() => {
+    const command = new Arena().copy(COMMAND);
+    world.ask("held", { command, seq: 1 });
+    return new WeakRef(command.buffer);
+  });
+  equal(kept, false);
+  world.answerOurs();
+  deepEqual(world.sent(), ["1.1/1"]);
 });
 
 test("of a Forward that was asked for in part, only that part is kept", async () => {

@@ -3,27 +3,41 @@
  * Each has a number (session, seq) under which the state machine executes it once, however often it is proposed.
  * A write whose answer may have been lost is therefore simply sent again.
  *
+ * Only so many writes of our clients are under way at once. The others are held back, and their callers take turns. So a caller that asks
+ * for little passes one that asks for much, here and at the coordinator, and only the greediest is refused when too many are held.
+ *
  * A call must never be answered twice. Once its write was sent, it must never be told "not applied", unless the state machine refused it.
  */
 import { EMPTY_BYTES } from "../../base/bytes.js";
+import { type Caller, NOBODY as NO_USER } from "../../kv/auth/model.js";
 import type { KvErrorKind } from "../../kv/error.js";
+import { SESSION_OUTSTANDING_MAX } from "../../kv/limits.js";
 import { NO_SESSION, type SessionId } from "../../kv/model.js";
 import type { BatchBuilder } from "../../kv/operations/batch.js";
 import { encodeCommand } from "../../kv/operations/command.js";
-import type { Reply, ReplySink } from "../../kv/operations/reply.js";
+import type { Execution, Reply, ReplySink } from "../../kv/operations/reply.js";
 import type { Micros } from "../../paxos/terms/ids.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { RequestMeter } from "../meters/request-meter.js";
 import { AbandonedRequestScan } from "./abandoned-scan.js";
+import { ARENA_BYTES } from "./arena.js";
+import { CallerQueue } from "./caller-queue.js";
+import { givesUp } from "./cut-off.js";
 import type { ForwardedCommand, ForwardedReply, ForwardReplies } from "./forwards.js";
 import { OwnSession } from "./own-session.js";
 import { isReplyTo, isSameSort } from "./reply-fit.js";
 import { numberTaken, StoreError, type StoreErrorCode } from "./store-error.js";
+import { Witnesses } from "./witnesses.js";
 import type { ForwardedCall, Load, Sent, Write, WriteNumber, WriteWaiter } from "./write.js";
 
 /** Limits on waiting writes, by count and by bytes. They apply separately to our own clients and to other servers. */
 export const WRITES_WAITING_MAX = 65_536;
 export const WRITES_WAITING_BYTES_MAX = 64 * 1024 * 1024;
+/** Limits on our clients' writes that are under way. Enough to keep the log busy; each one more would only delay those that follow. */
+export const WRITES_UNDER_WAY_MAX = SESSION_OUTSTANDING_MAX;
+export const WRITES_UNDER_WAY_BYTES_MAX = 8 * 1024 * 1024;
+/** Calls that repeat a waiting write take no room in the queue, and are refused once this many calls wait. */
+const CALLS_MAX = 2 * WRITES_WAITING_MAX;
 
 /** A batch is full when it reaches either cap. */
 export type BatchCaps = { readonly bytes: number; readonly commands: number };
@@ -33,6 +47,8 @@ export type WriteQueueOptions = {
   readonly nonce: bigint;
   /** Less than WRITES_WAITING_BYTES_MAX where memory is short. */
   readonly waitingBytesMax?: number;
+  /** The replica's window. More than WRITES_UNDER_WAY_BYTES_MAX may be under way if it is wider. */
+  readonly windowBytes?: number;
   /** Calls for the end of the turn, in which the queue is sent. */
   readonly driver: Pick<ReplicaDriver, "wantTurn">;
   /** For other servers, whose writes are applied here. */
@@ -46,7 +62,13 @@ const NOBODY: readonly WriteWaiter[] = [];
 const UNNUMBERED: WriteNumber = { session: NO_SESSION, seq: 0, firstUnacked: 0 };
 
 export class WriteQueue implements ReplySink {
+  readonly witnesses = new Witnesses();
   private readonly options: WriteQueueOptions;
+  /** The write that crosses one of these bounds is still taken, so that one of any size gets through. */
+  private readonly bytesMax: number;
+  private readonly underWayBytesMax: number;
+  /** Writes of our clients that wait for their turn; those that were settled meanwhile are skipped. */
+  private readonly held = new CallerQueue<Write>();
   /** Writes to be sent, in this order; those that were settled meanwhile are skipped. */
   private queue: Write[] = [];
   /** Writes of clients without a session that wait for a number: ours is not registered, or has no number free. */
@@ -67,12 +89,18 @@ export class WriteQueue implements ReplySink {
 
   constructor(options: WriteQueueOptions) {
     this.options = options;
+    this.bytesMax = options.waitingBytesMax ?? WRITES_WAITING_BYTES_MAX;
+    this.underWayBytesMax = Math.min(Math.max(WRITES_UNDER_WAY_BYTES_MAX, options.windowBytes ?? 0), this.bytesMax / 2);
     this.registration = this.register();
   }
 
-  /** The write that crosses this bound is still taken, so that one of any size gets through. */
-  private get bytesMax(): number {
-    return this.options.waitingBytesMax ?? WRITES_WAITING_BYTES_MAX;
+  /** Whether one more write of a client may be under way. */
+  private get hasRoom(): boolean {
+    return this.ofClients.writes < WRITES_UNDER_WAY_MAX && this.ofClients.bytes < this.underWayBytesMax;
+  }
+
+  private get isFull(): boolean {
+    return this.held.size >= WRITES_WAITING_MAX || this.held.bytes >= this.bytesMax - this.underWayBytesMax;
   }
 
   /** Calls of clients that wait for an answer. */
@@ -82,17 +110,19 @@ export class WriteQueue implements ReplySink {
 
   /** Whether `fill` may find something. */
   get hasWork(): boolean {
-    return this.queue.length > 0 || (this.unnumbered.length > 0 && this.own.hasRoom);
+    return this.queue.length > 0 || (this.unnumbered.length > 0 && this.own.hasRoom) || (this.held.size > 0 && this.hasRoom);
   }
 
-  /** Queues a client's write, or attaches the call to the same write if it is already in progress. `command` is encoded, and is kept. */
-  submit(command: Uint8Array, waiter: WriteWaiter, number?: WriteNumber): void {
-    if (this.calls >= WRITES_WAITING_MAX || this.ofClients.bytes >= this.bytesMax) {
-      const limit = `${WRITES_WAITING_MAX} writes or ${this.bytesMax} bytes of them`;
-      waiter.fail(new StoreError("overloaded", "not-applied", `At most ${limit} may wait, and ${this.calls} do. Nothing was written.`));
+  /** Queues a client's write, or attaches the call to the same write if it is already in progress. `encoded` is kept. */
+  submit(encoded: Uint8Array, waiter: WriteWaiter, number?: WriteNumber, user?: Caller): void {
+    const mustWait = this.held.size > 0 || !this.hasRoom;
+    // A held write may outlast its neighbours in the arena, and would keep all their memory.
+    const command = mustWait && encoded.length <= ARENA_BYTES / 4 ? new Uint8Array(encoded) : encoded;
+    const known = number === undefined ? undefined : this.others.get(number.session)?.get(number.seq);
+    if (known !== undefined && this.calls >= CALLS_MAX) {
+      waiter.fail(new StoreError("overloaded", "not-applied", `${CALLS_MAX} calls wait for writes already. Nothing was written.`));
       return;
     }
-    const known = number === undefined ? undefined : this.others.get(number.session)?.get(number.seq);
     if (known !== undefined && !isSameSort(known.command, command)) {
       waiter.fail(numberTaken());
       return;
@@ -101,15 +131,21 @@ export class WriteQueue implements ReplySink {
     if (waiter.deadline < this.earliest) {
       this.earliest = waiter.deadline;
     }
-    const write = known ?? this.add(newWrite(command, number ?? UNNUMBERED, this.ofClients));
+    if (waiter.witness !== undefined) {
+      this.witnesses.note(waiter, command);
+    }
+    const write = known ?? this.index(newWrite(command, number ?? UNNUMBERED));
     write.waiters = known === undefined ? [waiter] : [...known.waiters, waiter];
     write.arrival ??= this.options.meter.arrive();
+    if (known === undefined) {
+      mustWait ? this.hold(write, callerOf(waiter, user)) : this.start(write, this.ofClients);
+    }
     this.options.driver.wantTurn();
   }
 
   /** Queues a command of the server itself, without a number. It must be harmless if it runs twice or never. */
   submitOwn(command: Uint8Array): Write {
-    const write = this.add(newWrite(command, UNNUMBERED, this.ofServers));
+    const write = this.start(newWrite(command, UNNUMBERED), this.ofServers);
     this.options.driver.wantTurn();
     return write;
   }
@@ -126,7 +162,7 @@ export class WriteQueue implements ReplySink {
     const isPart = fresh.length < asked.length; // do not keep the whole message alive for a part of it
     for (const number of asked) {
       const { session, seq, command } = number;
-      const write = this.find(session, seq) ?? this.add(newWrite(isPart ? command.slice() : command, number, this.ofServers));
+      const write = this.find(session, seq) ?? this.start(this.index(newWrite(isPart ? command.slice() : command, number)), this.ofServers);
       write.forwardedBy = call;
     }
     this.options.driver.wantTurn();
@@ -137,6 +173,7 @@ export class WriteQueue implements ReplySink {
    * Moves writes into `builder` until the batch is full, skipping cancelled ones. `sentIn`: the Forward that takes them to the coordinator.
    */
   fill(builder: BatchBuilder, caps: BatchCaps, sentIn: Sent | null): void {
+    this.giveTurns();
     this.giveNumbers();
     this.filledSince = Number.POSITIVE_INFINITY;
     let taken = 0;
@@ -165,7 +202,7 @@ export class WriteQueue implements ReplySink {
 
   /** Puts the sent writes for which `isLost` holds back at the front of the queue. Returns whether there were any. */
   requeue(isLost: (write: Write) => boolean): boolean {
-    const lost = this.unanswered().filter((write) => write.state === "out" && isLost(write));
+    const lost = this.numbered().filter((write) => write.state === "out" && isLost(write));
     for (const write of lost) {
       write.state = "queued";
     }
@@ -176,7 +213,10 @@ export class WriteQueue implements ReplySink {
   }
 
   /** Called for every command applied here, whichever server submitted it. This is the hot path. */
-  onReply(session: SessionId, seq: number, reply: Reply): void {
+  onReply(session: SessionId, seq: number, reply: Reply, execution?: Execution | "repeat"): void {
+    if (this.witnesses.isUsed && execution !== undefined) {
+      this.witnesses.tell({ session, seq }, this.find(session, seq), reply, execution);
+    }
     if (session === NO_SESSION) {
       this.onRegistered(reply);
     } else if (session === this.own.id && reply.kind === "error" && reply.error.kind === "session-expired") {
@@ -186,11 +226,17 @@ export class WriteQueue implements ReplySink {
     }
   }
 
-  /** Handles the coordinator's reply, which may arrive before we apply the slot. Only a definite answer settles a write. */
-  onForwardedReply({ session, seq, reply }: ForwardedReply): void {
-    if (reply.kind !== "error" || !INDEFINITE.has(reply.error.kind)) {
-      this.settle(session, seq, reply);
+  /**
+   * Notes the coordinator's reply. If it is definite and its write still waits, that write is not sent again, and the result settles it:
+   * to be called once this server has applied what the coordinator had.
+   */
+  onForwardedReply({ session, seq, reply }: ForwardedReply): (() => void) | undefined {
+    const write = this.find(session, seq);
+    if (write === undefined || (reply.kind === "error" && INDEFINITE.has(reply.error.kind))) {
+      return undefined;
     }
+    write.sentIn = null;
+    return () => this.settle(session, seq, reply);
   }
 
   /** A snapshot skipped slots. Writes that were out may have been applied in them, and are sent again under their numbers. */
@@ -235,8 +281,8 @@ export class WriteQueue implements ReplySink {
   }
 
   /**
-   * Fails calls past their deadline and, if `isCutOff`, those that need a coordinator. Occasionally drops abandoned ones whose write was
-   * never sent. `reason` gives the error text. Free until any of that is due.
+   * Fails calls past their deadline and, if `isCutOff`, those that give up (cut-off.ts). Drops abandoned ones: occasionally if their write
+   * was never sent, and at once if `isCutOff`. `reason` gives the error text. Free until any of that is due.
    */
   expire(now: Micros, reason: () => string, isCutOff = false): void {
     const isScanDue = this.abandonedScan.due(now, this.waiting);
@@ -245,12 +291,14 @@ export class WriteQueue implements ReplySink {
     }
     const why = reason();
     this.earliest = Number.POSITIVE_INFINITY;
+    const isOver = (waiter: WriteWaiter, { wasSent }: Write): boolean =>
+      waiter.deadline <= now || (isCutOff && givesUp(waiter, now, wasSent)) || ((isCutOff || (isScanDue && !wasSent)) && isGone(waiter));
     for (const write of this.unanswered()) {
-      const isOver = (waiter: WriteWaiter): boolean =>
-        waiter.deadline <= now ||
-        (isCutOff && waiter.needsCoordinator === true) ||
-        (isScanDue && !write.wasSent && waiter.isGone?.() === true);
-      this.fail(write, write.waiters.filter(isOver), why);
+      if (write.waiters.some((waiter) => isOver(waiter, write))) {
+        const over = write.waiters.filter((waiter) => isOver(waiter, write));
+        const mayRetry = over.every(({ patience, deadline }) => patience !== undefined && deadline > now);
+        this.fail(write, over, why, mayRetry ? "cut-off" : "unavailable");
+      }
       for (const { deadline } of write.waiters) {
         this.earliest = Math.min(this.earliest, deadline);
       }
@@ -326,12 +374,45 @@ export class WriteQueue implements ReplySink {
     this.unnumbered = given > 0 ? this.unnumbered.slice(given) : this.unnumbered;
   }
 
-  private add(write: Write): Write {
-    const { session, seq, load } = write;
+  /** Lets the write wait for its turn. If too many do, the caller that holds the most is refused its newest ones. */
+  private hold(write: Write, caller: string): void {
+    const wasFull = this.isFull;
+    this.held.push(caller, write, write.command.length);
+    while (wasFull && this.isFull) {
+      const limit = `${WRITES_WAITING_MAX} writes or ${this.bytesMax} bytes of them`;
+      for (const shed of this.held.shed().filter(isWaiting)) {
+        if (shed.forwardedBy === null) {
+          this.fail(shed, shed.waiters, `At most ${limit} may wait, and this caller has the most.`, "overloaded");
+        } else {
+          this.start(shed, this.ofServers); // another server asks for it too
+        }
+      }
+    }
+  }
+
+  /** Starts held writes while there is room, skipping cancelled ones. */
+  private giveTurns(): void {
+    while (this.held.size > 0 && this.hasRoom) {
+      const write = this.held.shift();
+      if (write !== undefined && isWaiting(write)) {
+        isTakenBack(write) ? this.release(write) : this.start(write, this.ofClients);
+      }
+    }
+  }
+
+  /** The write is under way from now on, and counts towards `load`. */
+  private start(write: Write, load: Load): Write {
+    write.load = load;
     load.writes++;
     load.bytes += write.command.length;
+    (write.session === NO_SESSION && load === this.ofClients ? this.unnumbered : this.queue).push(write);
+    return write;
+  }
+
+  /** Lets `find` find the write, if it came with a number. */
+  private index(write: Write): Write {
+    const { session, seq } = write;
     if (session === NO_SESSION) {
-      (load === this.ofClients ? this.unnumbered : this.queue).push(write);
       return write;
     }
     let ofSession = this.others.get(session);
@@ -340,7 +421,6 @@ export class WriteQueue implements ReplySink {
       this.others.set(session, ofSession);
     }
     ofSession.set(seq, write);
-    this.queue.push(write);
     return write;
   }
 
@@ -354,6 +434,9 @@ export class WriteQueue implements ReplySink {
       return;
     }
     this.release(write);
+    if (this.held.size > 0) {
+      this.options.driver.wantTurn(); // a held write may take its place
+    }
     if (write.arrival !== null && write.waiters.length > 0) {
       this.options.meter.answer(write.arrival, write.waiters.length);
     }
@@ -386,6 +469,9 @@ export class WriteQueue implements ReplySink {
       this.release(write);
     }
     for (const waiter of over) {
+      if (goesOn) {
+        this.witnesses.follow(write, waiter);
+      }
       waiter.fail(new StoreError(goesOn ? "unavailable" : code, outcome, `${why} ${consequence}`));
     }
   }
@@ -398,8 +484,10 @@ export class WriteQueue implements ReplySink {
     const { session, seq, load } = write;
     write.state = "settled";
     this.calls -= write.waiters.length;
-    load.writes--;
-    load.bytes -= write.command.length;
+    if (load !== null) {
+      load.writes--;
+      load.bytes -= write.command.length;
+    }
     if (session === this.own.id) {
       this.own.remove(seq);
     } else if (this.others.get(session)?.delete(seq) === true && this.others.get(session)?.size === 0) {
@@ -410,13 +498,20 @@ export class WriteQueue implements ReplySink {
   private dropSettled(): void {
     this.queue = this.queue.filter(isWaiting);
     this.unnumbered = this.unnumbered.filter(isWaiting);
+    this.held.keep(isWaiting);
   }
 
   /** Every write that somebody waits for. */
   private unanswered(): readonly Write[] {
+    const held = this.held.keep(isWaiting).filter(({ session }) => session === NO_SESSION);
+    return this.numbered().concat(this.unnumbered, held);
+  }
+
+  /** Those of them that have a number, and the registration: no others were sent. */
+  private numbered(): readonly Write[] {
     const others = [...this.others.values()].flatMap((ofSession) => [...ofSession.values()]);
     const registration = this.registration.state === "settled" ? [] : [this.registration];
-    return [...registration, ...this.own.writes(), ...others, ...this.unnumbered];
+    return [...registration, ...this.own.writes(), ...others];
   }
 }
 
@@ -427,6 +522,11 @@ function isTakenBack({ wasSent, forwardedBy, waiters }: Write): boolean {
   return !wasSent && forwardedBy === null && waiters.length > 0 && waiters.every(isGone);
 }
 
+/** Who takes turns: each connection and, where one carries several users, each of those. */
+function callerOf({ connection = "" }: WriteWaiter, user: Caller = NO_USER): string {
+  return user === NO_USER ? connection : `${connection} ${user}`;
+}
+
 const isGone = (waiter: WriteWaiter): boolean => waiter.isGone?.() === true;
 
 /** Whether the next command, of `bytes`, goes into this batch; the first one always does. */
@@ -434,13 +534,13 @@ function fits(builder: BatchBuilder, bytes: number, caps: BatchCaps): boolean {
   return builder.count === 0 || (builder.count < caps.commands && builder.byteLength + bytes <= caps.bytes);
 }
 
-function newWrite(command: Uint8Array, { session, seq, firstUnacked }: WriteNumber, load: Load): Write {
+function newWrite(command: Uint8Array, { session, seq, firstUnacked }: WriteNumber): Write {
   return {
     command,
     session,
     seq,
     firstUnacked,
-    load,
+    load: null,
     state: "queued",
     wasSent: false,
     isDoubtful: false,

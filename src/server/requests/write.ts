@@ -1,22 +1,25 @@
 /** A write on its way, and its waiters. Types only; write-queue.ts moves it on. */
 import type { ByteWriter } from "../../base/bytes.js";
 import type { SessionId } from "../../kv/model.js";
-import type { Reply } from "../../kv/operations/reply.js";
+import type { Execution, Reply } from "../../kv/operations/reply.js";
 import type { Address, Micros } from "../../paxos/terms/ids.js";
 import type { Arrival } from "../meters/request-meter.js";
+import type { CutOffWaiter } from "./cut-off.js";
 import type { StoreError } from "./store-error.js";
 
-/** One client's call. Exactly one of the two methods is called, once. */
-export interface WriteWaiter {
+/** One client's call. Exactly one of `done` and `fail` is called, once. */
+export interface WriteWaiter extends CutOffWaiter {
   /** On the server's own clock: at or after this the request fails. */
   readonly deadline: Micros;
-  /** Whether it fails before its deadline once the server has long been without a coordinator, so that its client can try another. */
-  readonly needsCoordinator?: boolean;
+  /** The client's address and port. Writes without one take turns as one caller. */
+  readonly connection?: string | undefined;
   /** Whether the client has stopped waiting; omitted if that cannot be known. Called before a write is sent, and rarely after. */
   isGone?(): boolean;
   /** `reply` may be a refusal by the state machine. If `isDoubtful`, a session error does not prove that the write was not applied. */
   done(reply: Reply, isDoubtful?: boolean): void;
   fail(error: StoreError): void;
+  /** Called at most once, if this server applies the write's number: before `done`, or after `fail` if the call's own command runs late. */
+  readonly witness?: ((reply: Reply, execution: Execution | "repeat") => void) | undefined;
 }
 
 /** The number that a client gave a write of its session: every copy of one write has the same `session` and `seq`. */
@@ -37,7 +40,7 @@ export type ForwardedCall = {
   replies: ByteWriter | null;
 };
 
-/** The writes that wait for clients, or for other servers. Each of the two has a limit of its own. */
+/** The writes that are under way for clients, or for other servers. Each of the two has a limit of its own. */
 export type Load = { writes: number; bytes: number };
 
 /** The Forward that took a write to the coordinator, and when. */
@@ -49,8 +52,8 @@ export type Write = {
   session: SessionId;
   seq: number;
   readonly firstUnacked: number;
-  /** The load that it counts towards until it is settled. */
-  readonly load: Load;
+  /** The load that it counts towards until it is settled; null while it waits for its turn. */
+  load: Load | null;
   /** `queued`: waits to be sent (again); `out`: in the replica's hands or the coordinator's; `settled`: answered, or nobody waits. */
   state: "queued" | "out" | "settled";
   /** It was sent at least once, so that it may be applied whatever becomes of the calls. */
@@ -63,6 +66,6 @@ export type Write = {
   arrival: Arrival | null;
   /** The other server that waits for it: the Forward that asked last. */
   forwardedBy: ForwardedCall | null;
-  /** Null where this server proposed it. */
+  /** Null where this server proposed it, or the coordinator has replied. */
   sentIn: Sent | null;
 };

@@ -1,11 +1,11 @@
 /** Reclaims compacted history and idle memory in small slices, so that no request waits for it. Changes nothing that a client can see. */
+
 import { promptCollection } from "../../base/native.js";
+import { SLICE_UNITS } from "../../base/slices.js";
 import type { TimerHandle } from "../../ports/clock.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Applier } from "../loop/applier.js";
 
-/** The work of one slice, in the state machine's units of about a microsecond. */
-const SLICE_UNITS = 1000;
 /** The pause between slices, with and without work to do. Milliseconds. */
 const BUSY_MS = 1;
 const IDLE_MS = 250;

@@ -3,6 +3,7 @@
  * Those that keep up share one walk along the end of the history, those that lag share another. Both work in slices, and writes do not wait
  * for them. A client that takes nothing delays nobody: its watcher remembers where it is, and no event waits in memory for it.
  */
+import { SLICE_UNITS } from "../../base/slices.js";
 import type { HistoryReader, KvStore } from "../../kv/kv-store.js";
 import { type Revision, revision } from "../../kv/model.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
@@ -14,8 +15,7 @@ import { TOPIC_BYTES_MAX, type Topic, TopicIndex } from "./topic-index.js";
 import { type WatchClient, type WatchCounts, Watcher } from "./watcher.js";
 
 /** Work in one turn of the event loop, in units of about a microsecond, and the pause of those that catch up. */
-const SLICE_UNITS = 2000;
-const CATCH_UP_UNITS = 1000;
+const TURN_UNITS = 2 * SLICE_UNITS;
 const CATCH_UP_PAUSE_MS = 1;
 /** The cost of each watcher that receives events. */
 const WATCHER_UNITS = 1;
@@ -71,7 +71,7 @@ export class WatchHub {
 
   constructor(options: WatchHubOptions) {
     this.options = options;
-    this.sliceUnits = options.sliceUnits ?? SLICE_UNITS;
+    this.sliceUnits = options.sliceUnits ?? TURN_UNITS;
     this.catchUp = new CatchUp({
       store: () => options.applier.store,
       horizon: () => this.horizon,
@@ -328,7 +328,7 @@ export class WatchHub {
   }
 
   private stepCatchUp(): void {
-    this.catchUp.step(CATCH_UP_UNITS);
+    this.catchUp.step(SLICE_UNITS);
     this.catchingUp = !this.catchUp.idle;
     if (this.catchingUp) {
       this.options.life.after(CATCH_UP_PAUSE_MS, () => this.stepCatchUp());

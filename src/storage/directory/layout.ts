@@ -1,6 +1,6 @@
 /**
- * The layout of a data directory: the file names, and the format file that marks it as ours. Any other content is refused.
- * Must never touch a directory that is not ours.
+ * The layout of a data directory: the file names, and the format file that marks it as ours.
+ * Must never touch a file that is not ours.
  */
 import { LEVEL_MAX, LEVEL_MIN, lowestLevel, rulesOf } from "../../base/levels.js";
 import { utf8Decode, utf8Encode } from "../../base/utf8.js";
@@ -18,6 +18,7 @@ export const SNAPSHOT_RECEIVE_TEMP = "snapshot-receive.tmp";
 /** A segment that is being rewound, at a start. It borrows a name that every version deletes. */
 export const SEGMENT_TEMP = SNAPSHOT_WRITE_TEMP;
 
+const TEMPORARIES = [FORMAT_TEMP, SNAPSHOT_WRITE_TEMP, SNAPSHOT_RECEIVE_TEMP];
 const FORMAT_LINES = /^synod data directory\nformat (\d{1,9})\n$/;
 const SEGMENT_NAME = /^wal-(\d{8,12})\.log$/;
 const SNAPSHOT_NAME = /^snapshot-(\d{16})\.snap$/;
@@ -27,7 +28,6 @@ const SNAPSHOT_NAME = /^snapshot-(\d{16})\.snap$/;
  */
 const IGNORED_NAME = /^(lock\..*|\.synod_secret.*|lost\+found|config|name|(?!wal-).*\.log)$/;
 const FORMAT_BYTES_MAX = 4096;
-const NAMES_SHOWN = 5;
 
 export const segmentName = (number: number): string => `wal-${String(number).padStart(8, "0")}.log`;
 export const snapshotName = (index: number): string => `snapshot-${String(index).padStart(16, "0")}.snap`;
@@ -35,7 +35,12 @@ export const pathIn = (directory: string, name: string): string => `${directory}
 
 /** empty: the directory holds no data, at most the `leftovers` of an interrupted creation. ours: it must contain a log. */
 export type Inventory =
-  | { readonly kind: "empty"; readonly leftovers: readonly string[]; readonly segments: readonly number[] }
+  | {
+      readonly kind: "empty";
+      readonly leftovers: readonly string[];
+      readonly segments: readonly number[];
+      readonly foreign: readonly string[];
+    }
   | {
       readonly kind: "ours";
       /** The level that the format file pins. */
@@ -61,26 +66,14 @@ export async function takeInventory(fileSystem: FileSystem, directory: string): 
   const snapshots = numbersOf(names, SNAPSHOT_NAME).reverse();
   if (names.includes(FORMAT_FILE)) {
     const level = await checkFormat(fileSystem, pathIn(directory, FORMAT_FILE));
-    const temporaries = [FORMAT_TEMP, SNAPSHOT_WRITE_TEMP, SNAPSHOT_RECEIVE_TEMP].filter((name) => names.includes(name));
+    const temporaries = TEMPORARIES.filter((name) => names.includes(name));
     return { kind: "ours", level, segments, snapshots, temporaries, ballast: names.includes(BALLAST_FILE) };
-  }
-  const strange = names.filter((name) => !isOurs(name));
-  if (strange.length > 0) {
-    const more = strange.length > NAMES_SHOWN ? ` and ${strange.length - NAMES_SHOWN} more` : "";
-    throw new StorageFailure(
-      "foreign",
-      `not empty and not a data directory of Synod: it holds ${strange.slice(0, NAMES_SHOWN).join(", ")}${more}`,
-      {
-        path: directory,
-        remedy: "Choose an empty or new directory as data_dir.",
-      },
-    );
   }
   // The format file is the last thing a creation writes: without it there is at most the first segment of a creation that was interrupted.
   if (snapshots.length > 0 || segments.some((number) => number > 1)) {
     throw missingFormat(directory);
   }
-  return { kind: "empty", leftovers: names, segments };
+  return { kind: "empty", leftovers: names.filter(isOurs), segments, foreign: names.filter((name) => !isOurs(name)) };
 }
 
 export function missingFormat(directory: string): StorageFailure {
@@ -179,7 +172,7 @@ async function readSmall(fileSystem: FileSystem, path: string): Promise<Uint8Arr
 }
 
 function isOurs(name: string): boolean {
-  return name === FORMAT_TEMP || name === BALLAST_FILE || SEGMENT_NAME.test(name) || SNAPSHOT_NAME.test(name);
+  return TEMPORARIES.includes(name) || name === BALLAST_FILE || SEGMENT_NAME.test(name) || SNAPSHOT_NAME.test(name);
 }
 
 function numbersOf(names: readonly string[], pattern: RegExp): number[] {

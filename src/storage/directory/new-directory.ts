@@ -88,8 +88,8 @@ async function takePlace(fileSystem: FileSystem, directory: string): Promise<Dir
   }
 }
 
-/** Throws unless the directory is missing or empty. */
-export async function refuseOccupied(fileSystem: FileSystem, directory: string): Promise<void> {
+/** Throws unless the directory is missing, or empty but for the name `allowed`. */
+export async function refuseOccupied(fileSystem: FileSystem, directory: string, allowed?: string): Promise<void> {
   let names: readonly string[];
   try {
     names = await listContent(fileSystem, directory);
@@ -99,7 +99,13 @@ export async function refuseOccupied(fileSystem: FileSystem, directory: string):
     }
     throw error instanceof StorageFailure ? failureOfPlace(error.cause, directory, "read the data directory") : error;
   }
-  if (names.length > 0) {
+  if (names.includes(UNFINISHED_FILE)) {
+    throw new StorageFailure("foreign", "not empty: a recovery or a restore into it was interrupted, or still runs", {
+      path: directory,
+      remedy: "If none runs, remove the directory, and run this command again.",
+    });
+  }
+  if (names.some((name) => name !== allowed)) {
     throw new StorageFailure("foreign", "not empty: a new data directory needs an empty or missing folder", {
       path: directory,
       remedy: "Name a directory that does not exist yet.",

@@ -107,7 +107,8 @@ async function readState(fileSystem: FileSystem, directory: string): Promise<Pic
     throw leftOut(failureOf(error, directory, "read the data directory"));
   });
   if (inventory.kind === "empty") {
-    throw new StorageFailure("foreign", "empty: it is not a data directory of Synod", { path: directory, remedy: "Leave it out." });
+    const finding = inventory.foreign.length > 0 ? "not empty and not" : "empty: it is not";
+    throw new StorageFailure("foreign", `${finding} a data directory of Synod`, { path: directory, remedy: "Leave it out." });
   }
   const log = await recoverLog(fileSystem, directory, inventory.segments);
   if (log === null) {

@@ -32,9 +32,8 @@ export type BatchHeader = {
   readonly holdsState: boolean;
   /** The mark behind the last batch of a segment: the next segment exists and has its header on disk. */
   readonly continued: boolean;
-  /** The promise and the hard grant after this batch is applied. */
+  /** The promise after this batch is applied. */
   readonly promised: Ballot;
-  readonly hardMs: number;
   /** The least and greatest slot accepted or learned in it; both 0 where there is none. */
   readonly first: Slot;
   readonly last: Slot;
@@ -57,7 +56,7 @@ export function encodeBatchHeader(bytes: Uint8Array, header: BatchHeader): void 
   view.setUint32(52, 0, true);
   setU64(view, 56, header.promised.round);
   setU64(view, 64, header.promised.replica);
-  setU64(view, 72, header.hardMs);
+  setU64(view, 72, 0);
   setU64(view, 80, header.first);
   setU64(view, 88, header.last);
   setU64(view, 96, header.oldestLive);
@@ -89,7 +88,6 @@ export function decodeBatchHeader(bytes: Uint8Array): BatchHeader | null {
     holdsState: (view.getUint32(12, true) & FLAG_STATE) !== 0,
     continued: (view.getUint32(12, true) & FLAG_CONTINUED) !== 0,
     promised: ballot(getU64(view, 56), getU64(view, 64)),
-    hardMs: getU64(view, 72),
     first: slot(getU64(view, 80)),
     last: slot(getU64(view, 88)),
     oldestLive: getU64(view, 96),

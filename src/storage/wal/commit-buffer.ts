@@ -16,10 +16,7 @@ import { type BatchSummary, emptySummary, summarize } from "./live-tail.js";
 const INITIAL_BYTES = 64 * 1024;
 
 /** The header fields that the log supplies for a batch. `promised` is the promise before the batch. */
-export type BatchPlace = Pick<
-  BatchHeader,
-  "salt" | "generation" | "lsn" | "previousEnd" | "promised" | "hardMs" | "oldestLive" | "continued"
->;
+export type BatchPlace = Pick<BatchHeader, "salt" | "generation" | "lsn" | "previousEnd" | "promised" | "oldestLive" | "continued">;
 
 export class CommitBuffer {
   private writer: ByteWriter;
@@ -64,7 +61,7 @@ export class CommitBuffer {
   /** The bytes to write, padded to whole blocks: a view of the buffer, good until the next start. */
   finish(place: BatchPlace): Uint8Array {
     const { summary } = this;
-    const { salt, generation, lsn, previousEnd, promised, hardMs, oldestLive, continued } = place;
+    const { salt, generation, lsn, previousEnd, promised, oldestLive, continued } = place;
     const content = this.writer.length;
     this.writer.zeros(alignUp(content) - content);
     const bytes = this.writer.finish();
@@ -73,7 +70,6 @@ export class CommitBuffer {
       generation,
       lsn,
       previousEnd,
-      hardMs,
       oldestLive,
       continued,
       bodyBytes: content - BATCH_HEADER_BYTES,

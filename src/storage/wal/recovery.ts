@@ -146,9 +146,7 @@ function refuseDamage({ at }: OpenedSegment, scan: SegmentScan): void {
     return;
   }
   const damaged = scan.damage.flatMap(({ position, header }): DamagedRange[] =>
-    header === null || header.holdsState
-      ? []
-      : [{ offset: position, first: header.first, last: header.last, promised: header.promised, hardMs: header.hardMs }],
+    header === null || header.holdsState ? [] : [{ offset: position, first: header.first, last: header.last, promised: header.promised }],
   );
   const lost = damaged.length === scan.damage.length ? damaged : [];
   const slots = lost.map((range) => `${range.first} to ${range.last}`).join(", ");
@@ -230,7 +228,6 @@ function refuseContradiction({ at, header }: OpenedSegment, durable: Durable): v
     base.boot >= durable.boot &&
     equalBallots(base.promised, durable.promised) &&
     base.hint === durable.hint &&
-    base.hardMs === durable.hardMs &&
     base.trimmed === durable.trimmed &&
     base.quarantinedAt === durable.quarantinedAt;
   if (!agrees) {

@@ -30,10 +30,10 @@ export async function rewind(log: RecoveredLog, { fileSystem, directory, space, 
   if (isMade || (isBorrowed && (await space.makeFile(path, newest.bytes)))) {
     const { header, valueless } = resumable;
     const { generation, firstLsn: lsn } = header;
-    const { promised, hardMs } = durable;
+    const { promised } = durable;
     const batch = new CommitBuffer();
     batch.start(summaryOf(valueless, durable));
-    const place = { salt, generation, lsn, previousEnd: header.bytes, promised, hardMs, oldestLive, continued: false };
+    const place = { salt, generation, lsn, previousEnd: header.bytes, promised, oldestLive, continued: false };
     const file = await fileSystem.open(path, { mode: "update", durable: true });
     await writeAt(file, 0, encodeSegmentHeader({ ...header, salt }));
     await writeAt(file, header.bytes, batch.finish(place));

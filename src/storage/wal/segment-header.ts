@@ -58,7 +58,7 @@ export function encodeSegmentHeader(header: Omit<SegmentHeader, "bytes" | "versi
   writer.u64(header.generation).u64(header.segmentBytes).u64(header.firstLsn).u64(header.previousEnd).u64(header.oldestLive);
   writer.big64(base.clusterId).u64(base.lineage.number).big64(base.lineage.random).u64(base.replica);
   writeDiskId(writer, base.diskId);
-  writer.u64(base.boot).u64(base.promised.round).u64(base.promised.replica).u64(base.hint).u64(base.hardMs).u64(base.trimmed);
+  writer.u64(base.boot).u64(base.promised.round).u64(base.promised.replica).u64(base.hint).u64(0).u64(base.trimmed);
   writeHash(writer, base.trimmedChain);
   writer.boolean(base.trimmedConfiguration !== null);
   if (base.trimmedConfiguration !== null) {
@@ -120,7 +120,7 @@ function readBase(reader: ByteReader, version: number): Durable {
   const clusterId = readClusterId(reader);
   const lineage = { number: reader.u64(), random: reader.big64() };
   const replica = replicaId(reader.u64());
-  return {
+  const head = {
     ...emptyDurable(readDiskId(reader)),
     clusterId,
     lineage,
@@ -128,7 +128,10 @@ function readBase(reader: ByteReader, version: number): Durable {
     boot: reader.u64(),
     promised: ballot(reader.u64(), reader.u64()),
     hint: slot(reader.u64()),
-    hardMs: reader.u64(),
+  };
+  reader.u64(); // reserved, always 0
+  return {
+    ...head,
     trimmed: slot(reader.u64()),
     trimmedChain: readHash(reader),
     trimmedConfiguration: reader.boolean() ? readConfiguration(reader) : null,

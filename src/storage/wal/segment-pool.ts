@@ -46,10 +46,6 @@ export class SegmentPool {
     return this.spares.reduce((sum, spare) => sum + spare.bytes, 0);
   }
 
-  get spareCount(): number {
-    return this.spares.length;
-  }
-
   /**
    * Returns a file of at least `bytes` whose blocks are all allocated, so that commits to it succeed on a full disk.
    * It prefers a spare, then the file being prefilled, then a new one.

@@ -280,10 +280,10 @@ export class SegmentedWal implements Wal {
       return;
     }
     const { salt, generation, previousEnd } = before;
-    const { promised, hardMs } = this.state;
+    const { promised } = this.state;
     const mark = new CommitBuffer(BLOCK_BYTES);
     mark.start([]);
-    const place = { salt, generation, lsn: this.lsn, previousEnd, promised, hardMs, oldestLive: this.statedOldest, continued: true };
+    const place = { salt, generation, lsn: this.lsn, previousEnd, promised, oldestLive: this.statedOldest, continued: true };
     const file = this.current?.file ?? (await this.options.fileSystem.open(before.path, { mode: "update", durable: true }));
     await writeAt(file, before.position, mark.finish(place));
     await file.close();
@@ -303,13 +303,13 @@ export class SegmentedWal implements Wal {
   private write(written: (error: Error | null) => void): void {
     const segment = this.segment();
     const { buffer, lsn } = this;
-    const { promised, hardMs } = this.state;
+    const { promised } = this.state;
     const { salt, generation, previousEnd, position } = segment;
     const oldestLive = present(this.live[0], "the current segment is live").generation;
     assert(buffer.contentBytes <= COMMIT_BYTES_MAX, "a commit stays below COMMIT_BYTES_MAX");
     const end = position + buffer.contentBytes;
     const place = buffer.placeAt(position);
-    const bytes = buffer.finish({ salt, generation, lsn, previousEnd, promised, hardMs, oldestLive, continued: false });
+    const bytes = buffer.finish({ salt, generation, lsn, previousEnd, promised, oldestLive, continued: false });
     assert(position + bytes.length <= segment.bytes, "a batch ends inside its segment");
     segment.file.write(position, bytes, (error) => {
       if (error === null) {

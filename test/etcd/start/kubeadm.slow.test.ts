@@ -1,6 +1,6 @@
 /** Real servers with the flags that kubeadm writes into etcd's manifest, on free ports: two members, and a directory that etcd left. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -77,6 +77,7 @@ test("two members with TLS", { skip: LACKS_ETCDCTL, timeout: 240_000 }, async (c
 test("a directory with etcd's data is refused, and not even locked", async () => {
   const old = join(folder, "etcd");
   mkdirSync(join(old, "member/wal"), { recursive: true });
+  writeFileSync(join(old, "member/wal/0000000000000001-00000000000186a1.wal"), "");
   const state = () => [readdirSync(old, { recursive: true }), statSync(old).mtimeMs];
   const before = state();
   const { status, stderr } = await synod(manifest(0, old), { cwd });

@@ -4,7 +4,9 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, w
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { askHttp } from "../../support/http-ask.js";
 import { ending, freePorts, runProgram, synod } from "../../support/processes.js";
+import { until } from "../../support/wait.js";
 import { LACKS_ETCDCTL } from "../etcdctl.js";
 import { pem } from "./configurations.js";
 import { LAUNCHER, Service, succeeds, words } from "./service.js";
@@ -105,10 +107,13 @@ test("a log file that cannot be written gets a warning, and the server serves", 
   assert.match(server.output, /log_file gets no lines: .*ENOENT/);
 });
 
-test("a founder that waits for the others is not shown as leader", OPTIONS, async (context) => {
+test("a founder that waits for the others has no status, as in etcd, and its probe says why", OPTIONS, async (context) => {
   const members = `a=http://127.0.0.1:${peer},b=http://127.0.0.1:${otherPeer}`;
   const flags = `--name a --listen-client-urls http://127.0.0.1:${client} --initial-cluster ${members}`;
   const server = await start(flags, mkdtempSync(join(folder, "founder-")));
   context.after(() => server.stop());
-  assert.doesNotMatch(await succeeds(words(`etcdctl --endpoints 127.0.0.1:${client} endpoint status`), /no leader/), /true/);
+  const probe = async () => (await askHttp(`127.0.0.1:${client}`, "/readyz", "", { method: "GET" })).text;
+  await until("the reason", async () => /being founded: 1 of 2/.test(await probe()) || null);
+  const { status, stdout } = await runProgram("etcdctl", words(`--endpoints 127.0.0.1:${client} --command-timeout=1s endpoint status`));
+  assert.deepEqual([status, stdout], [1, ""]);
 });

@@ -30,12 +30,12 @@ await onHosts(0, "Debian's unit: two variables make a cluster of one, and the ma
     await systemd.prints(/READY/);
     await succeeds(words(`etcdctl put ${socket} stored`), /OK/);
     await succeeds(words("etcdctl get /run/notify"), /stored/);
-    await succeeds(words("etcdctl member list"), /^\w+, started, debian, http:\/\/127.0.0.1:2380, http:\/\/127.0.0.1:2379, false\n$/);
+    await succeeds(words("etcdctl member list"), /^\w+, started, debian, http:\/\/localhost:2380, http:\/\/127.0.0.1:2379, false\n$/);
     await server.stop();
     await systemd.prints(new RegExp(`^listening\n${server.child.pid} READY=1\n${server.child.pid} STOPPING=1\n$`));
     systemd.child.kill();
   }
-  assert.ok(existsSync(join(unit.ETCD_DATA_DIR, "synod-format")));
+  assert.ok(existsSync(join(unit.ETCD_DATA_DIR, "member", "synod-format")));
 });
 
 await onHosts(4, "a static cluster of three grows by etcdctl member add, and restarts with stale flags", async (network) => {

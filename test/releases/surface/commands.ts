@@ -7,7 +7,7 @@ import { CONNECTION_FLAGS, settingLookup } from "../../../packages/client/src/ct
 import { member } from "../../../packages/client/src/ctl/etcdctl/member.js";
 import { type Command, commandsOf, type Group, ownFlags, type Terms } from "../../../packages/client/src/ctl/frame/command.js";
 import { SYNOD } from "../../../src/cli/program.js";
-import { SETTINGS, variableOf } from "../../../src/main/config/settings.js";
+import { SETTINGS, variableOf } from "../../../src/settings/settings.js";
 import { ROOT } from "../../support/processes.js";
 import type { Fact } from "./record.js";
 

@@ -1,7 +1,9 @@
 /** Follows one write or one election through the servers: what to follow, the diagram beside the table of servers, and a sentence for each step. */
+
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { present } from "../../../../src/base/assert.js";
+import { runs } from "../../../../src/operator/gather.js";
 import { useCluster, useMembers } from "../../../members/context.js";
 import { usePoll } from "../../../members/poll.js";
 import { duration, timeOfDay } from "../../../parts/format.js";
@@ -10,9 +12,10 @@ import { coordinatorOf } from "../../../parts/server-glyph.js";
 import { useShortcuts } from "../../../shell/shortcuts.js";
 import { Servers } from "../servers.js";
 import { Legend } from "./legend.js";
-import type { Picture } from "./picture.js";
+import type { Period, Picture } from "./picture.js";
 import { type Playback, usePlayback } from "./playback.js";
 import { pictureOf, type Subject } from "./records.js";
+import { scaleOf } from "./scale.js";
 import { SpaceTime } from "./space-time.js";
 import { TestWrite } from "./test-write.js";
 
@@ -105,14 +108,19 @@ function Playing({ picture, onEnd }: { readonly picture: Picture; readonly onEnd
   const playback = usePlayback(picture, onEnd);
   const rows = useCluster()?.rows ?? [];
   const servers = rows.filter(({ replicaId }) => replicaId > 0).map(({ replicaId }) => BigInt(replicaId));
-  const away = new Set(rows.flatMap(({ status, replicaId }) => (status === undefined ? [BigInt(replicaId)] : [])));
+  const away = rows.flatMap((row) => (runs(row) || row.replicaId === 0 ? [] : [BigInt(row.replicaId)]));
+  const scale = useMemo(() => scaleOf(picture), [picture]);
+  const periods = useMemo(() => {
+    const throughout = (server: bigint, kind: Period["kind"]): Period => ({ server, kind, fromUs: 0, endUs: picture.lengthUs });
+    return [throughout(picture.coordinator, "coordinates"), ...away.map((server) => throughout(server, "away"))];
+  }, [picture, away.join()]);
   const step = picture.steps[playback.step];
   return (
     <>
       <Controls {...playback} picture={picture} />
       <div class="time">
         <Servers />
-        <SpaceTime {...{ picture, servers, away }} place={playback.place} />
+        <SpaceTime {...{ picture, scale, servers, periods }} nameOf={String} place={playback.place} />
       </div>
       <div class="told">
         <Pebbles have={step?.have ?? 0} of={picture.voters} />

@@ -1,6 +1,5 @@
 /** Where things stand in the space-time diagram. Time runs to the right and servers are rows; on a narrow screen time runs down. */
-import type { Picture } from "./picture.js";
-import { type Scale, scaleOf } from "./scale.js";
+import type { Scale } from "./scale.js";
 
 export type Point = readonly [x: number, y: number];
 
@@ -8,7 +7,7 @@ export type Point = readonly [x: number, y: number];
 export const HEAD = 30;
 export const ROW = 46;
 const TALL_HEIGHT = 380;
-const TALL_HEAD = 34;
+export const TALL_HEAD = 34;
 /** Room for the names of times, in the tall form. */
 const TALL_SIDE = 44;
 const MARGIN = 14;
@@ -26,8 +25,7 @@ export type Geometry = {
   readonly lane: (server: bigint) => { readonly from: number; readonly size: number };
 };
 
-export function geometryOf(picture: Picture, servers: readonly bigint[], { width, isTall }: Pick<Geometry, "width" | "isTall">): Geometry {
-  const scale = scaleOf(picture);
+export function geometryOf(scale: Scale, servers: readonly bigint[], { width, isTall }: Pick<Geometry, "width" | "isTall">): Geometry {
   const height = isTall ? TALL_HEIGHT : HEAD + servers.length * ROW + 1;
   const [from, end] = isTall ? [TALL_HEAD, height - MARGIN] : [MARGIN, width - MARGIN];
   const along = (us: number): number => from + scale.at(us) * (end - from);

@@ -2,7 +2,10 @@
 import type { JSX } from "preact";
 import { isSlow, type Picture } from "./picture.js";
 
-const LINES: Readonly<Record<Picture["kind"], ReadonlyArray<readonly [kind: string, text: string]>>> = {
+/** The classes of each line, and its meaning. */
+type Lines = ReadonlyArray<readonly [kind: string, text: string]>;
+
+const LINES: Readonly<Record<Picture["kind"], Lines>> = {
   write: [
     ["arrow propose", "Propose"],
     ["arrow accepted", "Accepted"],
@@ -18,7 +21,10 @@ const DISK = ["disk", "disk"] as const;
 const SLOW_DISK = ["disk slow", "slow disk"] as const;
 
 export function Legend({ kind, disks }: Pick<Picture, "kind" | "disks">): JSX.Element {
-  const lines = [...LINES[kind], DISK, ...(disks.some(isSlow) ? [SLOW_DISK] : [])];
+  return <Keys lines={[...LINES[kind], DISK, ...(disks.some(isSlow) ? [SLOW_DISK] : [])]} />;
+}
+
+export function Keys({ lines }: { readonly lines: Lines }): JSX.Element {
   return (
     <span class="legend small soft" aria-hidden="true">
       {lines.map(([name, text]) => (

@@ -14,6 +14,8 @@ export type Arrow = {
   readonly arrivesUs: number;
   /** `lost`: it never arrived; `unseen`: the other end has no record, so its time there is a guess. */
   readonly fate: "arrived" | "lost" | "unseen";
+  /** It belongs to the step that is shown. */
+  readonly isCurrent?: boolean;
 };
 
 /** A server writes to its disk, and waits for it. */
@@ -25,7 +27,13 @@ export function isSlow({ fromUs, endUs }: Disk): boolean {
   return endUs - fromUs > SLOW_DISK_US;
 }
 
-export type Mark = { readonly server: bigint; readonly atUs: number; readonly text: string; readonly isBad?: boolean };
+export type Mark = {
+  readonly server: bigint;
+  readonly atUs: number;
+  readonly text: string;
+  readonly isBad?: boolean;
+  readonly isCurrent?: boolean;
+};
 export type Step = {
   readonly atUs: number;
   /** How many of the voters have accepted, or promised, by now. */
@@ -33,17 +41,24 @@ export type Step = {
   readonly text: string;
 };
 
-export type Picture = {
+/** A time in which a server coordinates, or does not run or answer. */
+export type Period = { readonly server: bigint; readonly kind: "coordinates" | "away"; readonly fromUs: number; readonly endUs: number };
+
+/** What the diagram draws. */
+export type Diagram = {
+  readonly arrows: readonly Arrow[];
+  readonly disks: readonly Disk[];
+  readonly marks: readonly Mark[];
+  readonly lengthUs: number;
+};
+
+export type Picture = Diagram & {
   readonly kind: "write" | "election";
   /** The server that coordinates. */
   readonly coordinator: bigint;
   /** How many servers voted. */
   readonly voters: number;
-  readonly arrows: readonly Arrow[];
-  readonly disks: readonly Disk[];
-  readonly marks: readonly Mark[];
   readonly steps: readonly Step[];
-  readonly lengthUs: number;
   /** From the request to the answer; of an election, how long no write was answered. 0 where nobody knows. */
   readonly totalUs: number;
   /** The most that a server's line may be shifted against the coordinator's; null if there is no bound for one of them. */
@@ -128,9 +143,13 @@ function arrowTo(to: bigint, { server: from, message, atUs: leavesUs }: Seen, { 
   const answer = moments.find(
     (one) => one.server === from && one.step === "received" && one.peer === to && ANSWERS[one.message] === message,
   );
-  return answer === undefined
-    ? { ...arrow, arrivesUs: leavesUs, fate: "lost" }
-    : { ...arrow, arrivesUs: (leavesUs + answer.atUs) / 2, fate: "unseen" };
+  if (answer !== undefined) {
+    return { ...arrow, arrivesUs: (leavesUs + answer.atUs) / 2, fate: "unseen" };
+  }
+  // Nothing answers an Inform. A server that takes part, and shows us no record, may well have got it.
+  const takesPart = moments.some((one) => one.step === "received" && one.peer === to);
+  const isUnseen = message === "inform" && takesPart && !moments.some((one) => one.server === to);
+  return { ...arrow, arrivesUs: leavesUs, fate: isUnseen ? "unseen" : "lost" };
 }
 
 /** The answer of a server that has no record: it left somewhere between the question and its arrival. */

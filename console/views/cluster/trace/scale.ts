@@ -10,8 +10,8 @@ export type Scale = {
   /** The time at this place. */
   readonly back: (place: number) => number;
   readonly rests: readonly Rest[];
-  /** Round times to name below the axis. */
-  readonly ticksUs: readonly number[];
+  /** The times that are named on the axis. */
+  readonly ticks: ReadonlyArray<{ readonly us: number; readonly text: string }>;
 };
 
 /** An idle period longer than this share of the picture is shortened ... */
@@ -47,7 +47,7 @@ export function scaleOf({ kind, lengthUs, arrows, disks, marks, steps }: Picture
     at: (us) => between(corners, "us", "place", us),
     back: (place) => between(corners, "place", "us", place),
     rests,
-    ticksUs: ticks(lengthUs, restUs, rests),
+    ticks: ticks(lengthUs, restUs, rests).map((us) => ({ us, text: `${Number((us / 1000).toPrecision(4))} ms` })),
   };
 }
 

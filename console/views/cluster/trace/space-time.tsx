@@ -6,44 +6,47 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { duration } from "../../../parts/format.js";
 import { useWidth } from "../../../parts/use-width.js";
-import { type Geometry, geometryOf, HEAD, onWay, type Point } from "./geometry.js";
-import { type Arrow, type Disk, isSlow, type Mark, type Picture } from "./picture.js";
+import { type Geometry, geometryOf, HEAD, onWay, type Point, TALL_HEAD } from "./geometry.js";
+import { type Arrow, type Diagram, type Disk, isSlow, type Mark, type Period } from "./picture.js";
+import type { Scale } from "./scale.js";
+import "./space-time.css";
 
 /** Below this the page is a phone's, and time runs down. */
 const TALL_BELOW = 600;
-/** A lost message is drawn for this share of its way, at the speed of the others. */
-const LOST_AT = 0.7;
+/** A lost message stops this share of a lane short of its receiver. */
+const LOST_SHORT = 0.3;
 /** The maximum width of a mark's label. */
 const LABEL_ROOM = 80;
+const LABEL_HEIGHT = 12;
+/** The radius of the dot where a message arrives. */
+const DOT = 2.6;
 
 type Props = {
-  readonly picture: Picture;
+  readonly picture: Diagram;
+  readonly scale: Scale;
   /** ReplicaIds, in the order of their lines. It is empty while no server answers. */
   readonly servers: readonly bigint[];
-  /** Those that do not answer now. */
-  readonly away: ReadonlySet<bigint>;
+  readonly nameOf: (server: bigint) => string;
+  readonly periods: readonly Period[];
   /** How far time has come, from 0 to 1. */
   readonly place: number;
 };
 
-export function SpaceTime({ picture, servers, away, place }: Props): JSX.Element {
+export function SpaceTime(props: Props): JSX.Element {
   const [ref, width] = useWidth<HTMLDivElement>();
   return (
     <div ref={ref} class="space-time">
-      {width > 0 && servers.length > 0 && <Drawing {...{ picture, servers, away, place, width }} />}
+      {width > 0 && props.servers.length > 0 && <Drawing {...props} width={width} />}
     </div>
   );
 }
 
-function Drawing({ picture, servers, away, place, width }: Props & { readonly width: number }): JSX.Element {
-  const geometry = useMemo(
-    () => geometryOf(picture, servers, { width, isTall: innerWidth <= TALL_BELOW }),
-    [picture, servers.join(), width],
-  );
+function Drawing({ picture, scale, servers, nameOf, periods, place, width }: Props & { readonly width: number }): JSX.Element {
+  const geometry = useMemo(() => geometryOf(scale, servers, { width, isTall: innerWidth <= TALL_BELOW }), [scale, servers.join(), width]);
   // The same elements in every frame: they are neither made nor compared again.
-  const ground = useMemo(() => <Ground {...{ geometry, picture, servers, away }} />, [geometry, [...away].join()]);
+  const ground = useMemo(() => <Ground {...{ geometry, picture, servers, nameOf, periods }} />, [geometry, periods]);
   const shapes = useMemo(() => <Shapes {...{ geometry, picture }} />, [geometry]);
-  const { height, isTall, scale, along } = geometry;
+  const { height, isTall, along } = geometry;
   const now = along(scale.back(place));
   return (
     <svg
@@ -52,33 +55,45 @@ function Drawing({ picture, servers, away, place, width }: Props & { readonly wi
       role="img"
       aria-label="Messages between the servers and their disks, over time. Each step is told below."
     >
-      <clipPath id="past">{isTall ? <rect width={width} height={now} /> : <rect width={now} height={height} />}</clipPath>
+      <clipPath id="past">{isTall ? <rect width={width} height={now + DOT} /> : <rect width={now + DOT} height={height} />}</clipPath>
+      <clipPath id="below-names">
+        <rect y={isTall ? TALL_HEAD - 14 : 0} width={width} height={height} />
+      </clipPath>
       {ground}
-      <g class="future">{shapes}</g>
-      <g clip-path="url(#past)">{shapes}</g>
-      <Heads {...{ geometry, picture, nowUs: scale.back(place) }} />
+      <g clip-path="url(#below-names)">
+        <g class="future">{shapes}</g>
+        <g clip-path="url(#past)">{shapes}</g>
+        <Heads {...{ geometry, picture, nowUs: scale.back(place) }} />
+      </g>
       <path class="now" d={isTall ? `M0 ${now}H${width}` : `M${now} ${HEAD - 6}V${height}`} />
     </svg>
   );
 }
 
 /** Axis, lines of the servers, and idle periods. */
-function Ground({ geometry, picture, servers, away }: Omit<Props, "place"> & { readonly geometry: Geometry }): JSX.Element {
+function Ground({
+  geometry,
+  picture,
+  servers,
+  nameOf,
+  periods,
+}: Omit<Props, "place" | "scale"> & { readonly geometry: Geometry }): JSX.Element {
   const { width, height, isTall, scale, along, at, lane } = geometry;
-  const band = lane(picture.coordinator);
   const first = servers[0] ?? 0n;
   return (
     <g>
-      {isTall ? (
-        <rect class="band" x={band.from} width={band.size} height={height} />
-      ) : (
-        <rect class="band" y={band.from} width={width} height={band.size} />
-      )}
-      {scale.ticksUs.map((us) => (
+      {periods.map(({ server, kind, fromUs, endUs }) => {
+        const { from, size } = lane(server);
+        const begin = fromUs <= 0 ? 0 : along(fromUs);
+        const length = (endUs < picture.lengthUs ? along(endUs) : Math.max(width, height)) - begin;
+        const box = isTall ? { x: from, width: size, y: begin, height: length } : { y: from, height: size, x: begin, width: length };
+        return <rect key={`${server} ${kind} ${fromUs}`} class={`band ${kind}`} {...box} />;
+      })}
+      {scale.ticks.map(({ us, text }) => (
         <g key={us}>
           <path class="tick" d={isTall ? `M0 ${along(us)}H${width}` : `M${along(us)} ${HEAD - 6}V${height}`} />
           <text x={isTall ? 2 : along(us)} y={isTall ? along(us) - 3 : 18} text-anchor={isTall || us === 0 ? "start" : "middle"}>
-            {tickText(us)}
+            {text}
           </text>
         </g>
       ))}
@@ -87,12 +102,20 @@ function Ground({ geometry, picture, servers, away }: Omit<Props, "place"> & { r
           {!isTall && <path class="tick" d={`M0 ${lane(server).from + 0.5}H${width}`} />}
           {isTall && (
             <text class="name" x={at(0, server)[0]} y="14" text-anchor="middle">
-              {String(server)}
+              {nameOf(server)}
             </text>
           )}
-          <path class={away.has(server) ? "lane away" : "lane"} d={line(at(0, server), at(picture.lengthUs, server))} />
+          <path class="lane" d={line(at(0, server), at(picture.lengthUs, server))} />
         </g>
       ))}
+      {periods
+        .filter(({ kind }) => kind === "away")
+        .map(({ server, fromUs, endUs }) => (
+          <g key={`${server} ${fromUs}`}>
+            <path class="lane erased" d={line(at(fromUs, server), at(endUs, server))} />
+            <path class="lane away" d={line(at(fromUs, server), at(endUs, server))} />
+          </g>
+        ))}
       {scale.rests.map(({ fromUs, endUs }) => {
         const [from, end] = [along(fromUs), along(endUs)];
         const [x, y] = isTall ? at((fromUs + endUs) / 2, first) : [(from + end) / 2, height / 2];
@@ -116,8 +139,9 @@ function Ground({ geometry, picture, servers, away }: Omit<Props, "place"> & { r
   );
 }
 
-function Shapes({ geometry, picture }: { readonly geometry: Geometry; readonly picture: Picture }): JSX.Element {
+function Shapes({ geometry, picture }: { readonly geometry: Geometry; readonly picture: Diagram }): JSX.Element {
   const { disks, arrows, marks, lengthUs } = picture;
+  let isBelow = false;
   return (
     <g>
       {disks.map((disk: Disk) => (
@@ -130,26 +154,27 @@ function Shapes({ geometry, picture }: { readonly geometry: Geometry; readonly p
       {arrows.map((arrow) => {
         const [from, to] = endsOf(geometry, picture, arrow);
         return (
-          <g key={keyOf(arrow)} class={`arrow ${arrow.message} ${arrow.fate}`}>
+          <g key={keyOf(arrow)} class={`arrow ${arrow.message} ${arrow.fate}${arrow.isCurrent === true ? " current" : ""}`}>
             <path d={line(from, to)} />
             {arrow.fate === "lost" ? (
               <path class="cross" d={`M${to[0] - 4} ${to[1] - 4}l8 8m0-8l-8 8`} />
             ) : (
-              <circle cx={to[0]} cy={to[1]} r="2.6" />
+              <circle cx={to[0]} cy={to[1]} r={DOT} />
             )}
           </g>
         );
       })}
-      {marks.map((mark, index) => (
-        <Label key={`${mark.text} ${mark.atUs}`} {...{ geometry, mark }} isBelow={isClose(geometry, marks[index - 1], mark)} />
-      ))}
+      {marks.map((mark, index) => {
+        isBelow = !isBelow && isClose(geometry, marks[index - 1], mark);
+        return <Label key={`${mark.text} ${mark.atUs}`} {...{ geometry, mark, isBelow }} />;
+      })}
     </g>
   );
 }
 
 /** Whether the names of two marks that follow each other at one server would cover each other. */
-function isClose({ along }: Geometry, before: Mark | undefined, mark: Mark): boolean {
-  return before?.server === mark.server && along(mark.atUs) - along(before.atUs) < 2 * LABEL_ROOM;
+function isClose({ along, isTall }: Geometry, before: Mark | undefined, mark: Mark): boolean {
+  return before?.server === mark.server && along(mark.atUs) - along(before.atUs) < (isTall ? LABEL_HEIGHT : 2 * LABEL_ROOM);
 }
 
 type LabelProps = { readonly geometry: Geometry; readonly mark: Mark; readonly isBelow: boolean };
@@ -162,7 +187,7 @@ function Label({ geometry, mark, isBelow }: LabelProps): JSX.Element {
   const above = isTall ? -4 : -7;
   const below = isTall ? 13 : 17;
   return (
-    <g class={mark.isBad === true ? "mark bad" : "mark"}>
+    <g class={`mark${mark.isBad === true ? " bad" : ""}${mark.isCurrent === true ? " current" : ""}`}>
       <path d={isTall ? `M${x - 8} ${y}h16` : `M${x} ${y - 11}v22`} />
       <text x={isLate ? x - beside : x + beside} y={y + (isBelow ? below : above)} text-anchor={isLate ? "end" : "start"}>
         {mark.text}
@@ -178,7 +203,7 @@ function Heads({
   nowUs,
 }: {
   readonly geometry: Geometry;
-  readonly picture: Picture;
+  readonly picture: Diagram;
   readonly nowUs: number;
 }): JSX.Element {
   const flying = picture.arrows.filter(({ fate, leavesUs, arrivesUs }) => fate !== "lost" && leavesUs < nowUs && nowUs < arrivesUs);
@@ -192,26 +217,26 @@ function Heads({
   );
 }
 
-/** A lost message has no end: it gets the time that others need, and stops on its way. */
-function endsOf({ at }: Geometry, { arrows }: Picture, { message, from, to, leavesUs, arrivesUs, fate }: Arrow): readonly [Point, Point] {
+/** A lost message stops on its way. If it has no end, it gets the time that others need. */
+function endsOf(
+  { at, lane }: Geometry,
+  { arrows }: Diagram,
+  { message, from, to, leavesUs, arrivesUs, fate }: Arrow,
+): readonly [Point, Point] {
   const begin = at(leavesUs, from);
   if (fate !== "lost") {
     return [begin, at(arrivesUs, to)];
   }
   const others = arrows.filter((one) => one.message === message && one.fate === "arrived").map((one) => one.arrivesUs - one.leavesUs);
-  const wayUs = others.length === 0 ? 0 : Math.max(...others);
-  return [begin, onWay(begin, at(leavesUs + wayUs, to), LOST_AT)];
+  const wayUs = arrivesUs > leavesUs ? arrivesUs - leavesUs : Math.max(0, ...others);
+  const lanes = Math.max(1, Math.abs(lane(to).from - lane(from).from) / lane(to).size);
+  return [begin, onWay(begin, at(leavesUs + wayUs, to), 1 - LOST_SHORT / lanes)];
 }
 
-function keyOf({ message, from, to, leavesUs }: Arrow): string {
-  return `${message} ${from} ${to} ${leavesUs}`;
+function keyOf({ message, from, to, leavesUs, arrivesUs }: Arrow): string {
+  return `${message} ${from} ${to} ${leavesUs} ${arrivesUs}`;
 }
 
 function line([ax, ay]: Point, [bx, by]: Point): string {
   return `M${ax.toFixed(1)} ${ay.toFixed(1)}L${bx.toFixed(1)} ${by.toFixed(1)}`;
-}
-
-/** Formats a round time without trailing zeros. */
-function tickText(us: number): string {
-  return `${Number((us / 1000).toPrecision(4))} ms`;
 }

@@ -87,6 +87,13 @@ test("a server without a record is drawn as unseen, one that never answered as o
   equal(fateTo(writeStory({ ...reference, moments }, without, VOTERS)), "lost");
 });
 
+test("an Inform to a server that accepted, and shows no record, is not drawn as lost", () => {
+  const [reference] = recordedWrite(EVEN);
+  const inform = reference.moments.slice(-1).map((last) => ({ ...last, step: "sent", message: "inform", peer: 4n }));
+  const picture = writeStory({ ...reference, moments: [...reference.moments, ...inform] }, [], VOTERS);
+  equal(picture?.arrows.find(({ message }) => message === "inform")?.fate, "unseen");
+});
+
 test("nothing is drawn of a write without an answer", () => {
   const [reference, ...others] = recordedWrite(EVEN);
   equal(writeStory({ ...reference, moments: reference.moments.slice(0, 3) }, others, VOTERS), undefined);

@@ -1,7 +1,7 @@
 /** Turns the end of a failed call into a `StoreError`. It must never call an outcome "not-applied" without proof. */
 import type { CallStatus } from "../../../../src/grpc/channel.js";
-import { metadataGet } from "../../../../src/grpc/metadata.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../../../src/grpc/status.js";
+import { metadataGet } from "../../../../src/grpc/terms/metadata.js";
+import { GRPC_STATUS, type GrpcStatus } from "../../../../src/grpc/terms/status.js";
 import { type Outcome, StoreError, type StoreErrorCode } from "../error.js";
 
 /** The trailer in which Synod states the outcome of a failed write. */

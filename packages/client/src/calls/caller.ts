@@ -3,13 +3,14 @@
  * It must never apply a write twice.
  */
 import { parseAddress } from "../../../../src/base/address.js";
-import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/metadata.js";
+import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/terms/metadata.js";
 import type { RequestOptions } from "../api.js";
 import { invalid } from "../checks.js";
 import { StoreError } from "../error.js";
 import { type Bounds, keepAlive, NEVER, within } from "../waiting.js";
 import { Cluster } from "../wire/etcd.js";
 import type { Method } from "../wire/protobuf.js";
+import { type Proofs, withDenial } from "./denial.js";
 import { Login } from "./login.js";
 import { type RequestKind, Servers } from "./servers.js";
 import { SessionWriter, type WriteAttempt } from "./session.js";
@@ -50,6 +51,7 @@ export class Caller {
   readonly settings: Settings;
   readonly servers: Servers;
   readonly login: Login | undefined;
+  readonly proofs: Proofs;
   private readonly sessions: SessionWriter;
   private readonly turnstile = new Turnstile(IN_FLIGHT_MAX);
   private beforeWrites: Promise<unknown> | undefined;
@@ -61,6 +63,7 @@ export class Caller {
     this.servers = new Servers(this.settings);
     this.sessions = new SessionWriter(this.servers, () => this.login?.token.value ?? EMPTY_METADATA);
     this.login = options.login === undefined ? undefined : new Login(this.servers, options.login);
+    this.proofs = { user: options.login?.user, security: this.settings.security };
     this.discoverAt = options.discover === true ? 0 : NEVER;
   }
 
@@ -145,7 +148,7 @@ export class Caller {
     } catch (error) {
       this.report(method.path, trail, error instanceof StoreError ? error : new StoreError("aborted", { code: "cancelled" }, error));
       given.signal?.throwIfAborted();
-      throw error;
+      throw withDenial(error, this.proofs, method.path, request);
     }
   }
 

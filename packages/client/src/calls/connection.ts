@@ -1,7 +1,7 @@
 /** Calls to one server. It must never choose another server, nor repeat a call that the server may have seen. */
 import type { CallStatus, Channel, ClientStream, ClientStreamEvents } from "../../../../src/grpc/channel.js";
-import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/metadata.js";
-import { GRPC_STATUS } from "../../../../src/grpc/status.js";
+import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/terms/metadata.js";
+import { GRPC_STATUS } from "../../../../src/grpc/terms/status.js";
 import { StoreError } from "../error.js";
 import type { Bounds } from "../waiting.js";
 import type { Method } from "../wire/protobuf.js";

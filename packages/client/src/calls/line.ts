@@ -136,7 +136,7 @@ export class Line {
           }
         },
         onRefused: () => this.onEnded(channel, "connection refused"),
-        onClosed: (reason, code) => this.onEnded(channel, REASONS.get(code) ?? reason, code === DIAL_AGAIN),
+        onClosed: (reason, code) => this.onEnded(channel, REASONS.get(code) ?? reason, code),
       },
     );
     this.setConnected(false, "it takes no more requests");
@@ -154,11 +154,11 @@ export class Line {
     }
   }
 
-  private onEnded(channel: Channel, reason: string, dialsAgain = false): void {
+  private onEnded(channel: Channel, reason: string, code?: string): void {
     this.channels.delete(channel);
     if (this.channel === channel) {
       // Calls that only waited for room dial again.
-      this.forget(this.isConnected || dialsAgain ? undefined : this.noConnection(reason), reason);
+      this.forget(this.isConnected || code === DIAL_AGAIN ? undefined : this.noConnection(reason, code), reason);
     }
   }
 
@@ -195,8 +195,10 @@ export class Line {
     return this.failure("cancelled", `the request to ${this.endpoint} was cancelled`);
   }
 
-  private noConnection(reason: string): StoreError {
-    return this.failure("connection", `no connection to ${this.endpoint} (${reason})`);
+  /** `code`, that of the socket's error, is in the cause. */
+  private noConnection(reason: string, code?: string): StoreError {
+    const { endpoint } = this;
+    return new StoreError(`no connection to ${endpoint} (${reason})`, { code: "connection", endpoint }, code && { code });
   }
 
   private tooLate(waitMs: number): StoreError {

@@ -1,5 +1,5 @@
 /** Logs in to a store with users, and again when the token has expired. It must never put the password into an error. */
-import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/metadata.js";
+import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/terms/metadata.js";
 import type { ConnectOptions } from "../api.js";
 import { invalid, messageOf } from "../checks.js";
 import { StoreError } from "../error.js";
@@ -47,6 +47,10 @@ async function authenticate(servers: Servers, credentials: Credentials, bounds: 
   } catch (error) {
     if (messageOf(error).includes("authentication is not enabled")) {
       return EMPTY_METADATA;
+    }
+    if (error instanceof StoreError && error.code === "unavailable") {
+      // To the server a login begins with a read, which the user has not asked for.
+      throw new StoreError(error.message.replace("The read was", "The login was"), error, error.cause);
     }
     throw error;
   }

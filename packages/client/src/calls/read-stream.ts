@@ -1,7 +1,7 @@
 /** A call with one request and many responses, such as a backup. Responses that nobody has asked for yet stay with the server. */
 import type { CallStatus } from "../../../../src/grpc/channel.js";
-import type { Metadata } from "../../../../src/grpc/metadata.js";
-import { GRPC_STATUS } from "../../../../src/grpc/status.js";
+import type { Metadata } from "../../../../src/grpc/terms/metadata.js";
+import { GRPC_STATUS } from "../../../../src/grpc/terms/status.js";
 import { StoreError } from "../error.js";
 import { type Bounds, keepAlive, waitFor } from "../waiting.js";
 import type { Method } from "../wire/protobuf.js";

@@ -1,5 +1,6 @@
 /** The client over TLS with @grpc/grpc-js as the server: what turns TLS on, what it proves, and how a mistake in the options is told. */
 import assert from "node:assert/strict";
+import { createPrivateKey } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -62,4 +63,8 @@ test("options that cannot work are refused at once", () => {
   refuses({ key: OWN.key }, /^tls.key is given alone/);
   refuses({ ca: OWN.key }, /^tls.ca holds no certificate in PEM form/);
   refuses({ ...OWN, key: pem("server-key") }, /^tls.cert and tls.key cannot be used: key values mismatch$/);
+  refuses({ cert: OWN.key, key: OWN.cert }, /^tls.cert and tls.key are swapped$/);
+  refuses({ ...OWN, key: OWN.cert }, /^tls.key cannot be used: it holds no private key, but a certificate$/);
+  const locked = createPrivateKey(OWN.key).export({ type: "pkcs8", format: "pem", cipher: "aes-128-cbc", passphrase: "p" });
+  refuses({ ...OWN, key: locked }, /^tls.key cannot be used: it has a passphrase/);
 });

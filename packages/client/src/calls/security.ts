@@ -1,4 +1,5 @@
 /** Turns a client's options into the proofs that it shows and demands. Node's TLS is loaded only when it is used. */
+import { pemProblem } from "../../../../src/base/pem.js";
 import { parseSecrets } from "../../../../src/grpc/secret.js";
 import type { Security } from "../../../../src/grpc/tls-client.js";
 import type { ConnectOptions, TlsOptions } from "../api.js";
@@ -48,10 +49,22 @@ function byCertificate(options: TlsOptions): Security {
   try {
     process.getBuiltinModule("node:tls").createSecureContext({ ca, cert, key });
   } catch (error) {
-    throw unusable(`tls.cert and tls.key cannot be used: ${messageOf(error).replace(/^error:.*:/, "")}`);
+    throw unusable(whyUnusable(cert ?? "", key ?? "", messageOf(error)));
   }
   const own = cert === undefined || key === undefined ? undefined : { cert, key };
   return { kind: "certificate", ca, own, serverName: options.serverName, trustsAnyone: options.insecureSkipVerify };
+}
+
+/** `reason` is OpenSSL's. */
+function whyUnusable(cert: string, key: string, reason: string): string {
+  const [ofCert, ofKey] = [pemProblem(cert, "certificate"), pemProblem(key, "private key")];
+  if (ofCert !== undefined) {
+    return pemProblem(key, "certificate") === undefined ? "tls.cert and tls.key are swapped" : `tls.cert cannot be used: ${ofCert}`;
+  }
+  if (ofKey !== undefined) {
+    return `tls.key cannot be used: ${ofKey}`;
+  }
+  return `tls.cert and tls.key cannot be used: ${reason.replace(/^error:.*:/, "")}`;
 }
 
 function unusable(message: string): StoreError {

@@ -2,7 +2,7 @@
  * The client's side of exactly-once writes (PROTOCOL §5.1). Each write gets a number in a session, and is repeated under that number until
  * it is answered. A write must never get a second number unless the first provably had no effect.
  */
-import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/metadata.js";
+import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/terms/metadata.js";
 import { hasCode } from "../checks.js";
 import { StoreError } from "../error.js";
 import { type Bounds, backOff } from "../waiting.js";

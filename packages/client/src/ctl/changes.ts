@@ -53,25 +53,26 @@ export async function writeInBatches(
   changes: readonly Change[],
   onWritten: (batch: readonly Change[]) => unknown,
 ): Promise<void> {
-  for (const batch of batchesOf(changes)) {
+  for (const batch of batchesOf(changes, ({ key, after = "" }) => Buffer.byteLength(key) + Buffer.byteLength(after))) {
     await caller.write(KV.txn, { success: batch.map((change) => requestFor(change)) });
     await onWritten(batch);
   }
 }
 
-function batchesOf(changes: readonly Change[]): readonly Change[][] {
-  const batches: Change[][] = [];
+/** Cuts `items` into batches that a server with the default limits accepts as one transaction each. */
+export function* batchesOf<T>(items: Iterable<T>, sizeOf: (item: T) => number): Generator<readonly T[], void> {
+  let batch: T[] = [];
   let batchBytes = 0;
-  for (const change of changes) {
-    const bytes = Buffer.byteLength(change.key) + Buffer.byteLength(change.after ?? "");
-    const batch = batches.at(-1);
-    if (batch !== undefined && batch.length < BATCH_KEYS_MAX && batchBytes + bytes <= BATCH_BYTES_MAX) {
-      batch.push(change);
-      batchBytes += bytes;
-    } else {
-      batches.push([change]);
-      batchBytes = bytes;
+  for (const item of items) {
+    const bytes = sizeOf(item);
+    if (batch.length === BATCH_KEYS_MAX || (batch.length > 0 && batchBytes + bytes > BATCH_BYTES_MAX)) {
+      yield batch;
+      [batch, batchBytes] = [[], 0];
     }
+    batch.push(item);
+    batchBytes += bytes;
   }
-  return batches;
+  if (batch.length > 0) {
+    yield batch;
+  }
 }

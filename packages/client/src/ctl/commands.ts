@@ -14,6 +14,7 @@ import { EXIT } from "./frame/errors.js";
 import { print } from "./output/print.js";
 import { bench, check } from "./tools/bench.js";
 import { ls, tree } from "./tools/browse.js";
+import { compare } from "./tools/compare.js";
 import { complete, completion } from "./tools/completion.js";
 import { context } from "./tools/context.js";
 import { edit } from "./tools/edit.js";
@@ -37,7 +38,7 @@ const version: Command = {
 export const COMMANDS = {
   use: [get, put, del, watch, txn, lease, lock, elect],
   browse: [ls, tree, history, diff, revert, edit, exportKeys, importKeys],
-  operate: [endpoint, moveLeader, alarm, compaction, defrag, snapshot, makeMirror, auth, user, role],
+  operate: [endpoint, moveLeader, alarm, compaction, defrag, snapshot, makeMirror, compare, auth, user, role],
   test: [bench, check],
   setUp: [context, completion, complete, version],
 };

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { messagePrefix } from "../../../../src/http2/sender.js";
+import { messagePrefix } from "../../../../src/base/message-prefix.js";
 import { connect } from "../connect.js";
 import { KV, Lease } from "../wire/etcd.js";
 import { encode } from "../wire/protobuf.js";

@@ -5,14 +5,14 @@
 
 import { createServer, type Socket } from "node:net";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { messagePrefix } from "../../../../src/base/message-prefix.js";
 import { nextChance, nextInt, type Prng } from "../../../../src/base/prng.js";
 import { PutRequestSchema } from "../../../../src/gen/etcd/rpc_pb.js";
 import { RegisterSessionResponseSchema } from "../../../../src/gen/keyvaluestore_pb.js";
-import { metadataFromFields } from "../../../../src/grpc/metadata.js";
-import { GRPC_STATUS } from "../../../../src/grpc/status.js";
+import { metadataFromFields } from "../../../../src/grpc/terms/metadata.js";
+import { GRPC_STATUS } from "../../../../src/grpc/terms/status.js";
 import { ERROR, FRAME, PREFACE } from "../../../../src/http2/frames.js";
 import type { HeaderFields } from "../../../../src/http2/hpack-decoder.js";
-import { messagePrefix } from "../../../../src/http2/sender.js";
 import { Session, type SessionRole } from "../../../../src/http2/session.js";
 import { SocketLink } from "../../../../src/http2/socket-link.js";
 import type { FakeSessions } from "./fake-server.js";

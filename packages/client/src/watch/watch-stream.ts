@@ -1,5 +1,5 @@
 /** One Watch call at one server, which carries all watches of a client. It must never move a watcher past a change that it did not get. */
-import type { Metadata } from "../../../../src/grpc/metadata.js";
+import type { Metadata } from "../../../../src/grpc/terms/metadata.js";
 import { codeOfText, fromCallStatus } from "../calls/call-error.js";
 import type { Connection, OpenStream } from "../calls/connection.js";
 import { NEEDS_LEADER } from "../calls/session.js";

@@ -3,12 +3,13 @@
  * A watch must never fall silent: it goes on, or it throws.
  */
 import { onAbort } from "../../../../src/grpc/abort.js";
-import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/metadata.js";
+import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/terms/metadata.js";
 import type { Caller } from "../calls/caller.js";
+import { withDenial } from "../calls/denial.js";
 import { hasCode, isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { backOff, insist, keepAlive, linkedTo, NEVER, waitFor, within } from "../waiting.js";
-import { EVENT_TYPE, KV, type WatchCreateRequest, type WatchResponse } from "../wire/etcd.js";
+import { EVENT_TYPE, KV, Watch, type WatchCreateRequest, type WatchResponse } from "../wire/etcd.js";
 import { FIRST_KEY } from "../wire/keys.js";
 import { WatchStream } from "./watch-stream.js";
 import { Watcher } from "./watcher.js";
@@ -226,7 +227,7 @@ export class Watches {
       login.token.forget(this.token);
       this.stream?.end(new StoreError("the token of the stream has expired", { code: "unavailable" }, error));
     } else {
-      this.fail(watcher, error);
+      this.fail(watcher, withDenial(error, this.caller.proofs, Watch.watch.path, watcher.request));
     }
   }
 }

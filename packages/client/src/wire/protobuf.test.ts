@@ -5,7 +5,7 @@ import { create, type DescField, type DescMessage, fromBinary, ScalarType, toBin
 import fc from "fast-check";
 import { file_etcd_rpc } from "../../../../src/gen/etcd/rpc_pb.js";
 import { KeyValueStore } from "../../../../src/gen/keyvaluestore_pb.js";
-import { pathOf } from "../../../../src/grpc/path.js";
+import { pathOf } from "../../../../src/grpc/terms/path.js";
 import { Auth, Cluster, KV, Lease, Maintenance, RangeResponse, TxnResponse, Watch } from "./etcd.js";
 import { decode, encode, type Message } from "./protobuf.js";
 import { Sessions } from "./sessions.js";

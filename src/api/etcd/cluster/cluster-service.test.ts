@@ -6,7 +6,7 @@ import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/p
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { present } from "../../../base/assert.js";
 import { Cluster, Maintenance } from "../../../gen/etcd/rpc_pb.js";
-import { pathOf } from "../../../grpc/path.js";
+import { pathOf } from "../../../grpc/terms/path.js";
 import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
 import { handlersOf } from "../../testing/handlers.js";
 import { memberIdOf } from "../header.js";
@@ -120,5 +120,6 @@ test("peer URLs are checked, and a member cannot move; without the autopilot a n
   equal(await outcome(memberRemove, { ID: idOf(other) }), "ok");
   const url = `http://${cluster.addresses[other]}`;
   equal(await outcome(memberAdd, { peerURLs: ["http://b:1", url] }), "ok");
-  deepEqual(await members(), [...founders("http").toSpliced(other, 1), `,${url},,true`]);
+  const asGiven = founders("http").map((line) => line.replace("http://127.0.0.1:9001", "https://localhost:9001"));
+  deepEqual(await members(), [...asGiven.toSpliced(other, 1), `,http://b:1,${url},,true`]);
 });

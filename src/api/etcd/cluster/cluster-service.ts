@@ -4,7 +4,7 @@ import type { Address } from "../../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../../paxos/terms/message.js";
 import type { ServerConfig } from "../../../server/config.js";
 import type { Server } from "../../../server/server.js";
-import type { Door, Rpc } from "../../rpc.js";
+import type { Rpc, RpcOptions } from "../../rpc/rpc.js";
 import { headerOf } from "../header.js";
 import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
 import { isLearner, type Member, type MemberConfig, memberFields, membersOf, paxosAddressOf } from "./members.js";
@@ -16,16 +16,18 @@ export type ClusterOptions = LocalOptions & {
   readonly config: MemberConfig & Partial<Pick<ServerConfig, "openMemberList">>;
 };
 
-type Call = ClusterOptions & { readonly client: LocalClient };
+/** `urls` holds the peer URLs of the members that were added or updated through this server, as given, until it stops. */
+type Call = ClusterOptions & { readonly client: LocalClient; readonly urls: Map<bigint, readonly string[]> };
 
 /** The handlers of all calls about members. */
-export function clusterService(options: ClusterOptions): readonly Rpc[] {
+export function clusterService(given: ClusterOptions): readonly Rpc[] {
+  const options = { ...given, urls: new Map() };
   const { memberList, memberAdd, memberRemove, memberUpdate, memberPromote } = Cluster.method;
   const declare = inSteps(options);
-  const admin = (name: string): Door => ({ access: "admin", http: `/v3/${name}` });
+  const admin = (name: string): RpcOptions => ({ access: "admin", needs: "caught-up", http: `/v3/${name}` });
   const access = options.config.openMemberList === "true" ? "everybody" : "reader";
   return [
-    declare(memberList, { access, http: "/v3/cluster/member/list" }, ({ linearizable }, client) =>
+    declare(memberList, { access, needs: "data", http: "/v3/cluster/member/list" }, ({ linearizable }, client) =>
       list({ ...options, client }, linearizable),
     ),
     declare(memberAdd, { ...admin("cluster/member/add"), audit: ({ peerURLs }) => peerURLs.join(",") }, (request, client) =>
@@ -74,7 +76,8 @@ async function add(call: Call, request: MemberAddRequest) {
   if (member === undefined) {
     throw refused("not-found", "Another operator has removed the new member already.");
   }
-  return { ...listing(call), member: memberFields(member, call.config, call.client.caller) };
+  call.urls.set(member.id, request.peerURLs);
+  return { ...listing(call), member: memberFields(member, call.config, call.client.caller, request.peerURLs) };
 }
 
 async function remove(call: Call, id: bigint) {
@@ -96,6 +99,7 @@ async function update(call: Call, { ID, peerURLs }: MemberUpdateRequest) {
     }
     await change(call, { kind: "move", replica: member.replica, address }, "unhealthy");
   }
+  call.urls.set(ID, peerURLs);
   return listing(call);
 }
 
@@ -154,7 +158,7 @@ function memberAt({ server }: Call, address: Address): Member | undefined {
   return membersOf(server).find((member) => isSameAddress(member.address, address));
 }
 
-function listing({ server, config, client }: Call) {
-  const members = membersOf(server).map((member) => memberFields(member, config, client.caller));
+function listing({ server, config, client, urls }: Call) {
+  const members = membersOf(server).map((member) => memberFields(member, config, client.caller, urls.get(member.id)));
   return { header: headerOf(server, 0), members };
 }

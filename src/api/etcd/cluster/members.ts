@@ -1,6 +1,6 @@
 /** Translates between the roster and etcd's members. A member that has joined must never look unstarted, because tools remove those. */
-import { parseAddress, urlOf } from "../../../base/address.js";
-import type { Caller } from "../../../grpc/caller.js";
+import { asksForTls, lowestAddress, urlOf } from "../../../base/address.js";
+import type { Caller } from "../../../grpc/terms/caller.js";
 import { type Address, address } from "../../../paxos/terms/ids.js";
 import type { ServerConfig } from "../../../server/config.js";
 import type { Server } from "../../../server/server.js";
@@ -12,7 +12,7 @@ export type Member = ReturnType<Server["replicaStatus"]>["members"][number] & { 
 
 /** The settings that decide how members are shown. */
 export type MemberConfig = Pick<ServerConfig, "peerCertificate" | "quorum" | "removeAfterMs"> &
-  Partial<Pick<ServerConfig, "paxosAddress" | "clientUrls">>;
+  Partial<Pick<ServerConfig, "paxosAddress" | "clientUrls" | "peerUrls">>;
 
 /** The members as `server` knows them, oldest first. */
 export function membersOf(server: Pick<Server, "replicaStatus">): readonly Member[] {
@@ -25,10 +25,17 @@ export function isLearner({ kind, electable }: Member, { quorum, removeAfterMs }
   return kind !== "voter" && !(electable && (quorum === "majority" || removeAfterMs > 0));
 }
 
-/** The fields of etcd's message Member. */
-export function memberFields(member: Member, config: MemberConfig, caller: Caller) {
-  // Servers always use TLS, but scripts search for the URL that they configured: that has https if there are peer certificates.
-  const peerScheme = config.peerCertificate === null ? "http" : "https";
+/**
+ * Scripts search for the URL that they configured, but the roster holds only the address. The scheme is that of this server's own URL,
+ * because the list in its flags may be from before a change to https.
+ */
+function peerUrlOf({ address }: Member, { peerUrls = [], peerCertificate }: MemberConfig): string {
+  const written = peerUrls.find((url) => lowestAddress([url]) === address)?.replace(/^\w+:\/\//, "");
+  return urlOf(written ?? address, peerUrls[0] === undefined ? peerCertificate !== null : asksForTls(peerUrls[0]));
+}
+
+/** The fields of etcd's message Member. `given` are the peer URLs of a call that added or updated it, unless it has moved since. */
+export function memberFields(member: Member, config: MemberConfig, caller: Caller, given: readonly string[] = []) {
   // Every client address accepts TLS, with or without plain text, so the caller can keep its scheme.
   // The addresses of plain_listen are not advertised, so their callers need TLS at the listed ones.
   const known = member.clientAddress === "" ? [] : [urlOf(member.clientAddress, caller.isEncrypted || caller.isExempt === true)];
@@ -37,7 +44,7 @@ export function memberFields(member: Member, config: MemberConfig, caller: Calle
   return {
     ID: member.id,
     name: member.kind === "unstarted" ? "" : member.name || member.address,
-    peerURLs: [`${peerScheme}://${member.address}`],
+    peerURLs: lowestAddress(given) === member.address ? [...given] : [peerUrlOf(member, config)],
     clientURLs: own.length > 0 ? [...own] : known,
     isLearner: isLearner(member, config),
   };
@@ -45,17 +52,11 @@ export function memberFields(member: Member, config: MemberConfig, caller: Calle
 
 /** The Paxos address for a member's peer URLs. Of several it is the lowest, which a server that is started with them picks too. */
 export function paxosAddressOf(peerUrls: readonly string[]): Address {
-  const [lowest] = peerUrls.map(addressOfUrl).sort();
-  if (lowest === undefined) {
-    throw refused("invalid-urls", "peerURLs is empty; expected http://host:port or https://host:port.");
+  const wrong = peerUrls.findIndex((url) => !/^https?:\/\//i.test(url) || lowestAddress([url]) === undefined);
+  const lowest = lowestAddress(peerUrls);
+  if (wrong >= 0 || lowest === undefined) {
+    const problem = wrong < 0 ? "peerURLs is empty; expected" : `peerURLs[${wrong}] is not of the form`;
+    throw refused("invalid-urls", `${problem} http://host:port or https://host:port.`);
   }
-  return lowest;
-}
-
-function addressOfUrl(url: string, at: number): Address {
-  const parsed = parseAddress(url, { allowScheme: true });
-  if ("problem" in parsed || !/^https?:\/\//i.test(url)) {
-    throw refused("invalid-urls", `peerURLs[${at}] is not of the form http://host:port or https://host:port.`);
-  }
-  return address(parsed.canonical);
+  return address(lowest);
 }

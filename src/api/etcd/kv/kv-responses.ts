@@ -4,11 +4,11 @@ import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
 import { uncleared } from "../../../base/native.js";
 import { type Found, newFound, type OperationResult, type PairList, type RangeResult } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
-import { pairsIn } from "../../long/forms.js";
-import { LongAnswer, SHORT_BYTES_MAX } from "../../long/long-answer.js";
-import { fixed, items, message, nested, type Part } from "../../long/parts.js";
+import { pairsIn } from "../../rpc/long/forms.js";
+import { LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.js";
+import { pairBytesMax, pairsBytesMax, writeFound, writePair, writePairs } from "../../rpc/long/pair-codec.js";
+import { fixed, items, message, nested, type Part } from "../../rpc/long/parts.js";
 import { writeHeader } from "../header.js";
-import { pairBytesMax, pairsBytesMax, writeFound, writePair, writePairs } from "./pair-codec.js";
 
 /** The fields of the responses; names and numbers are those of proto/etcd/rpc.proto. */
 const HEADER = 1;
@@ -50,14 +50,14 @@ function bytesMaxOf(result: OperationResult): number {
 }
 
 /** The response for the result of a command or transaction. Bytes are valid until the next. */
-export function answerOf(result: OperationResult, server: Pick<Server, "identity">): Uint8Array | LongAnswer {
+export function answerOf(result: OperationResult, server: Pick<Server, "identity" | "clock">): Uint8Array | LongAnswer {
   const list = firstListOf(result);
   if (list === undefined) {
     return encodeResult(result, server);
   }
   const pinned = { pin: list.pin(), memoryBytes: listBytesOf(result) };
   const header = encoded(() => writeHeader(writer, server, result.revision));
-  return new LongAnswer(pinned, message([header, ...partsOf(result)]));
+  return new LongAnswer(server, pinned, message([header, ...partsOf(result)]));
 }
 
 function firstListOf(result: OperationResult): PairList | undefined {

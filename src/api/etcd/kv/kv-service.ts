@@ -5,8 +5,8 @@
 
 import { FieldReader } from "../../../base/field-reader.js";
 import { CompactionRequestSchema, CompactionResponseSchema, KV } from "../../../gen/etcd/rpc_pb.js";
-import type { ServerStream } from "../../../grpc/service.js";
-import { GRPC_STATUS } from "../../../grpc/status.js";
+import type { ServerStream } from "../../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { checkCommand } from "../../../kv/auth/rights.js";
 import { isKvError, type KvError, kvError } from "../../../kv/error.js";
 import { TXN_OPERATIONS_MAX } from "../../../kv/limits.js";
@@ -19,14 +19,15 @@ import { Arena } from "../../../server/requests/arena.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
-import { deadlines, type Failure, REQUEST_MS_MAX, WriteCall } from "../../calls.js";
-import { type LongAnswer, SHORT_BYTES_MAX } from "../../long/long-answer.js";
-import { decode, encode } from "../../messages.js";
-import { type Rpc, raw, streaming } from "../../rpc.js";
-import { SessionTokens } from "../../session-token.js";
-import type { CallBy, Who } from "../../who.js";
-import { type CallOptions, fail, ReadCall, serverStream, unaryHandlers } from "../calls.js";
-import { ETCD_WORDING, ofKvError, ofStoreError, Refusal, refusal } from "../errors.js";
+import { type About, aboutOperation } from "../../rpc/audit/writes.js";
+import { deadlines, type Failure, REQUEST_MS_MAX, WriteCall } from "../../rpc/calls.js";
+import { ETCD_WORDING, ofKvError, ofStoreError, Refusal, refusal } from "../../rpc/etcd-errors.js";
+import { type CallOptions, fail, ReadCall, serverStream, unaryHandlers } from "../../rpc/handlers.js";
+import { type LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.js";
+import { decode, encode } from "../../rpc/messages.js";
+import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
+import { SessionTokens } from "../../rpc/session-token.js";
+import type { CallBy, Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { type RangeRead, readDeleteRange, readPut, readRange, readTxnRequest, type Writable } from "./kv-requests.js";
 import { answerOf, encodeGet } from "./kv-responses.js";
@@ -34,8 +35,13 @@ import { answerRange, streamedRange } from "./range-reads.js";
 import { writeNumberOf } from "./write-number.js";
 
 /** The part of a server that the handlers use. */
-export type KvBackend = Pick<Server, "submit" | "read" | "readStale" | "store" | "nowMicros" | "identity">;
+export type KvBackend = Pick<Server, "submit" | "read" | "readStale" | "store" | "nowMicros" | "identity" | "clock">;
 export type KvOptions = CallOptions & { readonly server: KvBackend; readonly config: Partial<Pick<ServerConfig, "maxTxnOps">> };
+
+/** For the audit log, if the gate refuses the request. */
+export function aboutTxn(message: Uint8Array, who: Who): About {
+  return aboutOperation(who, readTxnRequest(new FieldReader().begin(message)).txn);
+}
 
 export function kvService(options: KvOptions): readonly Rpc[] {
   const { server } = options;
@@ -44,14 +50,14 @@ export function kvService(options: KvOptions): readonly Rpc[] {
   const service = new KvService(server, options.config.maxTxnOps ?? TXN_OPERATIONS_MAX);
   const { range, rangeStream, put, deleteRange, txn, compact } = KV.method;
   return [
-    raw(range, { access: "reader", http: "/v3/kv/range" }, handler(service.range.bind(service))),
-    raw(put, { access: "writer", http: "/v3/kv/put" }, handler(service.put.bind(service))),
-    raw(deleteRange, { access: "writer", http: "/v3/kv/deleterange" }, handler(service.deleteRange.bind(service))),
-    raw(txn, { access: "writer", http: "/v3/kv/txn" }, handler(service.txn.bind(service))),
-    raw(compact, { access: "root", http: "/v3/kv/compaction" }, handler(service.compact.bind(service))),
+    raw(range, { access: "reader", needs: "data", http: "/v3/kv/range" }, handler(service.range.bind(service))),
+    raw(put, { access: "writer", needs: "caught-up", http: "/v3/kv/put" }, handler(service.put.bind(service))),
+    raw(deleteRange, { access: "writer", needs: "caught-up", http: "/v3/kv/deleterange" }, handler(service.deleteRange.bind(service))),
+    raw(txn, { access: "writer", needs: "data", http: "/v3/kv/txn", about: aboutTxn }, handler(service.txn.bind(service))),
+    raw(compact, { access: "root", needs: "caught-up", http: "/v3/kv/compaction" }, handler(service.compact.bind(service))),
     streaming(
       rangeStream,
-      { access: "reader" },
+      { access: "reader", needs: "data" },
       serverStream((message, stream, who) => service.rangeStream(message, stream, who, deadlineOf(stream, 0))),
     ),
   ];
@@ -176,7 +182,10 @@ class KvService {
     }
     const { txn: kept } = readTxnRequest(fields.begin(new Uint8Array(message)), this.txnOperationsMax);
     const answer = (): number => {
-      const refused = call.who.check((auth, id) => checkCommand(auth, id, kept));
+      const refused = call.who.check(
+        (auth, id) => checkCommand(auth, id, kept),
+        () => aboutOperation(call.who, kept),
+      );
       if (refused !== undefined) {
         fail(call, refused);
         return 0;

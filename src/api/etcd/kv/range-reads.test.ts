@@ -8,7 +8,7 @@ import { PutRequestSchema, RangeRequestSchema, RangeResponseSchema, RangeStreamR
 import type { CallStatus } from "../../../grpc/channel.js";
 import { connect } from "../../../grpc/client.js";
 import { GrpcServer } from "../../../grpc/server.js";
-import { GRPC_STATUS } from "../../../grpc/status.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { FIRST_KEY, leaseId, NO_LEASE, OPEN_END } from "../../../kv/model.js";
 import { handlersOf } from "../../testing/handlers.js";
 import { StoreBackend } from "../testing/store-backend.js";

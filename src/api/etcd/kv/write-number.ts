@@ -2,12 +2,14 @@
  * Exactly-once writes through etcd's API: the number of a write in its metadata, for clients that serve Synod as well. etcd ignores such
  * metadata, so that one client can speak to both.
  */
-import { type Metadata, type MetadataValue, metadataGet } from "../../../grpc/metadata.js";
+
+import { fromBase64 } from "../../../base/base64.js";
+import { type Metadata, type MetadataValue, metadataGet } from "../../../grpc/terms/metadata.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
-import { OUTCOME_TRAILERS } from "../../errors.js";
-import { readWriteNumber } from "../../session-service.js";
-import type { SessionTokens } from "../../session-token.js";
-import { Refusal } from "../errors.js";
+import { Refusal } from "../../rpc/etcd-errors.js";
+import type { SessionTokens } from "../../rpc/session-token.js";
+import { readWriteNumber } from "../../rpc/session-token.js";
+import { OUTCOME_TRAILERS } from "../../rpc/synod-errors.js";
 
 /** The session that RegisterSession gave, in base64: a text, since clients can send one anywhere. */
 const SESSION = "synod-session";
@@ -28,7 +30,7 @@ export function writeNumberOf(metadata: Metadata, tokens: SessionTokens): WriteN
     return undefined;
   }
   const fields = {
-    session: Buffer.from(String(session ?? ""), "base64"),
+    session: fromBase64(String(session ?? "")),
     seq: numberOf(seq),
     firstUnacked: numberOf(metadataGet(metadata, FIRST_UNACKED) ?? "0"),
   };

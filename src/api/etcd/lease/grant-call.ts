@@ -1,39 +1,54 @@
 /**
  * A pending LeaseGrant. Clients of etcd count the lease's time from the answer, but a stalled server may learn of the grant long after the
  * coordinator began counting. A late answer therefore renews the lease first, and reports the time left from that. So does a call that may
- * be a retry, because the time of its grant is unknown.
+ * be a retry, because the time of its grant is unknown. Like any renewal, this needs the right to write the lease's keys.
  */
 import type { Reply } from "../../../kv/operations/reply.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import type { Server } from "../../../server/server.js";
-import { type CallOf, WriteCall } from "../../calls.js";
-import { ETCD_WORDING } from "../errors.js";
+import { WriteCall } from "../../rpc/calls.js";
+import { ETCD_WORDING } from "../../rpc/etcd-errors.js";
+import { fail } from "../../rpc/handlers.js";
+import { OUTCOME_TRAILERS } from "../../rpc/synod-errors.js";
+import type { CallBy } from "../../rpc/who.js";
+import { checkLeaseKeys } from "./lease-rights.js";
 import { isLate, secondsToName } from "./time-left.js";
 
-export type GrantBackend = Pick<Server, "nowMicros"> & { readonly leases: Pick<Server["leases"], "renew"> };
+export type GrantBackend = Pick<Server, "nowMicros" | "store" | "clock"> & { readonly leases: Pick<Server["leases"], "renew"> };
 
 /** `askBy`: the deadline of a renewal that begins now. */
 type GrantOptions = { readonly mayRepeat: boolean; readonly askBy: () => number };
 
 export class GrantCall extends WriteCall {
   private readonly server: GrantBackend;
+  private readonly call: CallBy;
   private readonly arrivedAt: number;
   private readonly askBy: () => number;
 
-  constructor(server: GrantBackend, call: CallOf, encode: (reply: Reply) => Uint8Array, { mayRepeat, askBy }: GrantOptions) {
+  constructor(server: GrantBackend, call: CallBy, encode: (reply: Reply) => Uint8Array, { mayRepeat, askBy }: GrantOptions) {
     super(call, encode, ETCD_WORDING);
     this.server = server;
+    this.call = call;
     this.askBy = askBy;
     this.arrivedAt = mayRepeat ? Number.NEGATIVE_INFINITY : server.nowMicros();
   }
 
   override done(reply: Reply, isDoubtful = false): void {
+    const { server, call } = this;
+    if (reply.kind !== "leaseGranted" || !isLate(server.nowMicros() - this.arrivedAt)) {
+      super.done(reply, isDoubtful);
+    } else if ((server.store.leases.get(reply.lease)?.keyCount ?? 0) === 0) {
+      this.renew(reply);
+    } else {
+      checkLeaseKeys({ server, who: call.who, access: "write", isGone: () => this.isGone() }, reply.lease, (refusal) =>
+        refusal === undefined ? this.renew(reply) : fail(call, { ...refusal, trailers: OUTCOME_TRAILERS.unknown }),
+      );
+    }
+  }
+
+  private renew(reply: Extract<Reply, { readonly kind: "leaseGranted" }>): void {
     const { server } = this;
     const askedAt = server.nowMicros();
-    if (reply.kind !== "leaseGranted" || !isLate(askedAt - this.arrivedAt)) {
-      super.done(reply, isDoubtful);
-      return;
-    }
     const settle = (granted: number | null): void => {
       const ttlSeconds = secondsToName(granted ?? 0, server.nowMicros() - askedAt);
       if (ttlSeconds > 0) {

@@ -1,14 +1,16 @@
 /** Renewals at a server that is behind its cluster, with users on. The test ends the read rounds itself. */
+
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { GRPC_STATUS } from "../../../grpc/status.js";
+import { NodeClock } from "../../../adapters/node-clock.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { OPERATOR } from "../../../kv/auth/model.js";
 import { leaseId } from "../../../kv/model.js";
 import { bytes } from "../../../kv/testing/kit.js";
 import { idOf, permit, runAs, storeWith } from "../../../kv/testing/users.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
-import { ANONYMOUS } from "../../auth/identity.js";
-import { Who } from "../../who.js";
+import { ANONYMOUS } from "../../rpc/auth/identity.js";
+import { Who } from "../../rpc/who.js";
 import { keepAliveHandler } from "./keep-alive.js";
 
 const nothing = (): void => {};
@@ -19,7 +21,14 @@ async function renewLate(key: string): Promise<readonly string[]> {
   const rounds: ReadWaiter[] = [];
   const heard: string[] = [];
   const leases = { renew: () => heard.push("renewed") };
-  const server = { store, leases, coordinator: "a:1", nowMicros: () => 0, read: (round: ReadWaiter) => rounds.push(round) };
+  const server = {
+    store,
+    leases,
+    coordinator: "a:1",
+    clock: new NodeClock(),
+    nowMicros: () => 0,
+    read: (round: ReadWaiter) => rounds.push(round),
+  };
   const guard = { server, logins: { lapseOf: nothing }, audit: { isOn: false } };
   const stream = {
     caller: { address: "127.0.0.1:1" },

@@ -6,18 +6,19 @@
 
 import { FieldReader, numberTag } from "../../../base/field-reader.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
-import type { ServerStream } from "../../../grpc/service.js";
+import type { ServerStream } from "../../../grpc/terms/service.js";
 import { hasAllKeys } from "../../../kv/auth/rights.js";
 import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
 import type { Micros } from "../../../paxos/terms/ids.js";
 import type { LeaseWaiter } from "../../../server/lease/lease-calls.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import type { Server } from "../../../server/server.js";
-import { deadlines, type Failure } from "../../calls.js";
-import { noteLeaseUser } from "../../clients/lease-users.js";
-import type { RawStreamHandler, Who } from "../../who.js";
-import { answering, type CallOptions } from "../calls.js";
-import { ofStoreError } from "../errors.js";
+import { checkLapse } from "../../rpc/auth/lapse.js";
+import { deadlines, type Failure } from "../../rpc/calls.js";
+import { ofStoreError } from "../../rpc/etcd-errors.js";
+import { answering, type CallOptions } from "../../rpc/handlers.js";
+import { noteLeaseUser } from "../../rpc/lease-users.js";
+import type { RawStreamHandler, Who } from "../../rpc/who.js";
 import { HEADER_BYTES_MAX, writeHeader } from "../header.js";
 import { checkLeaseKeys } from "./lease-rights.js";
 import { secondsToName } from "./time-left.js";
@@ -30,7 +31,7 @@ const TOO_LATE = ofStoreError(
 );
 
 export type KeepAliveOptions = CallOptions & {
-  readonly server: Pick<Server, "store" | "nowMicros" | "identity"> & { readonly leases: Pick<Server["leases"], "renew"> };
+  readonly server: Pick<Server, "store" | "nowMicros" | "identity" | "clock"> & { readonly leases: Pick<Server["leases"], "renew"> };
 };
 
 export function keepAliveHandler(options: KeepAliveOptions): RawStreamHandler {
@@ -114,13 +115,15 @@ class Renewals {
       this.isPaused = true;
       this.stream.pause();
     }
-    this.renew(renewal, false);
+    const lapse = checkLapse(this.who, "start");
+    lapse === undefined ? this.renew(renewal, false) : renewal.refuse(lapse);
   }
 
   /** A server that is behind catches up before it judges: it may lack the lease's keys, and clients give a lease up at the first refusal. */
   private renew(renewal: Renewal, isConfirmed: boolean): void {
     const { server, stream, who } = this;
-    checkLeaseKeys({ store: server.store, who, access: "write", isGone: () => stream.closed }, renewal.id, (refusal) => {
+    const check = { server, who, access: "write", isGone: () => stream.closed, isTentative: !isConfirmed } as const;
+    checkLeaseKeys(check, renewal.id, (refusal) => {
       const isKnown = isConfirmed || server.store.leases.get(renewal.id) !== undefined || hasAllKeys(server.store.auth, who.id, "write");
       if (refusal === undefined && isKnown) {
         server.leases.renew(renewal.id, renewal);

@@ -1,12 +1,13 @@
 /** Long answers about leases: all leases of one moment, in the order of their grants, and the keys of one. There may be a million. */
 
 import { fieldBytes, int64Bytes } from "../../../base/field-writer.js";
-import type { KvStore, LeaseKeys } from "../../../kv/kv-store.js";
-import { keysIn } from "../../long/forms.js";
-import { LongAnswer } from "../../long/long-answer.js";
-import { fixed, items, message, type Part } from "../../long/parts.js";
-import { piece } from "../../long/piece.js";
-import { turns } from "../../turns.js";
+import type { LeaseKeys } from "../../../kv/kv-store.js";
+import type { Server } from "../../../server/server.js";
+import { keysIn } from "../../rpc/long/forms.js";
+import { LongAnswer } from "../../rpc/long/long-answer.js";
+import { fixed, items, message, type Part } from "../../rpc/long/parts.js";
+import { piece } from "../../rpc/long/piece.js";
+import { turnsOf } from "../../rpc/turns.js";
 
 /** Leases between two yields. */
 const STEP_LEASES = 1000;
@@ -17,8 +18,8 @@ const ID = 1;
 const KEYS = keysIn(5);
 
 /** `head`, and the leases as they are now. Their ids are copied whether or not the client reads: an open image keeps ended leases. */
-export function withLeases(head: Uint8Array, leases: KvStore["leases"]): LongAnswer {
-  const image = leases.openImage();
+export function withLeases(server: Pick<Server, "store" | "clock">, head: Uint8Array): LongAnswer {
+  const image = server.store.leases.openImage();
   const ids = new BigInt64Array(image.size);
   let [count, bytes, isWanted] = [0, 0, true];
   const copy = (): boolean => {
@@ -51,14 +52,14 @@ export function withLeases(head: Uint8Array, leases: KvStore["leases"]): LongAns
       }
     },
   };
-  turns.start(copy);
+  turnsOf(server).start(copy);
   const release = (): void => {
     isWanted = false;
   };
-  return new LongAnswer({ pin: { costBytes: () => 0, release }, memoryBytes: ids.byteLength }, message([fixed(head), all]));
+  return new LongAnswer(server, { pin: { costBytes: () => 0, release }, memoryBytes: ids.byteLength }, message([fixed(head), all]));
 }
 
 /** `head`, and `keys`. */
-export function withKeys(head: Uint8Array, { list, pin }: LeaseKeys): LongAnswer {
-  return new LongAnswer({ pin, memoryBytes: list.memoryBytes }, message([fixed(head), items(() => [list], KEYS)]));
+export function withKeys(server: Pick<Server, "clock">, head: Uint8Array, { list, pin }: LeaseKeys): LongAnswer {
+  return new LongAnswer(server, { pin, memoryBytes: list.memoryBytes }, message([fixed(head), items(() => [list], KEYS)]));
 }

@@ -1,38 +1,47 @@
 /** Whoever keeps a lease alive, or lists it, needs a right to each of its keys. There may be a million, so they are walked in turns. */
-import { GRPC_STATUS } from "../../../grpc/status.js";
+
+import { SHORT_SLICE_UNITS } from "../../../base/slices.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import type { Access } from "../../../kv/auth/model.js";
 import { checkRange, hasAllKeys } from "../../../kv/auth/rights.js";
 import type { KvStore, LeaseKeys } from "../../../kv/kv-store.js";
 import type { LeaseId } from "../../../kv/model.js";
-import type { Failure } from "../../calls.js";
-import { SLICE_UNITS, turns } from "../../turns.js";
-import type { Who } from "../../who.js";
+import type { Server } from "../../../server/server.js";
+import type { Failure } from "../../rpc/calls.js";
+import { turnsOf } from "../../rpc/turns.js";
+import type { Right, Who } from "../../rpc/who.js";
 
 const GONE: Failure = { status: GRPC_STATUS.CANCELLED, text: "etcdserver: request canceled", trailers: [] };
 
 export type LeaseCheck = {
-  readonly store: KvStore;
+  readonly server: Pick<Server, "store" | "clock">;
   readonly who: Who;
   readonly access: Access;
   /** A check that nobody waits for is given up, and counts as refused. */
   readonly isGone: () => boolean;
+  /** A refusal leads to a second check, and only that one goes into the audit log. */
+  readonly isTentative?: boolean;
 };
 
 /** Calls `done` once, with the refusal if there is one: at once for a caller who has `access` to all keys. */
 export function checkLeaseKeys(check: LeaseCheck, lease: LeaseId | "all", done: (refusal: Failure | undefined) => void): void {
-  const { store, who, access, isGone } = check;
-  const lapse = who.check();
+  const { server, who, access, isGone, isTentative = false } = check;
+  const { store } = server;
+  const lapse = isTentative ? who.lack() : who.check();
   if (lapse !== undefined || hasAllKeys(store.auth, who.id, access)) {
     done(lapse);
     return;
   }
   const keys = lease === "all" ? allKeys(store) : keysOf(store, lease);
   let next = keys.next(); // opens the scan on the state of this moment
-  turns.start(() => {
+  turnsOf(server).start(() => {
     let refusal: Failure | undefined;
-    for (let left = SLICE_UNITS; left > 0 && next.done !== true && refusal === undefined; left--, next = keys.next()) {
+    for (let left = SHORT_SLICE_UNITS; left > 0 && next.done !== true && refusal === undefined; left--, next = keys.next()) {
       const key = next.value;
-      refusal = key && who.check((auth, id) => checkRange(auth, id, access, { key }), { key });
+      if (key !== undefined) {
+        const right: Right = (auth, id) => checkRange(auth, id, access, { key });
+        refusal = isTentative ? who.lack(right) : who.check(right, { key });
+      }
     }
     if (next.done !== true && refusal === undefined && !isGone()) {
       return false;

@@ -13,14 +13,14 @@ import type { ServerConfig } from "../../../server/config.js";
 import { drawNonce } from "../../../server/draws.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
-import { type Failure, WriteCall } from "../../calls.js";
-import { noteLeaseUser } from "../../clients/lease-users.js";
-import { decode, encode } from "../../messages.js";
-import { type Rpc, raw, streaming } from "../../rpc.js";
-import { SessionTokens } from "../../session-token.js";
-import type { CallBy } from "../../who.js";
-import { type CallOptions, fail, ReadCall, unaryHandlers } from "../calls.js";
-import { ETCD_WORDING, ofStoreError, refusal } from "../errors.js";
+import { type Failure, WriteCall } from "../../rpc/calls.js";
+import { ETCD_WORDING, ofStoreError, refusal } from "../../rpc/etcd-errors.js";
+import { type CallOptions, fail, ReadCall, unaryHandlers } from "../../rpc/handlers.js";
+import { noteLeaseUser } from "../../rpc/lease-users.js";
+import { decode, encode } from "../../rpc/messages.js";
+import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
+import { SessionTokens } from "../../rpc/session-token.js";
+import type { CallBy } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { writeNumberOf } from "../kv/write-number.js";
 import { GrantCall } from "./grant-call.js";
@@ -36,7 +36,7 @@ const TTL_GRANTS_MIN = 1.5;
 const GONE = -1n;
 
 /** The part of a server that the handlers use. */
-export type LeaseBackend = Pick<Server, "submit" | "read" | "store" | "nowMicros" | "identity"> & {
+export type LeaseBackend = Pick<Server, "submit" | "read" | "store" | "nowMicros" | "identity" | "clock"> & {
   readonly leases: Pick<Server["leases"], "renew" | "secondsLeft">;
 };
 export type LeaseOptions = CallOptions & {
@@ -52,15 +52,15 @@ export function leaseService(options: LeaseOptions): readonly Rpc[] {
   // Older clients know three of the calls under kv.
   const twice = (name: string): readonly string[] => [`/v3/lease/${name}`, `/v3/kv/lease/${name}`];
   return [
-    raw(leaseGrant, { access: "writer", http: "/v3/lease/grant" }, handler(service.grant.bind(service))),
-    raw(leaseRevoke, { access: "writer", http: twice("revoke") }, handler(service.revoke.bind(service))),
-    raw(leaseTimeToLive, { access: "reader", http: twice("timetolive") }, handler(service.timeToLive.bind(service))),
+    raw(leaseGrant, { access: "writer", needs: "caught-up", http: "/v3/lease/grant" }, handler(service.grant.bind(service))),
+    raw(leaseRevoke, { access: "writer", needs: "caught-up", http: twice("revoke") }, handler(service.revoke.bind(service))),
+    raw(leaseTimeToLive, { access: "reader", needs: "caught-up", http: twice("timetolive") }, handler(service.timeToLive.bind(service))),
     raw(
       leaseLeases,
-      { access: "reader", http: twice("leases") },
+      { access: "reader", needs: "caught-up", http: twice("leases") },
       handler((_, call) => service.list(call)),
     ),
-    streaming(leaseKeepAlive, { access: "writer", http: "/v3/lease/keepalive" }, keepAliveHandler(options)),
+    streaming(leaseKeepAlive, { access: "writer", needs: "caught-up", http: "/v3/lease/keepalive" }, keepAliveHandler(options)),
   ];
 }
 
@@ -124,7 +124,7 @@ class LeaseService {
         const { store } = this.server;
         const head = encode(wire.LeaseLeasesResponseSchema, { header: headerOf(this.server, store.revision) });
         this.checkKeys(call, "all", (refused) =>
-          refused === undefined ? withLeases(head, store.leases).reply(call.responder, call.stream) : fail(call, refused),
+          refused === undefined ? withLeases(this.server, head).reply(call.responder, call.stream) : fail(call, refused),
         );
         return 0; // a long answer is sent later, in slices
       }),
@@ -144,7 +144,7 @@ class LeaseService {
       const attached = store.openLeaseKeys(lease);
       this.checkKeys(call, id, (refused) => {
         if (refused === undefined) {
-          withKeys(response, attached).reply(call.responder, call.stream);
+          withKeys(this.server, response, attached).reply(call.responder, call.stream);
         } else {
           attached.close();
           fail(call, refused);
@@ -162,7 +162,7 @@ class LeaseService {
   }
 
   private checkKeys({ responder, stream, who }: CallBy, lease: LeaseId | "all", done: (refusal: Failure | undefined) => void): void {
-    checkLeaseKeys({ store: this.server.store, who, access: "read", isGone: () => !responder.isOpen(stream) }, lease, done);
+    checkLeaseKeys({ server: this.server, who, access: "read", isGone: () => !responder.isOpen(stream) }, lease, done);
   }
 
   private numberOf({ responder, stream }: CallBy): WriteNumber | undefined {

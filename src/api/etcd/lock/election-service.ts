@@ -4,14 +4,14 @@
  */
 
 import { Election, type LeaderKey, LeaderRequestSchema, LeaderResponseSchema } from "../../../gen/etcd/election_pb.js";
-import type { ServerStream } from "../../../grpc/service.js";
+import type { ServerStream } from "../../../grpc/terms/service.js";
 import { leaseId, NO_LEASE, type Operation, type Pair } from "../../../kv/model.js";
 import type { Reply } from "../../../kv/operations/reply.js";
-import type { Failure } from "../../calls.js";
-import { decode, encode } from "../../messages.js";
-import { type Rpc, streaming } from "../../rpc.js";
-import type { Who } from "../../who.js";
-import { failureOf, serverStream } from "../calls.js";
+import type { Failure } from "../../rpc/calls.js";
+import { failureOf, serverStream } from "../../rpc/handlers.js";
+import { decode, encode } from "../../rpc/messages.js";
+import { type Rpc, streaming } from "../../rpc/rpc.js";
+import type { Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { inSteps, LocalClient } from "../local-client.js";
 import type { StreamGuard } from "../stream-guard.js";

@@ -5,7 +5,8 @@
 
 import { assert } from "../../../base/assert.js";
 import { concatBytes } from "../../../base/bytes.js";
-import { GRPC_STATUS } from "../../../grpc/status.js";
+import { utf8Encode } from "../../../base/utf8.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { checkRange } from "../../../kv/auth/rights.js";
 import { errorText } from "../../../kv/error.js";
 import { KEY_BYTES_MAX } from "../../../kv/limits.js";
@@ -13,8 +14,8 @@ import { type LeaseId, type Operation, type Pair, prefixEnd, type Revision } fro
 import type { Command } from "../../../kv/operations/command.js";
 import type { Reply } from "../../../kv/operations/reply.js";
 import { StoreError } from "../../../server/requests/store-error.js";
-import type { Door } from "../../rpc.js";
-import { ofKvError, ofStoreError, Refusal } from "../errors.js";
+import { ofKvError, ofStoreError, Refusal } from "../../rpc/etcd-errors.js";
+import type { RpcOptions } from "../../rpc/rpc.js";
 import type { LocalClient } from "../local-client.js";
 
 /** A contender's key, as one call wrote it. */
@@ -30,12 +31,12 @@ const DELETES = { ...CHANGES, puts: false };
 
 /** etcd gives every refusal of Lock and Election the status UNKNOWN. */
 export function lockRefusal(text: string): Refusal {
-  return new Refusal({ status: GRPC_STATUS.UNKNOWN, text, trailers: [] });
+  return new Refusal({ status: GRPC_STATUS.UNKNOWN, text });
 }
 
 /** The door of a call of Lock or Election, at `/v3/PATH` in the gateway. */
-export function lockDoor(path: string): Door {
-  return { access: "writer", http: `/v3/${path}`, refusalStatus: GRPC_STATUS.UNKNOWN };
+export function lockDoor(path: string): RpcOptions {
+  return { access: "writer", needs: "caught-up", http: `/v3/${path}`, refusalStatus: GRPC_STATUS.UNKNOWN };
 }
 
 /** Writes, and rejects if the state machine refuses. */
@@ -58,7 +59,7 @@ export class LockQueue {
     if (name.length > KEY_BYTES_MAX) {
       throw lockRefusal(errorText("key-too-large"));
     }
-    const prefix = new Uint8Array(concatBytes([name, Buffer.from("/")]));
+    const prefix = concatBytes([name, utf8Encode("/")]);
     this.name = prefix.subarray(0, -1);
     this.client = client;
     this.keys = { key: prefix, rangeEnd: prefixEnd(prefix) };
@@ -75,7 +76,7 @@ export class LockQueue {
 
   /** A lease that is in the queue already keeps its place. Its key is written all the same, so that `leave` can tell. */
   async enter(lease: LeaseId, value: Uint8Array): Promise<Place> {
-    const key = concatBytes([this.keys.key, Buffer.from(lease.toString(16))]);
+    const key = concatBytes([this.keys.key, utf8Encode(lease.toString(16))]);
     const reply = await applied(this.client, { kind: "put", key, value, lease, prevKv: true });
     assert(reply.kind === "put", "a put gets the reply of a put");
     return { key, lease, createRevision: reply.previous?.createRevision ?? reply.revision, modRevision: reply.revision };

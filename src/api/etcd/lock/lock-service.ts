@@ -4,7 +4,7 @@ import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { Lock } from "../../../gen/etcd/lock_pb.js";
 import { type LeaseId, leaseId, NO_LEASE } from "../../../kv/model.js";
 import type { Random } from "../../../ports/random.js";
-import type { Rpc } from "../../rpc.js";
+import type { Rpc } from "../../rpc/rpc.js";
 import { headerOf } from "../header.js";
 import { drawLeaseId } from "../lease/lease-service.js";
 import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";

@@ -7,8 +7,8 @@ import { crc32 } from "../../../base/native.js";
 import { Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import { FIRST_KEY, type Found, OPEN_END, REVISION_NOW } from "../../../kv/model.js";
 import { HASH_SEED, ItemHasher } from "../../../kv/versions/state-hash.js";
-import { numberOf } from "../../messages.js";
-import type { Rpc } from "../../rpc.js";
+import { numberOf } from "../../rpc/messages.js";
+import type { Rpc } from "../../rpc/rpc.js";
 import { headerOf } from "../header.js";
 import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
 
@@ -32,8 +32,10 @@ export function hashService(options: LocalOptions): readonly Rpc[] {
   const declare = inSteps(options);
   const { hash, hashKV } = Maintenance.method;
   return [
-    declare(hash, { access: "root", http: "/v3/maintenance/hash" }, (_, client) => hashAt(REVISION_NOW, client)),
-    declare(hashKV, { access: "root", http: "/v3/maintenance/hashkv" }, ({ revision }, client) => hashAt(numberOf(revision), client)),
+    declare(hash, { access: "root", needs: "data", http: "/v3/maintenance/hash" }, (_, client) => hashAt(REVISION_NOW, client)),
+    declare(hashKV, { access: "root", needs: "data", http: "/v3/maintenance/hashkv" }, ({ revision }, client) =>
+      hashAt(numberOf(revision), client),
+    ),
   ];
 }
 

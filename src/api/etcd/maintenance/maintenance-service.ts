@@ -1,38 +1,41 @@
-/** Status, Alarm and Defragment of etcd's Maintenance service. They answer from memory at any time, unless they change an alarm. */
+/** Status, Alarm and Defragment of etcd's Maintenance service. They answer without a quorum, unless they change an alarm. */
 
 import { AlarmRequest_AlarmAction as Action, type AlarmRequest, AlarmType, Maintenance } from "../../../gen/etcd/rpc_pb.js";
-import { GRPC_STATUS } from "../../../grpc/status.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { checkRoot } from "../../../kv/auth/rights.js";
 import type { Server } from "../../../server/server.js";
 import type { ServerStatus } from "../../../server/status.js";
-import { cold, type Rpc } from "../../rpc.js";
-import { ofKvError, Refusal } from "../errors.js";
+import { ofKvError, Refusal } from "../../rpc/etcd-errors.js";
+import { cold, type Rpc } from "../../rpc/rpc.js";
 import { headerOf, memberIdOf } from "../header.js";
 import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
 
 /** The version of etcd whose API this is. Clients parse it to decide which calls they may use: 3.7 has RangeStream. */
 export const ETCD_VERSION = "3.7.0";
 
-/** The id of a server before its cluster has formed. Tools take a server for the leader if the two ids are equal, and no leader is 0. */
-const NO_MEMBER_YET = 2n ** 64n - 1n;
-
-type MaintenanceBackend = Pick<Server, "status" | "store">;
+type MaintenanceBackend = Pick<Server, "status" | "store" | "serves" | "coordinator">;
 type Alarm = { readonly memberID: bigint; readonly alarm: AlarmType };
 
 export function maintenanceService(options: LocalOptions & { readonly server: MaintenanceBackend }): readonly Rpc[] {
   const { server } = options;
   const { method } = Maintenance;
-  const status = cold(method.status, { access: "reader", http: "/v3/maintenance/status" }, () => {
+  const status = cold(method.status, { access: "reader", needs: "data", http: "/v3/maintenance/status", admitsStrangers: true }, () => {
     const now = server.status();
-    const header = headerOf(server, now.store.revision);
-    return { header: { ...header, memberId: header.memberId || NO_MEMBER_YET }, ...statusFields(now) };
+    return { header: headerOf(server, now.store.revision), ...statusFields(now) };
   });
-  const alarm = inSteps(options)(method.alarm, { access: "writer", http: "/v3/maintenance/alarm" }, async (request, client) => {
-    const alarms = request.action === Action.GET ? alarmsOf(server.status()) : await setAlarm(server, request, client);
-    return { header: headerOf(server, server.store.revision), alarms };
-  });
+  const alarm = inSteps(options)(
+    method.alarm,
+    { access: "writer", needs: "data", http: "/v3/maintenance/alarm", admitsStrangers: true },
+    async (request, client) => {
+      if (server.serves && server.coordinator !== null) {
+        await client.catchUp(); // etcdctl disarms what the list shows, and another member may have raised it a moment ago
+      }
+      const alarms = request.action === Action.GET ? alarmsOf(server.status()) : await setAlarm(server, request, client);
+      return { header: headerOf(server, server.store.revision), alarms };
+    },
+  );
   // Space is reclaimed while the server runs, so nothing is left to do.
-  const defragment = cold(method.defragment, { access: "root", http: "/v3/maintenance/defragment" }, () => ({}));
+  const defragment = cold(method.defragment, { access: "root", needs: "data", http: "/v3/maintenance/defragment" }, () => ({}));
   return [status, alarm, defragment];
 }
 
@@ -42,7 +45,7 @@ async function setAlarm(server: MaintenanceBackend, { action, memberID, alarm }:
   const isRaised = action === Action.ACTIVATE;
   if (isRaised && alarm === AlarmType.CORRUPT) {
     const text = "Only NOSPACE can be raised by hand. Servers raise CORRUPT when their data differs.";
-    throw new Refusal({ status: GRPC_STATUS.UNIMPLEMENTED, text, trailers: [] });
+    throw new Refusal({ status: GRPC_STATUS.UNIMPLEMENTED, text });
   }
   if (alarm !== AlarmType.NOSPACE || !(isRaised || (action === Action.DEACTIVATE && server.store.stats().alarms.includes(memberID)))) {
     return [];
@@ -55,7 +58,7 @@ async function setAlarm(server: MaintenanceBackend, { action, memberID, alarm }:
 }
 
 /** CORRUPT: a member holds other data than this server. NOSPACE: the store of every member is full, or the disk of one, or an operator says so. */
-function alarmsOf({ replica, store }: ServerStatus): Alarm[] {
+export function alarmsOf({ replica, store }: ServerStatus): Alarm[] {
   const full = replica.members.filter(({ kind, disk }) => (kind === "voter" || kind === "observer") && (store.isFull || disk === "full"));
   const lacking = new Set([...full.map((member) => memberIdOf(replica.clusterId, member.replica)), ...store.alarms]);
   return [

@@ -3,21 +3,21 @@
  * Before that it has Synod's, which the release that the cluster may be rolled back to can restore.
  */
 
-import { createHash } from "node:crypto";
 import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { rulesOf } from "../../../base/levels.js";
+import { sha256 } from "../../../base/native.js";
 import { exportStore } from "../../../etcd-file/export.js";
 import { Maintenance, SnapshotResponseSchema } from "../../../gen/etcd/rpc_pb.js";
 import type { HistoryImage } from "../../../kv/kv-store.js";
 import { SNAPSHOT_CHUNK_BYTES } from "../../../kv/limits.js";
 import type { Revision } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
-import { type BackupSource, type BackupStreams, chunksOf, type Messages, type OpenBackup } from "../../backup/backup-streams.js";
-import { deadlines } from "../../calls.js";
-import { encode } from "../../messages.js";
-import { type Rpc, streaming } from "../../rpc.js";
-import { type CallOptions, serverStream } from "../calls.js";
-import { ofStoreError } from "../errors.js";
+import { deadlines } from "../../rpc/calls.js";
+import { ofStoreError } from "../../rpc/etcd-errors.js";
+import { type CallOptions, serverStream } from "../../rpc/handlers.js";
+import { type BackupSource, type BackupStreams, chunksOf, type Messages, type OpenBackup } from "../../rpc/long/backup-streams.js";
+import { encode } from "../../rpc/messages.js";
+import { type Rpc, streaming } from "../../rpc/rpc.js";
 import { headerOf } from "../header.js";
 import { ETCD_VERSION } from "./maintenance-service.js";
 
@@ -42,18 +42,15 @@ export function snapshotService(
     return { view, messages: responsesOf(inEtcdFormat(view), view.revision, server) };
   };
   const snapshot = serverStream((_message, stream, who) => {
-    const { coordinator, decided } = server.replicaStatus();
-    // A server that has just joined, or still replays its log, would send a valid file that lacks the data.
-    const hasState = decided > 0 && server.store.appliedSlot >= decided;
     backups.begin(stream, {
       who,
       deadline: deadlineOf(stream, 0),
-      mayBeStale: coordinator === null && hasState,
+      mayBeStale: server.replicaStatus().coordinator === null,
       open,
       ofFailure: ofStoreError,
     });
   });
-  return [streaming(Maintenance.method.snapshot, { access: "admin", http: "/v3/maintenance/snapshot" }, snapshot)];
+  return [streaming(Maintenance.method.snapshot, { access: "admin", needs: "data", http: "/v3/maintenance/snapshot" }, snapshot)];
 }
 
 /** `bytesLeft` is what follows of the file; undefined if that is not known yet. */
@@ -63,7 +60,7 @@ type Blobs = Generator<Blob | undefined, void>;
 
 function* responsesOf(blobs: Blobs, revision: Revision, server: SnapshotBackend): Messages {
   const fields = { header: headerOf(server, revision), version: ETCD_VERSION };
-  const checksum = createHash("sha256");
+  const checksum = sha256();
   let left = server.store.stats().dataBytes;
   for (const blob of blobs) {
     if (blob !== undefined) {

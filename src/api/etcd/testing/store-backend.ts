@@ -1,23 +1,27 @@
 /** A server for the handlers of etcd's services, played by a state machine alone: each write is decided at once, in a slot of its own. */
+
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { NodeClock } from "../../../adapters/node-clock.js";
 import { LEVEL_MAX } from "../../../base/levels.js";
-import { type Caller, callerOf } from "../../../grpc/caller.js";
-import type { Metadata } from "../../../grpc/metadata.js";
-import type { Responder, UnaryHandler } from "../../../grpc/service.js";
+import { type Caller, callerOf } from "../../../grpc/terms/caller.js";
+import type { Metadata } from "../../../grpc/terms/metadata.js";
+import type { Responder, UnaryHandler } from "../../../grpc/terms/service.js";
 import { NO_SESSION } from "../../../kv/model.js";
 import { BatchBuilder } from "../../../kv/operations/batch.js";
 import { type Command, encodeCommand } from "../../../kv/operations/command.js";
 import type { Reply } from "../../../kv/operations/reply.js";
 import { Store } from "../../../kv/store.js";
 import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
+import type { Clock } from "../../../ports/clock.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { WriteNumber, WriteWaiter } from "../../../server/requests/write.js";
-import type { Failure } from "../../calls.js";
-import { gather } from "../../long/outflows.js";
+import type { Failure } from "../../rpc/calls.js";
+import { gather } from "../../rpc/long/outflows.js";
 
 export class StoreBackend {
   readonly store = Store.empty();
+  readonly clock: Clock = new NodeClock();
   readonly identity = { clusterId: clusterId(0x0102030405060708n), lineage: { number: 0, random: 0n }, replica: replicaId(1), round: 7 };
   /** How each call reached the state: "write", "read" or "stale". */
   readonly ways: string[] = [];

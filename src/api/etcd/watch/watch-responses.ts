@@ -6,13 +6,13 @@ import { WatchResponseSchema } from "../../../gen/etcd/rpc_pb.js";
 import type { PinnedPairs } from "../../../kv/kv-store.js";
 import { type HistoryEvent, NO_LEASE, type Pair, type Revision } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
-import { eventsIn } from "../../long/forms.js";
-import { LongAnswer } from "../../long/long-answer.js";
-import { fixed, inRuns, items, message } from "../../long/parts.js";
-import { piece, type Writing } from "../../long/piece.js";
-import { encode } from "../../messages.js";
+import { eventsIn } from "../../rpc/long/forms.js";
+import { LongAnswer } from "../../rpc/long/long-answer.js";
+import { EVENT, pairBytesMax, writePair } from "../../rpc/long/pair-codec.js";
+import { fixed, inRuns, items, message } from "../../rpc/long/parts.js";
+import { piece, type Writing } from "../../rpc/long/piece.js";
+import { encode } from "../../rpc/messages.js";
 import { HEADER_BYTES_MAX, headerOf, writeHeader } from "../header.js";
-import { EVENT, pairBytesMax, writePair } from "../kv/pair-codec.js";
 
 /** The fields of WatchResponse. */
 const WATCH_ID = 2;
@@ -34,10 +34,10 @@ const writer = new FieldWriter();
 const idScratch = new Uint8Array(FIELD_BYTES_MAX);
 
 export class WatchResponses {
-  private readonly server: Pick<Server, "identity">;
+  private readonly server: Pick<Server, "identity" | "clock">;
   private last: { readonly events: readonly HistoryEvent[]; readonly bytes: Uint8Array } | undefined;
 
-  constructor(server: Pick<Server, "identity">) {
+  constructor(server: Pick<Server, "identity" | "clock">) {
     this.server = server;
   }
 
@@ -89,7 +89,7 @@ export class WatchResponses {
         yield* all.write();
       }
     }
-    return new LongAnswer(events, responses());
+    return new LongAnswer(this.server, events, responses());
   }
 
   /** A response without events. `revision` 0: it says nothing of the store. */

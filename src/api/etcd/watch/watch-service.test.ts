@@ -7,12 +7,13 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { Client, type ClientDuplexStream, credentials, Metadata, type StatusObject } from "@grpc/grpc-js";
+import { NodeRandom } from "../../../adapters/node-random.js";
 import { type Event, Event_EventType } from "../../../gen/etcd/data_pb.js";
 import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../../gen/etcd/rpc_pb.js";
-import { callerOf } from "../../../grpc/caller.js";
 import { GrpcServer } from "../../../grpc/server.js";
-import type { ServerStream } from "../../../grpc/service.js";
-import { GRPC_STATUS } from "../../../grpc/status.js";
+import { callerOf } from "../../../grpc/terms/caller.js";
+import type { ServerStream } from "../../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import { WatchHub } from "../../../server/watch/watch-hub.js";
 import type { WatchClient } from "../../../server/watch/watcher.js";
@@ -54,7 +55,14 @@ class World extends StoreBackend {
     const world = new World();
     const guard = new StreamGuard(world, ELECTION_MS);
     const server = new GrpcServer(
-      handlersOf(watchService({ server: world, config: { maxRequestBytes: MAX_REQUEST_BYTES, watchProgressMs: progressMs }, guard })),
+      handlersOf(
+        watchService({
+          server: world,
+          config: { maxRequestBytes: MAX_REQUEST_BYTES, watchProgressMs: progressMs },
+          guard,
+          random: new NodeRandom(),
+        }),
+      ),
     );
     const { port } = await server.listen("127.0.0.1", 0);
     const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure(), { "grpc.max_receive_message_length": -1 });

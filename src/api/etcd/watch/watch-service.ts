@@ -1,7 +1,9 @@
 /** etcd's Watch service: every call is a stream with watchers of its own (`watch-stream.ts`). */
+
 import { Watch } from "../../../gen/etcd/rpc_pb.js";
+import type { Random } from "../../../ports/random.js";
 import type { ServerConfig } from "../../../server/config.js";
-import { type Rpc, streaming } from "../../rpc.js";
+import { type Rpc, streaming } from "../../rpc/rpc.js";
 import type { StreamGuard } from "../stream-guard.js";
 import { WatchResponses } from "./watch-responses.js";
 import { type WatchBackend, WatchStream } from "./watch-stream.js";
@@ -15,18 +17,19 @@ export type WatchOptions = {
   readonly server: WatchBackend;
   readonly config: Pick<ServerConfig, "maxRequestBytes" | "watchProgressMs">;
   readonly guard: StreamGuard;
+  readonly random: Random;
 };
 
-export function watchService({ server, config, guard }: WatchOptions): readonly Rpc[] {
+export function watchService({ server, config, guard, random }: WatchOptions): readonly Rpc[] {
   const responses = new WatchResponses(server);
   return [
-    streaming(Watch.method.watch, { access: "reader", http: "/v3/watch", checksEachRequest: true }, (stream, who) => {
+    streaming(Watch.method.watch, { access: "reader", needs: "data", http: "/v3/watch", checksEachRequest: true }, (stream, who) => {
       const call = new WatchStream(stream, {
         server,
         responses,
         who,
         fragmentBytesMax: config.maxRequestBytes + OVERHEAD_BYTES,
-        progressMs: config.watchProgressMs * (1 + JITTER * Math.random()),
+        progressMs: config.watchProgressMs * (1 + (JITTER * (random.bytes(1)[0] ?? 0)) / 256),
       });
       if (guard.admit(stream, (why) => call.end(why))) {
         stream.sendHeaders();

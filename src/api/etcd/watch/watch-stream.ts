@@ -5,19 +5,22 @@
 
 import { compareBytes } from "../../../base/bytes.js";
 import { WatchCreateRequest_FilterType as Filter, type WatchCreateRequest, WatchRequestSchema } from "../../../gen/etcd/rpc_pb.js";
-import type { Outflow, ServerStream } from "../../../grpc/service.js";
+import type { Outflow, ServerStream } from "../../../grpc/terms/service.js";
 import { errorText } from "../../../kv/error.js";
 import { FIRST_KEY, type HistoryEvent, isOpenEnd, type Revision } from "../../../kv/model.js";
+import type { TimerHandle } from "../../../ports/clock.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import type { Server } from "../../../server/server.js";
 import type { Interest } from "../../../server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../../server/watch/watcher.js";
-import type { Failure } from "../../calls.js";
-import { outflowOf } from "../../long/outflows.js";
-import { decode, numberOf } from "../../messages.js";
-import { toRead, type Who } from "../../who.js";
-import { failureOf } from "../calls.js";
-import { goErrorText, ofStoreError, stopped } from "../errors.js";
+import { checkLapse, isProved } from "../../rpc/auth/lapse.js";
+import type { Failure } from "../../rpc/calls.js";
+import { goErrorText, ofStoreError, stopped } from "../../rpc/etcd-errors.js";
+import { failureOf } from "../../rpc/handlers.js";
+import { outflowOf } from "../../rpc/long/outflows.js";
+import { decode, numberOf } from "../../rpc/messages.js";
+import { every } from "../../rpc/timers.js";
+import { toRead, type Who } from "../../rpc/who.js";
 import { type Answer, idBytes, type WatchResponses } from "./watch-responses.js";
 
 /** The watch id of responses that belong to no watcher: a refusal, or the progress of all. */
@@ -29,7 +32,9 @@ const QUEUED_BYTES_MAX = 256 * 1024;
 const EMPTY_RANGE = "mvcc: watcher range is empty";
 const TAKEN_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 
-export type WatchBackend = Pick<Server, "watches" | "identity"> & { readonly store: Pick<Server["store"], "revision"> };
+export type WatchBackend = Pick<Server, "watches" | "identity" | "clock"> & {
+  readonly store: Pick<Server["store"], "revision" | "compactedRevision">;
+};
 
 export type WatchStreamOptions = {
   readonly server: WatchBackend;
@@ -49,6 +54,8 @@ type Entry = {
   readonly progressNotify: boolean;
   /** It was sent no event since the last progress check. */
   isQuiet: boolean;
+  /** The revision of its start or its last events, where its client would resume. */
+  resumesAt: number;
   watcher: Watcher | null;
 };
 
@@ -65,13 +72,16 @@ export class WatchStream {
   private asksProgress = false;
   /** A request waits for today's rights, and those behind it for their turn. */
   private awaitsRights = false;
+  /** Its proof has held at some time. Otherwise each watcher is refused: a client that resumed would only bring the same proof again. */
+  private wasProved: boolean;
   private readonly unfollow: () => void;
-  private timer: NodeJS.Timeout | undefined;
+  private timer: TimerHandle | undefined;
 
   constructor(stream: ServerStream, options: WatchStreamOptions) {
     this.stream = stream;
     this.options = options;
-    this.unfollow = options.who.follow(() => this.cancelForbidden());
+    this.wasProved = isProved(options.who);
+    this.unfollow = options.who.follow(() => this.endsByLapse("continue") || this.cancelForbidden());
     stream.onMessage((message) => this.onRequest(message));
     stream.onDrain(() => this.goOn());
     stream.onCancel(() => this.close());
@@ -84,7 +94,7 @@ export class WatchStream {
   }
 
   private close(): void {
-    clearInterval(this.timer);
+    this.timer?.cancel();
     this.unfollow();
     for (const watcher of this.watchers) {
       this.options.server.watches.end(watcher);
@@ -113,6 +123,9 @@ export class WatchStream {
 
   /** A server that is behind catches up before it refuses: the right may just have been granted. */
   private create(request: WatchCreateRequest): void {
+    if (this.endsByLapse("start")) {
+      return;
+    }
     const { who } = this.options;
     const interest = interestOf(request);
     if (who.lack(toRead(interest)) === undefined) {
@@ -133,6 +146,7 @@ export class WatchStream {
 
   private begin(request: WatchCreateRequest, interest: Interest): void {
     const { server } = this.options;
+    this.wasProved = true;
     const refusal = this.refusalOf(request, interest);
     if (refusal !== null) {
       this.refuse(refusal);
@@ -140,8 +154,10 @@ export class WatchStream {
     }
     const id = request.watchId === 0n ? this.freeId() : request.watchId;
     const { fragment, progressNotify } = request;
-    const entry: Entry = { id, idBytes: idBytes(id), interest, fragment, progressNotify, isQuiet: true, watcher: null };
-    const watcher = server.watches.watch(interest, numberOf(request.startRevision), this.clientOf(entry), this.stream.caller);
+    const start = numberOf(request.startRevision);
+    const resumesAt = start || server.store.revision;
+    const entry: Entry = { id, idBytes: idBytes(id), interest, fragment, progressNotify, isQuiet: true, resumesAt, watcher: null };
+    const watcher = server.watches.watch(interest, start, this.clientOf(entry), this.stream.caller);
     if (watcher instanceof StoreError) {
       this.refuseFor(watcher);
       return;
@@ -151,7 +167,7 @@ export class WatchStream {
     this.watchers.add(watcher);
     this.say(watcher.since, { watchId: id, created: true });
     if (progressNotify) {
-      this.timer ??= setInterval(() => this.notifyProgress(), this.options.progressMs).unref();
+      this.timer ??= every(this.options.server.clock, this.options.progressMs, () => this.notifyProgress());
     }
   }
 
@@ -185,6 +201,21 @@ export class WatchStream {
     return this.nextId++;
   }
 
+  private endsByLapse(wants: "continue" | "start"): boolean {
+    const lapse = this.wasProved ? checkLapse(this.options.who, wants) : undefined;
+    if (lapse === undefined) {
+      return false;
+    }
+    // The client of a watcher that has been quiet since before a compaction could not resume.
+    for (const entry of this.entries.values()) {
+      if (entry.resumesAt <= this.options.server.store.compactedRevision) {
+        this.sayProgress(entry);
+      }
+    }
+    this.end(lapse);
+    return true;
+  }
+
   private cancelForbidden(): void {
     for (const { id, interest } of this.entries.values()) {
       const refused = this.options.who.checkRead(interest);
@@ -211,6 +242,7 @@ export class WatchStream {
       onLongEvents: (events, revision) => {
         const { responses, fragmentBytesMax } = this.options;
         entry.isQuiet = false;
+        entry.resumesAt = revision;
         this.push(
           responses.long(events, revision, { watchId: entry.id, bytesMax: entry.fragment ? fragmentBytesMax : Number.POSITIVE_INFINITY }),
         );
@@ -243,6 +275,7 @@ export class WatchStream {
       return false;
     }
     entry.isQuiet = false;
+    entry.resumesAt = revision;
     return true;
   }
 
@@ -264,13 +297,17 @@ export class WatchStream {
       return; // notifications would pile up here
     }
     for (const entry of this.entries.values()) {
-      if (entry.progressNotify && entry.isQuiet && entry.watcher !== null) {
-        const revision = this.options.server.watches.progressOf(new Set([entry.watcher]));
-        if (revision !== null) {
-          this.say(revision, { watchId: entry.id });
-        }
+      if (entry.progressNotify && entry.isQuiet) {
+        this.sayProgress(entry);
       }
       entry.isQuiet = true;
+    }
+  }
+
+  private sayProgress({ id, watcher }: Entry): void {
+    const revision = watcher && this.options.server.watches.progressOf(new Set([watcher]));
+    if (revision !== null) {
+      this.say(revision, { watchId: id });
     }
   }
 

@@ -3,12 +3,12 @@
  * docs/ETCD-COMPATIBILITY.md.
  */
 import type { DescMethod } from "@bufbuild/protobuf";
-import { MethodCounts } from "../../../grpc/call-counts.js";
-import { pathOf } from "../../../grpc/path.js";
-import { GRPC_STATUS } from "../../../grpc/status.js";
-import { FILES } from "../../catalog.js";
+import { MethodCounts } from "../../../grpc/terms/call-counts.js";
+import { pathOf } from "../../../grpc/terms/path.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { memberIdOf } from "../../etcd/header.js";
 import { ETCD_VERSION } from "../../etcd/maintenance/maintenance-service.js";
+import { FILES } from "../../rpc/catalog.js";
 import type { Facts, PeerTraffic } from "./facts.js";
 import { counter, type Family, gauge, histogram, type Labels, type Sample, untyped } from "./family.js";
 

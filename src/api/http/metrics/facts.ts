@@ -1,5 +1,5 @@
 /** The inputs of the metrics: the server's status and counts, and those of its two ports. Types only. */
-import type { CallCounts } from "../../../grpc/call-counts.js";
+import type { CallCounts } from "../../../grpc/terms/call-counts.js";
 import type { ServerCounts, ServerStatus } from "../../../server/status.js";
 
 export type PeerTraffic = {
@@ -17,6 +17,8 @@ export type Facts = {
   readonly calls: CallCounts;
   /** Lines that the audit log could not write. */
   readonly auditLost: number;
+  /** The certificates in use: the setting of each file, and its last date. */
+  readonly certificates: ReadonlyArray<{ readonly setting: string; readonly validTo: string }>;
   /** Bytes on my_addr. */
   readonly clients: { readonly sentBytes: number; readonly receivedBytes: number };
   /** By Paxos address. */

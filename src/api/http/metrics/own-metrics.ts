@@ -8,7 +8,7 @@ export function ownMetrics(facts: Facts): readonly Family[] {
   return [...requests(facts), ...agreement(facts), ...store(facts), ...peers(facts)];
 }
 
-function requests({ counts, auditLost }: Facts): readonly Family[] {
+function requests({ counts, auditLost, certificates }: Facts): readonly Family[] {
   const { writes, reads, failedWrites, waiting, waitingMs, watches, leases } = counts;
   return [
     histogram("synod_write_duration_seconds", "Time of writes from their arrival at this server to the answer.", writes),
@@ -25,6 +25,11 @@ function requests({ counts, auditLost }: Facts): readonly Family[] {
     counter("synod_watch_events_total", "Events that watchers were given.", watches.events),
     gauge("synod_leases", "Leases of the cluster.", leases),
     counter("synod_audit_lost_total", "Lines that the audit log could not write: its disk is full or too slow.", auditLost),
+    gauge(
+      "synod_certificate_expiry_timestamp_seconds",
+      "When the certificate in a setting's file expires, in Unix time. Of several CAs, the last one.",
+      certificates.map(({ setting, validTo }) => ({ labels: { setting }, value: Date.parse(validTo) / MILLIS_A_SECOND })),
+    ),
   ];
 }
 

@@ -8,17 +8,19 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { TestCluster } from "../../../../sim/testing/test-cluster.js";
+import { NodeClock } from "../../../adapters/node-clock.js";
 import { StatusResponseSchema } from "../../../gen/admin_pb.js";
-import type { GrpcLimits } from "../../../grpc/limits.js";
 import { SECRET_BYTES, type Secret, secretOf } from "../../../grpc/secret.js";
 import { GrpcServer } from "../../../grpc/server.js";
-import type { Responder, ServerStream } from "../../../grpc/service.js";
+import type { GrpcLimits } from "../../../grpc/terms/limits.js";
+import type { Responder, ServerStream } from "../../../grpc/terms/service.js";
 import { TlsServer } from "../../../grpc/tls-server.js";
 import { formatClusterId } from "../../../paxos/terms/ids.js";
-import { type Admission, barAt } from "../../access.js";
-import { encode } from "../../messages.js";
+import { type Admission, barAt } from "../../rpc/access.js";
+import { encode } from "../../rpc/messages.js";
 import { declaredCalls } from "../../testing/table.js";
 import { Gateway } from "../gateway.js";
+import { pagesOf } from "../pages.js";
 
 const testdata = fileURLToPath(new URL("../../../../../src/grpc/testdata", import.meta.url));
 /** The folder that `serve` shows as the web page. A test may put files there. */
@@ -62,7 +64,14 @@ export async function serve(t: TestContext, admission: Admission = "anybody", li
   const members = await TestCluster.started(1); // at 127.0.0.1:8000
   const secrets = (): readonly Secret[] => [SECRET];
   const config = { clientListen: [{ host: "127.0.0.1", port: 8000 }], allowedHosts: ["synod.example.org", "proxy.example.org:8443"] };
-  const gateway = new Gateway({ services, server: members.server(0), config, secrets, webFolder: WEB_FOLDER });
+  const gateway = new Gateway({
+    services,
+    server: Object.create(members.server(0), { clock: { value: new NodeClock() } }), // long answers need a clock that runs
+    config,
+    secrets,
+    pages: pagesOf(members.server(0), {}),
+    webFolder: WEB_FOLDER,
+  });
   const tlsServer = new TlsServer({
     secrets: [],
     certificate: { cert: pem("server.pem"), key: pem("server-key.pem") },

@@ -28,6 +28,21 @@ test("a takeover is told with the while in which nothing was answered, counted f
   assert.equal(costs.list(1073)[0]?.isOpen, false, "a shorter while that goes on is not the cost");
 });
 
+test("a longer gap that begins later does not hide that of the fault", () => {
+  const costs = writing();
+  costs.note(1002, "Killed server 1", []);
+  costs.answered(1003, 2); // it was on its way
+  costs.coordinates("server 3", 1100);
+  for (let atMs = 1151; atMs <= 4501; atMs += 10) {
+    costs.answered(atMs, 2);
+  }
+  const told = "Killed server 1: Server 3 took over. No write for 148 ms. A gap of 355 ms began 3.5 s later, and may have another cause.";
+  assert.deepEqual(tell(costs, 4856), [told], "while it lasts");
+  costs.answered(4856, 236);
+  assert.deepEqual(tell(costs, 4857), [told]);
+  assert.deepEqual(costs.list(4857)[0]?.gap, { fromMs: 1003, ms: 148 });
+});
+
 test("a fault that stops nothing is told by the slowest write, and what comes after the next fault is not its cost", () => {
   const costs = writing();
   costs.note(1001, "Paused server 4", []);

@@ -1,9 +1,11 @@
 /**
- * The cost of each fault: the longest gap between answered writes, and whether another server took over. It sees only the writing client's
- * answers, so it must never call a fault harmless while nobody wrote.
+ * The cost of each fault: the gap between answered writes that began with it, and whether another server took over. It sees only the
+ * writing client's answers, so it must never call a fault harmless while nobody wrote.
  */
 
-/** A gap counts for a fault if it begins within this time after it, and then until the next fault at most. Milliseconds. */
+/** A gap is a fault's own if it begins within this time: a few answers may still be on their way. Milliseconds. */
+const OWN_MS = 300;
+/** A longer gap that begins within this time is mentioned too. Either counts until the next fault at most. Milliseconds. */
 export const COST_MS = 10_000;
 /** Faults that are kept. */
 export const COSTS_MAX = 30;
@@ -19,7 +21,7 @@ export type Cost = {
   readonly cause: string;
   readonly result: string;
   readonly commands: readonly string[];
-  /** The longest gap between answered writes. */
+  /** The longest gap between answered writes that began with the fault. */
   readonly gap: { readonly fromMs: number; readonly ms: number };
   readonly isOpen: boolean;
 };
@@ -31,6 +33,8 @@ type Entry = Pick<Cost, "number" | "atMs" | "cause" | "commands"> & {
   /** Whether a client wrote meanwhile. */
   isWatched: boolean;
   gap: Cost["gap"];
+  /** The longest gap that began later. */
+  later: Cost["gap"];
   slowestMs: number;
   successor: string;
 };
@@ -52,8 +56,8 @@ export class Costs {
     }
     const { coordinator, isWriting: isWatched } = this;
     const gap = { fromMs: atMs, ms: 0 };
-    const nextMs = Number.POSITIVE_INFINITY;
-    this.entries.push({ number: ++this.count, atMs, cause, commands, coordinator, nextMs, isWatched, gap, slowestMs: 0, successor: "" });
+    const outcome = { nextMs: Number.POSITIVE_INFINITY, isWatched, gap, later: gap, slowestMs: 0, successor: "" };
+    this.entries.push({ number: ++this.count, atMs, cause, commands, coordinator, ...outcome });
     this.entries.splice(0, this.entries.length - COSTS_MAX);
   }
 
@@ -89,10 +93,20 @@ export class Costs {
   list(nowMs: number): readonly Cost[] {
     return this.entries.toReversed().map((entry) => {
       const waited = this.gapOf(entry, nowMs);
-      const isOpen = this.isWriting && this.isWaiting(entry) && waited.ms >= Math.max(GAP_MS_MIN, entry.gap.ms);
+      const isWaiting = this.isWriting && this.isWaiting(entry);
+      const isOpen = isWaiting && isOwn(entry, waited) && waited.ms >= Math.max(GAP_MS_MIN, entry.gap.ms);
+      const later = isWaiting && !isOwn(entry, waited) ? longer(entry.later, waited) : entry.later;
       const { number, atMs, cause, commands } = entry;
       const gap = isOpen ? waited : entry.gap;
-      return { number, atMs, cause, commands, gap, isOpen, result: resultOf(entry, gap, isOpen) };
+      return {
+        number,
+        atMs,
+        cause,
+        commands,
+        gap,
+        isOpen,
+        result: `${resultOf(entry, gap, isOpen)}${laterText(entry, later)}`.trimStart(),
+      };
     });
   }
 
@@ -103,7 +117,9 @@ export class Costs {
 
   private lengthen(entry: Entry, endMs: number): void {
     if (this.isWriting && this.isWaiting(entry)) {
-      entry.gap = longer(entry.gap, this.gapOf(entry, endMs));
+      const gap = this.gapOf(entry, endMs);
+      const which = isOwn(entry, gap) ? "gap" : "later";
+      entry[which] = longer(entry[which], gap);
     }
   }
 
@@ -111,6 +127,16 @@ export class Costs {
     const fromMs = Math.max(atMs, this.lastAnswerMs);
     return { fromMs, ms: Math.max(0, endMs - fromMs) };
   }
+}
+
+function isOwn({ atMs }: Entry, { fromMs }: Cost["gap"]): boolean {
+  return fromMs < atMs + OWN_MS;
+}
+
+function laterText({ atMs, gap }: Entry, { fromMs, ms }: Cost["gap"]): string {
+  return ms > Math.max(GAP_MS_MIN, gap.ms)
+    ? ` A gap of ${millisText(ms)} began ${millisText(fromMs - atMs)} later, and may have another cause.`
+    : "";
 }
 
 function longer(a: Cost["gap"], b: Cost["gap"]): Cost["gap"] {

@@ -4,11 +4,10 @@
  */
 
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { settingsOf } from "../../../../packages/client/src/calls/settings.js";
-import { asTyped } from "../../../../packages/client/src/ctl/frame/as-typed.js";
-import { CliError } from "../../../../packages/client/src/ctl/frame/errors.js";
-import type { ApiError } from "../../../api/errors.js";
+import { asTyped, CliError, settingsOf } from "#client";
+import type { ApiError } from "../../../api/rpc/synod-errors.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
+import { AdminClient, type AdminOptions } from "../../../client/admin-client.js";
 import {
   FaultRequestSchema,
   FaultResponseSchema,
@@ -18,8 +17,7 @@ import {
   TrialHistoryResponseSchema,
   type TrialServerSchema,
 } from "../../../gen/trial_pb.js";
-import { GRPC_STATUS } from "../../../grpc/status.js";
-import { AdminClient, type AdminOptions } from "../../admin-client.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import type { Cluster } from "../cluster.js";
 import { describeEnding, type Ending, type ServerProcess } from "../server-process.js";
 import { Costs } from "./costs.js";

@@ -1,7 +1,11 @@
 /** Words a failed request for the user, with a remedy that holds for Synod and for etcd. It must state the outcome of a write only once. */
+
+import { Denial, formOf, PASS_LOGIN } from "../../calls/denial.js";
 import type { StoreError, StoreErrorCode } from "../../error.js";
-import { asTyped } from "../frame/as-typed.js";
+import { FIRST_KEY } from "../../wire/keys.js";
+import { asTyped, shellWord } from "../frame/as-typed.js";
 import { CliError, EXIT } from "../frame/errors.js";
+import { printable, textOf } from "../output/text.js";
 
 /** Remedies by the text of an error, else by its code. The first match counts. */
 export type Hints = {
@@ -27,6 +31,7 @@ export const HINTS: Hints = {
     [/is a future revision/, "a lower revision; synod get KEY -w fields shows the current one"],
     [/duplicate key given/, "one put for each key; a transaction cannot write a key twice"],
     [/too many operations/, "fewer keys at a time; by default a transaction holds 128"],
+    [/user name is empty/, "--user NAME\nbecause users are on; the command asks for the password"],
     [/user name (not found|already exists)/, "synod user list"],
     [/role name (not found|already exists)/, "synod role list"],
     [/root user does not exist/, "synod user add root"],
@@ -58,13 +63,31 @@ export function explainRequest(error: StoreError, { byText, byCode }: Hints = HI
   const needsWarning = error.outcome === "unknown" && !/\bmay (have|still be)\b/.test(error.message);
   const message = needsWarning
     ? `${error.message.replace(/\.$/, "")}; the write may have been applied, or may be applied later`
-    : error.message;
+    : error.message.replace(PASS_LOGIN, "");
+  if (error instanceof Denial) {
+    return new CliError(message, { exitCode: EXIT.error, hint: remedyOf(error), cause: error }); // it quotes keys, which no pattern may judge
+  }
   const match = byText.find(([text]) => text.test(error.message));
   const hint = match === undefined ? byCode[error.code] : match[1];
   return new CliError(asTyped(message), { exitCode: requestExitCode(error), hint, cause: error });
 }
 
+/** The command that grants the right, if only one can be missing and its keys can be typed. */
+function remedyOf({ user = "USER", needs }: Denial): string {
+  const name = shellWord(printable(user));
+  const [need] = needs;
+  const ends = [need?.key, need?.rangeEnd].map((bytes = FIRST_KEY) => textOf(bytes).replace(/^\0$/, ""));
+  if (need === undefined || needs.length > 1 || ends.some((text) => printable(text) !== text || text.startsWith("-"))) {
+    return `synod user get ${name} --detail\nas root, shows that user's rights; user grant-role and role grant-permission add to them`;
+  }
+  const [key, end] = ends.map(shellWord);
+  const span = { key, prefix: `${key} --prefix`, from: `${key} --from-key`, range: `${key} ${end}` }[formOf(need)];
+  return `synod role grant-permission ROLE ${need.right} ${span}\nas root, with a role that synod user get ${name} lists`;
+}
+
 /** As in etcdctl, a failed request gives status 1, and a failed login counts as a failed connection. */
 export function requestExitCode({ code, message }: StoreError): number {
-  return code === "connection" || message.includes("authentication failed") ? EXIT.badConnection : EXIT.error;
+  return code === "connection" || (code !== "permission-denied" && message.includes("authentication failed"))
+    ? EXIT.badConnection
+    : EXIT.error;
 }

@@ -10,6 +10,7 @@ import { readPassword } from "../frame/stdin.js";
 import { decodeText } from "../input/decode.js";
 import { readPath } from "../input/path.js";
 import { warn } from "../output/print.js";
+import { printable } from "../output/text.js";
 import { CONTEXT_SETTINGS, contextNamed, readContexts } from "./contexts.js";
 
 /** The flags of every command that talks to servers. All but --context are etcdctl's. */
@@ -26,6 +27,7 @@ export const CONNECTION_FLAGS = {
   "--password <password>": "password of --user",
   "--debug": "log connections and requests to stderr",
   "--insecure-transport": "",
+  "--insecure-discovery": "",
   "--keepalive-time <duration>": "",
   "--keepalive-timeout <duration>": "",
 };
@@ -142,7 +144,7 @@ async function loginOf(lookup: Lookup): Promise<CallerOptions["login"]> {
     return undefined;
   }
   const [user, password] = separate ? [name, separate] : splitUser(name);
-  return { user, password: password ?? (await readPassword("Password: ")) };
+  return { user, password: password ?? (await readPassword(`Login as ${printable(user)}. Password: `)) };
 }
 
 function splitList(text: string): readonly string[] {

@@ -3,13 +3,14 @@ import { messageOf } from "../../checks.js";
 import type { ResponseHeader } from "../../wire/etcd.js";
 import { prefixSpan, type Span } from "../../wire/keys.js";
 import { splitUser } from "../connect/options.js";
+import { shellWord } from "../frame/as-typed.js";
 import type { Command, Group } from "../frame/command.js";
 import { badArgument } from "../frame/errors.js";
 import { type Flags, isSet, oneOf, textFlag } from "../frame/flags.js";
 import { readPassword } from "../frame/stdin.js";
 import { type Job, type StoreCommand, storeCommand } from "../job.js";
 import { fieldLines, goMessage, headerLines } from "../output/go.js";
-import { print, type Result } from "../output/print.js";
+import { print, type Result, warn } from "../output/print.js";
 import { quote, textOf } from "../output/text.js";
 import { SPAN, spanOf } from "./requests.js";
 import { Authentication, PERMISSION_TYPES, type Permission, Roles, Users } from "./wire.js";
@@ -163,7 +164,15 @@ async function getUser({ args: [name], flags, caller }: Job): Promise<Result> {
 
 async function grantPermission({ args: [name, type = "", ...args], flags, caller }: Job): Promise<Result> {
   const perm = { permType: PERMISSION_TYPES.indexOf(oneOf(type, "the type", PERMISSION_TYPES)), ...spanOf({ args, flags }) };
-  return resultOf(await caller.writeOnce(Roles.grantPermission, { name, perm }), [`Role ${name} updated`]);
+  const response = await caller.writeOnce(Roles.grantPermission, { name, perm });
+  const [key = ""] = args;
+  const meant = `${shellWord(key.replace(/\*+$/, ""))} --prefix`;
+  if (perm.rangeEnd.length === 0 && /[*/]$/.test(key)) {
+    warn(`this grants the one key '${key}'. For all keys below it, grant ${meant}`);
+  } else if (isSet(flags, "prefix") && key.endsWith("*")) {
+    warn(`the * in '${key}' is part of the prefix, not a wildcard. For all keys below it, grant ${meant}`);
+  }
+  return resultOf(response, [`Role ${name} updated`]);
 }
 
 async function revokePermission({ args: [name, ...args], flags, caller }: Job): Promise<Result> {

@@ -17,6 +17,16 @@ import { bytesOf, textOf } from "../output/text.js";
 const REPORT_MS = 30_000;
 const PROBE_TTL_SECONDS = 60;
 
+/** The flags of `destinationOf`. */
+export const DESTINATION_FLAGS = {
+  "--dest-cacert <file>": "--cacert for the destination",
+  "--dest-cert <file>": "--cert for the destination",
+  "--dest-key <file>": "--key for the destination",
+  "--dest-user <name[:password]>": "--user for the destination",
+  "--dest-password <password>": "--password for the destination",
+  "--dest-insecure-transport": "",
+};
+
 /** Ends only by a signal or an error. */
 export const makeMirror = storeCommand({
   name: "make-mirror",
@@ -27,12 +37,7 @@ export const makeMirror = storeCommand({
     "--dest-prefix <prefix>": "replace --prefix by this at the destination",
     "--no-dest-prefix": "remove --prefix at the destination",
     "--rev <revision>": "skip the first copy, and begin with the changes of this revision",
-    "--dest-cacert <file>": "--cacert for the destination",
-    "--dest-cert <file>": "--cert for the destination",
-    "--dest-key <file>": "--key for the destination",
-    "--dest-user <name[:password]>": "--user for the destination",
-    "--dest-password <password>": "--password for the destination",
-    "--dest-insecure-transport": "",
+    ...DESTINATION_FLAGS,
     ...DRY_RUN_FLAG,
   },
   notes: "Leases are not copied. The number of written keys is printed every 30 seconds.",
@@ -85,7 +90,7 @@ function destinationPrefix(flags: Flags): string | undefined {
 }
 
 /** The destination shares the timeouts of the source, but never its certificates or its login. */
-async function destinationOf({ args: [text = ""], flags, caller, connection: { timeoutMs, dialTimeoutMs } }: Job): Promise<Caller> {
+export async function destinationOf({ args: [text = ""], flags, caller, connection: { timeoutMs, dialTimeoutMs } }: Job): Promise<Caller> {
   const lookup: Lookup = (name) => (name === "endpoints" ? { text, where: "the destination" } : flagLookup(flags, "dest-")(name));
   const options = await connectionOptions(lookup, splitAddress(caller.endpoint).port);
   return new Caller(options.endpoints, { ...options, timeoutMs, dialTimeoutMs });

@@ -45,7 +45,7 @@ export const PUT = {
 };
 
 /** The syntax that `deleteOf` reads. */
-export const DEL = { args: SPAN.args, flags: { ...SPAN.flags, "--prev-kv": "also print the deleted keys and values" } };
+export const DEL = { args: SPAN.args, flags: { ...SPAN.flags, "--prev-kv": "also print the deleted keys and values", "--range": "" } };
 
 /** The keys that a command is about. */
 export function spanOf({ args: [key = "", rangeEnd], flags }: Words): Required<Span> {

@@ -3,9 +3,11 @@ import { streamFromAny } from "../../calls/read-stream.js";
 import { StoreError } from "../../error.js";
 import type { Group } from "../frame/command.js";
 import { CliError, EXIT, reasonOf } from "../frame/errors.js";
+import { interruption } from "../frame/processes.js";
 import { type Job, storeCommand } from "../job.js";
-import { print } from "../output/print.js";
-import { progressLine } from "../output/progress.js";
+import { type Pipe, pipeFor } from "../output/pipe.js";
+import { note, print } from "../output/print.js";
+import { clearProgress, progressLine } from "../output/progress.js";
 import { missing } from "./cluster.js";
 import { Upkeep } from "./wire.js";
 
@@ -15,23 +17,43 @@ const OWNER_ONLY = 0o600;
 const save = storeCommand({
   name: "save",
   summary: "save the whole store to a file",
-  args: { "<file>": "it is replaced once the snapshot is complete" },
+  args: { "<file>": "it is replaced once the snapshot is complete; - is stdout" },
   async run(job) {
-    const { rename, rm, writeFile } = process.getBuiltinModule("node:fs/promises");
     const [file = ""] = job.args;
-    const part = `${file}.part`;
+    const pipe = await pipeFor(file, "snapshot save");
     try {
-      await writeFile(part, verifiedBlobs(job), { mode: OWNER_ONLY, flush: true });
-      await rename(part, file);
+      await (pipe === undefined ? saveToFile(job, file) : saveToPipe(job, pipe));
     } catch (error) {
-      await rm(part, { force: true }).catch(() => "the first error says more");
-      throw error instanceof StoreError
+      throw error instanceof StoreError || error instanceof CliError
         ? error
-        : new CliError(`${file} was not saved: ${reasonOf(error)}`, { exitCode: EXIT.io, cause: error });
+        : new CliError(`${pipe?.name ?? file} was not saved: ${reasonOf(error)}`, { exitCode: EXIT.io, cause: error });
+    } finally {
+      clearProgress();
     }
-    await print([`Snapshot saved at ${file}`]);
   },
 });
+
+async function saveToFile(job: Job, file: string): Promise<void> {
+  const { rename, rm, writeFile } = process.getBuiltinModule("node:fs/promises");
+  const signal = interruption();
+  const part = `${file}.part`;
+  try {
+    await writeFile(part, verifiedBlobs(job, signal), { mode: OWNER_ONLY, flush: true });
+    await rename(part, file);
+  } catch (error) {
+    await rm(part, { force: true }).catch(() => "the first error says more");
+    signal.throwIfAborted();
+    throw error;
+  }
+  await print([`Snapshot saved at ${file}`]);
+}
+
+async function saveToPipe(job: Job, pipe: Pipe): Promise<void> {
+  for await (const blob of verifiedBlobs(job)) {
+    await pipe.write(blob);
+  }
+  note(`Snapshot written to ${pipe.name}`);
+}
 
 /** `restore` and `status` need to know the format of the file, which only the store's own tools do. */
 export const snapshot: Group = {
@@ -41,12 +63,13 @@ export const snapshot: Group = {
 };
 
 /** The last blob is the SHA-256 of all others. */
-async function* verifiedBlobs({ caller }: Job): AsyncGenerator<Uint8Array> {
+async function* verifiedBlobs({ caller }: Job, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
   const checksum = process.getBuiltinModule("node:crypto").createHash("sha256");
   let last: Uint8Array = new Uint8Array();
   const onProgress = progressLine("Saving");
   let bytes = 0;
-  for await (const { blob, remainingBytes } of streamFromAny(caller, Upkeep.snapshot, {}, { silenceMs: caller.settings.timeoutMs })) {
+  const limits = { silenceMs: caller.settings.timeoutMs, ...(signal && { signal }) };
+  for await (const { blob, remainingBytes } of streamFromAny(caller, Upkeep.snapshot, {}, limits)) {
     checksum.update(last);
     last = blob;
     bytes += blob.length;

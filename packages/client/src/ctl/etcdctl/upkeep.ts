@@ -1,7 +1,8 @@
 /** `alarm` and `defrag`, with etcdctl's output. Synod needs neither `disarm` nor `defrag`, but scripts call them, and etcd needs both. */
 import type { Decoded } from "../../wire/protobuf.js";
 import type { Group } from "../frame/command.js";
-import { EXIT } from "../frame/errors.js";
+import { CliError, EXIT } from "../frame/errors.js";
+import { textFlag } from "../frame/flags.js";
 import { storeCommand } from "../job.js";
 import { goMessage } from "../output/go.js";
 import { print, type Result } from "../output/print.js";
@@ -35,8 +36,12 @@ export const alarm: Group = { name: "alarm", summary: "list or end alarms, such 
 export const defrag = storeCommand({
   name: "defrag",
   summary: "give unused disk space back (Synod does that by itself)",
-  flags: CLUSTER_FLAG,
+  flags: { ...CLUSTER_FLAG, "--data-dir <dir>": "ask no server, and only check that this is a data directory of Synod" },
   async run(job) {
+    const directory = textFlag(job.flags, "dataDir");
+    if (directory !== undefined) {
+      return checkDirectory(directory);
+    }
     let status: number = EXIT.ok;
     for (const endpoint of await endpointsOf(job)) {
       const member = `etcd member[${endpoint}]`;
@@ -49,6 +54,16 @@ export const defrag = storeCommand({
     return status;
   },
 });
+
+/** Synod's directory has no unused space. One of etcd may have, so it must not get a success. */
+function checkDirectory(directory: string): number {
+  const { existsSync } = process.getBuiltinModule("node:fs");
+  if (["", "/member"].some((place) => existsSync(`${directory}${place}/synod-format`))) {
+    return EXIT.ok;
+  }
+  const hint = "another --data-dir, or a user who may read it\nfor a directory of etcd, etcd's own etcdutl";
+  throw new CliError(`found no data of Synod in ${directory}`, { exitCode: EXIT.error, hint });
+}
 
 function alarmsResult(response: { readonly alarms: ReadonlyArray<Decoded<typeof Alarm>> }): Result {
   return {

@@ -12,6 +12,9 @@ const STARTS: ReadonlyArray<readonly [what: string, script: string, workingDir: 
   ["installed for everybody", "/usr/local/bin/synod", "/tmp", "synod"],
   ["installed in a project", "/code/shop/node_modules/.bin/synod", "/code/shop/src", "npx synod"],
   ["of a project elsewhere", "/shop/node_modules/.bin/synod", "/shopping", "/shop/node_modules/.bin/synod"],
+  ["by pnpm in a project", "/shop/node_modules/.pnpm/synod@0.2.0/node_modules/synod/bin/synod", "/shop/src", "pnpm synod"],
+  ["by pnpm elsewhere", "/shop/node_modules/.pnpm/synod@0.2.0/node_modules/synod/bin/synod", "/tmp", "/shop/node_modules/.bin/synod"],
+  ["by pnpm for everybody", "/u/.local/share/pnpm/global/5/.pnpm/synod@0.2.0/node_modules/synod/bin/synod", "/tmp", "synod"],
   ["imported by another program", "/code/test.js", "/code", "synod"],
 ];
 

@@ -19,6 +19,16 @@ export function commandName({ script, workingDir, path }: Start, program = "syno
   if (basename(script) !== program) {
     return program; // started by a program, such as a test
   }
+  // pnpm starts the script in its store, from a shell script in .bin or, if it is installed for everybody, on the PATH.
+  if (folder.includes(`${sep}pnpm${sep}global${sep}`)) {
+    return program;
+  }
+  const [outside = "", inStore] = folder.split(`${sep}node_modules${sep}.pnpm${sep}`);
+  if (inStore !== undefined) {
+    return `${workingDir}${sep}`.startsWith(`${outside}${sep}`)
+      ? `pnpm ${program}`
+      : shellWord(join(outside, "node_modules", ".bin", program));
+  }
   // npx finds it from inside of the project only; elsewhere it would fetch whatever has that name.
   const project = dirname(dirname(folder));
   if (folder === join(project, "node_modules", ".bin") && `${workingDir}${sep}`.startsWith(`${project}${sep}`)) {
@@ -29,7 +39,12 @@ export function commandName({ script, workingDir, path }: Start, program = "syno
   }
   const near = relative(workingDir, script);
   const shown = near.startsWith("..") ? script : near.includes(sep) ? near : `.${sep}${near}`;
-  return /^[\w./@+-]+$/.test(shown) ? shown : `'${shown.replaceAll("'", "'\\''")}'`;
+  return shellWord(shown);
+}
+
+/** `text` as one word for a shell. */
+export function shellWord(text: string): string {
+  return /^[\w./@+,:%][\w./@+,:%-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 let typedName = "synod";

@@ -3,7 +3,7 @@
  * `--name=false`. It must never run a command.
  */
 import { nearest } from "../../../../../src/base/suggest.js";
-import { type Command, commandsOf, type Group, type Input, type Program, type Terms } from "./command.js";
+import { allFlags, type Command, commandsOf, type Group, type Input, type Program, type Terms } from "./command.js";
 import { badArgument, type CliError } from "./errors.js";
 import { camelCase, parseSwitch } from "./flags.js";
 
@@ -33,14 +33,15 @@ export function syntaxOf(flags: Terms): readonly FlagSyntax[] {
   });
 }
 
-/** The flags whose values may stand before the command's name. */
+/** The flags that are known before the command is. */
 export function leadingFlags(program: Program): Terms {
   return { ...program.connectionFlags, "-w, --write-out <format>": "", "-h, --help": "print help", "-V, --version": "print the version" };
 }
 
 /** Throws a `CliError` if a word is not a command. */
 export function findCommand(program: Program, words: readonly string[]): Found {
-  const names = tokensOf(words, syntaxOf(leadingFlags(program))).filter((token) => token.kind === "positional");
+  const flags = flagsOfNamed(program, words) ?? leadingFlags(program);
+  const names = tokensOf(words, syntaxOf(flags)).filter((token) => token.kind === "positional");
   let found: Found = { target: program, path: "synod", words };
   for (const [depth, { value, index }] of names.entries()) {
     if ("run" in found.target) {
@@ -55,6 +56,25 @@ export function findCommand(program: Program, words: readonly string[]): Found {
     found = { target, path: `${found.path} ${target.name}`, words: found.words.toSpliced(index - depth, 1) };
   }
   return found;
+}
+
+/** The flags of the command whose name is the line's first words, once its own flags and their values are left out. */
+function flagsOfNamed(program: Program, words: readonly string[]): Terms | undefined {
+  const isAt = (word: string | undefined, { name, alias = name }: Command | Group): boolean => word === name || word === alias;
+  const paths = commandsOf(program)
+    .filter((top) => words.some((word) => isAt(word, top)))
+    .flatMap((top) =>
+      "run" in top ? [{ command: top, path: [top] }] : top.commands.map((command) => ({ command, path: [top, command] })),
+    );
+  for (const { command, path } of paths) {
+    const flags = { ...leadingFlags(program), ...allFlags(program, command) };
+    const known = syntaxOf(flags);
+    const rest = tokensOf(words, known).filter((token) => token.kind !== "option" || !known.some(({ name }) => name === token.name));
+    if (path.every((part, at) => rest[at]?.kind === "positional" && isAt(rest[at].value, part))) {
+      return flags;
+    }
+  }
+  return undefined;
 }
 
 /** Sorts words into arguments and flags. Throws a `CliError` at a wrong flag; `checkArgs` counts the arguments. */

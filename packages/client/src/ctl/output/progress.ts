@@ -1,24 +1,39 @@
 /** The progress of a long job, on stderr. */
+import { formatBytes } from "../../../../../src/base/quantities.js";
 
 /** A job that ends sooner shows nothing. */
 const INTERVAL_MS = 1000;
 /** A log gets a line for each of these. */
 const LOG_INTERVAL_MS = 5000;
+const CLEAR_REST = "\x1b[K";
 
-/** Returns the function to call as the job advances. A terminal gets one line, which is overwritten and finally cleared. */
-export function progressLine(label: string): (done: number, all: number) => void {
+let isShown = false;
+
+/**
+ * Returns the function to call as the job advances; without `all`, `done` counts bytes.
+ * A terminal gets one line, which is overwritten and finally cleared.
+ */
+export function progressLine(label: string): (done: number, all?: number) => void {
   const { stderr } = process;
   const intervalMs = stderr.isTTY ? INTERVAL_MS : LOG_INTERVAL_MS;
   let dueMs = performance.now() + intervalMs;
-  let isShown = false;
   return (done, all) => {
-    if (done >= all) {
-      stderr.write(isShown && stderr.isTTY ? "\r\x1b[K" : "");
+    if (all !== undefined && done >= all) {
+      clearProgress();
     } else if (performance.now() >= dueMs) {
       dueMs = performance.now() + intervalMs;
-      isShown = true;
+      isShown = stderr.isTTY;
+      const amount = all === undefined ? formatBytes(done) : `${Math.floor((100 * done) / all)} %`;
       // The cursor goes back, so that an error overwrites the line.
-      stderr.write(`${label}: ${Math.floor((100 * done) / all)} %${stderr.isTTY ? "\r" : "\n"}`);
+      stderr.write(`${label}: ${amount}${stderr.isTTY ? `${CLEAR_REST}\r` : "\n"}`);
     }
   };
+}
+
+/** For a job that has failed, or whose size was not known. */
+export function clearProgress(): void {
+  if (isShown) {
+    isShown = false;
+    process.stderr.write(`\r${CLEAR_REST}`);
+  }
 }

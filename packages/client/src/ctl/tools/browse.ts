@@ -1,13 +1,15 @@
 /** `ls` and `tree`: keys as folders, split at slashes. Each listing must show one revision. */
 import type { Caller } from "../../calls/caller.js";
-import { KV } from "../../wire/etcd.js";
+import { readPages } from "../../store/reads.js";
+import { KV, type RangeResponse } from "../../wire/etcd.js";
 import { FIRST_KEY, prefixSpan } from "../../wire/keys.js";
-import { readPairs, type Values, valuesOf } from "../changes.js";
+import type { Values } from "../changes.js";
 import { isSet, numberFlag } from "../frame/flags.js";
 import { storeCommand } from "../job.js";
-import { keyCount, print } from "../output/print.js";
+import { keyCount, note, print } from "../output/print.js";
 import { renderTextTable } from "../output/table.js";
 import { bytesOf, printable, textOf } from "../output/text.js";
+import { partsOf, type Spans, withinRights } from "../readable.js";
 
 const PAGE_KEYS = 500;
 const PREFIX = { "[prefix]": "the beginning of the keys, such as app/ (default: all keys)" };
@@ -22,7 +24,7 @@ export const ls = storeCommand({
   flags: REV_FLAG,
   formats: ["simple", "json"],
   async run({ args: [prefix = ""], flags, caller, show }) {
-    const level = await readLevel(caller, prefix, { at: numberFlag(flags, "rev", 1) });
+    const level = await readLevel(caller, prefix, { at: numberFlag(flags, "rev", 1), onNarrowed: noteNarrowed });
     const lines = await levelLines(level, prefix);
     await show({
       simple: () => lines,
@@ -47,41 +49,76 @@ export const tree = storeCommand({
   args: PREFIX,
   flags: { ...REV_FLAG, "--keys-only": "leave out the values" },
   async run({ args: [prefix = ""], flags, caller }) {
-    const range = { ...prefixSpan(bytesOf(prefix)), keysOnly: isSet(flags, "keysOnly") };
-    const values = valuesOf(await readPairs(caller, range, numberFlag(flags, "rev", 1)));
-    await print([...treeLines(treeOf(values, folderOf(prefix)), !range.keysOnly), keyCount(values.size)]);
+    const keysOnly = isSet(flags, "keysOnly");
+    const read = (spans: Spans): Promise<Values> => readValuesIn(caller, spans, keysOnly, numberFlag(flags, "rev", 1));
+    const values = await withinRights(caller, prefixSpan(bytesOf(prefix)), read, noteNarrowed);
+    await print([...treeLines(treeOf(values, folderOf(prefix)), !keysOnly), keyCount(values.size)]);
   },
 });
 
-/** The keys and folders directly below `prefix`, by their full paths, with the number of keys in each. Stops once it has `enough`. */
-export async function readLevel(
-  caller: Caller,
-  prefix: string,
-  options: { at?: number | undefined; enough?: number; signal?: AbortSignal },
-): Promise<Map<string, number>> {
-  const { at, enough = Number.POSITIVE_INFINITY, signal } = options;
+type LevelOptions = { at?: number | undefined; enough?: number; signal?: AbortSignal; onNarrowed?: (user: string) => void };
+
+/**
+ * The keys and folders directly below `prefix`, by their full paths, with the number of keys in each. It has only what the user may read,
+ * and stops once it has `enough`.
+ */
+export function readLevel(caller: Caller, prefix: string, options: LevelOptions): Promise<Map<string, number>> {
+  return withinRights(caller, prefixSpan(bytesOf(prefix)), (spans) => readLevelIn(caller, prefix, spans, options), options.onNarrowed);
+}
+
+async function readLevelIn(caller: Caller, prefix: string, spans: Spans, options: LevelOptions): Promise<Map<string, number>> {
+  const { enough = Number.POSITIVE_INFINITY, signal } = options;
   const level = new Map<string, number>();
-  const request = { ...prefixSpan(bytesOf(prefix)), revision: at, keysOnly: true, limit: PAGE_KEYS };
-  while (level.size < enough) {
-    const { header, kvs, more } = await caller.read(KV.range, request, { signal });
-    request.revision ??= header.revision;
-    const paths = kvs.map(({ key }) => textOf(key)).map((key) => key.slice(0, key.indexOf("/", prefix.length) + 1) || key);
-    for (const path of paths) {
-      level.set(path, (level.get(path) ?? 0) + 1);
-    }
-    const last = paths.at(-1);
-    if (!more || last === undefined) {
-      break;
-    }
-    if (isFolder(last, prefix)) {
-      const folder = prefixSpan(bytesOf(last));
-      level.set(last, (await caller.read(KV.range, { ...folder, revision: request.revision, countOnly: true }, { signal })).count);
-      request.key = folder.rangeEnd;
-    } else {
-      request.key = Buffer.concat([bytesOf(last), FIRST_KEY]);
+  const add = (path: string, count: number): void => void level.set(path, (level.get(path) ?? 0) + count);
+  let revision = options.at;
+  for (const span of spans) {
+    for (let rest: Spans[number] | undefined = span; rest !== undefined && level.size < enough; ) {
+      const { header, kvs, more }: RangeResponse = await caller.read(
+        KV.range,
+        { ...rest, revision, keysOnly: true, limit: PAGE_KEYS },
+        { signal },
+      );
+      revision ??= header.revision;
+      const paths = kvs.map(({ key }) => textOf(key)).map((key) => key.slice(0, key.indexOf("/", prefix.length) + 1) || key);
+      for (const path of paths) {
+        add(path, 1);
+      }
+      const [last, lastKey] = [paths.at(-1), kvs.at(-1)?.key];
+      if (!more || last === undefined || lastKey === undefined) {
+        break;
+      }
+      const next = Buffer.concat([lastKey, FIRST_KEY]);
+      const end = isFolder(last, prefix) ? prefixSpan(bytesOf(last)).rangeEnd : next;
+      for (const skipped of partsOf(span, [{ key: next, rangeEnd: end }])) {
+        add(last, (await caller.read(KV.range, { ...skipped, revision, countOnly: true }, { signal })).count);
+      }
+      [rest] = partsOf(span, [{ key: end, rangeEnd: FIRST_KEY }]);
     }
   }
   return level;
+}
+
+async function readValuesIn(caller: Caller, spans: Spans, keysOnly: boolean, at: number | undefined): Promise<Values> {
+  const values = new Map<string, string>();
+  let revision = at;
+  for (const span of spans) {
+    for await (const page of readPages(caller, { ...span, keysOnly }, { at: revision })) {
+      revision = page.revision;
+      for (const { key, value } of page.pairs) {
+        values.set(textOf(key), textOf(value));
+      }
+    }
+  }
+  return values;
+}
+
+/** The remark on a listing that leaves keys out. */
+export function narrowedText(user: string): string {
+  return `Only the keys that ${printable(user)} may read are shown.`;
+}
+
+function noteNarrowed(user: string): void {
+  note(narrowedText(user));
 }
 
 function isFolder(path: string, prefix: string): boolean {

@@ -105,7 +105,7 @@ function valuesFor(name: string): readonly string[] | "files" {
   if (name === "context") {
     return [...readContexts(process.env).contexts.keys()];
   }
-  return /file|dir|command/.test(name) ? "files" : name.includes("|") ? name.split("|") : [];
+  return /file|dir|command|^url$/.test(name) ? "files" : name.includes("|") ? name.split("|") : [];
 }
 
 async function keysFor(program: Program, flags: Flags, prefix: string): Promise<readonly string[]> {

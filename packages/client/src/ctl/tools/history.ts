@@ -1,8 +1,10 @@
 /** `history`, `diff` and `revert`: the past of keys, as far back as the last compaction. It must never hide that older versions are gone. */
+import { StoreError } from "../../error.js";
 import { readHistory } from "../../store/reads.js";
 import type { KeyValue } from "../../wire/etcd.js";
 import { prefixSpan } from "../../wire/keys.js";
 import { changesBetween, readPairs, valuesOf } from "../changes.js";
+import { explainRequest } from "../connect/failures.js";
 import { spanOf } from "../etcdctl/requests.js";
 import { badArgument, CliError, EXIT } from "../frame/errors.js";
 import { type Flags, isSet, numberFlag } from "../frame/flags.js";
@@ -79,9 +81,20 @@ export const revert = storeCommand({
     if (revision === undefined) {
       throw absent(args[0]);
     }
-    await replaceIfUnchanged(job, pairs, valuesOf(await readPairs(caller, span, revision)));
+    try {
+      await replaceIfUnchanged(job, pairs, valuesOf(await readPairs(caller, span, revision)));
+    } catch (error) {
+      throw error instanceof StoreError ? withArchiveHint(error) : error;
+    }
   },
 });
+
+/** Only `synod` has the command, so the hint must not have the form that `asTyped` rewrites. */
+function withArchiveHint(error: StoreError): Error {
+  const remedy = error.code === "compacted" ? "a later revision" : error.code === "too-large" ? "fewer keys at a time" : undefined;
+  const hint = `${remedy}, or 'archive revert' of the program synod,\nwhich needs an archive, and works at any size and after a compaction`;
+  return remedy === undefined ? error : explainRequest(error).with({ hint });
+}
 
 function requiredRevision(flags: Flags): number {
   const revision = numberFlag(flags, "rev", 1);

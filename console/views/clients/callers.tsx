@@ -1,0 +1,87 @@
+/** Who loads the cluster: the rates of each caller, summed over the servers. A server without counts is named. */
+import type { JSX } from "preact";
+import { Clients } from "../../../src/gen/clients_pb.js";
+import { GAP, isQuiet, type Rates, type Reading, rateText, readingOf, sumOf } from "../../../src/operator/traffic.js";
+import { useCluster, useMembers } from "../../members/context.js";
+import { useNews } from "../../members/news.js";
+import { sizeText } from "../../parts/format.js";
+import { nameOf, textOf } from "../../parts/key-name.js";
+
+const EVERY_MS = 1000;
+/** Older rates are not shown as those of now. */
+const AGE_MS_MAX = 3 * EVERY_MS;
+const SHOWN_MAX = 10;
+/** Releases that know no such level lack the call. A browser would not let the page see their refusal. */
+const LEVEL_WITH_COUNTS = 11;
+
+export function Callers(): JSX.Element {
+  const members = useMembers();
+  const servers = useCluster()?.rows ?? [];
+  const news = useNews<Reading & { readonly atMs: number }>(EVERY_MS, async (endpoint, kept) => {
+    if (servers.some((row) => row.endpoint === endpoint && row.status !== undefined && row.status.levelMax < LEVEL_WITH_COUNTS)) {
+      return { gap: GAP.old, atMs: performance.now() };
+    }
+    const reading = await members.askAt(endpoint, Clients.method.traffic, {}).then(
+      (answer) => readingOf(answer, kept?.answer),
+      () => ({ answer: kept?.answer, gap: GAP.silent }),
+    );
+    return { ...reading, atMs: performance.now() };
+  });
+  const readings = servers.map(({ endpoint, paxosAddress, status }): Reading & { readonly server: string } => {
+    const reading = news.get(endpoint) ?? { gap: GAP.first, atMs: performance.now() };
+    const isCurrent = status !== undefined && performance.now() - reading.atMs < AGE_MS_MAX;
+    return { server: endpoint || paxosAddress, ...(isCurrent ? reading : { gap: GAP.silent }) };
+  });
+  const tables = readings.flatMap(({ table }) => table ?? []);
+  const { rows, others } = sumOf(tables, "load", SHOWN_MAX);
+  const isStarting = readings.every(({ gap }) => gap === GAP.first);
+  return (
+    <section aria-labelledby="callers">
+      <h2 id="callers">Callers</h2>
+      {isStarting && <p class="soft">Counting.</p>}
+      {tables.length > 0 && (
+        <table class="callers">
+          <thead>
+            <tr>
+              <th>User or address</th>
+              <th class="number">Writes/s</th>
+              <th class="number">Reads/s</th>
+              <th class="number">Refused/s</th>
+              <th class="number wide">Other/s</th>
+              <th class="number wide">In/s</th>
+              <th class="number wide">Out/s</th>
+              <th class="number wide">Waiting</th>
+              <th class="wide">Connection</th>
+            </tr>
+          </thead>
+          <tbody>
+            {rows.map((row, index) => (
+              <Row key={index} name={<span class="mono">{textOf(nameOf(row.name))}</span>} rates={row} />
+            ))}
+            {!isQuiet(others) && <Row name={<span class="soft">all others</span>} rates={others} />}
+          </tbody>
+        </table>
+      )}
+      {!isStarting &&
+        readings.map(({ server, gap }) => gap !== undefined && <p key={server} class="small fire">{`Incomplete: ${server} ${gap}.`}</p>)}
+    </section>
+  );
+}
+
+type RowProps = { readonly name: JSX.Element; readonly rates: Rates & { readonly waiting?: number; readonly connection?: string } };
+
+function Row({ name, rates }: RowProps): JSX.Element {
+  return (
+    <tr>
+      <td>{name}</td>
+      <td class="number">{rateText(rates.writes)}</td>
+      <td class="number">{rateText(rates.reads)}</td>
+      <td class={`number ${rates.refused > 0 ? "fire strong" : ""}`}>{rateText(rates.refused)}</td>
+      <td class="number wide">{rateText(rates.otherCalls)}</td>
+      <td class="number wide">{sizeText(Math.ceil(rates.bytesIn))}</td>
+      <td class="number wide">{sizeText(Math.ceil(rates.bytesOut))}</td>
+      <td class="number wide">{rates.waiting === undefined ? "" : rateText(rates.waiting)}</td>
+      <td class="wide">{rates.connection}</td>
+    </tr>
+  );
+}

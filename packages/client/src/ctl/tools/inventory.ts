@@ -1,0 +1,123 @@
+/** What `compare` knows of a store: read from the store itself, or from a file that was saved earlier. It must never hold a value. */
+import type { Caller } from "../../calls/caller.js";
+import { readPages } from "../../store/reads.js";
+import { KV, Lease } from "../../wire/etcd.js";
+import { idOf, prefixSpan } from "../../wire/keys.js";
+import { badInput, CliError, EXIT, reasonOf } from "../frame/errors.js";
+import { decodeLines } from "../input/decode.js";
+import { bytesOf } from "../output/text.js";
+
+/** One key. `key` is its `idOf`, `value` a SHA-256 hash, `lease` an id in hex. */
+export type Item = {
+  readonly key: string;
+  readonly value: string;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly lease: string;
+};
+
+/** The keys of a prefix at one revision. */
+export type Inventory = {
+  readonly prefix: string;
+  readonly revision: number;
+  /** The granted seconds of each lease, by its id. Leases belong to no prefix, so only the whole store has any. */
+  readonly leases: Readonly<Record<string, number>>;
+  /** In the order of their keys. */
+  readonly items: AsyncIterator<Item, void> & AsyncIterable<Item>;
+};
+
+/** A file has a line of JSON for the head, one for each item, and `END`. */
+const FORMAT = "synod compare 1";
+const END = '"end"';
+const WRITE_CHARACTERS = 65_536;
+
+/** The newest revision of the store. */
+export async function revisionOf(caller: Caller, prefix: string): Promise<number> {
+  return (await caller.read(KV.range, { key: prefixSpan(bytesOf(prefix)).key, countOnly: true })).header.revision;
+}
+
+/** The store's keys at `revision`, and the leases that it has now. */
+export async function takeInventory(caller: Caller, prefix: string, revision: number): Promise<Inventory> {
+  const ids = prefix === "" ? (await caller.read(Lease.leases, {})).leases : [];
+  const times = await Promise.all(ids.map(({ id }) => caller.read(Lease.timeToLive, { id })));
+  const leases = Object.fromEntries(times.filter(({ grantedTtl }) => grantedTtl > 0).map(({ id, grantedTtl }) => [hexId(id), grantedTtl]));
+  return { prefix, revision, leases, items: itemsOf(caller, prefix, revision) };
+}
+
+async function* itemsOf(caller: Caller, prefix: string, at: number): AsyncGenerator<Item, void> {
+  const { createHash } = process.getBuiltinModule("node:crypto");
+  for await (const { pairs } of readPages(caller, prefixSpan(bytesOf(prefix)), { at })) {
+    for (const { key, value, lease, ...revisions } of pairs) {
+      yield { key: idOf(key), value: createHash("sha256").update(value).digest("base64"), ...revisions, lease: hexId(lease) };
+    }
+  }
+}
+
+function hexId(id: bigint): string {
+  return BigInt.asUintN(64, id).toString(16);
+}
+
+/** Replaces only a file of this kind, and only when the new one is whole. Resolves to the number of keys. */
+export async function saveInventory({ items, ...head }: Inventory, path: string): Promise<number> {
+  const { rename, rm, stat, writeFile } = process.getBuiltinModule("node:fs/promises");
+  const existing = await stat(path).catch(() => undefined);
+  if (existing !== undefined && !(existing.isFile() && (existing.size === 0 || (await loadInventory(path).catch(() => undefined))))) {
+    throw badInput(`${path} exists, and was not written by compare --save`, "another file name");
+  }
+  let count = 0;
+  async function* pieces(): AsyncGenerator<string> {
+    let piece = `${JSON.stringify({ format: FORMAT, ...head })}\n`;
+    for await (const item of items) {
+      count++;
+      piece += `${JSON.stringify(item)}\n`;
+      if (piece.length >= WRITE_CHARACTERS) {
+        yield piece;
+        piece = "";
+      }
+    }
+    yield `${piece}${END}\n`;
+  }
+  const draft = `${path}.${process.pid}`;
+  try {
+    await writeFile(draft, pieces(), { flag: "wx", mode: 0o600 });
+    await rename(draft, path);
+  } catch (error) {
+    await rm(draft, { force: true });
+    throw error instanceof Error && "syscall" in error ? fileFailure(`${path} cannot be written`, error) : error;
+  }
+  return count;
+}
+
+/** Throws a `CliError` if the file is of another kind. Its items throw one if it is damaged or cut short. */
+export async function loadInventory(path: string): Promise<Inventory> {
+  const file = await process
+    .getBuiltinModule("node:fs/promises")
+    .open(path)
+    .catch((error: unknown) => Promise.reject(fileFailure(`${path} cannot be read`, error)));
+  const lines = decodeLines(file.createReadStream(), path);
+  const next = async () => {
+    try {
+      return JSON.parse((await lines.next()).value ?? "");
+    } catch {
+      return undefined; // the callers say what was expected
+    }
+  };
+  const head = await next();
+  if (head?.format !== FORMAT) {
+    throw badInput(`${path} was not written by compare --save`, "synod compare --save FILE\non the first store");
+  }
+  async function* items(): AsyncGenerator<Item, void> {
+    for (let item = await next(); item !== "end"; item = await next()) {
+      if (typeof item?.key !== "string") {
+        throw badInput(`${path} is damaged or cut short`, "a new copy of the file");
+      }
+      yield item;
+    }
+  }
+  return { prefix: String(head.prefix), revision: Number(head.revision), leases: { ...head.leases }, items: items() };
+}
+
+function fileFailure(what: string, cause: unknown): CliError {
+  return new CliError(`${what}: ${reasonOf(cause)}`, { exitCode: EXIT.io, hint: "another path", cause });
+}

@@ -1,0 +1,14 @@
+/** Starts the page of `--html`, from the recording in the same file. It must never write a sentence as markup: keys may hold anything. */
+import { render } from "preact";
+import { onShortcutKey } from "../../../console/shell/shortcuts.js";
+import "../../../console/shell/tokens.css";
+import "../../../console/shell/base.css";
+import type { Recording } from "../../narrate/recording.js";
+import { filmOf } from "./film.js";
+import { Page } from "./page.js";
+
+const bytes = Uint8Array.from(atob(document.getElementById("recording")?.textContent ?? ""), (char) => char.charCodeAt(0));
+const recording = (await new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).json()) as Recording;
+document.title = `${recording.title} · Synod`;
+addEventListener("keydown", onShortcutKey);
+render(<Page recording={recording} film={filmOf(recording)} />, document.body.appendChild(document.createElement("div")));

@@ -1,0 +1,316 @@
+/** The runbooks of MEMBERSHIP and RECOVERY, step by step. Each ends when the probes say so, and the next may begin at once. */
+import { concatBytes } from "../../src/base/bytes.js";
+import { nextChance, nextInt, splitPrng } from "../../src/base/prng.js";
+import { AlarmRequest_AlarmAction as Action, AlarmType, Cluster, Maintenance, type Member } from "../../src/gen/etcd/rpc_pb.js";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
+import type { Address } from "../../src/paxos/terms/ids.js";
+import { revisionOf } from "../api/client.js";
+import { MICROS_A_MILLI } from "../engine/engine.js";
+import { Violation } from "../observer.js";
+import { type Bench, recoverOnBench, restoreOnBench } from "../recovery/workbench.js";
+import type { Fault } from "../scenario/faults.js";
+import { OPERATOR_MEMBERS } from "../scenario/operator.js";
+import { pick, range, shuffled } from "../scenario/random.js";
+import type { Runbook } from "../scenario/scenario.js";
+import type { Site } from "./site.js";
+import { KEYS } from "./visitors.js";
+
+/** The time between two commands that are typed by hand. */
+const TYPING_MS = 1500;
+/** The longest time that correcting a restore takes. */
+const CORRECTION_MS = 15_000;
+/** The decided slot is on disk within a second (PROTOCOL §5.6). */
+const ON_DISK_MS = 2000;
+const UNPLUGGED_MS = 4000;
+const SNAPSHOT_MS = 10_000;
+const BUMP = 1_000_000_000;
+
+export const RUNBOOK: Readonly<Record<Runbook, (site: Site) => Promise<void>>> = { wipe, replace, move, restore, force, alarm };
+
+/** Starts the founders. Sometimes one loses its directory before the last has started. */
+export async function found(site: Site): Promise<void> {
+  const founders = range(site.scenario.servers);
+  for (const index of founders) {
+    site.flags.set(index, { replicas: founders.map((one) => site.addressOf(one)), join: [] });
+    site.visitors.directories.set(index, { revision: 1 });
+  }
+  const [late, again, ...others] = shuffled(site.prng, founders);
+  if (late !== undefined && again !== undefined && others.length > 0 && site.plan.beginMs === 0 && nextChance(site.prng, 0.5)) {
+    await startInTurn(site, [again, ...others]);
+    site.say(`n${again + 1} is emptied before the cluster has formed`, "founder emptied");
+    await site.stop(again);
+    site.setDirectory(again);
+    await startInTurn(site, [late, again]);
+  }
+  await startAll(site);
+}
+
+/** Adds members one by one: with `join` alone, after `member add`, or as a learner. */
+export async function grow(site: Site): Promise<void> {
+  for (const index of site.spares.slice(0, Math.max(0, OPERATOR_MEMBERS - site.members.length))) {
+    await add(site, index, pick(site.prng, ["join", "member add", "learner"]));
+    site.say(`the cluster has grown to ${site.members.length}`, "grow");
+  }
+}
+
+/** Each member in turn loses its directory, and starts with its old flags. */
+async function wipe(site: Site): Promise<void> {
+  for (const index of shuffled(site.prng, site.members)) {
+    await site.awaitSafety();
+    await site.stop(index);
+    const isFirst = site.listsOnlyItself(index);
+    site.say(`n${index + 1} starts on an empty directory, with its old flags`, isFirst ? "first member wiped" : undefined);
+    if (isFirst && nextChance(site.prng, 0.4)) {
+      unplug(site, index);
+    }
+    site.reset(index);
+    await site.awaitReady(index);
+  }
+}
+
+/** Each member in turn is removed, dead or alive, and added again. */
+async function replace(site: Site): Promise<void> {
+  for (const index of shuffled(site.prng, site.members)) {
+    await site.awaitSafety();
+    site.say(`n${index + 1} is removed`);
+    if (nextChance(site.prng, 0.5)) {
+      await site.stop(index);
+      site.setDirectory(index);
+    }
+    site.removed.add(index);
+    site.flags.delete(index);
+    site.visitors.directories.delete(index);
+    await untilListed(site, index, `n${index + 1} is removed`, (member) =>
+      member === undefined ? null : site.call(Cluster.method.memberRemove, { ID: member.ID }),
+    );
+    await site.stop(index);
+    await add(site, index, "member add");
+  }
+}
+
+/** `member update`, and the directory goes to a spare machine. All lists follow. */
+async function move(site: Site): Promise<void> {
+  const from = pick(site.prng, site.members);
+  const [to] = site.spares;
+  if (to === undefined) {
+    return;
+  }
+  await site.awaitSafety();
+  site.say(`n${from + 1} moves to the address of n${to + 1}`);
+  if (nextChance(site.prng, 0.5)) {
+    await site.stop(from);
+  }
+  const { directories } = site.visitors;
+  const revision = directories.get(from)?.revision;
+  directories.delete(from);
+  await untilListed(site, from, `n${from + 1} has its new address`, (member) =>
+    member === undefined ? null : site.call(Cluster.method.memberUpdate, { ID: member.ID, peerURLs: [urlOf(site, to)] }, from),
+  );
+  await site.stop(from);
+  site.setDirectory(to, site.filesOf(from), revision);
+  const moved = (list: readonly Address[]) => list.map((address) => (address === site.addressOf(from) ? site.addressOf(to) : address));
+  for (const [index, { replicas, join }] of [...site.flags]) {
+    site.flags.set(index === from ? to : index, { replicas: moved(replicas), join: moved(join) });
+  }
+  site.flags.delete(from);
+  site.start(to);
+  await site.awaitReady(to);
+}
+
+/** `snapshot save`, and later `snapshot restore` on every member. Sometimes one gets another bump at first, and two are restored again. */
+async function restore(site: Site): Promise<void> {
+  const { prng, members } = site;
+  const { file, revision } = await saveSnapshot(site);
+  await site.sleep(nextInt(prng, 0, TYPING_MS));
+  const [wrong, again] = nextChance(prng, 0.5) ? shuffled(prng, members) : [];
+  const bump = pick(prng, [0, BUMP]);
+  const restoreOn = async (index: number, by: number): Promise<void> => {
+    const founders = members.map((one) => site.addressOf(one));
+    const task = { file, founders, bump: by, address: site.addressOf(index), segmentBytes: site.scenario.settings.segmentBytes };
+    site.setDirectory(index, await restoreOnBench(benchOf(site), task));
+  };
+  await stopAll(site);
+  site.say(`every member is restored to revision ${revision}, with a bump of ${bump}`);
+  site.visitors.history.beginEra({ kept: revision, revision: revision + bump });
+  for (const index of members) {
+    await restoreOn(index, index === wrong ? bump + 1 : bump);
+  }
+  if (wrong !== undefined && again !== undefined) {
+    // A founder that cannot see the others stop may name a disk that is gone, and a restored one never joins (RECOVERY).
+    await site.until("no fault is due", async () => (site.isCalm(site.now, CORRECTION_MS) ? null : "faults"));
+    await startInTurn(site, members);
+    site.say(`n${wrong + 1} got another bump, so it is restored again, and n${again + 1} too`, "restore corrected");
+    for (const index of [wrong, again]) {
+      await site.stop(index);
+      await restoreOn(index, bump);
+    }
+    await site.sleep(TYPING_MS);
+    await startInTurn(site, [wrong, again]);
+  }
+  await startAll(site);
+}
+
+/** One member becomes a cluster of its own, and the others are added with empty directories. */
+async function force(site: Site): Promise<void> {
+  const { history, directories } = site.visitors;
+  const index = pick(site.prng, site.members);
+  const from = site.now;
+  const shown = await site.finish(site.visitors.get(index, KEYS[0], false));
+  await site.sleep(ON_DISK_MS);
+  const kept = site.isCalm(from, 0) ? (shown ?? 0) : 0;
+  await stopAll(site);
+  site.say(`a new cluster is forced on n${index + 1}`);
+  const { segmentBytes } = site.scenario.settings;
+  const task = { from: new Map([["/old", site.filesOf(index)]]), address: site.addressOf(index), segmentBytes, isAlone: true };
+  const result = await recoverOnBench(benchOf(site), task);
+  if (result.kind === "refused") {
+    throw new Violation("runbook", `no new cluster can be forced on n${index + 1}: ${result.text}`);
+  }
+  history.beginEra({ kept, revision: history.revision + 1 });
+  for (const other of site.members.filter((one) => one !== index)) {
+    site.flags.delete(other);
+    directories.delete(other);
+  }
+  site.setDirectory(index, result.files);
+  await startAll(site);
+  await grow(site);
+}
+
+/** NOSPACE is raised by hand and disarmed. Puts and `/health` must fail in between, and puts must work afterwards. */
+async function alarm(site: Site): Promise<void> {
+  const { visitors, prng, members } = site;
+  const put = () => site.finish(visitors.put(pick(prng, members), KEYS[0]));
+  /** Whether a call without an answer may still take effect. */
+  let isInDoubt = false;
+  const set = async (action: Action): Promise<string | null> => {
+    const result = await site.call(Maintenance.method.alarm, { action, memberID: 1n, alarm: AlarmType.NOSPACE });
+    isInDoubt ||= !result.ok && result.outcome === "unknown";
+    return result.ok ? (result.response.alarms.length > 0 ? null : "no alarm was changed") : result.text;
+  };
+  site.say("the alarm NOSPACE is raised");
+  await site.until("the alarm is raised", () => set(Action.ACTIVATE));
+  if ((await put()).ok) {
+    throw new Violation("alarm", "a put is acknowledged after NOSPACE was raised");
+  }
+  const index = pick(prng, members);
+  const hasRead = (await site.finish(visitors.get(index, KEYS[0], false))) !== null;
+  const { server } = site.cluster.machine(index);
+  if (hasRead && (await site.finish(visitors.probe(index, "/health"))) === null && server === site.cluster.server(index)) {
+    throw new Violation("probe", `/health passes on n${index + 1} after NOSPACE was raised`);
+  }
+  site.say("the alarm is disarmed");
+  await site.until("puts work again", async () => {
+    const isDisarmed = (await set(Action.DEACTIVATE)) === null;
+    const result = await put();
+    if (!result.ok && result.status === GRPC_STATUS.RESOURCE_EXHAUSTED && isDisarmed && !isInDoubt) {
+      throw new Violation("alarm", `a put is refused after NOSPACE was disarmed: ${result.text}`);
+    }
+    return result.ok ? null : result.text;
+  });
+  site.excluded = isInDoubt ? ["NOSPACE"] : [];
+}
+
+async function add(site: Site, index: number, how: "join" | "member add" | "learner"): Promise<void> {
+  const isLearner = how === "learner";
+  site.say(`n${index + 1} is added (${how})`, isLearner ? "learner added" : undefined);
+  if (how !== "join") {
+    await untilListed(site, index, `n${index + 1} is added`, (member) =>
+      member === undefined ? site.call(Cluster.method.memberAdd, { peerURLs: [urlOf(site, index)], isLearner }) : null,
+    );
+  }
+  const { directories, history } = site.visitors;
+  const { revision } = history;
+  site.flags.set(index, { replicas: [site.addressOf(index)], join: site.members.map((one) => site.addressOf(one)) });
+  site.setDirectory(index);
+  directories.set(index, { revision, isLearner });
+  site.start(index);
+  if (isLearner) {
+    await untilListed(site, index, `n${index + 1} is promoted`, (member) =>
+      member?.isLearner === true ? site.call(Cluster.method.memberPromote, { ID: member.ID }, index) : null,
+    );
+    directories.set(index, { revision });
+  }
+  await site.awaitReady(index);
+}
+
+/** Lists the members, and calls `change` with the one at this machine's address, until it has nothing left to do and returns null. */
+function untilListed(
+  site: Site,
+  index: number,
+  goal: string,
+  change: (member: Member | undefined) => Promise<{ readonly ok: true } | { readonly ok: false; readonly text: string }> | null,
+): Promise<void> {
+  return site.until(goal, async () => {
+    const list = await site.call(Cluster.method.memberList, { linearizable: true }, index);
+    if (!list.ok) {
+      return list.text;
+    }
+    const result = await change(list.response.members.find(({ peerURLs }) => peerURLs.includes(urlOf(site, index))));
+    return result === null ? null : result.ok ? "the list has not changed" : result.text;
+  });
+}
+
+async function saveSnapshot(site: Site): Promise<{ readonly file: Uint8Array; readonly revision: number }> {
+  let blobs: Uint8Array[] = [];
+  let revision = 0;
+  const save = (resolve: (obstacle: string | null) => void): void => {
+    blobs = [];
+    const stream = site.api.open(pick(site.prng, site.members), Maintenance.method.snapshot, {
+      deadlineMs: SNAPSHOT_MS,
+      onMessage: (response) => {
+        blobs.push(response.blob);
+        revision = revisionOf(response);
+      },
+      onEnd: (failure) => resolve(failure?.text ?? null),
+    });
+    stream.send({});
+  };
+  await site.until("a snapshot is saved", () => site.finish(new Promise(save)));
+  return { file: concatBytes(blobs), revision };
+}
+
+async function startInTurn(site: Site, machines: readonly number[]): Promise<void> {
+  for (const index of machines) {
+    site.start(index);
+    await site.sleep(TYPING_MS);
+  }
+}
+
+/** Starts the members that do not run yet, and waits for the probes of all. */
+async function startAll(site: Site): Promise<void> {
+  for (const index of site.members) {
+    site.start(index);
+  }
+  for (const index of site.members) {
+    await site.awaitReady(index);
+  }
+  await site.read(pick(site.prng, site.members), KEYS[0]); // so the cluster's id is known before a second store can show another
+}
+
+async function stopAll(site: Site): Promise<void> {
+  for (const index of shuffled(site.prng, site.members)) {
+    await site.stop(index);
+  }
+}
+
+/** The machine comes up before its network does. */
+function unplug(site: Site, index: number): void {
+  const { network, engine, machines, monitor } = site.cluster;
+  const groups = [[index], range(machines.length).filter((other) => other !== index)];
+  const fault: Fault = { kind: "split", at: Math.floor(site.now / MICROS_A_MILLI), forMs: UNPLUGGED_MS, groups };
+  site.disturbances.add(fault);
+  monitor.tell((observer) => observer.fault?.(engine.now, fault, "begins"));
+  const end = network.begin(fault);
+  engine.after(UNPLUGGED_MS * MICROS_A_MILLI, () => {
+    monitor.tell((observer) => observer.fault?.(engine.now, fault, "ends"));
+    end();
+  });
+}
+
+function urlOf(site: Site, index: number): string {
+  return `http://${site.addressOf(index)}`;
+}
+
+function benchOf({ cluster: { engine, tally }, prng }: Site): Bench {
+  return { engine, tally, prng: splitPrng(prng) };
+}

@@ -1,0 +1,32 @@
+/** Adds holders of long leases to a scenario, and many changes of coordinator (PROTOCOL §5.3, rules L7 to L9). */
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
+import type { LeaseTiming } from "../../src/kv/leases/beats.js";
+import type { Fault } from "./faults.js";
+import { range } from "./random.js";
+import { OLD_BUILDS, type Scenario } from "./scenario.js";
+import { addUpgrade } from "./upgrade.js";
+
+/** A beat is much longer than the margin of rule L5, so that one beat too many ends a lease early. */
+const SCALED_TIMING: LeaseTiming = { longSeconds: 6, beatSeconds: 3 };
+const HOLDERS = 3;
+/** Handovers come in one stretch, so that long runs keep their calm times. */
+const STRETCH_MS = 240_000;
+const HANDOVER_EVERY_MS = 4000;
+/** The chance that the cluster begins at a level without beats. */
+const UPGRADE_CHANCE = 0.25;
+
+export function addLongLeases(prng: Prng, base: Scenario): Scenario {
+  const scenario = nextChance(prng, UPGRADE_CHANCE) ? addUpgrade(prng, base, OLD_BUILDS[1]) : base;
+  const { durationMs, servers, workload } = scenario;
+  const stretchMs = Math.min(durationMs, STRETCH_MS);
+  const from = nextInt(prng, 0, durationMs - stretchMs + 1);
+  const handovers = range(Math.floor(stretchMs / HANDOVER_EVERY_MS)).map(
+    (): Fault => ({ kind: "handover", at: from + nextInt(prng, 0, stretchMs), forMs: 0, successor: nextInt(prng, 0, servers) }),
+  );
+  return {
+    ...scenario,
+    leaseTiming: SCALED_TIMING,
+    workload: { ...workload, holders: HOLDERS },
+    faults: [...scenario.faults, ...handovers].sort((a, b) => a.at - b.at),
+  };
+}

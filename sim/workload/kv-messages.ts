@@ -1,0 +1,129 @@
+/** Turns the operations of the store's data model into calls of etcd's KV service, and the responses back, by the generated code. */
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { assert, present } from "../../src/base/assert.js";
+import { EMPTY_BYTES } from "../../src/base/bytes.js";
+import type { KeyValue } from "../../src/gen/etcd/data_pb.js";
+import * as wire from "../../src/gen/etcd/rpc_pb.js";
+import {
+  type Compare,
+  leaseId,
+  type Operation,
+  type OperationResult,
+  type Pair,
+  type RangeRequest,
+  revision,
+  type TxnRequest,
+} from "../../src/kv/model.js";
+import { type ApiClient, type Options, type Result, revisionOf } from "../api/client.js";
+
+/** `isStale`: its ranges are serializable. */
+export type Request = { readonly operation: Operation; readonly isStale?: boolean };
+
+/** Positions are etcd's numbers. */
+const SORT_ORDERS = ["none", "ascend", "descend"];
+const SORT_TARGETS = ["key", "version", "create", "mod", "value"];
+const COMPARE_RESULTS = ["equal", "greater", "less", "not-equal"];
+const COMPARE_TARGETS = ["version", "create", "mod", "value", "lease"];
+const OPERANDS = { version: "version", create: "createRevision", mod: "modRevision", lease: "lease" } as const;
+
+export async function callKv(api: ApiClient, server: number, request: Request, options: Options): Promise<Result<OperationResult>> {
+  const { operation, isStale = false } = request;
+  const { range, put, deleteRange, txn } = wire.KV.method;
+  switch (operation.kind) {
+    case "range":
+      return mapped(await api.call(server, range, rangeRequest(operation, isStale), options), rangeResult);
+    case "put":
+      return mapped(await api.call(server, put, operation, options), putResult);
+    case "deleteRange":
+      return mapped(await api.call(server, deleteRange, operation, options), deleteResult);
+    case "txn":
+      return mapped(await api.call(server, txn, txnRequest(operation, isStale), options), txnResult);
+  }
+}
+
+export function pairOf({ key, value, createRevision, modRevision, version, lease }: KeyValue): Pair {
+  return {
+    key,
+    value,
+    createRevision: revision(Number(createRevision)),
+    modRevision: revision(Number(modRevision)),
+    version: Number(version),
+    lease: leaseId(lease),
+  };
+}
+
+function mapped<Response>(result: Result<Response>, convert: (response: Response) => OperationResult): Result<OperationResult> {
+  return result.ok ? { ok: true, response: convert(result.response) } : result;
+}
+
+function rangeRequest(range: RangeRequest, serializable: boolean): MessageInitShape<typeof wire.RangeRequestSchema> {
+  return {
+    key: range.key,
+    rangeEnd: range.rangeEnd ?? EMPTY_BYTES,
+    serializable,
+    revision: BigInt(range.revision ?? 0),
+    limit: BigInt(range.limit ?? 0),
+    countOnly: range.countOnly ?? false,
+    keysOnly: range.keysOnly ?? false,
+    sortOrder: SORT_ORDERS.indexOf(range.sortOrder ?? "none"),
+    sortTarget: SORT_TARGETS.indexOf(range.sortTarget ?? "key"),
+    minModRevision: BigInt(range.minModRevision ?? 0),
+    maxModRevision: BigInt(range.maxModRevision ?? 0),
+    minCreateRevision: BigInt(range.minCreateRevision ?? 0),
+    maxCreateRevision: BigInt(range.maxCreateRevision ?? 0),
+  };
+}
+
+function txnRequest({ compares, success, failure }: TxnRequest, isStale: boolean): MessageInitShape<typeof wire.TxnRequestSchema> {
+  const requestOp = (operation: Operation): MessageInitShape<typeof wire.RequestOpSchema> => {
+    assert(operation.kind !== "txn", "simulated clients nest no transactions");
+    if (operation.kind === "range") {
+      return { request: { case: "requestRange", value: rangeRequest(operation, isStale) } };
+    }
+    return {
+      request: operation.kind === "put" ? { case: "requestPut", value: operation } : { case: "requestDeleteRange", value: operation },
+    };
+  };
+  return { compare: compares.map(compareOf), success: success.map(requestOp), failure: failure.map(requestOp) };
+}
+
+function compareOf(compare: Compare): MessageInitShape<typeof wire.CompareSchema> {
+  return {
+    key: compare.key,
+    rangeEnd: compare.rangeEnd ?? EMPTY_BYTES,
+    result: COMPARE_RESULTS.indexOf(compare.result),
+    target: COMPARE_TARGETS.indexOf(compare.target),
+    targetUnion:
+      compare.target === "value" ? { case: "value", value: compare.operand } : { case: OPERANDS[compare.target], value: compare.operand },
+  };
+}
+
+function rangeResult(response: wire.RangeResponse): OperationResult {
+  const { kvs, more, count } = response;
+  return { kind: "range", revision: revision(revisionOf(response)), pairs: kvs.map(pairOf), more, count: Number(count) };
+}
+
+function putResult(response: wire.PutResponse): OperationResult {
+  return { kind: "put", revision: revision(revisionOf(response)), ...(response.prevKv && { previous: pairOf(response.prevKv) }) };
+}
+
+function deleteResult(response: wire.DeleteRangeResponse): OperationResult {
+  const { deleted, prevKvs } = response;
+  return { kind: "deleteRange", revision: revision(revisionOf(response)), deleted: Number(deleted), previous: prevKvs.map(pairOf) };
+}
+
+function txnResult(response: wire.TxnResponse): OperationResult {
+  const results = response.responses.map(({ response: part }) => {
+    switch (part.case) {
+      case "responseRange":
+        return rangeResult(part.value);
+      case "responsePut":
+        return putResult(part.value);
+      default:
+        return deleteResult(
+          present(part.case === "responseDeleteRange" ? part.value : undefined, "a response is of a kind that was asked"),
+        );
+    }
+  });
+  return { kind: "txn", revision: revision(revisionOf(response)), succeeded: response.succeeded, results };
+}

@@ -1,0 +1,61 @@
+/** The steps that the calls of the Auth service are made of. Each rejects with a Refusal. */
+
+import { assert } from "../../../base/assert.js";
+import { originOf } from "../../../grpc/terms/caller.js";
+import { type AuthChange, NOBODY, type Caller as UserId } from "../../../kv/auth/model.js";
+import type { Reply } from "../../../kv/operations/reply.js";
+import type { Random } from "../../../ports/random.js";
+import type { ServerConfig } from "../../../server/config.js";
+import type { ReadWaiter } from "../../../server/requests/reads.js";
+import { StoreError } from "../../../server/requests/store-error.js";
+import type { Server } from "../../../server/server.js";
+import type { Sender } from "../../rpc/auth/passwords.js";
+import type { Users } from "../../rpc/auth/users.js";
+import { deadlines, REQUEST_MS_MAX } from "../../rpc/calls.js";
+import { ofKvError, ofStoreError, Refusal } from "../../rpc/etcd-errors.js";
+import { patienceOf } from "../../rpc/patience.js";
+import type { Call } from "../../rpc/rpc.js";
+
+export type AuthOptions = { readonly server: Server; readonly config: ServerConfig; readonly users: Users; readonly random: Random };
+
+export class AuthCall {
+  readonly options: AuthOptions;
+  readonly sender: Sender;
+  private readonly patience: Omit<ReadWaiter, "answer" | "fail">;
+  private readonly isLogin: boolean;
+
+  constructor(options: AuthOptions, { responder, stream }: Call, { isLogin = false } = {}) {
+    const isGone = (): boolean => !responder.isOpen(stream);
+    this.options = options;
+    this.isLogin = isLogin;
+    const connection = responder.caller.address;
+    this.sender = { origin: originOf({ remoteAddress: connection.replace(/:\d+$/, "") }), connection, isGone };
+    const patience = patienceOf(options, responder.metadata(stream), responder.deadlineMs(stream));
+    this.patience = { deadline: deadlines(options.server, REQUEST_MS_MAX)(responder, stream), needsCoordinator: true, patience, isGone };
+  }
+
+  /** Waits until this server has applied everything that was decided before. */
+  catchUp(): Promise<void> {
+    return new Promise((answer, reject) =>
+      this.options.server.read({ ...this.patience, answer, fail: (error) => reject(this.refusalOf(error)) }),
+    );
+  }
+
+  async submit(change: AuthChange, caller: UserId = NOBODY): Promise<Extract<Reply, { readonly kind: "auth" }>> {
+    const reply = await new Promise<Reply>((done, reject) => {
+      const fail = (error: StoreError): void => reject(this.refusalOf(error));
+      this.options.server.submit({ kind: "auth", change }, { ...this.patience, done, fail }, undefined, caller);
+    });
+    if (reply.kind === "error") {
+      throw new Refusal(ofKvError(reply.error));
+    }
+    assert(reply.kind === "auth", "a change of users has its own reply");
+    return reply;
+  }
+
+  /** A client logs in for another request, and would take the read or write of its login for that one. */
+  private refusalOf(error: StoreError): Refusal {
+    const text = this.isLogin ? error.message.replace(/^The (read|write)\b/, "The login") : error.message;
+    return new Refusal(ofStoreError(new StoreError(error.code, error.outcome, text)));
+  }
+}

@@ -1,0 +1,154 @@
+/** The access rules. Each call names one where it is declared (`rpc.ts`). The connection establishes what a caller has proved. */
+
+import type { Caller } from "../../grpc/terms/caller.js";
+import type { GrpcServices } from "../../grpc/terms/service.js";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
+import { checkRoot, checkUser } from "../../kv/auth/rights.js";
+import type { ServerConfig } from "../../server/config.js";
+
+/**
+ * | rule        | while users are off                          | while they are on                   |
+ * |-------------|----------------------------------------------|-------------------------------------|
+ * | `everybody` | everybody                                    | everybody                           |
+ * | `reader`    | everybody                                    | a user; the handler checks the keys |
+ * | `writer`    | a client: all but web pages without a token  | a user; the handler checks the keys |
+ * | `inspector` | everybody                                    | root                                |
+ * | `root`      | a client                                     | root                                |
+ * | `admin`     | a client on loopback, or see `admin_from`    | root                                |
+ * | `operator`  | knows the secret, or has the console's token | root                                |
+ * | `owner`     | knows the secret, or has the console's token | the same                            |
+ * | `server`    | knows the secret, or has a peer certificate  | the same                            |
+ */
+export type Rule = "everybody" | "reader" | "writer" | "inspector" | "root" | "admin" | "operator" | "owner" | "server";
+
+/**
+ * The minimum that a port requires of every caller, before any rule.
+ * `anybody`: nothing; `encrypted`: any form of TLS; `proved`: a trusted certificate, or the secret.
+ */
+export type Admission = "anybody" | "encrypted" | "proved";
+
+export type AdminFrom = ServerConfig["adminFrom"];
+type Barred = { readonly status: GrpcStatus; readonly message: string };
+
+/** Whether the rule asks for a user while users are on. The others stay as they are. */
+export function needsUser(rule: Rule): boolean {
+  return rule !== "everybody" && rule !== "owner" && rule !== "server";
+}
+
+export function needsRoot(rule: Rule): boolean {
+  return needsUser(rule) && rule !== "reader" && rule !== "writer";
+}
+
+/** What the rule asks of a user. */
+export function rightOf(rule: Rule): typeof checkUser {
+  return needsRoot(rule) ? checkRoot : checkUser;
+}
+
+const NEEDS_SECRET =
+  "This call needs the secret of the cluster: run it as the user of a server, or copy that user's secret file (`synod config show` names it) and give it with --secret-file. Nothing was changed.";
+
+const NEEDS_CERTIFICATE =
+  "From other hosts this call needs a verified client certificate, or the role root. Run it on the server's machine, with an endpoint at 127.0.0.1, or set admin_from (SYNOD_ADMIN_FROM) to anywhere. Nothing was changed.";
+
+const REASONS: Readonly<Partial<Record<Rule, string>>> = {
+  admin:
+    "This call is answered on loopback only: run it on the server's machine, with an endpoint at 127.0.0.1. To allow it from other hosts, enable users and call as root, or set admin_from (SYNOD_ADMIN_FROM) to certificate or anywhere. With the secret, `synod member`, `synod backup` and `synod handover` work from any host. Nothing was changed.",
+  operator: NEEDS_SECRET,
+  owner: NEEDS_SECRET,
+  server: "This call is for servers of the cluster, which prove that they belong to it. To change the coordinator, use `synod handover`.",
+};
+
+/** For every call that a web page may not make. */
+const PAGE_REASON =
+  "This page may only read: it has no token, or its token has expired. Open the address that `synod console` prints. Nothing was changed.";
+
+function isAllowed(rule: Rule, { proof, token, isPage, isLoopback }: Caller, adminFrom: AdminFrom): boolean {
+  const isClient = isPage !== true || token !== undefined;
+  switch (rule) {
+    case "everybody":
+    case "reader":
+    case "inspector":
+      return true;
+    case "writer":
+    case "root":
+      return isClient;
+    case "admin":
+      return isClient && (isLoopback || adminFrom === "anywhere" || (adminFrom === "certificate" && proof?.kind === "certificate"));
+    case "operator":
+    case "owner":
+      return proof?.kind === "secret" || token !== undefined;
+    case "server":
+      return proof !== null;
+  }
+}
+
+/** Why `rule` refuses `caller` while users are off, with the remedy. */
+export function refusalWithoutUsers(rule: Rule, caller: Caller, adminFrom: AdminFrom): Barred | undefined {
+  if (isAllowed(rule, caller, adminFrom)) {
+    return undefined;
+  }
+  const flaw = caller.flaw === undefined ? "" : `Your certificate ${caller.flaw}. `;
+  const reason = rule === "admin" && adminFrom === "certificate" ? NEEDS_CERTIFICATE : REASONS[rule];
+  const message = caller.isPage === true && caller.token === undefined ? PAGE_REASON : `${flaw}${reason}`;
+  const lacksProof = caller.proof === null && rule !== "admin";
+  return { status: lacksProof ? GRPC_STATUS.UNAUTHENTICATED : GRPC_STATUS.PERMISSION_DENIED, message };
+}
+
+export type BarOptions = {
+  readonly adminFrom?: AdminFrom;
+  readonly areUsersOn?: () => boolean;
+  readonly onRefusal?: (path: string, caller: Caller, message: string) => void;
+};
+
+/**
+ * Refuses what can be refused by the headers alone, before a request is read. A connection remembers that a call may pass, so the gate
+ * (`gate.ts`) has the last word.
+ */
+export function barAt(
+  admission: Admission,
+  rpcs: ReadonlyArray<{ readonly path: string; readonly access: Rule }>,
+  { adminFrom = "loopback", areUsersOn = () => false, onRefusal }: BarOptions = {},
+): NonNullable<GrpcServices["bar"]> {
+  const rules = new Map(rpcs.map(({ path, access }) => [path, access]));
+  const refusalOf = (path: string, caller: Caller): Barred | undefined => {
+    const lack = lackOf(admission, caller);
+    if (lack !== undefined) {
+      return { status: GRPC_STATUS.UNAUTHENTICATED, message: `${lack} Nothing was changed.` };
+    }
+    if (caller.isGuest === true && !FOR_GUESTS.test(path)) {
+      return { status: GRPC_STATUS.UNAVAILABLE, message: NO_PLACE };
+    }
+    const rule = rules.get(path);
+    if (rule === undefined) {
+      return { status: GRPC_STATUS.PERMISSION_DENIED, message: `No rule allows ${path}.` };
+    }
+    return areUsersOn() && needsUser(rule) ? undefined : refusalWithoutUsers(rule, caller, adminFrom);
+  };
+  return (path, caller) => {
+    const refusal = refusalOf(path, caller);
+    if (refusal !== undefined && refusal.status !== GRPC_STATUS.UNAVAILABLE) {
+      onRefusal?.(path, caller, refusal.message);
+    }
+    return refusal;
+  };
+}
+
+/** The calls of probes and operators, who may have to log in. */
+const FOR_GUESTS =
+  /^\/(synod\.Admin|etcdserverpb\.(Maintenance|Cluster)|grpc\.health\.v1\.Health)\/|^\/etcdserverpb\.Auth\/Auth(enticate|Status)$/;
+const NO_PLACE = "This server has max_connections busy connections: use another server, or raise that limit. Nothing was changed.";
+
+/** The reason why `caller` may not make any call at all, with the remedy. */
+function lackOf(admission: Admission, { isEncrypted, isExempt, proof, flaw }: Caller): string | undefined {
+  if (admission === "anybody" || proof !== null || isExempt === true) {
+    return undefined;
+  }
+  if (!isEncrypted) {
+    return "This server takes clients by TLS only: give the authority of its certificate (--cacert), or the secret (--secret-file).";
+  }
+  if (admission === "encrypted") {
+    return undefined;
+  }
+  const shown = flaw === undefined ? "You showed no certificate" : `Your certificate ${flaw}`;
+  return `${shown}: this server wants one that its client_ca signed (--cert and --key).`;
+}

@@ -1,0 +1,27 @@
+/**
+ * The end of a stream or a waiting call whose proof was good when it began. A lost right is final, but a client whose proof has lapsed may
+ * have a password. It logs in and resumes only after UNAVAILABLE; the text stays that of the refusal, by which clients drop their token.
+ */
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
+import { NOBODY } from "../../../kv/auth/model.js";
+import { checkUser } from "../../../kv/auth/rights.js";
+import type { Failure } from "../calls.js";
+import { refusal } from "../etcd-errors.js";
+import type { Who } from "../who.js";
+
+const EXPIRED = refusal("invalid-auth-token").failure;
+
+/** Whether the caller needs no proof, or has one that holds. */
+export function isProved(who: Who): boolean {
+  return who.lack(checkUser) === undefined;
+}
+
+/** How the call ends, if it has to. It is in the audit log by then. An expired JWT may `continue` what it has started. */
+export function checkLapse(who: Who, wants: "continue" | "start"): Failure | undefined {
+  const lapse = who.lack(checkUser) ?? (wants === "start" && who.id !== NOBODY && who.hasExpired ? EXPIRED : undefined);
+  if (lapse === undefined) {
+    return undefined;
+  }
+  who.record(lapse.text);
+  return { ...lapse, status: GRPC_STATUS.UNAVAILABLE };
+}

@@ -1,0 +1,244 @@
+/**
+ * Stands before every handler: waits until the server knows what the call needs, finds out who calls, and checks the call's rule. It does
+ * so for each call, because a connection outlives tokens and rights. A server that is behind must not refuse what was just granted, nor
+ * let a former root act: both wait for a read round.
+ */
+
+import type { Caller } from "../../grpc/terms/caller.js";
+import type { Metadata } from "../../grpc/terms/metadata.js";
+import type { Handlers, ServerStream, StreamHandler, UnaryHandler } from "../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { NOBODY } from "../../kv/auth/model.js";
+import type { ServerConfig } from "../../server/config.js";
+import { StoreError } from "../../server/requests/store-error.js";
+import { type AdminFrom, needsRoot, needsUser, refusalWithoutUsers } from "./access.js";
+import { aboutRequest } from "./audit/requests.js";
+import { ANONYMOUS, type Identity, SECRET_HOLDER } from "./auth/identity.js";
+import { deadlines, type Failure } from "./calls.js";
+import { NO_LEADER, ofStoreError } from "./etcd-errors.js";
+import { fail } from "./handlers.js";
+import { isPatient } from "./patience.js";
+import { lacksLeader } from "./require-leader.js";
+import type { Rpc } from "./rpc.js";
+import { OUTCOME_TRAILERS } from "./synod-errors.js";
+import { Poller } from "./timers.js";
+import { kindOfMethod } from "./traffic/requests.js";
+import type { Traffic } from "./traffic/traffic.js";
+import { type AuthContext, type MethodContext, Who } from "./who.js";
+
+/** Requests that wait for their verdict are copies, and anybody can send them. One more may always wait, whatever its size. */
+const WAITING_BYTES_MAX = 16 * 1024 * 1024;
+/** Callers without any proof may use only this much of it, so that they cannot crowd out users. */
+const STRANGERS_BYTES_MAX = WAITING_BYTES_MAX / 16;
+/** The memory of a waiting call besides its request. */
+const CALL_BYTES = 1024;
+const TOO_MANY = ofStoreError(new StoreError("overloaded", "not-applied", "Too many calls wait for the check of their rights."));
+/** How often streams that have ended let go of their tokens. */
+const SWEEP_MS = 1000;
+
+type Verdict = Identity | Failure;
+type GatedMethod = MethodContext & Pick<Rpc, "checksEachRequest" | "needs" | "method" | "about">;
+type GateConfig = Pick<ServerConfig, "adminFrom" | "requestTimeoutMs">;
+
+/** A call that cannot begin at once. `then` gets its verdict, exactly once. */
+type Held = {
+  readonly door: GatedMethod;
+  readonly caller: Caller;
+  readonly metadata: Metadata;
+  /** Of a unary call. */
+  readonly message?: Uint8Array;
+  readonly deadline: number;
+  readonly isGone: () => boolean;
+  readonly then: (verdict: Who | Failure) => void;
+};
+
+export class Gate {
+  private readonly guard: AuthContext;
+  private readonly adminFrom: AdminFrom;
+  private readonly deadlineOf: ReturnType<typeof deadlines>;
+  private waitingBytes = 0;
+  private readonly holders: Poller;
+  private readonly traffic: Traffic | undefined;
+
+  /** `traffic` counts the calls, if it is given. */
+  constructor(guard: AuthContext, { adminFrom, requestTimeoutMs }: GateConfig, traffic?: Traffic) {
+    this.traffic = traffic;
+    this.guard = guard;
+    this.adminFrom = adminFrom;
+    this.holders = new Poller(guard.server.clock, SWEEP_MS);
+    this.deadlineOf = deadlines(guard.server, requestTimeoutMs);
+  }
+
+  /** The handlers of `rpcs`, behind the gate. */
+  handlersOf(rpcs: readonly Rpc[]): Handlers {
+    return {
+      unary: new Map(rpcs.flatMap((rpc) => (rpc.kind === "unary" ? [[rpc.path, this.unary(rpc)]] : []))),
+      streaming: new Map(rpcs.flatMap((rpc) => (rpc.kind === "streaming" ? [[rpc.path, this.streaming(rpc)]] : []))),
+    };
+  }
+
+  private unary(rpc: Rpc & { readonly kind: "unary" }): UnaryHandler {
+    const door = { ...rpc, guard: this.guard };
+    const { handler } = rpc;
+    const count = this.traffic?.counterOf(kindOfMethod(rpc.method));
+    return (message, responder, stream) => {
+      const { caller } = responder;
+      const metadata = responder.metadata(stream);
+      const found = this.identify(door, caller, metadata);
+      count?.(message, responder, stream, userOf(found));
+      if (found instanceof Who && this.isClear(door, found)) {
+        handler(message, responder, stream, found);
+      } else if (found instanceof Who && this.waitingBytes + message.length > STRANGERS_BYTES_MAX && found.id === NOBODY) {
+        fail({ responder, stream }, this.refusalOf({ door, message }, found) ?? TOO_MANY);
+      } else if (this.waitingBytes > WAITING_BYTES_MAX) {
+        fail({ responder, stream }, TOO_MANY);
+      } else {
+        const kept = new Uint8Array(message);
+        const isGone = (): boolean => !responder.isOpen(stream);
+        const then = (verdict: Who | Failure): void => {
+          this.waitingBytes -= kept.length + CALL_BYTES;
+          if (!(verdict instanceof Who)) {
+            fail({ responder, stream }, verdict);
+          } else if (!isGone()) {
+            handler(kept, responder, stream, verdict);
+          }
+        };
+        this.waitingBytes += kept.length + CALL_BYTES;
+        this.decide({ door, caller, metadata, message: kept, deadline: this.deadlineOf(responder, stream), isGone, then }, found);
+      }
+    };
+  }
+
+  private streaming(rpc: Rpc & { readonly kind: "streaming" }): StreamHandler {
+    const door = { ...rpc, guard: this.guard };
+    const serve = (stream: ServerStream, who: Who): void => {
+      this.hold(stream, who.identity);
+      rpc.handler(stream, who);
+    };
+    return (stream) => {
+      const { caller, metadata } = stream;
+      const found = this.identify(door, caller, metadata);
+      const account = this.traffic?.countStream(kindOfMethod(rpc.method), stream, userOf(found));
+      if (found instanceof Who && this.isClear(door, found)) {
+        serve(stream, found);
+        return;
+      }
+      const then = (verdict: Who | Failure): void => {
+        if (!(verdict instanceof Who)) {
+          account?.refuse();
+          stream.end(verdict.status, verdict.text, verdict.trailers);
+        } else if (!stream.closed) {
+          this.traffic?.rename(stream, userOf(verdict));
+          serve(stream, verdict);
+          stream.resume();
+        }
+      };
+      stream.pause();
+      this.decide({ door, caller, metadata, deadline: this.deadlineOf(stream, 0), isGone: () => stream.closed, then }, found);
+    };
+  }
+
+  /**
+   * Undefined while the server lacks what the call needs: it would judge by users that it no longer has, or not yet.
+   * Calls that are open to everybody ignore tokens, so that a client with an ended one can log in again.
+   */
+  private identify(door: GatedMethod, caller: Caller, metadata: Metadata): Who | Promise<Who> | undefined {
+    if (!this.guard.server.knowledge.has(door.needs)) {
+      const isOwner = door.needs === "own-log" && caller.proof?.kind === "secret";
+      return isOwner ? new Who(door, caller, metadata, SECRET_HOLDER) : undefined;
+    }
+    const found = door.access === "everybody" ? ANONYMOUS : this.guard.logins.identify(metadata, caller);
+    return found instanceof Promise ? later(found, door, caller, metadata) : new Who(door, caller, metadata, found);
+  }
+
+  /** Whether the call may go on at once, as nearly all do. */
+  private isClear(door: GatedMethod, who: Who): boolean {
+    const { access } = door;
+    if (!this.guard.server.store.auth.isEnabled || !needsUser(access)) {
+      return refusalWithoutUsers(access, who.caller, this.adminFrom) === undefined;
+    }
+    const lack = who.lack();
+    if (lack === undefined) {
+      return !needsRoot(access) || who.identity.proof === "secret" || this.goesOnCutOff(door);
+    }
+    // A token that could not be checked must end the stream: its client would take the refusal of a request as final.
+    return door.checksEachRequest === true && lack.status !== GRPC_STATUS.UNAVAILABLE && lack.status !== GRPC_STATUS.RESOURCE_EXHAUSTED;
+  }
+
+  /** Whether the call only reads, and no quorum can be asked who is root: operators take snapshots to rescue such a cluster. */
+  private goesOnCutOff({ needs }: GatedMethod): boolean {
+    return needs === "data" && this.guard.server.knowledge.isCutOff;
+  }
+
+  private decide(call: Held, found: Who | Promise<Who> | undefined): void {
+    const { door, caller, metadata, deadline, isGone, then } = call;
+    const { server } = this.guard;
+    const waiter = { deadline, isGone, needsCoordinator: !isPatient(metadata), fail: (error: StoreError) => then(worded(door, error)) };
+    if (found === undefined) {
+      const answer = (): void => this.decide(call, this.identify(door, caller, metadata));
+      lacksLeader(server, metadata) ? then(NO_LEADER) : server.knowledge.await(door.needs, { ...waiter, answer });
+    } else if (found instanceof Promise) {
+      void found.then((who) => this.decide(call, who));
+    } else if (this.isClear(door, found)) {
+      then(found);
+    } else if (!server.store.auth.isEnabled) {
+      then(this.refusalOf(call, found) ?? found);
+    } else if (found.lack() !== undefined || !needsUser(door.access)) {
+      // The right may just have been granted. Without a quorum's word the refusal stands.
+      found.confirmRights((isConfirmed) => {
+        const refusal = this.refusalOf(call, found);
+        refusal !== undefined || isConfirmed ? then(refusal ?? found) : this.decide(call, found);
+      });
+    } else {
+      // Root here, which it may no longer be.
+      server.read({
+        ...waiter,
+        needsCoordinator: waiter.needsCoordinator || door.needs === "data",
+        answer: () => then(this.refusalOf(call, found) ?? found),
+        fail: (error) => (this.isClear(door, found) ? then(found) : waiter.fail(error)),
+      });
+    }
+  }
+
+  private refusalOf({ door, message }: Pick<Held, "door" | "message">, who: Who): Failure | undefined {
+    const { access } = door;
+    const about = () => (message === undefined ? {} : aboutRequest(door, message, who));
+    if (this.guard.server.store.auth.isEnabled && needsUser(access)) {
+      const failure = who.check(undefined, about);
+      return failure && { ...failure, trailers: failure.trailers.length > 0 ? failure.trailers : OUTCOME_TRAILERS["not-applied"] };
+    }
+    const refusal = refusalWithoutUsers(access, who.caller, this.adminFrom);
+    if (refusal !== undefined) {
+      who.record(refusal.message, about);
+    }
+    return refusal && { status: refusal.status, text: refusal.message, trailers: OUTCOME_TRAILERS["not-applied"] };
+  }
+
+  /** An open stream counts as a use of its token. The handler owns the stream's callbacks, so its end is polled for. */
+  private hold(stream: ServerStream, identity: Identity): void {
+    if (identity.proof === "token") {
+      const release = this.guard.logins.hold(identity);
+      this.holders.add(() => {
+        if (stream.closed) {
+          release();
+        }
+        return stream.closed;
+      });
+    }
+  }
+}
+
+/** Empty also while the caller's proof cannot be checked yet. */
+function userOf(found: Who | Promise<Who> | undefined): string {
+  return found instanceof Who ? found.identity.name : "";
+}
+
+/** etcd's clients compare texts, and Synod's own show them. */
+function worded({ path }: GatedMethod, error: StoreError): Failure {
+  const failure = ofStoreError(error);
+  return /^\/(synod|keyvaluestore)\./.test(path) ? { ...failure, text: error.message } : failure;
+}
+
+async function later(found: Promise<Verdict>, door: GatedMethod, caller: Caller, metadata: Metadata): Promise<Who> {
+  return new Who(door, caller, metadata, await found);
+}

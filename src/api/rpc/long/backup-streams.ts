@@ -1,0 +1,178 @@
+/**
+ * Streams the whole state, in slices between the requests, as fast as its client takes it. Each API gives it the form of its messages.
+ * A server runs one backup at a time, since each delays the reclaiming of memory. A backup whose client stops reading is ended.
+ */
+
+import { LONG_SLICE_UNITS } from "../../../base/slices.js";
+import type { Metadata } from "../../../grpc/terms/metadata.js";
+import type { ServerStream } from "../../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
+import type { KvStore } from "../../../kv/kv-store.js";
+import type { Micros } from "../../../paxos/terms/ids.js";
+import type { TimerHandle } from "../../../ports/clock.js";
+import type { ReadWaiter } from "../../../server/requests/reads.js";
+import type { StoreError } from "../../../server/requests/store-error.js";
+import type { Server } from "../../../server/server.js";
+import type { Backup } from "../../../server/snapshots/backup.js";
+import type { ApiError } from "../synod-errors.js";
+import type { Who } from "../who.js";
+
+const PAUSE_MS = 1;
+/** A backup is ended if its client reads nothing for this long, ms. */
+const STALL_MS = 30_000;
+
+/** The public part of a Backup. */
+export type BackupSource = Pick<Backup, keyof Backup>;
+/** The part of a server that backups use. */
+export type BackupServer = Pick<Server, "read" | "readStale" | "clock"> & {
+  readonly store: Pick<KvStore, "busy">;
+  openBackup(withBeats: boolean): BackupSource;
+};
+/** Each step is one slice of work, and yields a message if one is ready. */
+export type Messages = Generator<Uint8Array | undefined, void>;
+
+export type OpenBackup = { readonly view: Pick<Backup, "revision" | "close">; readonly messages: Messages };
+
+/** One client's request, and how its API answers. */
+export type BackupOrder = {
+  readonly who: Pick<Who, "check" | "record">;
+  /** For the read that precedes the backup. */
+  readonly deadline: Micros;
+  /** Whether the backup may lack acknowledged writes. It then needs no quorum. */
+  readonly mayBeStale: boolean;
+  /** Takes a view of the state, which is between two batches. */
+  readonly open: () => OpenBackup;
+  readonly ofFailure: (error: StoreError) => ApiError & { readonly trailers?: Metadata };
+};
+
+/** The chunks of a backup, each in a message. */
+export function* chunksOf<T>(backup: BackupSource, messageOf: (chunk: Uint8Array) => T): Generator<T | undefined, void> {
+  while (!backup.done) {
+    const chunk = backup.next(LONG_SLICE_UNITS);
+    yield chunk && messageOf(chunk);
+  }
+}
+
+/** The backups of one server. */
+export class BackupStreams {
+  readonly server: BackupServer;
+  readonly stallMs: number;
+  private newest: BackupCall | undefined;
+
+  /** `stallMs` is shorter in tests only. */
+  constructor(server: BackupServer, stallMs: number = STALL_MS) {
+    this.server = server;
+    this.stallMs = stallMs;
+  }
+
+  /** The state in Synod's format. */
+  open(messagesOf: (backup: BackupSource) => Messages, withBeats = true): OpenBackup {
+    const view = this.server.openBackup(withBeats);
+    return { view, messages: messagesOf(view) };
+  }
+
+  /** Sends a backup on `stream` and ends it. */
+  begin(stream: ServerStream, order: BackupOrder): void {
+    if (this.newest?.isGone() === false) {
+      stream.end(GRPC_STATUS.RESOURCE_EXHAUSTED, "Another backup of this server is under way: wait for it, or ask another server.");
+      return;
+    }
+    this.newest = new BackupCall(this, stream, order);
+    this.newest.read();
+  }
+}
+
+class BackupCall implements ReadWaiter {
+  readonly deadline: Micros;
+  private readonly streams: BackupStreams;
+  private readonly stream: ServerStream;
+  private readonly order: BackupOrder;
+  private open: OpenBackup | undefined;
+  /** A message that the stream would not take yet. */
+  private held: Uint8Array | undefined;
+  private timer: TimerHandle | undefined;
+  private ended = false;
+
+  constructor(streams: BackupStreams, stream: ServerStream, order: BackupOrder) {
+    this.streams = streams;
+    this.stream = stream;
+    this.order = order;
+    this.deadline = order.deadline;
+    stream.onCancel(() => this.finish());
+    stream.onDrain(() => this.step());
+  }
+
+  read(): void {
+    const { server } = this.streams;
+    if (this.order.mayBeStale) {
+      this.after(PAUSE_MS, () => server.readStale(this)); // it answers at once, so a busy store needs the pause
+    } else {
+      server.read(this);
+    }
+  }
+
+  isGone(): boolean {
+    return this.ended;
+  }
+
+  fail(error: StoreError): void {
+    const { status, text, trailers } = this.order.ofFailure(error);
+    this.stream.end(status, text, trailers);
+    this.finish();
+  }
+
+  answer(): void {
+    const { server } = this.streams;
+    if (this.ended) {
+      return;
+    }
+    const refused = this.order.who.check();
+    if (refused !== undefined) {
+      this.stream.end(refused.status, refused.text, refused.trailers);
+      this.finish();
+    } else if (server.store.busy) {
+      this.read(); // in the middle of a large batch there is no state to copy
+    } else {
+      this.open = this.order.open();
+      this.order.who.record("ok", { revision: this.open.view.revision });
+      this.step();
+    }
+  }
+
+  /** Continues after the rest of the server has had its turn. While a message is held, waits for a drain or the stall timeout instead. */
+  private step(): void {
+    const { open, held, stream } = this;
+    if (open === undefined) {
+      return;
+    }
+    const next = held === undefined ? open.messages.next() : ({ done: false, value: held } as const);
+    if (next.done === true || stream.closed) {
+      stream.end();
+      this.finish();
+    } else if (next.value === undefined || stream.send(next.value)) {
+      this.held = undefined;
+      this.after(PAUSE_MS, () => this.step());
+    } else {
+      this.held = next.value;
+      this.after(this.streams.stallMs, () => this.giveUp());
+    }
+  }
+
+  private after(ms: number, work: () => void): void {
+    this.timer?.cancel();
+    this.timer = this.streams.server.clock.after(ms, work);
+  }
+
+  private giveUp(): void {
+    this.stream.end(GRPC_STATUS.ABORTED, "The backup was aborted: its client stopped reading.");
+    this.finish();
+  }
+
+  private finish(): void {
+    this.ended = true;
+    this.timer?.cancel();
+    this.open?.view.close();
+    this.open = undefined;
+    this.held = undefined;
+  }
+}

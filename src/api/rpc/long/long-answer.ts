@@ -1,0 +1,157 @@
+/**
+ * An answer that is encoded from pinned versions as its client reads: the one way in which many or large pairs leave, by gRPC and by JSON.
+ * It is never refused. A connection asks for one piece at a time, so connections take turns, and so do the answers of each.
+ * Only a client that has stopped reading, or that keeps too much history from being freed, is cut off.
+ */
+
+import { assert } from "../../../base/assert.js";
+import { MESSAGE_PREFIX_BYTES } from "../../../base/message-prefix.js";
+import { uncleared } from "../../../base/native.js";
+import type { Outflow, OutflowSink, Responder } from "../../../grpc/terms/service.js";
+import { GRPC_STATUS } from "../../../grpc/terms/status.js";
+import type { Pin } from "../../../kv/model.js";
+import { type Clocked, perServer } from "../per-server.js";
+import { OUTCOME_TRAILERS } from "../synod-errors.js";
+import { Poller } from "../timers.js";
+import { turnsOf } from "../turns.js";
+import { PIECE_BYTES_MAX, piece, type Writing } from "./piece.js";
+
+/** A message up to this size is not worth a long answer. */
+export const SHORT_BYTES_MAX = 32 * 1024;
+/** The pieces of all answers together have at most about this many bytes: the more answers, the smaller each piece. */
+const PIECES_BYTES_MAX = 32 * 1024 * 1024;
+const PIECE_BYTES_MIN = 16 * 1024;
+/** The memory of an answer besides what it pins. */
+const ANSWER_BYTES = 2048;
+const SLICE_MICROS = 500;
+
+/** An answer ends once its client has not taken a piece for this long, or it has waited that long behind others of its stream. */
+export const STALL_SECONDS_MAX = 60;
+const BEHIND_SECONDS_MAX = 600;
+const PIN_SHARE = 1 / 8;
+const CHECK_MS = 1000;
+const STALLED = "The client has stopped reading this answer.";
+const OVERTAKEN = "The client reads this answer so slowly that the server cannot keep its revision any longer.";
+
+/** What an answer is made from. */
+export type Pinned = { readonly pin: Pin; readonly memoryBytes: number };
+
+/** The open answers of a server. One ends once its pin costs `pinBytesMax`. */
+const answersOf = perServer((clock) => ({ open: new Poller(clock, CHECK_MS), pinBytesMax: 256 * 1024 * 1024 }));
+
+/** Fits the answers of `server` to the memory that it may use. */
+export function fitLongAnswers(server: Clocked, memoryBytes: number): void {
+  answersOf(server).pinBytesMax = memoryBytes * PIN_SHARE;
+}
+
+export class LongAnswer implements Outflow {
+  private readonly server: Clocked;
+  private readonly answers: ReturnType<typeof answersOf>;
+  private readonly pinned: Pinned;
+  private readonly writing: Writing;
+  private sink: OutflowSink | undefined;
+  /** What was written before the first pull. */
+  private first: Uint8Array | undefined;
+  /** Since the client took a piece; undefined while it waits for us. */
+  private idleSeconds: number | undefined = 0;
+  /** Why it was cut off before it had a sink. */
+  private lateFailure: string | undefined;
+  private isOver = false;
+
+  /** `writing` makes whole messages. The pin is released when the answer ends, in whichever way. */
+  constructor(server: Clocked, pinned: Pinned, writing: Writing) {
+    this.server = server;
+    this.answers = answersOf(server);
+    this.pinned = pinned;
+    this.writing = writing;
+    this.answers.open.add(this.check);
+  }
+
+  get heldBytes(): number {
+    return ANSWER_BYTES + this.pinned.memoryBytes;
+  }
+
+  /** Answers a unary call: like any other, if the message turns out to be short and this turn has time for it. */
+  reply(responder: Responder, stream: number): void {
+    if (responder.isBehind !== true && turnsOf(this.server).hasTime()) {
+      piece.begin(2 * SHORT_BYTES_MAX);
+      if (this.write(SHORT_BYTES_MAX)) {
+        responder.reply(stream, piece.writer.bytes.subarray(MESSAGE_PREFIX_BYTES, piece.writer.at));
+        return;
+      }
+      this.first = piece.writer.written().slice();
+    }
+    responder.replyLong(stream, this);
+  }
+
+  begin(sink: OutflowSink): void {
+    this.sink = sink;
+    this.idleSeconds = 0;
+  }
+
+  pull(): void {
+    this.idleSeconds = undefined;
+    turnsOf(this.server).start(this.slice);
+  }
+
+  close(): void {
+    this.isOver = true;
+    this.lateFailure = undefined;
+    this.answers.open.checks.delete(this.check);
+    this.pinned.pin.release();
+  }
+
+  /** Once a second. */
+  private readonly check = (): boolean => {
+    if (this.idleSeconds !== undefined) {
+      this.idleSeconds++;
+    }
+    const isStalled = (this.idleSeconds ?? 0) > (this.sink === undefined ? BEHIND_SECONDS_MAX : STALL_SECONDS_MAX);
+    if (isStalled || this.pinned.pin.costBytes() > this.answers.pinBytesMax) {
+      this.cutOff(isStalled ? STALLED : OVERTAKEN);
+    }
+    return this.isOver;
+  };
+
+  /** It may be the answer of a write, so the status is not one that stands for a refusal. */
+  private cutOff(why: string): void {
+    this.close();
+    this.lateFailure = this.sink === undefined ? why : undefined;
+    this.sink?.fail(GRPC_STATUS.UNAVAILABLE, why, OUTCOME_TRAILERS.unknown);
+  }
+
+  private readonly slice = (): true => {
+    if (this.lateFailure !== undefined) {
+      this.cutOff(this.lateFailure);
+    } else if (!this.isOver) {
+      assert(this.sink !== undefined, "an outflow begins before it is pulled");
+      const { writer } = piece;
+      const { open, pinBytesMax } = this.answers;
+      const share = Math.floor(Math.min(PIECES_BYTES_MAX, pinBytesMax / 8) / open.checks.size);
+      piece.begin(Math.max(PIECE_BYTES_MIN, Math.min(PIECE_BYTES_MAX, share)));
+      if (this.first !== undefined) {
+        writer.copy(this.first);
+        this.first = undefined;
+      }
+      const isLast = this.write(Number.POSITIVE_INFINITY);
+      const bytes = uncleared(writer.at);
+      bytes.set(writer.written());
+      this.idleSeconds = 0;
+      this.sink.take(bytes, isLast);
+    }
+    return true;
+  };
+
+  /** Writes for one slice, or until a message above `messageBytesMax` begins. True at the end. */
+  private write(messageBytesMax: number): boolean {
+    const { clock } = this.server;
+    const endsAt = clock.nowMicros() + SLICE_MICROS;
+    while (piece.room > 0 && piece.messageBytes <= messageBytesMax && clock.nowMicros() < endsAt) {
+      if (this.writing.next().done === true) {
+        this.close();
+        return true;
+      }
+    }
+    return false;
+  }
+}

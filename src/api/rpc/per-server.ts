@@ -1,0 +1,13 @@
+import type { Clock } from "../../ports/clock.js";
+
+export type Clocked = { readonly clock: Clock };
+
+/** State that all calls of one server share, made on first use. A process may run several servers, each with a clock of its own. */
+export function perServer<T extends object>(make: (clock: Clock) => T): (server: Clocked) => T {
+  const made = new WeakMap<Clock, T>();
+  return ({ clock }) => {
+    const value = made.get(clock) ?? make(clock);
+    made.set(clock, value);
+    return value;
+  };
+}

@@ -1,0 +1,128 @@
+/** Expected errors as gRPC statuses. Each text says what is wrong, what is allowed, and whether a write may have happened. */
+import type { Metadata } from "../../grpc/terms/metadata.js";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
+import { type AuthErrorKind, isAuthError } from "../../kv/auth/errors.js";
+import { errorText, type KvError } from "../../kv/error.js";
+import type { StoreError } from "../../server/requests/store-error.js";
+
+/** A quota of 0 in a refusal stands for this. */
+const ALARM_RAISED = "An operator has raised the alarm NOSPACE. Nothing was written. `synod alarm disarm` ends it.";
+
+export type ApiError = { readonly status: GrpcStatus; readonly text: string };
+
+const STATUS_OF: Readonly<Record<StoreError["code"], GrpcStatus>> = {
+  unavailable: GRPC_STATUS.UNAVAILABLE,
+  "cut-off": GRPC_STATUS.UNAVAILABLE,
+  overloaded: GRPC_STATUS.RESOURCE_EXHAUSTED,
+  "too-large": GRPC_STATUS.INVALID_ARGUMENT,
+  "old-level": GRPC_STATUS.FAILED_PRECONDITION,
+  "no-space": GRPC_STATUS.RESOURCE_EXHAUSTED,
+  "number-taken": GRPC_STATUS.INVALID_ARGUMENT,
+};
+
+/** Says to programs what the text says to people: whether a write that failed may still take effect. Clients rely on the name. */
+export const OUTCOME_TRAILERS: Readonly<Record<StoreError["outcome"], Metadata>> = {
+  "not-applied": [["synod-outcome", "not-applied"]],
+  unknown: [["synod-outcome", "unknown"]],
+};
+
+export function ofStoreError(error: StoreError): ApiError {
+  return { status: STATUS_OF[error.code], text: error.message };
+}
+
+/** A request above `max_request_bytes`. */
+export function tooLargeRequest(bytes: number, bytesMax: number): ApiError {
+  return {
+    status: GRPC_STATUS.INVALID_ARGUMENT,
+    text: `The request has ${bytes} bytes, at most ${bytesMax} are allowed (max_request_bytes). Nothing was written.`,
+  };
+}
+
+/** The prefixes of the error texts about sessions. Clients rely on them. */
+export const SESSION_EXPIRED = "SESSION_EXPIRED";
+export const STALE_SEQ = "STALE_SEQ";
+
+type Refused = ApiError & { readonly outcome: StoreError["outcome"] };
+
+/** etcd's codes, at every door. */
+export const STATUS_OF_AUTH: Readonly<Record<AuthErrorKind, GrpcStatus>> = {
+  "user-empty": GRPC_STATUS.INVALID_ARGUMENT,
+  "invalid-auth-token": GRPC_STATUS.UNAUTHENTICATED,
+  "auth-revision-old": GRPC_STATUS.INVALID_ARGUMENT,
+  "permission-denied": GRPC_STATUS.PERMISSION_DENIED,
+  "auth-failed": GRPC_STATUS.INVALID_ARGUMENT,
+  "auth-not-enabled": GRPC_STATUS.FAILED_PRECONDITION,
+  "root-user-missing": GRPC_STATUS.FAILED_PRECONDITION,
+  "root-role-missing": GRPC_STATUS.FAILED_PRECONDITION,
+  "invalid-auth-management": GRPC_STATUS.INVALID_ARGUMENT,
+  "user-exists": GRPC_STATUS.FAILED_PRECONDITION,
+  "user-not-found": GRPC_STATUS.FAILED_PRECONDITION,
+  "role-exists": GRPC_STATUS.FAILED_PRECONDITION,
+  "role-not-found": GRPC_STATUS.FAILED_PRECONDITION,
+  "role-not-granted": GRPC_STATUS.FAILED_PRECONDITION,
+  "permission-not-granted": GRPC_STATUS.FAILED_PRECONDITION,
+  "role-empty": GRPC_STATUS.INVALID_ARGUMENT,
+  "permission-not-given": GRPC_STATUS.INVALID_ARGUMENT,
+  "too-many-users": GRPC_STATUS.RESOURCE_EXHAUSTED,
+};
+
+/** A refusal of the state machine, and what it says of the write. `isDoubtful`: see `WriteWaiter.done`. */
+export function ofKvError(error: KvError, isDoubtful: boolean): Refused {
+  if (isAuthError(error.kind)) {
+    return { status: STATUS_OF_AUTH[error.kind], text: errorText(error.kind), outcome: "not-applied" };
+  }
+  switch (error.kind) {
+    case "quota-exceeded":
+      return {
+        status: GRPC_STATUS.RESOURCE_EXHAUSTED,
+        text:
+          error.limit === 0
+            ? ALARM_RAISED
+            : `The store is full: keys and values may take ${error.limit} bytes, and with this write they would take ${error.size}. Nothing was written. Delete keys, or raise quota_bytes on every server.`,
+        outcome: "not-applied",
+      };
+    case "key-too-large":
+    case "value-too-large":
+      return {
+        status: GRPC_STATUS.INVALID_ARGUMENT,
+        text: `${error.size} bytes are too many, at most ${error.limit} are allowed. Nothing was written.`,
+        outcome: "not-applied",
+      };
+    case "too-many-leases":
+      return {
+        status: GRPC_STATUS.RESOURCE_EXHAUSTED,
+        text: `There are ${error.limit} leases, which is the limit. Nothing was written. Revoke some.`,
+        outcome: "not-applied",
+      };
+    case "too-many-outstanding":
+      // The session does not remember this refusal, and a server may have sent another copy.
+      return {
+        status: GRPC_STATUS.UNAVAILABLE,
+        text: "Too many writes of this session are under way. Ask again with the same seq. The write may still be applied.",
+        outcome: "unknown",
+      };
+    case "session-expired":
+      return sessionExpired(isDoubtful);
+    case "stale-sequence":
+      return {
+        status: GRPC_STATUS.ABORTED,
+        text: `${STALE_SEQ}: seq is below a first_unacked that this client sent earlier. The write will not be applied now; it may have been applied before. Read, and use a higher seq.`,
+        outcome: "unknown",
+      };
+    default:
+      // A reply that was dropped stands for a write that took place.
+      return { status: GRPC_STATUS.INTERNAL, text: errorText(error.kind), outcome: "unknown" };
+  }
+}
+
+function sessionExpired(isDoubtful: boolean): Refused {
+  const what = `${SESSION_EXPIRED}: The session is unknown, was closed or has expired.`;
+  const status = GRPC_STATUS.FAILED_PRECONDITION;
+  return isDoubtful
+    ? { status, text: `${what} Read, and register a new one. The write may have been applied.`, outcome: "unknown" }
+    : {
+        status,
+        text: `${what} Register a new one; read first if an earlier call with this seq had no answer. Nothing was written.`,
+        outcome: "not-applied",
+      };
+}

@@ -1,0 +1,195 @@
+/**
+ * The caller of one call, as its handler sees it. Every check is made on the state of that moment, so a read checks when it is answered.
+ * A refusal comes back in etcd's words, and is in the audit log by then.
+ */
+
+import { MICROS_A_MILLI } from "../../base/time.js";
+import type { Caller } from "../../grpc/terms/caller.js";
+import type { Metadata } from "../../grpc/terms/metadata.js";
+import type { Responder, ServerStream } from "../../grpc/terms/service.js";
+import type { GrpcStatus } from "../../grpc/terms/status.js";
+import type { Auth } from "../../kv/auth/auth-table.js";
+import { NOBODY, SERVER, STRANGER, type Caller as UserId } from "../../kv/auth/model.js";
+import { ALL_KEYS, type Ranges } from "../../kv/auth/ranges.js";
+import { checkRange, checkUser } from "../../kv/auth/rights.js";
+import { type KvError, kvError } from "../../kv/error.js";
+import type { RangeEnd } from "../../kv/model.js";
+import type { Command } from "../../kv/operations/command.js";
+import type { WriteNumber, WriteWaiter } from "../../server/requests/write.js";
+import type { Server } from "../../server/server.js";
+import { type Rule, rightOf } from "./access.js";
+import type { Audit } from "./audit/audit.js";
+import { type About, audited } from "./audit/writes.js";
+import { ANONYMOUS, hasExpired, type Identity } from "./auth/identity.js";
+import type { Logins } from "./auth/logins.js";
+import type { CallOf, Failure } from "./calls.js";
+import { ofKvError } from "./etcd-errors.js";
+
+/** How long a refusal waits for a quorum to confirm that this server knows today's rights. After that it stands. */
+const CONFIRM_MS_MAX = 1000;
+
+/** A name that is no user may be one that was deleted, so it may not even do what any user may. */
+const NO_USER = kvError("permission-denied");
+
+/** What all calls of a port share. */
+export type AuthContext = {
+  readonly server: Pick<Server, "read" | "clock" | "nowMicros" | "coordinator" | "withoutCoordinatorMs"> & {
+    readonly knowledge: Pick<Server["knowledge"], "has" | "await" | "isCutOff">;
+    readonly store: Pick<Server["store"], "auth">;
+    readonly rights: Pick<Server["rights"], "onRightsChanged">;
+  };
+  readonly logins: Pick<Logins, "identify" | "lapseOf" | "hold">;
+  readonly audit: Pick<Audit, "isOn" | "wantsWrites" | "record">;
+};
+
+/** What all calls of a method share. `refusalStatus` replaces the status of every refusal. */
+export type MethodContext = {
+  readonly guard: AuthContext;
+  readonly path: string;
+  readonly access: Rule;
+  readonly refusalStatus?: GrpcStatus;
+  readonly admitsStrangers?: true;
+};
+
+/** One of the checks of `kv/auth/rights.ts`. */
+export type Right = (auth: Auth, id: UserId) => KvError | undefined;
+export type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };
+
+/** The handlers behind the gate. */
+export type RawHandler = (message: Uint8Array, responder: Responder, stream: number, who: Who) => void;
+export type RawStreamHandler = (stream: ServerStream, who: Who) => void;
+export type CallBy = CallOf & { readonly who: Who };
+
+export class Who {
+  readonly caller: Caller;
+  private readonly context: MethodContext;
+  private readonly metadata: Metadata;
+  private verdict: Identity | Failure;
+  /** The auth revision at which `verdict` was found; 0 while users are off. */
+  private foundAt: number;
+
+  constructor(context: MethodContext, caller: Caller, metadata: Metadata, verdict: Identity | Failure) {
+    const { auth } = context.guard.server.store;
+    this.context = context;
+    this.caller = caller;
+    this.metadata = metadata;
+    this.verdict = verdict;
+    this.foundAt = auth.isEnabled ? auth.revision : 0;
+  }
+
+  /** Anonymous if the proof was refused. */
+  get identity(): Identity {
+    const verdict = this.current();
+    return "status" in verdict ? ANONYMOUS : verdict;
+  }
+
+  /** An expired JWT starts nothing new. What it has started goes on, as in etcd. */
+  get hasExpired(): boolean {
+    return hasExpired(this.identity, this.context.guard.server.clock);
+  }
+
+  /** Nobody while users are off: commands then name no caller. */
+  get id(): UserId {
+    return this.auth.isEnabled ? this.identity.id : NOBODY;
+  }
+
+  /** The keys that the caller may read now. */
+  get readable(): Ranges {
+    return this.auth.isEnabled ? (this.auth.rightsOf(this.id)?.read ?? []) : ALL_KEYS;
+  }
+
+  /** Why the caller lacks `right`, or its proof holds no more. Unlike `check`, it records nothing. */
+  lack(right: Right = rightOf(this.context.access)): Failure | undefined {
+    const { auth } = this;
+    if (!auth.isEnabled) {
+      return undefined;
+    }
+    const verdict = this.current();
+    if ("status" in verdict) {
+      return verdict;
+    }
+    const error = right(auth, verdict.id) ?? (verdict.id === STRANGER && !this.context.admitsStrangers ? NO_USER : undefined);
+    return this.context.guard.logins.lapseOf(verdict) ?? (error && ofKvError(error));
+  }
+
+  /** The refusal of a caller who lacks `right`: by default, that of the call's rule. `about` is for the audit log. */
+  check(right?: Right, about?: Keys | (() => About)): Failure | undefined {
+    const failure = this.lack(right);
+    if (failure === undefined) {
+      return undefined;
+    }
+    this.record(failure.text, typeof about === "function" ? about : { key: about?.key, rangeEnd: about?.rangeEnd });
+    return { ...failure, status: this.context.refusalStatus ?? failure.status };
+  }
+
+  checkRead(keys: Keys): Failure | undefined {
+    return this.auth.isEnabled ? this.check(toRead(keys), keys) : undefined;
+  }
+
+  /** Calls `then` once this server knows all changes of rights that were acknowledged before, or has failed to learn them. */
+  confirmRights(then: (isConfirmed: boolean) => void): void {
+    const { server } = this.context.guard;
+    if (server.coordinator === null) {
+      then(false);
+    } else {
+      server.read({ deadline: server.nowMicros() + CONFIRM_MS_MAX * MICROS_A_MILLI, answer: () => then(true), fail: () => then(false) });
+    }
+  }
+
+  /**
+   * For a call that waits. Keeps its token alive, and calls `listener` before any event that follows a change of rights.
+   * Returns a function that unsubscribes.
+   */
+  follow(listener: () => void): () => void {
+    const { server, logins } = this.context.guard;
+    const release = logins.hold(this.identity);
+    const unsubscribe = server.rights.onRightsChanged(listener);
+    return () => {
+      release();
+      unsubscribe();
+    };
+  }
+
+  /** Writes as the caller. The server checks the rights to keys, at its door and when it applies the command. */
+  submit(server: Pick<Server, "submit">, command: Command, waiter: WriteWaiter, number?: WriteNumber): void {
+    server.submit(command, this.audited(command, waiter, number), number, this.id);
+  }
+
+  /** Undoes a write of this call, even if its caller has lost the right to. */
+  cleanUp(server: Pick<Server, "submit">, command: Command, waiter: WriteWaiter): void {
+    server.submit(command, this.audited(command, waiter), undefined, this.auth.isEnabled ? SERVER : NOBODY);
+  }
+
+  /** Writes a line of the audit log. */
+  record(result: string, about: About | (() => About) = {}): void {
+    const { guard, path } = this.context;
+    if (guard.audit.isOn) {
+      const by = { who: this.identity, isStranger: this.lack(checkUser) !== undefined, caller: this.caller };
+      guard.audit.record({ ...by, call: path, ...(typeof about === "function" ? about() : about), result });
+    }
+  }
+
+  private audited(command: Command, waiter: WriteWaiter, number?: WriteNumber): WriteWaiter {
+    const { isOn, wantsWrites } = this.context.guard.audit;
+    return isOn ? audited(this, command, waiter, { wantsWrites, number }) : waiter;
+  }
+
+  private get auth(): Auth {
+    return this.context.guard.server.store.auth;
+  }
+
+  /** A token names its user for good. Other callers are looked up again after a change: users may be on now, or a name may be a user. */
+  private current(): Identity | Failure {
+    const { auth, verdict } = this;
+    if (auth.isEnabled && auth.revision !== this.foundAt && "proof" in verdict && verdict.proof !== "token" && verdict.proof !== "jwt") {
+      const found = this.context.guard.logins.identify(this.metadata, this.caller);
+      this.verdict = found instanceof Promise ? verdict : found;
+      this.foundAt = auth.revision;
+    }
+    return this.verdict;
+  }
+}
+
+export function toRead(keys: Keys): Right {
+  return (auth, id) => checkRange(auth, id, "read", keys);
+}

@@ -1,0 +1,104 @@
+/** The call Status of synod.Admin, for `synod status`. It answers from memory at any time and changes nothing. */
+
+import { create } from "@bufbuild/protobuf";
+import { canonicalOf } from "../../base/address.js";
+import { LEVEL_MAX } from "../../base/levels.js";
+import { Admin, type StatusResponse, StatusResponseSchema } from "../../gen/admin_pb.js";
+import { NOBODY } from "../../kv/auth/model.js";
+import { checkRoot } from "../../kv/auth/rights.js";
+import { formatBallot } from "../../paxos/terms/ballot.js";
+import { formatClusterId } from "../../paxos/terms/ids.js";
+import type { ServerStatus } from "../../server/status.js";
+import { cold, type Rpc } from "../rpc/rpc.js";
+import type { Who } from "../rpc/who.js";
+
+/** Facts about the process around the server. `memoryBytes`: resident memory; `isBreakable`: see StatusResponse. */
+export type ProcessFacts = { readonly memoryBytes: () => number; readonly isBreakable: boolean; readonly proofs?: Proofs | undefined };
+
+/** How this server checks its callers, so that `synod status` can compare that with the others. See StatusResponse. */
+export type Proofs = {
+  readonly secretFingerprints: () => readonly string[];
+  readonly tokenKey: string;
+  readonly warnings: (isRoot: boolean) => readonly string[];
+};
+
+/** Status, from `statusOf`. */
+export function statusService(statusOf: () => ServerStatus, facts: ProcessFacts): readonly Rpc[] {
+  return [
+    cold(Admin.method.status, { access: "reader", needs: "own-log" }, (_, { who }) => responseOf(statusOf(), facts, countsAsRoot(who))),
+  ];
+}
+
+/** While users are off, only the secret counts. */
+function countsAsRoot(who: Who): boolean {
+  return who.identity.proof === "secret" || (who.id !== NOBODY && who.lack(checkRoot) === undefined);
+}
+
+function responseOf(status: ServerStatus, { memoryBytes, isBreakable, proofs }: ProcessFacts, isRoot: boolean): StatusResponse {
+  const { replica, store } = status;
+  const founded = replica.role !== "founding";
+  return create(StatusResponseSchema, {
+    version: status.version,
+    clientAddress: status.clientAddress,
+    paxosAddress: status.paxosAddress,
+    replicaId: BigInt(replica.replica),
+    clusterId: founded ? formatClusterId(replica.clusterId) : "",
+    role: replica.role,
+    ballot: formatBallot(replica.promised),
+    coordinator: replica.coordinator ?? "",
+    decidedSlot: BigInt(replica.decided),
+    appliedSlot: BigInt(status.applied),
+    lag: BigInt(Math.max(0, replica.highestKnownDecided - status.applied)),
+    live: [...replica.live],
+    voters: replica.voters.map((voter) => ({ replicaId: BigInt(voter.replica), paxosAddress: voter.address, live: voter.live })),
+    revision: BigInt(store.revision),
+    compactedRevision: BigInt(store.compactedRevision),
+    keys: BigInt(store.keys),
+    dataBytes: BigInt(store.liveBytes),
+    full: store.isFull,
+    quotaBytes: BigInt(store.quotaBytes),
+    diskBytes: BigInt(status.diskBytes),
+    memoryBytes: BigInt(memoryBytes()),
+    uptimeMs: BigInt(status.uptimeMs),
+    dataDir: status.dataDir,
+    blocked: status.blocked ?? "",
+    warnings: [...status.warnings, ...(proofs?.warnings(isRoot) ?? [])],
+    secretFingerprints: [...(proofs?.secretFingerprints() ?? [])],
+    tokenKey: (isRoot && proofs?.tokenKey) || "",
+    snapshotSlot: BigInt(replica.snapshotSlot),
+    stateHash: status.stateHash ?? "",
+    members: replica.members.map((member) => ({
+      replicaId: BigInt(member.replica),
+      paxosAddress: member.address,
+      clientAddress: canonicalOf(member.clientAddress),
+      name: member.name,
+      ...member.build,
+      kind: member.kind,
+      electable: member.electable,
+      coordinatorPriority: member.priority,
+      live: member.live,
+      disk: member.disk === "ok" ? "" : member.disk,
+      ...(member.lag === null ? {} : { lag: BigInt(member.lag) }),
+    })),
+    boot: BigInt(replica.boot),
+    failRate: status.failRate,
+    removeAfterMs: BigInt(status.removeAfterMs),
+    breakable: isBreakable,
+    level: replica.level,
+    levelMax: LEVEL_MAX,
+    quorum: replica.quorum,
+    divergence: replica.divergence?.text ?? "",
+    ...(replica.configuration === null ? {} : { configuration: configurationFields(replica.configuration) }),
+  });
+}
+
+function configurationFields(configuration: NonNullable<ServerStatus["replica"]["configuration"]>) {
+  const { epoch, slot, tieBreak, settled, unsettled } = configuration;
+  return {
+    epoch: BigInt(epoch),
+    slot: BigInt(slot),
+    tieBreak: BigInt(tieBreak),
+    unsettled: unsettled.map((replica) => BigInt(replica)),
+    ...(settled === null ? {} : { settled }),
+  };
+}

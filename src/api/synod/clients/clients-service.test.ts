@@ -1,0 +1,129 @@
+/** The Clients service over a bare state machine: it finds the holder of each lock, and no list grows with the store. */
+
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { Clients } from "../../../gen/clients_pb.js";
+import { leaseId, revision } from "../../../kv/model.js";
+import { Watcher } from "../../../server/watch/watcher.js";
+import { callUnary, StoreBackend } from "../../etcd/testing/store-backend.js";
+import { noteLeaseUser } from "../../rpc/lease-users.js";
+import { handlersOf } from "../../testing/handlers.js";
+import { clientsService } from "./clients-service.js";
+
+const { list } = Clients.method;
+const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
+const text = (some: Uint8Array): string => Buffer.from(some).toString("latin1");
+
+class Kit extends StoreBackend {
+  readonly leases = { secondsLeftHere: (id: bigint) => (id === 0xan ? 7 : undefined) };
+  readonly watches = { all: new Set<Watcher>(), missingOf: ({ next }: Watcher) => next };
+  readonly handlers = handlersOf(clientsService(this)).unary;
+
+  grant(...ids: readonly bigint[]): void {
+    for (const id of ids) {
+      this.apply({ kind: "grantLease", lease: leaseId(id), ttlSeconds: 15 });
+    }
+  }
+
+  put(key: string, lease: bigint, value = ""): void {
+    this.apply({ kind: "put", key: bytes(key), value: bytes(value), lease: leaseId(lease) });
+  }
+
+  watch(key: string, state: Watcher["state"], next: number): void {
+    const client = { address: `client of ${key}`, onEvents: () => true, onCompacted: () => {}, onEnd: () => {} };
+    const interest = { key: bytes(key), puts: true, deletes: true, withPrevious: false };
+    this.watches.all.add(Object.assign(new Watcher(interest, client, { owner: client, since: revision(1), next }), { state }));
+  }
+
+  async ask(request: MessageInitShape<typeof list.input> = {}): Promise<MessageShape<typeof list.output>> {
+    const ended = await callUnary(this.handlers.get("/synod.Clients/List"), [list.input, list.output] as const, request);
+    ok("response" in ended);
+    return ended.response;
+  }
+}
+
+test("the key that was created first holds the lock, whichever lease is the older", async () => {
+  const kit = new Kit();
+  kit.grant(0xan, 0xbn, 0xcn);
+  kit.put("locks/report/b", 0xbn, "worker-2");
+  kit.put("locks/report/a", 0xan);
+  kit.put("locks/report/c", 0xcn);
+  kit.put("locks/report/b", 0xbn, "worker-2 again");
+  kit.put("services/api", 0xan);
+  const { locks, leases, moreLocks } = await kit.ask();
+  deepEqual(
+    locks.map(({ name, claims, claimCount }) => [text(name), claimCount, ...claims.map(({ lease }) => lease)]),
+    [["locks/report", 3n, 0xbn, 0xan, 0xcn]],
+  );
+  equal(text(locks[0]?.claims[0]?.value ?? bytes("")), "worker-2 again");
+  equal(moreLocks, false);
+  deepEqual(
+    leases.map(({ id, secondsLeft, keyCount }) => [id, secondsLeft, keyCount]),
+    [
+      [0xan, 7n, 2n],
+      [0xbn, undefined, 1n],
+      [0xcn, undefined, 1n],
+    ],
+  );
+});
+
+test("lists have bounds, and tell how much there is", async () => {
+  const kit = new Kit();
+  kit.grant(...Array.from({ length: 1000 }, (_, index) => BigInt(index + 1)));
+  for (let index = 0; index < 1000; index++) {
+    kit.put(`many/${index}`, 1n);
+    kit.watch(`key ${index}`, "live", 0);
+  }
+  const { leases, leaseCount, watches, watchCount } = await kit.ask();
+  equal(leaseCount, 1000n);
+  equal(watchCount, 1000n);
+  ok(leases.length < 1000 && watches.length < 1000);
+  equal(leases[0]?.keyCount, 1000n);
+  ok((leases[0]?.keys.length ?? 0) < 100);
+});
+
+test("a lock that thousands wait for is left out, and hides no other", async () => {
+  const kit = new Kit();
+  kit.grant(0xan, 0xbn);
+  kit.put("crowded/a", 0xan);
+  for (let index = 0; index < 20_000; index++) {
+    kit.put(`crowded/x${index}`, 0xan);
+  }
+  kit.put("quiet/b", 0xbn);
+  const { locks, moreLocks } = await kit.ask();
+  deepEqual(
+    locks.map(({ name, lease }) => [text(name), lease?.id]),
+    [["quiet", 0xbn]],
+  );
+  equal(moreLocks, true);
+});
+
+test("watches that lag come first; a server asked for watches only tells of no lease", async () => {
+  const kit = new Kit();
+  kit.grant(1n);
+  kit.watch("quick", "live", 0);
+  kit.watch("slow", "full", 41);
+  const { watches, leases, leaseCount } = await kit.ask({ watchesOnly: true });
+  deepEqual(
+    watches.map(({ key, client, state, behind }) => [text(key), client, state, behind]),
+    [
+      ["slow", "client of slow", "full", 41n],
+      ["quick", "client of quick", "live", 0n],
+    ],
+  );
+  deepEqual([leases, leaseCount], [[], 0n]);
+});
+
+test("the last user of each lease that exists is named, also beside the watches alone", async () => {
+  const kit = new Kit();
+  kit.grant(1n);
+  noteLeaseUser(kit, leaseId(1n), "10.0.0.9:1");
+  noteLeaseUser(kit, leaseId(1n), "10.0.0.9:2");
+  noteLeaseUser(kit, leaseId(2n), "10.0.0.9:3");
+  const { leaseUsers } = await kit.ask({ watchesOnly: true });
+  deepEqual(
+    leaseUsers.map(({ lease, client }) => [lease, client]),
+    [[1n, "10.0.0.9:2"]],
+  );
+});

@@ -1,0 +1,33 @@
+/** The calls of the service MultiPaxos that an operator may make by hand. The stream of the protocol itself is the network adapter's. */
+
+import { EMPTY_BYTES } from "../../base/bytes.js";
+import { MultiPaxos } from "../../gen/keyvaluestore_pb.js";
+import { metadataGet } from "../../grpc/terms/metadata.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import { address as addressOf } from "../../paxos/terms/ids.js";
+import { Refusal, refuseIf } from "../rpc/etcd-errors.js";
+import { cold, type Rpc, raw } from "../rpc/rpc.js";
+import { ASKED_BY_SERVER, ELECT_WAIT_MS, type ElectOptions, electCoordinator, successorProblem } from "./elect.js";
+
+export function multiPaxosService(options: ElectOptions): readonly Rpc[] {
+  const { server } = options;
+  const { method } = MultiPaxos;
+  return [
+    raw(method.ping, { access: "everybody", needs: "nothing" }, (_message, responder, stream) => responder.reply(stream, EMPTY_BYTES)),
+    cold(method.getCoordinator, { access: "everybody", needs: "nothing" }, () => {
+      const { coordinator } = server;
+      if (coordinator === null) {
+        throw new Refusal({ status: GRPC_STATUS.UNAVAILABLE, text: server.replicaStatus().blocked ?? "No server coordinates yet." });
+      }
+      return { coordinator };
+    }),
+    cold(method.electCoordinator, { access: "server", needs: "nothing" }, async ({ coordinator }, { responder, stream }) => {
+      const successor = coordinator === "" ? options.self : addressOf(coordinator);
+      refuseIf(successorProblem(server.replicaStatus(), successor));
+      const waitMs = Math.min(ELECT_WAIT_MS, responder.deadlineMs(stream) ?? ELECT_WAIT_MS);
+      const isAskedByServer = metadataGet(responder.metadata(stream), ASKED_BY_SERVER) !== undefined;
+      refuseIf(await electCoordinator(options, successor, { waitMs, isAskedByServer }));
+      return {};
+    }),
+  ];
+}

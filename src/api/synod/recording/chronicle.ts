@@ -1,0 +1,13 @@
+/** The answer to Happenings: what happened at this server, in sentences. */
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { HappeningsRequest, HappeningsResponseSchema } from "../../../gen/recording_pb.js";
+import type { Server } from "../../../server/server.js";
+
+export function chronicle(
+  { happenings }: Pick<Server, "happenings">,
+  { after }: HappeningsRequest,
+): MessageInitShape<typeof HappeningsResponseSchema> {
+  return {
+    happenings: happenings.after(Number(after)).map(({ number, wallMs, text }) => ({ number: BigInt(number), atMs: BigInt(wallMs), text })),
+  };
+}

@@ -1,0 +1,26 @@
+/** The answer to Observe: how many requests this server answered, and how fast. */
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { ObserveRequest, ObserveResponseSchema } from "../../../gen/recording_pb.js";
+import type { Piece } from "../../../server/meters/piece-ring.js";
+import type { Server } from "../../../server/server.js";
+
+export function observation(server: Pick<Server, "observe">, { after }: ObserveRequest): MessageInitShape<typeof ObserveResponseSchema> {
+  const { pieces, gaps, newest, waiting, waitingMs } = server.observe(Number(after));
+  return {
+    pieces: pieces.map(pieceFields),
+    gaps: gaps.map(({ fromMs, lengthMs }) => ({ fromMs: BigInt(fromMs), lengthMs })),
+    newest: BigInt(newest),
+    waiting,
+    waitingMs,
+  };
+}
+
+function pieceFields({ number, reads, latencies, longestUs }: Piece) {
+  return {
+    number: BigInt(number),
+    writes: latencies.reduce((sum, count) => sum + count, 0),
+    reads,
+    latencies: latencies.slice(0, latencies.findLastIndex((count) => count > 0) + 1),
+    longestUs,
+  };
+}

@@ -1,0 +1,19 @@
+/**
+ * The calls of synod.Recording: what this server records of its own work. They answer from memory at any time and change nothing. One file of this
+ * folder has the answer to each.
+ */
+
+import { Recording } from "../../../gen/recording_pb.js";
+import type { Server } from "../../../server/server.js";
+import { cold, type Rpc } from "../../rpc/rpc.js";
+import { chronicle } from "./chronicle.js";
+import { observation } from "./observation.js";
+import { tracing } from "./tracing.js";
+
+export function recordingService(server: Pick<Server, "observe" | "recorder" | "happenings" | "identity">): readonly Rpc[] {
+  return [
+    cold(Recording.method.observe, { access: "reader", needs: "own-log" }, (request) => observation(server, request)),
+    cold(Recording.method.trace, { access: "reader", needs: "own-log" }, (request) => tracing(server, request)),
+    cold(Recording.method.happenings, { access: "reader", needs: "own-log" }, (request) => chronicle(server, request)),
+  ];
+}

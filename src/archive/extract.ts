@@ -1,0 +1,67 @@
+/** Writes a state as etcd's snapshot file. It must never replace a file, nor leave a part of one under its name. */
+import { createHash, randomBytes } from "node:crypto";
+import { access, constants, link, lstat, rename, rm, writeFile } from "node:fs/promises";
+import { dirname } from "node:path";
+import { badArgument, CliError, EXIT, reasonOf } from "#client";
+import { NodeFileSystem } from "../adapters/node-file-system.js";
+import { exportStore } from "../etcd-file/export.js";
+import type { KvStore } from "../kv/kv-store.js";
+
+/** A snapshot holds every value, secrets included. */
+const OWNER_ONLY = 0o600;
+
+/** The file in pieces that are valid until the next: the database, and then its SHA-256. */
+export function* snapshotOf(store: KvStore, onProgress: (done: number, all: number) => void): Generator<Uint8Array, void> {
+  const image = store.openHistoryImage();
+  const measuring = exportStore(image);
+  let step = measuring.next();
+  while (step.done !== true) {
+    step = measuring.next();
+  }
+  const checksum = createHash("sha256");
+  let bytes = 0;
+  for (const piece of step.value.pieces) {
+    checksum.update(piece);
+    bytes += piece.length;
+    onProgress(bytes, step.value.bytes);
+    yield piece;
+  }
+  image.close();
+  yield checksum.digest();
+}
+
+/** Rejects with a `CliError` unless a file can be made at `path`. */
+export async function checkNewFile(path: string): Promise<void> {
+  if ((await lstat(path).catch(() => undefined)) !== undefined) {
+    throw existing(path);
+  }
+  await access(dirname(path), constants.W_OK).catch((error) => Promise.reject(unwritable(path, error)));
+}
+
+/** Rejects with a `CliError`, or with the reason of `signal`. */
+export async function writeNewFile(path: string, pieces: Iterable<Uint8Array>, signal: AbortSignal): Promise<void> {
+  const unfinished = `${path}.${randomBytes(4).toString("hex")}.part`;
+  try {
+    await writeFile(unfinished, pieces, { mode: OWNER_ONLY, flag: "wx", flush: true, signal });
+    // A link fails if the name was taken meanwhile. Some file systems have no links.
+    await link(unfinished, path).catch(async () => {
+      await checkNewFile(path);
+      await rename(unfinished, path);
+    });
+    await new NodeFileSystem().syncDirectory(dirname(path));
+  } catch (error) {
+    signal.throwIfAborted();
+    throw error instanceof CliError ? error : unwritable(path, error);
+  } finally {
+    await rm(unfinished, { force: true }).catch(() => "the first error says more");
+  }
+}
+
+function existing(path: string): CliError {
+  return badArgument(`${path} exists, and is never replaced`, "the name of a new file");
+}
+
+function unwritable(path: string, cause: unknown): CliError {
+  const hint = "a directory that exists, may be written and has room";
+  return new CliError(`${path} cannot be written: ${reasonOf(cause)}`, { exitCode: EXIT.io, hint, cause });
+}

@@ -1,0 +1,168 @@
+/** Gets the objects of an archive, and checks and decrypts them. It must never hand out a byte that no checksum has vouched for. */
+import { badArgument, CliError, EXIT } from "#client";
+import { MalformedBytes } from "../base/bytes.js";
+import type { Bucket } from "./bucket.js";
+import { type Base, type Catalog, NEWER_RELEASE, type Part, readCatalog, type Timeline } from "./catalog.js";
+import type { Decrypt } from "./encryption.js";
+import { type Checked, checkObject, type Header, NewerFormat, type PartHeader, unpack } from "./format.js";
+import { decodePart, type PartContent } from "./format-log.js";
+import { pieceName } from "./format-names.js";
+
+/** Parts that are asked for at once. A day has thousands, and S3 takes tens of milliseconds for each. */
+const READ_AHEAD = 8;
+const WITHOUT_KEY = "without a key, synod archive list shows the timelines, and synod archive verify checks the checksums";
+
+export type ReaderOptions = {
+  /** Without it, only an archive that is not encrypted can be opened. */
+  readonly decrypt?: Decrypt | undefined;
+  readonly warn?: (sentence: string) => void;
+  /** Gives the function that a step of long work calls as it advances. Without `all`, `done` counts bytes. */
+  readonly progress?: (label: string) => (done: number, all?: number) => void;
+  /** The most memory that a state may take. */
+  readonly memoryBytesMax?: number;
+};
+
+export type OpenPart = Part & PartContent & { readonly header: PartHeader };
+
+/** An object that cannot be used. Another one may serve instead. */
+export class Damage extends Error {
+  override readonly name: string = "Damage";
+  readonly isNewer: boolean;
+
+  constructor(message: string, cause?: unknown) {
+    super(message, { cause });
+    this.isNewer = cause instanceof NewerFormat;
+  }
+}
+
+/** Rejects with a `CliError` if the bucket holds no archive. */
+export async function openArchive(bucket: Bucket, options: ReaderOptions = {}): Promise<ArchiveReader> {
+  const catalog = await readCatalog(bucket);
+  if (catalog.timelines.length === 0) {
+    const [example] = catalog.foreign;
+    const found = example === undefined ? "" : `, only other objects such as ${example}`;
+    throw new CliError(`there is no archive at ${bucket.url}${found}`, {
+      exitCode: EXIT.io,
+      hint: "the URL that was given to synod archive run",
+    });
+  }
+  return new ArchiveReader(bucket, catalog, options);
+}
+
+/** Its calls reject with `Damage`, or with a `CliError` if the bucket fails or the key does not fit. */
+export class ArchiveReader {
+  readonly bucket: Bucket;
+  readonly catalog: Catalog;
+  readonly options: ReaderOptions;
+  private readonly warned = new Set<string>();
+
+  constructor(bucket: Bucket, catalog: Catalog, options: ReaderOptions) {
+    this.bucket = bucket;
+    this.catalog = catalog;
+    this.options = options;
+  }
+
+  /** Each sentence once. */
+  warn(sentence: string): void {
+    if (!this.warned.has(sentence)) {
+      this.warned.add(sentence);
+      this.options.warn?.(sentence);
+    }
+  }
+
+  progress(label: string): (done: number, all?: number) => void {
+    return this.options.progress?.(label) ?? (() => {});
+  }
+
+  /** Needs no key. */
+  async check<K extends Header["kind"]>(name: string, kind: K) {
+    const bytes = await this.bucket.get(name);
+    if (bytes === undefined) {
+      throw new Damage(`${name} is missing`);
+    }
+    return await blaming(name, async () => checkObject(name, kind, bytes));
+  }
+
+  open(name: string, object: Checked): Promise<Uint8Array> {
+    const { decrypt } = this.options;
+    const decryptOrExplain = async (body: Uint8Array): Promise<Uint8Array> => {
+      if (decrypt === undefined) {
+        throw badArgument(
+          `${this.bucket.url} is encrypted`,
+          `--identity FILE\nwith the private key of one of its recipients\n${WITHOUT_KEY}`,
+        );
+      }
+      return await decrypt(body).catch((cause) => {
+        const hint = `--identity FILE\nwith the private key of a --recipient that the archiver had when it wrote this timeline\n${WITHOUT_KEY}`;
+        throw new CliError(`${name} is whole, but the key does not open it`, { exitCode: EXIT.io, hint, cause });
+      });
+    };
+    return blaming(name, () => unpack(object, decryptOrExplain));
+  }
+
+  async part(part: Part, checked?: Checked<PartHeader>): Promise<OpenPart> {
+    const object = checked ?? (await this.check(part.name, "part"));
+    const content = await this.open(part.name, object);
+    return await blaming(part.name, async () => ({ ...decodePart(content), ...part, header: object.header }));
+  }
+
+  /** Checks `parts` in order, some ahead of the caller. Needs no key. */
+  async *checkParts(parts: readonly Part[]): AsyncGenerator<readonly [Part, Checked<PartHeader> | Damage]> {
+    const ask = (part: Part) => {
+      const answer = orDamage(this.check(part.name, "part"));
+      answer.catch(() => "thrown when its turn comes");
+      return answer;
+    };
+    const asked = parts.slice(0, READ_AHEAD).map(ask);
+    for (const [at, part] of parts.entries()) {
+      asked.push(...parts.slice(at + READ_AHEAD, at + READ_AHEAD + 1).map(ask));
+      yield [part, await (asked.shift() as ReturnType<typeof ask>)];
+    }
+  }
+
+  /** The pieces that the manifest of `base` lists. Needs no key. */
+  async *pieces(base: Base): AsyncGenerator<{ readonly name: string; readonly piece: Checked; readonly count: number }> {
+    const { pieces } = (await this.check(base.manifest, "manifest")).header;
+    for (const [at, checksum] of pieces.entries()) {
+      const name = pieceName(base, at + 1);
+      const piece = await this.check(name, "piece");
+      if (piece.checksum !== checksum) {
+        throw new Damage(`${name} is not the piece that its manifest lists`);
+      }
+      yield { name, piece, count: pieces.length };
+    }
+  }
+
+  /** The error for a state that cannot be restored. Nothing is known against the revisions of `timeline` up to `goodLast`. */
+  refusal(damage: Damage, timeline: Timeline, goodLast: number): CliError {
+    const { timelines } = this.catalog;
+    const own = timeline.spans.findLast(({ first }) => first <= goodLast);
+    const span = own ?? timelines.flatMap((one) => (one.name < timeline.name ? one.spans : [])).at(-1);
+    const mend = damage.isNewer ? NEWER_RELEASE : "another copy of the archive; synod archive verify lists all that is wrong with this one";
+    if (span === undefined) {
+      return new CliError(`${damage.message}. No earlier revision can be restored`, { exitCode: EXIT.io, hint: mend });
+    }
+    const good = own === undefined ? span.last : Math.min(goodLast, own.last);
+    const hint = `${this.flagsFor(good, span.timeline)}\nor ${mend}`;
+    return new CliError(`${damage.message}. The last good revision is ${good}`, { exitCode: EXIT.io, hint });
+  }
+
+  /** The flags that ask for a revision of a timeline. */
+  flagsFor(revision: number, timeline: string): string {
+    return `--rev ${revision}${this.catalog.timelines.length > 1 ? ` --timeline ${timeline}` : ""}`;
+  }
+}
+
+export function orDamage<T>(work: Promise<T>): Promise<T | Damage> {
+  return work.catch((error) => (error instanceof Damage ? error : Promise.reject(error)));
+}
+
+/** Rejects with `Damage` where `work` finds that the object `name` cannot be read. */
+export async function blaming<T>(name: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    const state = error instanceof MalformedBytes ? "is damaged" : error instanceof NewerFormat ? "cannot be read" : undefined;
+    throw state === undefined ? error : new Damage(`${name} ${state}: ${(error as Error).message}`, error);
+  }
+}

@@ -1,0 +1,100 @@
+/** Compares the keys of a running cluster with an earlier state, and lists the writes that bring that state back. It writes nothing. */
+import { type Caller, hasCode, type KeyValue, readPages, type Span, textOf } from "#client";
+import type { KvStore } from "../kv/kv-store.js";
+import type { Pair } from "../kv/model.js";
+
+/** The state to go back to. */
+export type Earlier = Pick<KvStore, "walkKeys" | "get">;
+
+/** One write. Its value stays in the earlier state, so that a plan is small. */
+export type Step = {
+  readonly kind: "restore" | "overwrite" | "delete";
+  /** As `textOf` gives it. */
+  readonly key: string;
+  /** The revision of the key's last write as the plan saw it; 0 if the key was absent. */
+  readonly seenRevision: number;
+};
+
+export type Plan = {
+  /** In the order of their keys. */
+  readonly steps: readonly Step[];
+  /** Keys that differ, but had or have a lease. They belong to its holder: a restored lock would never be released. */
+  readonly leased: readonly string[];
+};
+
+export type PlanOptions = {
+  readonly span: Required<Span>;
+  readonly onlyDeleted: boolean;
+  /** Gets the number of keys that were read so far. */
+  readonly onRead?: (keys: number) => void;
+};
+
+export async function planRevert(caller: Caller, earlier: Earlier, { span, onlyDeleted, onRead }: PlanOptions): Promise<Plan> {
+  const steps: Step[] = [];
+  const leased: string[] = [];
+  const compare = (key: Uint8Array, then: Pair | undefined, now: KeyValue | undefined): void => {
+    if (isSame(then, now) || (onlyDeleted && now !== undefined)) {
+      return;
+    }
+    if (then?.lease || now?.lease) {
+      leased.push(textOf(key));
+    } else {
+      const kind = now === undefined ? "restore" : then === undefined ? "delete" : "overwrite";
+      steps.push({ kind, key: textOf(key), seenRevision: now?.modRevision ?? 0 });
+    }
+  };
+  const earlierKeys = keysOf(earlier, span);
+  let next = earlierKeys.next().value;
+  /** Passes the earlier keys up to `end`, which the cluster has. It lacks the others. */
+  const passTo = (end?: Uint8Array): void => {
+    for (; next !== undefined && (end === undefined || Buffer.compare(next, end) <= 0); next = earlierKeys.next().value) {
+      if (end === undefined || Buffer.compare(next, end) < 0) {
+        compare(next, earlier.get(next), undefined);
+      }
+    }
+  };
+  let read = 0;
+  for await (const pairs of currentPairs(caller, span)) {
+    for (const now of pairs) {
+      passTo(now.key);
+      compare(now.key, earlier.get(now.key), now);
+    }
+    read += pairs.length;
+    onRead?.(read);
+  }
+  passTo();
+  return { steps, leased };
+}
+
+/** Whether a key is as it was; undefined means absent. */
+export function isSame(then: Pair | undefined, now: KeyValue | undefined): boolean {
+  return then === undefined || now === undefined ? then === now : then.lease === now.lease && Buffer.compare(then.value, now.value) === 0;
+}
+
+function* keysOf(store: Earlier, { key, rangeEnd }: Required<Span>): Generator<Uint8Array, undefined> {
+  for (const walk = store.walkKeys(key, rangeEnd); walk.next(); ) {
+    if (walk.state === "exists") {
+      const copy = Buffer.from(walk.bytes.subarray(walk.keyFrom, walk.keyFrom + walk.keyLength));
+      walk.park();
+      yield copy;
+    }
+  }
+}
+
+/** Goes on at the newest revision after a compaction. The pages need not show one revision, as each key has a guard of its own. */
+async function* currentPairs(caller: Caller, span: Required<Span>): AsyncGenerator<readonly KeyValue[], void> {
+  for (let { key } = span; ; ) {
+    try {
+      for await (const { pairs } of readPages(caller, { ...span, key }, {})) {
+        const last = pairs.at(-1);
+        key = last === undefined ? key : Buffer.concat([last.key, Uint8Array.of(0)]);
+        yield pairs;
+      }
+      return;
+    } catch (error) {
+      if (!hasCode(error, "compacted")) {
+        throw error;
+      }
+    }
+  }
+}

@@ -1,0 +1,188 @@
+/**
+ * Signs a request to S3, sends it, repeats it while that may help, and words its failure. It uses `node:http`, not `fetch`, which copies
+ * each body and cannot tell a slow upload from a dead one. No message may hold a credential.
+ */
+import { createHash } from "node:crypto";
+import { request as http, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
+import { request as https } from "node:https";
+import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { AwsV4Signer } from "aws4fetch";
+import { CliError, EXIT, reasonOf } from "#client";
+import { type AwsSettings, REGION, readAwsSettings } from "./aws-settings.js";
+import type { BucketOptions } from "./bucket-contract.js";
+import { Refused } from "./refused.js";
+
+export type Answer = { readonly status: number; readonly headers: IncomingHttpHeaders; readonly body: Buffer };
+export type Call = {
+  /** Completes "cannot". */
+  readonly what: string;
+  readonly method: "GET" | "PUT" | "DELETE";
+  readonly key: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly body?: Uint8Array;
+  /** Whether a success looks as S3's does. Any web server can answer 200. */
+  readonly isSound?: (answer: Answer) => boolean;
+};
+type Failure = { readonly code: string; readonly text: string; readonly isPassing: boolean; readonly region?: string | undefined };
+
+/** The pauses between them double from `PAUSE_MS`, and add up to 3 s at most. */
+const ATTEMPTS = 5;
+const PAUSE_MS = 200;
+/** A request fails when no byte has moved for this long. */
+const IDLE_MS = 30_000;
+/** Besides all with status 408, 429 or 5xx. */
+const PASSING = ["RequestTimeout", "OperationAborted", "ConditionalRequestConflict", "IncompleteBody", "BadDigest"];
+const REMEDIES: ReadonlyArray<readonly [code: RegExp, remedy: string]> = [
+  [/^NoSuchBucket$/, "creating the bucket, or another AWS_ENDPOINT_URL"],
+  [/^(InvalidAccessKeyId|SignatureDoesNotMatch)$/, "checking AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_ENDPOINT_URL"],
+  [/Token/, "new credentials; a credentials file is read again without a restart"],
+  [/^AccessDenied$/, "checking the keys, and their rights: s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject"],
+  [/^RequestTimeTooSkewed$/, "setting this machine's clock"],
+  [/Redirect$|^AuthorizationHeaderMalformed$/, "AWS_REGION with the bucket's region"],
+  [/^InvalidObjectState$/, "restoring the object from its cold storage class"],
+  [/CERT|SIGNATURE/, "AWS_CA_BUNDLE with the file of the endpoint's authority"],
+  [/^(E[A-Z_]+|HTTP \d+)$/, "checking that S3 runs at this address, which AWS_ENDPOINT_URL and AWS_REGION choose"],
+];
+const ENTITIES: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
+
+export class S3Client {
+  private readonly bucket: string;
+  private readonly options: BucketOptions;
+  private settings: AwsSettings;
+  /** The bucket's region, once S3 has named it. */
+  private region: string | undefined;
+
+  constructor(bucket: string, options: BucketOptions) {
+    this.bucket = bucket;
+    this.options = options;
+    this.settings = readAwsSettings(options.env ?? process.env);
+  }
+
+  /** Gives a success, or the 404 of a key that does not exist. */
+  async call(call: Call): Promise<Answer> {
+    const { signal } = this.options;
+    for (let attempt = 1; ; attempt++) {
+      const { settings } = this;
+      const url = urlOf(this.bucket, call, settings);
+      const outcome = await send(url, call, settings, signal).then(
+        (answer) => failureOf(answer, call) ?? answer,
+        (error): Failure => ({ code: reasonOf(error), text: reasonOf(error), isPassing: true }),
+      );
+      if ("status" in outcome) {
+        return outcome;
+      }
+      signal?.throwIfAborted();
+      this.renewSettings(outcome);
+      if (attempt === ATTEMPTS || (!outcome.isPassing && isDeepStrictEqual(settings, this.settings))) {
+        throw new (outcome.isPassing ? CliError : Refused)(
+          `cannot ${call.what} at ${url.origin}: ${withoutCredentials(outcome.text, settings)}`,
+          {
+            exitCode: EXIT.io,
+            hint: REMEDIES.find(([code]) => code.test(outcome.code))?.[1],
+          },
+        );
+      }
+      if (outcome.isPassing) {
+        await sleep(PAUSE_MS * 2 ** (attempt - 1) * (1 - Math.random() / 2), undefined, { signal }).catch(() => signal?.throwIfAborted());
+      }
+    }
+  }
+
+  /** After any failure, since old keys do not always show as a 403: an expired token is a 400, and a refused upload may just break off. */
+  private renewSettings({ region }: Failure): void {
+    this.region = region !== undefined && REGION.test(region) ? region : this.region;
+    try {
+      this.settings = readAwsSettings(this.options.env ?? process.env);
+    } catch (error) {
+      if (!(error instanceof CliError)) {
+        throw error; // else a file is being rewritten, and the old keys are the best that we have
+      }
+    }
+    this.settings = { ...this.settings, region: this.region ?? this.settings.region };
+  }
+}
+
+/** By default the bucket is part of the host's name only at AWS, and only if the certificate covers that name. */
+export function urlOf(bucket: string, { key, query = {} }: Pick<Call, "key" | "query">, settings: AwsSettings): URL {
+  const { endpoint, region, addressingStyle } = settings;
+  const url = new URL(endpoint ?? `https://s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`);
+  const isVirtual = addressingStyle === "virtual" || (addressingStyle !== "path" && endpoint === undefined && /^[a-z\d-]+$/.test(bucket));
+  const { host, pathname } = url;
+  url.host = isVirtual ? `${bucket}.${host}` : host;
+  const parts = [...(url.host === host ? [bucket] : []), ...(key === "" ? [] : key.split("/"))];
+  url.pathname = [pathname.replace(/\/$/, ""), ...parts.map(encode)].join("/");
+  url.search = Object.entries(query)
+    .map(([name, value]) => `${name}=${encode(value)}`)
+    .join("&");
+  return url;
+}
+
+/** As the signature encodes it, so that no service reads another text than was signed. */
+function encode(text: string): string {
+  return encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
+}
+
+async function send(url: URL, { method, body }: Call, settings: AwsSettings, signal: AbortSignal | undefined): Promise<Answer> {
+  const hash = (name: string) => createHash(name).update(body ?? "");
+  const hashes = {
+    "x-amz-content-sha256": hash("sha256").digest("hex"),
+    ...(body === undefined ? {} : { "content-md5": hash("md5").digest("base64") }), // a bucket with Object Lock demands it
+  };
+  const signed = await new AwsV4Signer({ ...settings, service: "s3", method, url: url.href, headers: hashes }).sign();
+  const options = { method, headers: Object.fromEntries(signed.headers), timeout: IDLE_MS, signal, ca: settings.authorities };
+  const request = (url.protocol === "http:" ? http : https)(url, options);
+  try {
+    return await new Promise((resolve, reject) => {
+      const read = async (response: IncomingMessage): Promise<Answer> => ({
+        status: response.statusCode ?? 0,
+        headers: response.headers,
+        body: Buffer.concat(await response.toArray()),
+      });
+      request.on("response", (response) => read(response).then(resolve, reject));
+      request.on("timeout", () => reject("ETIMEDOUT"));
+      request.on("error", reject);
+      request.end(body);
+    });
+  } finally {
+    request.destroy(); // ends what is still under way; a finished request has given its connection back
+  }
+}
+
+function failureOf(answer: Answer, { method, key, isSound = () => true }: Call): Failure | undefined {
+  const { status, headers, body } = answer;
+  if (status === 200 || status === 204) {
+    return isSound(answer) ? undefined : { code: `HTTP ${status}`, text: "the answer is not S3's, or is cut short", isPassing: true };
+  }
+  const xml = body.toString();
+  const code = textOf(xml, "Code") ?? `HTTP ${status}`;
+  if (status === 404 && code === "NoSuchKey" && method !== "PUT" && key !== "") {
+    return undefined;
+  }
+  return {
+    code,
+    text: [code, textOf(xml, "Message") ?? []].flat().join(": "),
+    isPassing: status >= 500 || status === 408 || status === 429 || PASSING.includes(code),
+    region: headers["x-amz-bucket-region"]?.toString() ?? (code === "AuthorizationHeaderMalformed" ? textOf(xml, "Region") : undefined),
+  };
+}
+
+/** Services quote what they refuse. */
+function withoutCredentials(text: string, { sessionToken, secretAccessKey, accessKeyId }: AwsSettings): string {
+  return [sessionToken, secretAccessKey, accessKeyId].reduce(
+    (rest, secret) => (secret === "" ? rest : rest.replaceAll(secret, "***")),
+    text,
+  );
+}
+
+/** What is inside each element `name`. S3's XML is plain enough for this: no attributes below the root, and no element within its like. */
+export function elementsOf(xml: string, name: string): readonly string[] {
+  return [...xml.matchAll(new RegExp(`<${name}>(.*?)</${name}>`, "gs"))].map(([, inner = ""]) => inner);
+}
+
+/** The text of the first element `name`. */
+export function textOf(xml: string, name: string): string | undefined {
+  return elementsOf(xml, name)[0]?.replace(/&(?:#(x[\da-f]{1,5}|\d{1,6})|(\w+));/gi, (entity, number, word) =>
+    number === undefined ? (ENTITIES[word] ?? entity) : String.fromCodePoint(Number(`0${number}`)),
+  );
+}

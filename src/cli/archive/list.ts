@@ -1,0 +1,77 @@
+/** `synod archive list`. Monitoring reads its exit status. */
+import { CliError, EXIT, type Flags, renderTable, show, textFlag } from "#client";
+import { newestTimeline, type Span, type Timeline } from "../../archive/catalog.js";
+import { isoTime } from "../../archive/point.js";
+import { formatBytes, formatDuration } from "../../base/quantities.js";
+import { openFor, warnOfStrays } from "./open.js";
+import { durationFlag } from "./options.js";
+
+const STALE_AFTER_MS = 5 * 60_000;
+const HEADINGS = ["TIMELINE", "REVISIONS", "FROM", "TO", "BASES", "SIZE"];
+
+export async function runList([url = ""]: readonly string[], flags: Flags): Promise<number> {
+  const staleAfterMs = durationFlag(flags, "stale-after", { allowsForever: true }) ?? STALE_AFTER_MS;
+  const archive = await openFor(url, flags);
+  const { head, timelines, foreign } = archive.catalog;
+  const newest = newestTimeline(archive.catalog)?.spans.at(-1);
+  const nowMs = Date.now();
+  // A wrong clock leaves names in the future for good, but the head is replaced once the clock is right again.
+  const lastMs = newest && (newest.lastMs > nowMs && head?.timeline === newest.timeline ? head.completeMs : newest.lastMs);
+  const ageMs = lastMs && Math.abs(nowMs - lastMs);
+  const isAhead = (lastMs ?? 0) > nowMs;
+  const isStale = ageMs === undefined || ageMs > staleAfterMs;
+  const spans = timelines.flatMap((timeline) => timeline.spans);
+  const age = newest && `The newest revision is ${newest.last}, as of ${formatDuration(ageMs ?? 0)} ${isAhead ? "from now" : "ago"}.`;
+  const result = {
+    simple: () => (spans.length === 0 ? [] : [renderTable(HEADINGS, spans.flatMap(rowsOf), [4, 5]).trimEnd(), ...(age ? [age] : [])]),
+    json: () => ({ url: archive.bucket.url, revision: newest?.last, ageMs, isStale, timelines: timelines.map(jsonOf), foreign }),
+  };
+  await show(result, textFlag(flags, "writeOut"));
+  warnOfStrays(archive);
+  const losses = timelines.flatMap((timeline) => timeline.losses);
+  if (losses.length > 0) {
+    const hint = "another copy of the archive; the revisions that are listed do not need the missing objects";
+    throw new CliError(`the archive is incomplete: ${losses.join("; ")}`, { exitCode: EXIT.io, hint });
+  }
+  if (isStale && isAhead) {
+    throw new CliError(`the archive is dated ${formatDuration(ageMs ?? 0)} in the future, so its age is not known`, {
+      exitCode: EXIT.unhealthy,
+      hint: "setting the clock of the archiver's machine, or of this one; then check that synod archive run is running",
+    });
+  }
+  if (isStale) {
+    const problem = ageMs === undefined ? "the archive has no finished base" : `the archive is stale: it is ${formatDuration(ageMs)} old`;
+    throw new CliError(problem, { exitCode: EXIT.unhealthy, hint: "the log of synod archive run; start it if it does not run" });
+  }
+  return EXIT.ok;
+}
+
+/** With a row for the gap before it. */
+function rowsOf(span: Span, at: number, spans: readonly Span[]): readonly (readonly string[])[] {
+  const { timeline, first, last, firstMs, lastMs, bases } = span;
+  const endMs = Math.max(...spans.slice(0, at).map((one) => one.lastMs));
+  const gap = [`(gap of ${formatDuration(firstMs - endMs)})`, "", isoTime(Math.max(0, endMs)), isoTime(firstMs)];
+  const row = [timeline, `${first} to ${last}`, isoTime(firstMs), isoTime(lastMs), String(bases.length), formatBytes(bytesOf(span))];
+  return at > 0 && firstMs > endMs ? [gap, row] : [row];
+}
+
+function bytesOf({ bases, parts }: Span): number {
+  return [...bases, ...parts].reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+function jsonOf({ name, clusterId, spans, unfinished, losses }: Timeline): object {
+  return {
+    name,
+    clusterId,
+    spans: spans.map((span) => ({
+      firstRevision: span.first,
+      lastRevision: span.last,
+      from: isoTime(span.firstMs),
+      to: isoTime(span.lastMs),
+      bases: span.bases.map(({ last, timeMs, bytes }) => ({ revision: last, time: isoTime(timeMs), bytes })),
+      bytes: bytesOf(span),
+    })),
+    unfinishedBases: unfinished.length,
+    losses,
+  };
+}

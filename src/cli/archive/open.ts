@@ -1,0 +1,43 @@
+/** Opens an archive for a command that reads it, as its flags say. */
+import { clearProgress, type Flags, progressLine, textFlag, warn } from "#client";
+import { openBucket } from "../../archive/bucket.js";
+import { decryptWith } from "../../archive/encryption.js";
+import { isoTime, NO_HEAD, type Point, resolvePoint } from "../../archive/point.js";
+import { type ArchiveReader, openArchive } from "../../archive/reader.js";
+import { machineMemoryBytes } from "../../grpc/machine-memory.js";
+import { pageBytesFor, storeBytesWithin } from "../../server/memory.js";
+import { counted } from "../commands/file-work.js";
+import { pointFlag } from "./options.js";
+
+/** Reads --identity. */
+export async function openFor(url: string, flags: Flags): Promise<ArchiveReader> {
+  const identity = textFlag(flags, "identity");
+  return await openArchive(await openBucket(url), {
+    decrypt: identity === undefined ? undefined : await decryptWith([identity]),
+    warn: (sentence) => {
+      clearProgress();
+      warn(sentence);
+    },
+    progress: progressLine,
+    memoryBytesMax: pageBytesFor(storeBytesWithin(machineMemoryBytes())),
+  });
+}
+
+/** Reads --at, --rev and --timeline. Without them it is the newest revision. */
+export function pointFor(archive: ArchiveReader, flags: Flags): Promise<Point> {
+  return resolvePoint(archive, { ...pointFlag(flags), timeline: textFlag(flags, "timeline") });
+}
+
+/** Warns of what is in the bucket and restores nothing, and of a head that is not there. */
+export function warnOfStrays(archive: ArchiveReader): void {
+  const { head, timelines, foreign } = archive.catalog;
+  for (const { timeline, timeMs } of timelines.flatMap(({ unfinished }) => unfinished)) {
+    archive.warn(`The base of ${timeline} from ${isoTime(timeMs)} is not finished, and is ignored.`);
+  }
+  if (foreign.length > 0) {
+    archive.warn(`Ignored: ${counted(foreign.length, "object")} that no archiver wrote, such as ${foreign[0]}`);
+  }
+  if (head === undefined) {
+    archive.warn(NO_HEAD);
+  }
+}

@@ -1,0 +1,24 @@
+/** The commands that write an archive. */
+import type { Command } from "#client";
+import { URL_ARG } from "./terms.js";
+
+const run: Command = {
+  name: "run",
+  summary: "record every change of a cluster, until it is stopped",
+  args: URL_ARG,
+  flags: {
+    "--every <duration>": "how often to write the changes: about what a disaster can lose (default 10s)",
+    "--keep <duration>": "how far back a restore can go; forever deletes nothing (default 7d)",
+    "--base-every <duration>": "how often to save a whole snapshot; sooner if the log outgrows it (default 24h)",
+    "--recipient <keys...>": "encrypt to this public key of age (age1...); may be repeated",
+    "--metrics <address>": "serve Prometheus metrics at HOST:PORT/metrics",
+    "--new-cluster <id>": "let this cluster take over the archive of another, as after a restore",
+  },
+  notes: `It only reads from the cluster, as root if there are users. It waits for servers or a bucket that are down, and resumes
+after a crash. It exits on what waiting cannot mend, such as missing rights or another cluster's archive.
+At SIGTERM it writes what is left; status 0 then means that the archive has every write from before the signal.`,
+  connects: true,
+  run: async ({ args: [url = ""], flags }) => (await import("./run.js")).runArchive(url, flags),
+};
+
+export const RECORD_COMMANDS: readonly Command[] = [run];

@@ -1,0 +1,115 @@
+/** `synod archive revert`: plans, asks, writes and reports. It must never write before the user or --yes has confirmed. */
+import {
+  bytesOf,
+  Caller,
+  CliError,
+  clearProgress,
+  EXIT,
+  type Flags,
+  interruption,
+  isSet,
+  KV,
+  keyCount,
+  prefixSpan,
+  print,
+  printable,
+  progressLine,
+  textFlag,
+} from "#client";
+import { describePoint } from "../../archive/point.js";
+import { Deletions } from "../../archive/revert-deletions.js";
+import { type Plan, planRevert, type Step } from "../../archive/revert-plan.js";
+import { type Outcome, RevertWriter, type WriterOptions } from "../../archive/revert-writer.js";
+import { readState } from "../../archive/state.js";
+import { clientOptions } from "../client-options.js";
+import { confirm } from "../confirm.js";
+import { openFor, pointFor } from "./open.js";
+import { checkArguments, checkCluster, checkDoubt } from "./revert-checks.js";
+
+/** The keys that a plan shows of each kind, unless it is a dry run. */
+const SAMPLE_KEYS = 5;
+const KINDS: ReadonlyArray<readonly [kind: Step["kind"], sign: string, title: string]> = [
+  ["restore", "+", "to restore, deleted since"],
+  ["overwrite", "~", "to overwrite, changed since"],
+  ["delete", "-", "to delete, created since"],
+];
+
+/** Resolves to the exit status. */
+export async function runRevert(url: string, prefix: string, flags: Flags): Promise<number> {
+  checkArguments(prefix, flags);
+  const span = prefixSpan(bytesOf(prefix));
+  const connection = await clientOptions(flags);
+  await using caller = new Caller(connection.endpoints, connection);
+  const readHeader = async () => (await caller.read(KV.range, { key: span.key, countOnly: true })).header;
+  const archive = await openFor(url, flags);
+  const point = await pointFor(archive, flags);
+  checkDoubt(point);
+  checkCluster(point, await readHeader(), textFlag(flags, "newCluster"));
+  const earlier = await readState(archive, point, bytesOf(prefix));
+
+  const { revision } = await readHeader();
+  using deletions = new Deletions(caller, span, revision);
+  const { count } = await caller.read(KV.range, { ...span, countOnly: true });
+  const progress = progressLine("Comparing");
+  const onRead = (keys: number): void => progress(keys, count);
+  const plan = await planRevert(caller, earlier, { span, onlyDeleted: isSet(flags, "onlyDeleted"), onRead }).finally(clearProgress);
+  await print([
+    describePoint(point),
+    `To bring ${prefix === "" ? "all keys" : `the prefix '${printable(prefix)}'`} at ${caller.endpoint} back to it from revision ${revision}:`,
+    ...planLines(plan, isSet(flags, "dryRun") ? Number.POSITIVE_INFINITY : SAMPLE_KEYS),
+  ]);
+  if (plan.steps.length === 0 || isSet(flags, "dryRun")) {
+    const nothing = count + earlier.stats().keys === 0 ? "Nothing to change: there is no such key, then or now." : "Nothing to change.";
+    await print([plan.steps.length === 0 ? nothing : `Dry run: ${keyCount(plan.steps.length)} would change.`]);
+    return EXIT.ok;
+  }
+  await confirm(flags, { word: "yes", purpose: `change ${keyCount(plan.steps.length)}`, otherwise: "nothing was written" });
+  await carryOut(caller, plan.steps, { earlier, deletions });
+  return EXIT.ok;
+}
+
+function planLines({ steps, leased }: Plan, keysMax: number): readonly string[] {
+  const section = (keys: readonly string[], sign: string, title: string): readonly string[] => [
+    ...(keys.length > 0 ? [`${keyCount(keys.length)} ${title}:`] : []),
+    ...keys.slice(0, keysMax).map((key) => `  ${sign} ${printable(key)}`),
+    ...(keys.length > keysMax ? [`  and ${keys.length - keysMax} more; --dry-run lists all`] : []),
+  ];
+  const keysOf = (kind: Step["kind"]): readonly string[] => steps.filter((step) => step.kind === kind).map(({ key }) => key);
+  return [
+    ...KINDS.flatMap(([kind, sign, title]) => section(keysOf(kind), sign, title)),
+    ...section(leased, "=", "left alone, with a lease then or now"),
+  ];
+}
+
+/** Reports what was done, also if the work ends early. Throws unless every key was reverted. */
+async function carryOut(caller: Caller, steps: readonly Step[], options: Pick<WriterOptions, "earlier" | "deletions">): Promise<void> {
+  const counts: Record<Outcome, number> = { reverted: 0, conflict: 0, "too-large": 0 };
+  const lines: string[] = [];
+  const progress = progressLine("Writing");
+  const onOutcome = ({ key }: Step, outcome: Outcome): void => {
+    counts[outcome]++;
+    if (outcome !== "reverted") {
+      lines.push(`${outcome === "conflict" ? "conflict" : "too large"}: ${printable(key)}`);
+    }
+    progress(counts.reverted + lines.length, steps.length);
+  };
+  try {
+    await new RevertWriter(caller, { ...options, signal: interruption(), onOutcome }).write(steps);
+  } finally {
+    clearProgress();
+    const rest = counts.reverted + lines.length < steps.length ? " Run the command again for the rest." : "";
+    await print([...lines.sort(), `Reverted ${counts.reverted} of ${keyCount(steps.length)}.${rest}`]);
+  }
+  if (counts["too-large"] > 0) {
+    throw new CliError(`the cluster's limits leave no room for ${keyCount(counts["too-large"])}`, {
+      exitCode: EXIT.error,
+      hint: "a higher limit on the size of a request, on every server, then the same command again",
+    });
+  }
+  if (counts.conflict > 0) {
+    throw new CliError(`other clients wrote ${keyCount(counts.conflict)} after the plan was made; their writes were kept`, {
+      exitCode: EXIT.error,
+      hint: "the same command again, only if those writes should be undone too",
+    });
+  }
+}

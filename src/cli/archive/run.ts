@@ -1,0 +1,53 @@
+/** `synod archive run`. */
+import { badArgument, Caller, clearProgress, EXIT, type Flags, interruption, note, progressLine, textFlag } from "#client";
+import { openBucket } from "../../archive/bucket.js";
+import { Archiver } from "../../archive/run.js";
+import { serveMetrics } from "../../archive/run-metrics.js";
+import { clientOptions } from "../client-options.js";
+import { durationFlag } from "./options.js";
+
+const DAY_MS = 86_400_000;
+/** After a signal, requests to S3 are ended at this time. Kubernetes kills a process after 30 s. */
+const LAST_WRITES_MS = 25_000;
+
+/** Resolves to the exit status. */
+export async function runArchive(url: string, flags: Flags): Promise<number> {
+  const everyMs = durationFlag(flags, "every") ?? 10_000;
+  if (everyMs > DAY_MS) {
+    throw badArgument("--every is longer than a day", "--every 10s");
+  }
+  const settings = {
+    everyMs,
+    baseEveryMs: durationFlag(flags, "base-every") ?? DAY_MS,
+    keepMs: durationFlag(flags, "keep", { allowsForever: true }) ?? 7 * DAY_MS,
+    recipients: [flags["recipient"] ?? []].flat().flatMap((list) =>
+      String(list)
+        .split(",")
+        .map((one) => one.trim()),
+    ),
+    newCluster: textFlag(flags, "newCluster"),
+  };
+  const giveUp = new AbortController();
+  const bucket = await openBucket(url, { signal: giveUp.signal });
+  const connection = await clientOptions(flags);
+  const caller = new Caller(connection.endpoints, connection);
+  const stop = interruption();
+  stop.addEventListener("abort", () => setTimeout(() => giveUp.abort(stop.reason), LAST_WRITES_MS).unref());
+  const warn = (text: string): void => log(`Warning: ${text}`);
+  const archiver = new Archiver({ ...settings, bucket, caller, stop, note: log, warn, onProgress: progressLine("Saving a base") });
+  const address = textFlag(flags, "metrics");
+  const server = address === undefined ? undefined : await serveMetrics(address, archiver.status);
+  try {
+    await archiver.run();
+    log(`Stopped. ${bucket.url} reaches revision ${archiver.status.revision}.`);
+    return EXIT.ok;
+  } finally {
+    server?.close().closeAllConnections();
+    await caller.close();
+  }
+}
+
+function log(text: string): void {
+  clearProgress();
+  note(`${new Date().toISOString()} ${text}`);
+}

@@ -1,0 +1,37 @@
+/** `synod archive verify`. */
+import { CliError, clearProgress, EXIT, type Flags, show, textFlag } from "#client";
+import { timelinesNamed } from "../../archive/point.js";
+import { Damage } from "../../archive/reader.js";
+import { verifyArchive } from "../../archive/verify.js";
+import { formatBytes } from "../../base/quantities.js";
+import { counted } from "../commands/file-work.js";
+import { openFor, warnOfStrays } from "./open.js";
+
+export async function runVerify([url = ""]: readonly string[], flags: Flags): Promise<number> {
+  const archive = await openFor(url, flags);
+  const timelines = timelinesNamed(archive, textFlag(flags, "timeline"));
+  const { problems, worst, objects, bytes, rebuilt, isLocked } = await verifyArchive(archive, timelines).finally(clearProgress);
+  const isWhole = worst === undefined && timelines.some(({ spans }) => spans.length > 0);
+  const result = {
+    simple: () => [
+      ...problems,
+      `${archive.bucket.url}: ${isWhole ? "whole" : "not whole"}. Read ${counted(objects, "object")}, ${formatBytes(bytes)}.`,
+      isLocked
+        ? "It is encrypted, so only checksums and continuity were verified. With --identity the contents are too."
+        : `Contents were opened, and ${counted(rebuilt, "base")} found equal to the one before plus the log.`,
+    ],
+    json: () => ({ isWhole, problems: [...problems], objects, bytes, hasOpenedContents: !isLocked, rebuiltBases: rebuilt }),
+  };
+  await show(result, textFlag(flags, "writeOut"));
+  warnOfStrays(archive);
+  if (worst !== undefined) {
+    const damage = new Damage(`the archive has ${counted(problems.size, "problem")}`, worst.damage.cause);
+    const next = "synod archive run --base-every 1m, until it has written a new base";
+    const error = archive.refusal(damage, worst.timeline, worst.goodLast);
+    throw error.with({ hint: damage.isNewer ? error.hint : `another copy of the objects that are named\nor ${next}` });
+  }
+  if (!isWhole) {
+    throw new CliError("the archive has no finished base", { exitCode: EXIT.io, hint: "the log of synod archive run" });
+  }
+  return EXIT.ok;
+}

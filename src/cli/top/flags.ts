@@ -1,0 +1,18 @@
+/** The flags that `synod top` and `synod du` share. */
+import { badArgument, type Flags, numberFlag, textFlag } from "#client";
+import { DEPTH_MAX } from "../../base/folders.js";
+
+const DEPTH = 2;
+
+export function depthOf(flags: Flags, min: number): number {
+  const depth = numberFlag(flags, "depth", min) ?? DEPTH;
+  if (depth > DEPTH_MAX) {
+    throw badArgument(`--depth is '${depth}'; expected at most ${DEPTH_MAX}`, `--depth ${DEPTH_MAX}`);
+  }
+  return depth;
+}
+
+export function wantsJson(flags: Flags): boolean {
+  const format = textFlag(flags, "writeOut");
+  return format === "json" || (format !== "table" && process.stdout.isTTY !== true);
+}

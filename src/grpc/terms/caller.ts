@@ -1,0 +1,68 @@
+/** The identity of a caller. Access decisions must be based on this and nothing else. */
+
+/** Knowing one proves membership of the cluster. */
+export type Secret = {
+  readonly key: Uint8Array;
+  /** Identifies the secret without revealing it: on the wire, in logs and in errors. */
+  readonly fingerprint: string;
+};
+
+type Socket = { readonly remoteAddress?: string | undefined; readonly remotePort?: number | undefined };
+
+/** The proof given in the TLS handshake: knowledge of a cluster secret, or ownership of a trusted certificate. */
+export type Proof =
+  | { readonly kind: "secret"; readonly fingerprint: string }
+  | {
+      readonly kind: "certificate";
+      readonly commonName: string;
+      /** SHA-256 fingerprint of the authority that we trust for it. */
+      readonly authority: string;
+      /** The ids of it and its issuers in revocation lists; only on a port that has such a list. */
+      readonly revocationIds?: readonly string[];
+    };
+
+/** The other end of a connection, as far as it is known. */
+export type Caller = {
+  /** `address:port`, for people. */
+  readonly address: string;
+  /** Whether it is a process of this machine. */
+  readonly isLoopback: boolean;
+  /** Whether the connection is protected against eavesdropping and tampering. */
+  readonly isEncrypted: boolean;
+  /** Whether it came to an address that the operator has exempted from TLS and certificates. */
+  readonly isExempt?: boolean;
+  /** Whether it came while all connections were busy, and holds one of the places that are reserved for probes and operators. */
+  readonly isGuest?: boolean;
+  /** Null: it proved nothing. */
+  readonly proof: Proof | null;
+  /** Why its certificate was not accepted. The text completes a sentence that begins "The certificate". */
+  readonly flaw?: string;
+  /**
+   * Fingerprint of the secret behind the token that came with the request: its maker knew the secret. It proves nothing of the connection, where
+   * others may read along.
+   */
+  readonly token?: string;
+  /** Whether the request comes from a web page, which can send it without its user's knowledge. */
+  readonly isPage?: boolean;
+};
+
+/** The caller at the other end of `socket`, before it proved anything. An IPv4 address is written as such on a socket of both families, too. */
+export function callerOf({ remoteAddress = "unknown", remotePort = 0 }: Socket): Caller {
+  const host = remoteAddress.replace(/^::ffff:(?=\d+\.)/, "");
+  const isLoopback = host === "::1" || host.startsWith("127.");
+  return { address: `${host}:${remotePort}`, isLoopback, isEncrypted: false, proof: null };
+}
+
+/** The first half of an IPv6 address, in groups: the network. */
+const NETWORK_GROUPS = 4;
+const GROUPS = 8;
+
+/** The origin of `socket`, for per-client limits: its address or, for IPv6, its network, in which one host can pick from 2^64 addresses. */
+export function originOf({ remoteAddress = "" }: Socket): string {
+  if (!remoteAddress.includes(":") || remoteAddress.includes(".")) {
+    return remoteAddress;
+  }
+  const [head = [], tail = []] = remoteAddress.split("::").map((part) => part.split(":").filter((group) => group !== ""));
+  const zeros = new Array<string>(Math.max(0, GROUPS - head.length - tail.length)).fill("0");
+  return [...head, ...zeros, ...tail].slice(0, NETWORK_GROUPS).join(":");
+}

@@ -1,0 +1,206 @@
+/**
+ * Verifies the certificate of a connection's other end by the rules of Go's crypto/x509, which etcd's users have made theirs for. OpenSSL
+ * tries only the first authority of a name, and minds a key's usage bits; Go tries every authority, and does not.
+ *
+ * A certificate passes in two ways only: with a chain to an anchor that keeps every rule here, or with OpenSSL's consent where this file
+ * cannot judge. It must never overrule OpenSSL on a rule that it does not check itself.
+ */
+import type { X509Certificate } from "node:crypto";
+import type { TLSSocket } from "node:tls";
+import { valuesIn } from "./der.js";
+import { EXTENSION, type Fields, fieldsOf, itemsOf, pathLengthOf } from "./tls-certificate.js";
+import { certificateFlaw } from "./tls-reasons.js";
+import { idOf, type Revoked } from "./tls-revocation.js";
+
+export const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+
+/** A certificate, then its issuer, and so on. */
+export type Chain = readonly [X509Certificate, ...X509Certificate[]];
+export type Trust = {
+  readonly anchors: readonly X509Certificate[];
+  readonly use: keyof typeof USES;
+  readonly revoked: Revoked | undefined;
+};
+
+const USES = { serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2" } as const;
+const ANY_USE = "2.5.29.37.0";
+/** RSA and ECDSA with SHA-256, -384 or -512; RSA-PSS; Ed25519. */
+const STRONG_SIGNATURE = /^(2a864886f70d01010[abcd]|2a8648ce3d04030[234]|2b6570)$/;
+const RSA_PSS = "2a864886f70d01010a";
+const KEY_KINDS = ["rsa", "ed25519", "prime256v1", "secp384r1", "secp521r1"];
+const RSA_BITS_SAFE = 2048;
+/** The kinds of alternative names that Go reads: e-mail, DNS, URI and IP. */
+const KNOWN_NAMES = [0x81, 0x82, 0x86, 0x87];
+const BIT_STRING = 0x03;
+const MALFORMED = "is malformed: a field cannot be read, or an extension is there twice";
+/** Bounds the signatures that a caller can make us check. Real chains have up to four certificates. */
+const SHOWN_MAX = 10;
+
+/** The certificates in PEM text. It skips a damaged one, which then admits nobody. */
+export function certificatesIn(pem = ""): readonly X509Certificate[] {
+  return (pem.match(PEM_CERTIFICATE) ?? []).flatMap((text) => {
+    try {
+      return [parse(text)];
+    } catch {
+      return [];
+    }
+  });
+}
+
+/** The other end's certificate and the issuers that Node finds for it, by names alone. (`getPeerX509Certificate` consumes the issuers.) */
+export function shownOn(socket: TLSSocket, anchors: Trust["anchors"]): Chain | undefined {
+  const linked = new Set([socket.getPeerCertificate(true)]);
+  for (const one of linked) {
+    linked.add(one?.issuerCertificate ?? one);
+  }
+  const [first, ...rest] = [...linked]
+    .slice(0, SHOWN_MAX)
+    .flatMap((one) => (one?.raw === undefined ? [] : (anchors.find(({ raw }) => raw.equals(one.raw)) ?? parse(one.raw))));
+  return first && [first, ...rest];
+}
+
+/** The chain by which `shown` is trusted, or its flaw. That text completes a sentence that begins "The certificate". */
+export function verify(socket: TLSSocket, shown: Chain, trust: Trust): Chain | string {
+  return guarded(() => verdictOn(socket, shown, trust));
+}
+
+function verdictOn(socket: TLSSocket, shown: Chain, trust: Trust): Chain | string {
+  const flaw = flawOf(shown[0], trust.use);
+  if (flaw !== undefined || isRevoked(shown, trust)) {
+    return flaw ?? certificateFlaw("CERT_REVOKED");
+  }
+  const signed = candidatesFor(shown, trust.anchors).filter(isSigned);
+  const flaws = signed.map((chain) => flawOfChain(chain, trust) ?? objectionOf(socket, chain));
+  const proved = signed[flaws.indexOf(undefined)];
+  if (proved !== undefined) {
+    return proved;
+  }
+  // OpenSSL may know a chain that we do not: to a public authority, or by the renewed twin of an issuer that Node shows in its place.
+  // No revocation list could be checked against that chain.
+  const mayBeHidden = signed.every((chain) => chain.slice(1, -1).some((issuer) => flawOfDates(issuer) !== undefined));
+  if (socket.authorized && mayBeHidden && trust.revoked === undefined) {
+    return shown;
+  }
+  // OpenSSL tells only its last objection, and its objection to a key's usage bits is none of ours.
+  const code = String(socket.authorizationError ?? "INVALID_PURPOSE");
+  return flaws[0] ?? certificateFlaw(code === "INVALID_PURPOSE" ? "UNABLE_TO_GET_ISSUER_CERT" : code, reasonOf(socket));
+}
+
+/** Each way from the certificate to an anchor, by names. */
+function candidatesFor(shown: Chain, anchors: Trust["anchors"]): readonly Chain[] {
+  const [certificate, ...issuers] = shown;
+  if (anchors.includes(certificate)) {
+    return [[certificate]];
+  }
+  return shown.flatMap((top, at) =>
+    anchors
+      .filter((anchor) => top.issuer === anchor.subject || top.checkIssued(anchor))
+      .map((anchor): Chain => [certificate, ...issuers.slice(0, at), anchor]),
+  );
+}
+
+/** From the anchor down, so that no work is done with a stranger's key. */
+function isSigned(chain: Chain): boolean {
+  try {
+    return chain.toReversed().every((issuer, at, down) => down[at + 1]?.verify(issuer.publicKey) ?? true);
+  } catch {
+    return false; // a key of a kind that Node cannot load
+  }
+}
+
+function flawOfChain(chain: Chain, trust: Trust): string | undefined {
+  for (const [below, issuer] of chain.slice(1).entries()) {
+    const isAnchor = below === chain.length - 2;
+    const flaw = guarded(() => flawOf(issuer, trust.use) ?? flawOfIssuer(issuer, fieldsOf(chain[below] ?? issuer), below, isAnchor));
+    if (flaw !== undefined) {
+      return `has an authority above it, ${JSON.stringify(issuer.subject?.replaceAll("\n", ", ") ?? "")}, that ${flaw}`;
+    }
+  }
+  return isRevoked(chain, trust) ? certificateFlaw("CERT_REVOKED") : undefined;
+}
+
+/** The rules for every certificate of a chain. */
+function flawOf(certificate: X509Certificate, use: Trust["use"]): string | undefined {
+  const fields = fieldsOf(certificate);
+  const { asymmetricKeyType, asymmetricKeyDetails } = certificate.publicKey;
+  const keyKind = asymmetricKeyDetails?.namedCurve ?? asymmetricKeyType ?? "unknown";
+  if (!KEY_KINDS.includes(keyKind)) {
+    return `has a key of the kind ${keyKind}: use RSA, Ed25519, P-256, P-384 or P-521`;
+  }
+  const known: string[] = Object.values(EXTENSION);
+  const hasKnownName = itemsOf(fields, EXTENSION.altNames).some(({ tag }) => KNOWN_NAMES.includes(tag));
+  for (const [id, { isCritical, der }] of fields.extensions) {
+    if (isCritical && (id === EXTENSION.altNames ? !hasKnownName : !known.includes(id))) {
+      return "has a critical extension that is not understood";
+    }
+    if (id === EXTENSION.keyUsage && valuesIn(der)[0]?.tag !== BIT_STRING) {
+      return MALFORMED;
+    }
+  }
+  pathLengthOf(fields); // throws if the basic constraints are malformed
+  const isForUse =
+    !fields.extensions.has(EXTENSION.extendedKeyUsage) || certificate.keyUsage?.some((one) => [USES[use], ANY_USE].includes(one));
+  return isForUse === true ? flawOfDates(certificate) : certificateFlaw("INVALID_PURPOSE");
+}
+
+function flawOfDates({ validFrom, validTo }: X509Certificate): string | undefined {
+  if (Date.now() >= Date.parse(validFrom)) {
+    return Date.now() <= Date.parse(validTo) ? undefined : certificateFlaw("CERT_HAS_EXPIRED");
+  }
+  return certificateFlaw("CERT_NOT_YET_VALID");
+}
+
+/** The rules for one that has signed `child`, and has `below` authorities under it. */
+function flawOfIssuer(issuer: X509Certificate, child: Fields, below: number, isAnchor: boolean): string | undefined {
+  const fields = fieldsOf(issuer);
+  const isOldRoot = isAnchor && fields.isVersion1 && fields.subject.equals(fields.issuer);
+  if (!issuer.ca && !isOldRoot) {
+    return "may not sign certificates: it needs CA:TRUE, and keyCertSign among its key usages if it has any";
+  }
+  if (below > pathLengthOf(fields)) {
+    return "has more authorities below it than its path length allows";
+  }
+  if (!STRONG_SIGNATURE.test(child.algorithm)) {
+    return "signed with a weak or unusual hash, such as SHA-1: sign again with SHA-256";
+  }
+  return child.issuer.equals(fields.subject) ? undefined : "has its name encoded in another way in the certificate that it signed";
+}
+
+/** OpenSSL's refusal, if the chain has something that only OpenSSL checks. */
+function objectionOf(socket: TLSSocket, chain: Chain): string | undefined {
+  const what = socket.authorized ? undefined : chain.map(leftToOpenSsl).find((one) => one !== undefined);
+  return what && `has ${what} in its chain, so OpenSSL must accept it, which says: ${reasonOf(socket)}`;
+}
+
+function leftToOpenSsl(certificate: X509Certificate): string | undefined {
+  const { extensions, algorithm } = fieldsOf(certificate);
+  if ([EXTENSION.nameConstraints, EXTENSION.policyConstraints, EXTENSION.policyMappings].some((id) => extensions.has(id))) {
+    return "name or policy constraints";
+  }
+  if ((certificate.publicKey.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_SAFE) < RSA_BITS_SAFE) {
+    return `an RSA key of less than ${RSA_BITS_SAFE} bits`;
+  }
+  return algorithm === RSA_PSS ? "an RSA-PSS signature" : undefined;
+}
+
+/** OpenSSL's words, for people only. Node's code for most of them is UNSPECIFIED. */
+function reasonOf(socket: TLSSocket): string {
+  return Reflect.get(socket, "ssl")?.verifyError?.()?.message ?? String(socket.authorizationError);
+}
+
+function isRevoked(chain: Chain, { revoked }: Trust): boolean {
+  return revoked !== undefined && chain.some((one) => revoked.has(idOf(one)));
+}
+
+function guarded<T>(judge: () => T): T | string {
+  try {
+    return judge();
+  } catch {
+    return MALFORMED;
+  }
+}
+
+/** Node's crypto is loaded on demand, for the start of the npm client. */
+function parse(certificate: string | Buffer): X509Certificate {
+  return new (process.getBuiltinModule("node:crypto").X509Certificate)(certificate);
+}

@@ -1,0 +1,93 @@
+/**
+ * A data directory as etcd and its scripts see it (docs/STORAGE.md §1). The store's files are in the folder `member`, or flat in the
+ * directory itself. Either way a plain file stands where etcd needs a folder, so that etcd cannot start there with an empty store.
+ */
+import type { FileSystem } from "../ports/file.js";
+import type { ServerConfig } from "../server/config.js";
+import { writeAt } from "../storage/directory/layout.js";
+import { codeOf, failureOfPlace, StorageFailure } from "../storage/storage-failure.js";
+
+export const MEMBER = "member";
+/** Shows that a flat directory has had the file `member`, so that a script that deletes it to wipe the server is noticed. */
+const EXPECTED = "member.expected";
+const SIGN_OF_STORE = /^(synod-(format|unfinished)|wal-\d{8,}\.log|snapshot-\d{16}\.snap|forced\.(built|cleared))$/;
+const GUARD_TEXT = "This is a data directory of Synod. This file keeps etcd from starting on it with an empty store.\n";
+
+type Layout = ServerConfig["dataLayout"];
+
+/** The names in a folder; null for a plain file, undefined if there is nothing. */
+export async function namesIn(fileSystem: FileSystem, path: string): Promise<readonly string[] | null | undefined> {
+  try {
+    return await fileSystem.list(path);
+  } catch (error) {
+    if (codeOf(error) !== "ENOENT" && codeOf(error) !== "ENOTDIR") {
+      throw failureOfPlace(error, path, "read the data directory");
+    }
+    return codeOf(error) === "ENOTDIR" ? null : undefined;
+  }
+}
+
+export function holdsStore(names: readonly string[] | null | undefined): boolean {
+  return names?.some((name) => SIGN_OF_STORE.test(name)) === true;
+}
+
+/** The folder of the store's files. `layout` counts only for a new directory. */
+export async function findStore(fileSystem: FileSystem, dataDir: string, layout: Layout): Promise<string> {
+  const member = `${dataDir}/${MEMBER}`;
+  const [outer, inner] = [await namesIn(fileSystem, dataDir), await namesIn(fileSystem, member)];
+  if (holdsStore(outer) && holdsStore(inner)) {
+    throw new StorageFailure("foreign", `this directory holds two stores of Synod, one of them in ${MEMBER}/`, {
+      path: dataDir,
+      remedy: `Nothing was changed. To use the one in ${MEMBER}/, move all other files away. To use the other, move ${MEMBER}/ away.`,
+    });
+  }
+  return !holdsStore(outer) && inner !== null && (layout === "member" || outer?.includes(MEMBER)) ? member : dataDir;
+}
+
+/** Throws if the directory is not what its operator takes it for: a wipe has missed the data, or the path is one level off. */
+export async function refuseMistaken(fileSystem: FileSystem, dataDir: string): Promise<void> {
+  const inside = (name: string) => namesIn(fileSystem, `${dataDir}/${name}`);
+  const refuse = (problem: string, remedy: string): never => {
+    throw new StorageFailure("foreign", problem, { path: dataDir, remedy });
+  };
+  const names = await namesIn(fileSystem, dataDir);
+  if (holdsStore(names) && names?.includes(EXPECTED) && !names.includes(MEMBER)) {
+    const remedy = `To wipe this server, empty the whole directory. To go on with its data, delete ${dataDir}/${EXPECTED}.`;
+    refuse(`${MEMBER} was deleted, but this directory has its data outside it`, remedy);
+  } else if (!names || holdsStore(names) || (await inside(MEMBER))?.length) {
+    return;
+  } else if (holdsStore(await inside("data")) || holdsStore(await inside(`data/${MEMBER}`))) {
+    refuse("not a data directory of Synod, but it holds one", `Name ${dataDir}/data, or move that away.`);
+  } else if ((await inside("snap"))?.includes("db")) {
+    refuse(`this is the folder ${MEMBER} of a data directory of etcd`, "Name the directory above it.");
+  }
+}
+
+/** Guards a store in `member`. k3s and RKE2 take the folder `wal` as the sign that a server has started before. */
+export async function guardMember(fileSystem: FileSystem, store: string): Promise<void> {
+  await makeGuard(fileSystem, store, "snap");
+  await fileSystem.makeDirectory(`${store}/wal`);
+}
+
+/** Guards the store of `dataDir`, which must exist already: older releases take the files of a flat one only beside their own. */
+export async function guard(fileSystem: FileSystem, dataDir: string, store: string, layout: Layout = "flat"): Promise<void> {
+  if (store !== dataDir) {
+    return guardMember(fileSystem, store);
+  }
+  await makeGuard(fileSystem, dataDir, MEMBER);
+  if (layout === "member") {
+    await makeGuard(fileSystem, dataDir, EXPECTED);
+  }
+}
+
+async function makeGuard(fileSystem: FileSystem, directory: string, name: string): Promise<void> {
+  const path = `${directory}/${name}`;
+  if (await namesIn(fileSystem, path)) {
+    throw new Error(`${path} is a folder: move it away`);
+  }
+  if (!(await fileSystem.list(directory)).includes(name)) {
+    const file = await fileSystem.open(path, { mode: "create", durable: false });
+    await writeAt(file, 0, Buffer.from(GUARD_TEXT)).finally(() => file.close());
+    await fileSystem.syncDirectory(directory);
+  }
+}

@@ -1,0 +1,40 @@
+/** Which directories a server takes for new ones. */
+import { equal, rejects } from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { NodeFileSystem } from "../adapters/node-file-system.js";
+import { resolveServerConfig } from "../settings/server-config.js";
+import { readSources } from "../settings/sources/read-sources.js";
+import { openDisk } from "./disk.js";
+
+function directoryWith(t: TestContext, ...files: string[]): string {
+  const directory = mkdtempSync(join(tmpdir(), "synod-disk-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  for (const file of files) {
+    mkdirSync(dirname(join(directory, file)), { recursive: true });
+    writeFileSync(join(directory, file), "");
+  }
+  return directory;
+}
+
+async function isNew(dataDir: string): Promise<boolean> {
+  const { config } = resolveServerConfig({ ...readSources(undefined, {}, { ETCD_DATA_DIR: dataDir }), version: "", workingDir: dataDir });
+  const { storage } = await openDisk(config, new NodeFileSystem());
+  await storage.close();
+  return storage.isNew;
+}
+
+test("a path that is one level off founds no empty store", async (t) => {
+  await rejects(isNew(directoryWith(t, "data/synod-format")), /but it holds one/);
+  await rejects(isNew(directoryWith(t, "data/member/synod-format")), /but it holds one/);
+  await rejects(isNew(directoryWith(t, "snap/db", "wal/0-0.wal")), /folder member of a data directory of etcd/);
+});
+
+test("what a script has set aside or prepared prevents no start", async (t) => {
+  const directory = directoryWith(t, "member.bak/synod-format", "member/wal/.gitkeep", "member/snap/.gitkeep");
+  equal(await isNew(directory), true);
+  equal(await isNew(directory), false);
+  await rejects(isNew(directoryWith(t, "member/wal/0-0.wal")), /holds the data of etcd/);
+});

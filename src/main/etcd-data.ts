@@ -1,0 +1,75 @@
+/**
+ * etcd's files in a data directory. Those that its `snapshot restore` has just made are converted, and set aside. Any others are refused
+ * and never touched, not even by a lock: once etcd has run, its database may lack writes that only its log has.
+ */
+import { NodeClock } from "../adapters/node-clock.js";
+import { NodeRandom } from "../adapters/node-random.js";
+import { lowestAddress } from "../base/address.js";
+import type { RestoredMember } from "../etcd-file/restored-log.js";
+import { address } from "../paxos/terms/ids.js";
+import type { FileSystem } from "../ports/file.js";
+import type { ServerConfig } from "../server/config.js";
+import { StorageFailure } from "../storage/storage-failure.js";
+import { guardMember, holdsStore, MEMBER, namesIn } from "./data-directory.js";
+import { BUILT, OLD, replaceFiles } from "./force-new-cluster.js";
+
+const ETCD_FILE = /^db$|\.(snap|db|wal|tmp)$/;
+const FIRST_LOG = "0000000000000000-0000000000000000.wal";
+/** Far more than a restore writes. */
+const LOG_BYTES_MAX = 1024 * 1024;
+/** The list of a restore that was given none. */
+const DEFAULT_LIST = "default=http://localhost:2380";
+
+/** Resolves to sentences for the log. Rejects with a StorageFailure. */
+export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem, store: string): Promise<readonly string[]> {
+  const { dataDir } = config;
+  const member = `${dataDir}/${MEMBER}`;
+  const etcdsIn = async (folder: string) =>
+    (await namesIn(fileSystem, `${member}/${folder}`))?.filter((name) => ETCD_FILE.test(name)) ?? [];
+  const [snap, wal] = [await etcdsIn("snap"), await etcdsIn("wal")];
+  if (snap.length + wal.length === 0) {
+    return [];
+  }
+  const names = await fileSystem.list(store);
+  const members = snap.includes("db") && wal.join() === FIRST_LOG ? await readMembers(fileSystem, `${member}/wal`) : undefined;
+  if (store === member && names.includes(BUILT) && (snap.length === 0 || members !== undefined)) {
+    return []; // the files were being set aside, and `finishForcing` goes on with that
+  }
+  if (holdsStore(names)) {
+    const etcds = store === member ? `${MEMBER}/snap and ${MEMBER}/wal` : `${MEMBER}/`;
+    throw new StorageFailure("foreign", `this directory holds the data of Synod, and also the data of etcd, in ${etcds}`, {
+      path: dataDir,
+      remedy:
+        `Nothing was changed. To go on with Synod's data, move ${etcds} away: what etcd has written is not in it. ` +
+        "To go on with etcd's, make a new directory from a snapshot of etcd with `synod snapshot restore`.",
+    });
+  }
+  const founders = members?.flatMap(({ peerUrls }) => lowestAddress(peerUrls) ?? []).map(address) ?? [];
+  const own = founders[members?.findIndex(({ isOwn }) => isOwn) ?? -1];
+  if (own === undefined || founders.length !== members?.length) {
+    throw new StorageFailure("foreign", "this directory holds the data of etcd, which Synod cannot read", {
+      path: dataDir,
+      remedy: "Nothing was changed. Make a new directory from a snapshot of etcd with `synod snapshot restore`: see docs/MIGRATING.md.",
+    });
+  }
+  const { restoreFounder } = await import("../offline/restored-founder.js");
+  const { NO_CHECKSUM } = await import("../offline/etcd-snapshot.js");
+  const isListed = members.map(({ name, peerUrls }) => `${name}=${peerUrls}`).join() !== DEFAULT_LIST;
+  const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom(), memoryBytesMax: config.maxMemoryBytes };
+  // etcd's tool has verified the checksum, and cut it off.
+  const source = { path: `${member}/snap/db`, skipHashCheck: true, bump: 0 };
+  const notes = [`The snapshot that etcd's tool restored here was converted. Its files are in ${member}/${OLD}-*, and may be deleted.`];
+  const lock = await fileSystem.lock(dataDir);
+  await replaceFiles(fileSystem, member, async (to) => {
+    const { warnings } = await restoreFounder({ ...tools, ...source, to, address: own, founders, isListed });
+    notes.push(...warnings.filter((text) => text !== NO_CHECKSUM));
+    await guardMember(fileSystem, to);
+  }).finally(() => lock.release());
+  return notes;
+}
+
+async function readMembers(fileSystem: FileSystem, folder: string): Promise<readonly RestoredMember[] | undefined> {
+  const { restoredMembers } = await import("../etcd-file/restored-log.js");
+  const file = await fileSystem.open(`${folder}/${FIRST_LOG}`, { mode: "read", durable: false });
+  return restoredMembers(await file.read(0, LOG_BYTES_MAX).finally(() => file.close()));
+}

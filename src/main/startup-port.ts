@@ -1,0 +1,66 @@
+/**
+ * Holds a server's client addresses during a long start, so that a supervisor does not take it for dead. It takes gRPC only with the
+ * secret: etcd's clients send calls to every server that they can connect to, and do not repeat a refused write elsewhere.
+ */
+import { NodeClock } from "../adapters/node-clock.js";
+import { Gateway } from "../api/http/gateway.js";
+import { startupPages, startupServices } from "../api/http/startup.js";
+import { admissionOf } from "../api/services.js";
+import { GrpcServer } from "../grpc/server.js";
+import type { ServerConfig } from "../server/config.js";
+import type { Credentials } from "./credentials.js";
+
+/** A start that is shorter opens each port only once. */
+const LONG_START_MS = 1000;
+/** Enough for probes and operators. */
+const CONNECTIONS_MAX = 64;
+
+export class StartupPort {
+  /** What the server does now, in a sentence. */
+  private progress = (): string => "This server reads its log.";
+  private timer: NodeJS.Timeout | undefined;
+  private opened: Promise<() => void> | undefined;
+
+  readonly report = (progress: () => string): void => {
+    this.progress = progress;
+  };
+
+  /** Opens once the start has become long, unless it is closed before. */
+  open(config: ServerConfig, credentials: Pick<Credentials, "client">): void {
+    this.timer = setTimeout(() => {
+      this.opened = this.listen(config, credentials);
+    }, LONG_START_MS);
+  }
+
+  /** Resolves when the addresses are free. */
+  async close(): Promise<void> {
+    const { opened } = this;
+    this.opened = undefined;
+    clearTimeout(this.timer);
+    (await opened)?.();
+  }
+
+  /** Resolves to the function that closes. */
+  private async listen(config: ServerConfig, credentials: Pick<Credentials, "client">): Promise<() => void> {
+    const progress = (): string => this.progress();
+    const services = { ...startupServices(admissionOf(config), progress), limits: { connectionsMax: CONNECTIONS_MAX }, rpcs: [] };
+    const server = { clock: new NodeClock(), identity: null, watches: { has: () => false }, replicaStatus: () => ({ members: [] }) };
+    const gateway = new Gateway({ services, server, config, pages: startupPages(progress), secrets: () => [] });
+    const port = new GrpcServer({
+      ...services,
+      tls: () => credentials.client,
+      onOtherProtocol: gateway.take,
+      takesGrpc: ({ proof }) => proof?.kind === "secret",
+    });
+    const exempt = [...config.plainListen, ...config.metricsListen];
+    // An address that cannot be bound is reported when the server itself asks for it.
+    await Promise.allSettled([
+      ...exempt.map(({ host, port: number }) => port.listen(host, number, { isExempt: true })),
+      ...[...config.clientListen, ...config.metricsTlsListen].map(({ host, port: number }) => port.listen(host, number)),
+    ]);
+    return () => {
+      port.close();
+      gateway.close();
+    };
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * Moves the coordinator to a voter with a higher `coordinator_priority`, by an ordinary handover (PROTOCOL §2.6). Elections ignore
+ * priorities. A wrong guess here costs an election, never agreement.
+ */
+
+import { doubledWait, STABLE_MS_MAX } from "../membership/autopilot.js";
+import { isCaughtUp } from "../membership/fitness.js";
+import { isSettled } from "../membership/settling.js";
+import { isTooOld } from "../membership/upgrade.js";
+import { isCounted, otherVoters } from "../safety/peers.js";
+import { hasStoppedAccepting, isLive } from "../safety/suspicion.js";
+import type { Address } from "../terms/ids.js";
+import type { Priority } from "../terms/message.js";
+import { notice, type Outbox, send } from "../terms/outbox.js";
+import { micros, type Peer, type ReplicaState } from "../terms/state.js";
+import { followedCoordinator } from "./grant.js";
+import { beginHandover } from "./handover.js";
+import { hasStalledLately, isAbler } from "./office.js";
+import { hasPriorities, ownPriority, priorityOf, priorityWarning } from "./priority-of.js";
+
+/** How long an operator's choice of a lower priority stands, ms. */
+const PAUSE_MS = 300_000;
+
+export function onPriority(peer: Peer, claim: Priority): void {
+  if (claim.boot === peer.hello?.boot) {
+    peer.readySince = claim.boot === peer.claim?.boot ? peer.readySince : null;
+    peer.claim = claim;
+  }
+}
+
+/** This server is about to stop, and must not be handed the office for its priority. */
+export function withdraw(state: ReplicaState, out: Outbox): void {
+  state.preference.isWithdrawn = true;
+  announce(state, out);
+}
+
+/** Hands over on request: to `named`, or else to the voter that priorities would choose next. */
+export function handOverAsAsked(state: ReplicaState, out: Outbox, named: Address | null): void {
+  const peer = named === null ? undefined : state.peers.get(named);
+  if (state.coordinator !== null && peer !== undefined && priorityOf(peer) < ownPriority(state) && hasPriorities(state)) {
+    state.preference.pausedUntil = state.now + micros(PAUSE_MS);
+    announce(state, out);
+    const text = `An operator chose ${named}, which has a lower coordinator_priority. Priorities are ignored for ${PAUSE_MS / 60_000} minutes, or until this server stops.`;
+    out.push({ kind: "notice", level: "info", code: "priority", text });
+  }
+  beginHandover(state, out, { successor: named ?? readyVoters(state)[0]?.address ?? null, asked: true });
+}
+
+export function tickPriority(state: ReplicaState, out: Outbox): void {
+  if (state.now >= state.preference.announceAt) {
+    announce(state, out);
+  }
+  const { coordinator } = state;
+  if (state.candidate !== null || coordinator?.handover != null) {
+    return;
+  }
+  noteHolder(state, followedCoordinator(state)?.address);
+  for (const peer of state.peers.values()) {
+    const isWatched = coordinator !== null && priorityOf(peer) > 0;
+    peer.readySince = isWatched && keepsUp(state, peer) ? (peer.readySince ?? state.now) : null;
+  }
+  if (coordinator !== null) {
+    giveWay(state, out);
+  }
+}
+
+/** A server with the default priority sends nothing. */
+function announce(state: ReplicaState, out: Outbox): void {
+  const { preference, now } = state;
+  preference.announceAt = now + micros(state.options.pingMs);
+  const warning = priorityWarning(state);
+  if (warning !== null) {
+    notice(state, out, "warn", "priority", warning);
+  } else if (ownPriority(state) > 0) {
+    const to = [...state.peers.values()].filter((peer) => isCounted(state, peer) && !isTooOld(state, peer)).map(({ address }) => address);
+    const priority = preference.isWithdrawn ? 0 : ownPriority(state);
+    send(state, out, to, { kind: "priority", boot: state.durable.boot, priority, isPaused: now < preference.pausedUntil });
+  }
+}
+
+/** Every server counts how often each peer has lost the office, so that the count outlives coordinators and the peer's own restarts. */
+function noteHolder({ preference, peers, now }: ReplicaState, address: Address | undefined): void {
+  const { holder } = preference;
+  if (address === undefined || address === holder?.address) {
+    return;
+  }
+  const loser = holder === null ? undefined : peers.get(holder.address);
+  if (holder !== null && loser !== undefined) {
+    loser.losses = now - holder.since >= micros(STABLE_MS_MAX) ? 1 : loser.losses + 1;
+  }
+  preference.holder = { address, since: now };
+}
+
+/** Timeouts grow for a slow follower, but not for a slow coordinator. So its round trips must fit the timeout as it is set. */
+function keepsUp(state: ReplicaState, peer: Peer): boolean {
+  const isPrompt = peer.delay <= micros(state.options.suspectMs) && !hasStoppedAccepting(state, peer);
+  return isPrompt && !hasStalledLately(state, peer) && isAbler(state, peer, ({ disk }) => disk === "ok");
+}
+
+/** The voters with a priority that keep up now, the highest first. */
+function readyVoters(state: ReplicaState): Peer[] {
+  return otherVoters(state)
+    .filter((peer) => peer.readySince !== null)
+    .sort((a, b) => priorityOf(b) - priorityOf(a));
+}
+
+function giveWay(state: ReplicaState, out: Outbox): void {
+  const { coordinator, membership, options, now } = state;
+  const keptUp = (peer: Peer): number => now - (peer.readySince ?? now);
+  const isDue = (peer: Peer): boolean => keptUp(peer) >= doubledWait(Math.max(options.stableMs, options.suspectMs), peer.losses);
+  const successor = readyVoters(state).find((peer) => priorityOf(peer) > ownPriority(state) && isDue(peer) && reachesAll(state, peer));
+  if (successor === undefined || isPaused(state) || coordinator?.isClosed || membership.requests.length > 0 || !isSettled(state)) {
+    return;
+  }
+  const { address } = successor;
+  const text = `Handing over to ${address}: its coordinator_priority is ${priorityOf(successor)}, this server's is ${ownPriority(state)}, and it has kept up for ${Math.round(keptUp(successor) / micros(1000))} s.`;
+  out.push({ kind: "notice", level: "info", code: "priority", text });
+  noteHolder(state, address); // if it never takes office, that is a loss too
+  beginHandover(state, out, { successor: address, asked: false });
+}
+
+/** A member that serves clients under us must not be cut off from its next coordinator. */
+function reachesAll(state: ReplicaState, successor: Peer): boolean {
+  return [...state.peers.values()].every(
+    (peer) =>
+      peer === successor || !isCaughtUp(state, peer) || (peer.hears.includes(successor.replica) && successor.hears.includes(peer.replica)),
+  );
+}
+
+function isPaused(state: ReplicaState): boolean {
+  const pauses = (peer: Peer): boolean => priorityOf(peer) > 0 && peer.claim?.isPaused === true && isLive(state, peer);
+  return state.now < state.preference.pausedUntil || [...state.peers.values()].some(pauses);
+}

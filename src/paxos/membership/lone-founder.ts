@@ -1,0 +1,97 @@
+/**
+ * Keeps a server that lists only itself from being a second store (PROTOCOL §4.8). It may be the first member of a cluster that has grown
+ * since, started on an empty disk with its old settings. Its only sign of that is a call from the other members.
+ *
+ * A call alone proves nothing, because servers also dial addresses that only their settings name. So the founder asks each caller, with
+ * the Hello of a new server, and the JoinReply says whether the caller's roster lists this address.
+ */
+import { LEVEL_MIN } from "../../base/levels.js";
+import { hasIdentity, isLoneFounder } from "../safety/peers.js";
+import { enterQuarantine } from "../safety/quarantine.js";
+import { type Address, NO_CLUSTER, NO_LINEAGE, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.js";
+import type { Header, Hello, JoinReply } from "../terms/message.js";
+import { notice, type Outbox } from "../terms/outbox.js";
+import { type Caller, micros, type ReplicaState } from "../terms/state.js";
+import { onHello, plainHello, SILENT_MS } from "./founding.js";
+import { onJoinReply } from "./joining.js";
+import { fingerprintOf } from "./restored.js";
+import { addPeer, PEERS_MAX } from "./strangers.js";
+
+const NAMELESS: Header = { clusterId: NO_CLUSTER, lineage: NO_LINEAGE, from: UNASSIGNED, epoch: 0 };
+
+/** Whether this server is about to found an empty cluster of one, or has done so. A restored one is meant to replace the old cluster. */
+export function foundsAlone(state: ReplicaState): boolean {
+  const { list, join } = state.options;
+  return hasIdentity(state) ? isLoneFounder(state) : list.length === 1 && join.length === 0 && fingerprintOf(state.durable) === undefined;
+}
+
+/** Whether a message from an unknown address is a call from a member of another cluster to a lone founder. */
+export function isCall(state: ReplicaState, address: Address, { from, clusterId }: Header): boolean {
+  return from !== UNASSIGNED && clusterId !== state.durable.clusterId && address !== state.options.address && foundsAlone(state);
+}
+
+/** Asks the caller at each of its Hellos until it has answered, and again when its configuration has changed. */
+export function onCallerHello(state: ReplicaState, out: Outbox, address: Address, { header, hello }: Pick<Caller, "header" | "hello">) {
+  const { callers } = state.founding;
+  const before = callers.get(address);
+  if (before === undefined && callers.size >= PEERS_MAX) {
+    return;
+  }
+  const isCleared = before?.isCleared === true && before.header.clusterId === header.clusterId && before.header.epoch === header.epoch;
+  callers.set(address, { header, hello, isCleared, lastHeard: state.now });
+  if (!isCleared && before?.isCleared !== false) {
+    out.push({ kind: "dial", address });
+  } else {
+    askCaller(state, out, address);
+  }
+}
+
+/**
+ * The question carries no identity, because only new servers get a JoinReply. No Join follows it, so it changes nothing in that cluster.
+ * After the founding it has no list either: a mere reservation of this address must not stop a cluster that serves (welcome.ts).
+ */
+export function askCaller(state: ReplicaState, out: Outbox, address: Address): void {
+  if (state.founding.callers.get(address)?.isCleared === false) {
+    const list = hasIdentity(state) ? [] : state.options.list;
+    const message: Hello = { ...plainHello(state), peerVersion: LEVEL_MIN, list, decided: SLOT_ZERO, highestRound: 0 };
+    out.push({ kind: "send", to: [address], header: NAMELESS, message });
+  }
+}
+
+/** A server that the caller lists joins its cluster. If it has founded one already, its disk can take no other identity, so it stops. */
+export function onCallerReply(state: ReplicaState, out: Outbox, address: Address, reply: JoinReply): void {
+  const { founding } = state;
+  const caller = founding.callers.get(address);
+  if (caller === undefined || caller.isCleared) {
+    return;
+  }
+  if (!reply.listed) {
+    caller.isCleared = true;
+    out.push({ kind: "forget", address }); // it stops calling once we are silent
+    notice(state, out, "info", "caller", `${address} calls from another cluster, of which this server is no member: it is ignored.`);
+  } else if (hasIdentity(state)) {
+    founding.joining = { via: address, listed: true };
+    notice(state, out, "error", "second-store", `${address} belongs to another cluster, which has a member at ${state.options.address}.`);
+    enterQuarantine(state, out, { slot: slot(Math.max(1, state.decided)), cause: "log" });
+  } else {
+    founding.callers.delete(address);
+    const peer = addPeer(state, out, address);
+    onHello(state, out, peer, caller.header, caller.hello);
+    onJoinReply(state, out, peer, reply);
+  }
+}
+
+/** Forgets callers that have gone silent, or have become peers. */
+export function forgetCallers(state: ReplicaState, out: Outbox): void {
+  const { callers } = state.founding;
+  for (const [address, { lastHeard, isCleared }] of callers) {
+    if (state.peers.has(address)) {
+      callers.delete(address);
+    } else if (state.now - lastHeard > micros(SILENT_MS)) {
+      callers.delete(address);
+      if (!isCleared) {
+        out.push({ kind: "forget", address });
+      }
+    }
+  }
+}

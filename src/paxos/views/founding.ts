@@ -1,0 +1,44 @@
+/** What a founding waits for, and the way on, for operators (PROTOCOL §4.8). Changes nothing. */
+import { fingerprintOf } from "../membership/restored.js";
+import { currentConfiguration } from "../safety/log.js";
+import { hasIdentity } from "../safety/peers.js";
+import { FOUNDING_EPOCH } from "../terms/configuration.js";
+import type { Address } from "../terms/ids.js";
+import type { ReplicaState } from "../terms/state.js";
+import { differencesOf } from "./explain.js";
+
+/** A server waits for the Hellos of `awaited` before it has an identity, and after that until they have Genesis on disk. */
+export function foundingSentence(state: ReplicaState, awaited: readonly Address[]): string {
+  if (awaited.length === 0) {
+    return `The cluster is being founded.${callersText(state)}`;
+  }
+  const [total, done, wayOn] = hasIdentity(state)
+    ? [currentConfiguration(state).roster.length, "joined it", wayOnAfterGenesis(state, awaited)]
+    : [state.options.list.length, "said hello", wayOnBeforeGenesis(state, awaited)];
+  return `The cluster is being founded: ${total - awaited.length} of ${total} servers have ${done}; waiting for ${awaited.join(", ")}. ${wayOn}`;
+}
+
+function callersText({ founding }: ReplicaState): string {
+  const open = [...founding.callers].flatMap(([address, { isCleared }]) => (isCleared ? [] : [address]));
+  return open.length === 0
+    ? ""
+    : ` Another cluster calls this server, and has not said yet whether it is a member there. Check that it can reach ${open.join(", ")}.`;
+}
+
+function wayOnBeforeGenesis(state: ReplicaState, awaited: readonly Address[]): string {
+  const differences = [...state.peers.values()].flatMap((peer) => differencesOf(state, peer));
+  const how = fingerprintOf(state.durable) === undefined ? "restart" : "restore";
+  const isAnySilent = awaited.some((address) => state.peers.get(address)?.hello == null);
+  const start = `Founding needs every listed server: start the missing ones, or ${how} the others with a list that leaves them out.`;
+  return [...(isAnySilent ? [start] : []), ...differences].join(" ");
+}
+
+function wayOnAfterGenesis(state: ReplicaState, awaited: readonly Address[]): string {
+  const { roster, epoch } = currentConfiguration(state);
+  const isAnyLeft = roster.some(({ address, replica }) => awaited.includes(address) && !state.founding.replaced.has(replica));
+  if (isAnyLeft) {
+    return "Start the missing ones. One that has lost its data directory, or has that of another cluster, starts with an empty one.";
+  }
+  const again = epoch === FOUNDING_EPOCH ? "" : " restore the snapshot on each,";
+  return `Too many founders have lost their disks, and the others hold no write. Stop all servers, empty their data directories,${again} and start them again.`;
+}

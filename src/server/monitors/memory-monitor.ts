@@ -1,0 +1,181 @@
+/**
+ * Keeps the store within the memory of the smallest server that may vote: it refuses growth where a write arrives, and warns before that.
+ * It counts bytes as the quota does, so a delete makes room at once. It must never refuse a write that adds nothing.
+ */
+import { collectGarbage } from "../../base/native.js";
+import { formatBytes } from "../../base/quantities.js";
+import { MICROS_A_MILLI } from "../../base/time.js";
+import type { KvStore } from "../../kv/kv-store.js";
+import { LEASE_OVERHEAD_BYTES, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../../kv/limits.js";
+import type { Operation } from "../../kv/model.js";
+import type { Command } from "../../kv/operations/command.js";
+import { smallestMemory } from "../../paxos/replica.js";
+import type { Micros } from "../../paxos/terms/ids.js";
+import type { ServerConfig } from "../config.js";
+import type { Logger } from "../logger.js";
+import type { Applier } from "../loop/applier.js";
+import type { ReplicaDriver } from "../loop/replica-driver.js";
+import { dataBytesWithin, leasesWithin, pageBytesFor, storeBytesWithin } from "../memory.js";
+import { StoreError } from "../requests/store-error.js";
+
+const CHECK_INTERVAL_MS = 1000;
+/** Decided bytes that bring the next tick forward. */
+const FILLING_BYTES = 256 * 1024;
+/** How long writes wait for memory to be freed. After that puts are refused, so that all else goes on. */
+export const WAIT_MS_MAX = 3000;
+/** Each write leaves several copies of itself as garbage, and V8 lets 100 MiB of that gather. A small server collects it more often. */
+const SMALL_BYTES = 512 * 1024 * 1024;
+const COLLECTION_BYTES = 8 * 1024 * 1024;
+const REMEDY = "give it more memory (max_memory_bytes)";
+
+export type MemoryMonitorOptions = {
+  readonly config: Pick<ServerConfig, "maxMemoryBytes" | "quotaBytes" | "historyMaxBytes" | "isSet">;
+  readonly log: Logger;
+  readonly applier: Pick<Applier, "store">;
+  readonly driver: Pick<ReplicaDriver, "replica">;
+};
+
+type Notice = { readonly code: string; readonly text: string };
+
+export class MemoryMonitor {
+  private readonly options: MemoryMonitorOptions;
+  private notices: readonly Notice[] = [];
+  private nextCheck: Micros = 0;
+  /** Since when compacted history fills this server's memory. It cannot be freed while a snapshot, a backup or a long read uses it. */
+  private cloggedSince: Micros | null = null;
+  /** Whether no batch may be proposed now. */
+  holdsWrites = false;
+  /** The bytes of writes that arrived or were decided since the last collection of garbage. Refused ones leave garbage too. */
+  private writtenBytes = 0;
+  /** The bytes that were decided at the last tick. */
+  private tickedAt = 0;
+  /** The server that has only `bytes`. */
+  private who = "this server";
+  /** The memory that the store must fit into. */
+  bytes: number;
+  /** The most data that fits into it. */
+  dataBytesMax: number;
+
+  constructor(options: MemoryMonitorOptions) {
+    this.options = options;
+    this.bytes = options.config.maxMemoryBytes;
+    this.dataBytesMax = dataBytesWithin(this.bytes);
+  }
+
+  get warnings(): readonly string[] {
+    return this.notices.map(({ text }) => text);
+  }
+
+  /** Why there is no memory for `command`; null if there is. This is the hot path. */
+  refusalOf(command: Command): StoreError | null {
+    const growth = command.kind === "put" || command.kind === "txn" ? growthOf(command, null) : 0;
+    this.writtenBytes += growth;
+    const lack = this.lackOfRoom(command, growth);
+    if (lack !== null) {
+      return new StoreError("no-space", "not-applied", `${lack} Nothing was written.`);
+    }
+    if (this.cloggedSince !== null && !this.holdsWrites && growth > 0) {
+      const text = `The memory of this server is full until a snapshot, backup or long read ends. Try again, or ${REMEDY}.`;
+      return new StoreError("overloaded", "not-applied", `${text} Nothing was written.`);
+    }
+    return null;
+  }
+
+  /** Whether a snapshot of `bytes` can be loaded beside the state that it replaces. */
+  hasRoomBeside(bytes: number): boolean {
+    const { dataBytes } = this.options.applier.store.stats();
+    return dataBytes + Math.max(bytes, dataBytes) <= storeBytesWithin(this.options.config.maxMemoryBytes);
+  }
+
+  private lackOfRoom(command: Command, growth: number): string | null {
+    const { store } = this.options.applier;
+    const isLease = command.kind === "grantLease";
+    if (isLease && store.leases.size >= leasesWithin(this.bytes)) {
+      return `${this.holds(`${leasesWithin(this.bytes)} leases`)} Revoke leases, or ${REMEDY}.`;
+    }
+    const room = Math.max(0, this.dataBytesMax - store.liveBytes);
+    const isPut = command.kind === "put" || command.kind === "txn";
+    const fits = isPut ? growth <= room || growthOf(command, store) <= room : !isLease || LEASE_OVERHEAD_BYTES <= room;
+    return fits ? null : `${this.holds(`${formatBytes(this.dataBytesMax)} of data`)} Delete keys, or ${REMEDY}.`;
+  }
+
+  private get isCollectionDue(): boolean {
+    return this.writtenBytes >= COLLECTION_BYTES && this.options.config.maxMemoryBytes <= SMALL_BYTES;
+  }
+
+  /** Whether so much was written since the last tick that the next one should come soon. */
+  get isFilling(): boolean {
+    return this.holdsWrites || this.isCollectionDue || this.options.driver.replica.decidedBytes - this.tickedAt >= FILLING_BYTES;
+  }
+
+  tick(now: Micros): void {
+    const { config, driver, log, applier } = this.options;
+    this.writtenBytes += driver.replica.decidedBytes - this.tickedAt;
+    this.tickedAt = driver.replica.decidedBytes;
+    const { memoryBytes, dataBytes } = applier.store.stats();
+    const isClogged =
+      applier.store.hasCompacted && memoryBytes > pageBytesFor(Math.max(dataBytes, storeBytesWithin(config.maxMemoryBytes)));
+    this.cloggedSince = isClogged ? (this.cloggedSince ?? now) : null;
+    this.holdsWrites = this.cloggedSince !== null && now - this.cloggedSince < WAIT_MS_MAX * MICROS_A_MILLI;
+    const smallest = smallestMemory(driver.replica);
+    const isOther = smallest !== null && smallest.bytes < config.maxMemoryBytes;
+    this.who = isOther ? smallest.address : "this server";
+    this.bytes = isOther ? smallest.bytes : config.maxMemoryBytes;
+    this.dataBytesMax = dataBytesWithin(this.bytes);
+    if (this.isCollectionDue) {
+      this.writtenBytes = 0;
+      collectGarbage();
+    }
+    if (now >= this.nextCheck) {
+      this.nextCheck = now + CHECK_INTERVAL_MS * MICROS_A_MILLI;
+      const before = this.notices;
+      this.notices = this.check();
+      for (const { code, text } of this.notices.filter((notice) => !before.some(({ code }) => code === notice.code))) {
+        log.log("warn", code, text);
+      }
+    }
+  }
+
+  private holds(what: string, who = this.who, bytes = this.bytes): string {
+    return `The ${formatBytes(bytes)} of memory of ${who} hold at most ${what}.`;
+  }
+
+  /** Each server speaks of its own memory only, so that `synod status` says nothing twice. */
+  private check(): readonly Notice[] {
+    const { config, applier } = this.options;
+    const { maxMemoryBytes, historyMaxBytes, isSet } = config;
+    const { liveBytes, quotaBytes, quotaCountsHistory } = applier.store.stats();
+    const dataBytesMax = dataBytesWithin(maxMemoryBytes);
+    const holds = this.holds(`${formatBytes(dataBytesMax)} of data`, "this server", maxMemoryBytes);
+    const quota = isSet.quotaBytes ? config.quotaBytes : quotaCountsHistory ? 0 : quotaBytes;
+    const notices: Notice[] = [];
+    if (quota > dataBytesMax && liveBytes >= dataBytesMax * QUOTA_SHARE_HIGH) {
+      const text = `${holds} The data takes ${formatBytes(liveBytes)}, and may not grow beyond that. Delete keys, or ${REMEDY}.`;
+      notices.push({ code: "memory-high", text });
+    }
+    if (quota > dataBytesMax) {
+      notices.push({
+        code: "memory-quota",
+        text: `The quota of ${formatBytes(quota)} does not fit. ${holds} Lower quota_bytes, or ${REMEDY}.`,
+      });
+    }
+    if (isSet.historyMaxBytes && Math.min(historyMaxBytes, quota) > storeBytesWithin(maxMemoryBytes)) {
+      const text = `history_max_bytes of ${formatBytes(historyMaxBytes)} does not fit, so less history is kept. ${holds}`;
+      notices.push({ code: "memory-history", text });
+    }
+    return notices;
+  }
+}
+
+/** The most bytes that an operation can add. With `store`, less the versions that it replaces. */
+function growthOf(operation: Operation, store: KvStore | null): number {
+  if (operation.kind === "txn") {
+    const sum = (branch: readonly Operation[]): number => branch.reduce((bytes, one) => bytes + growthOf(one, store), 0);
+    return Math.max(sum(operation.success), sum(operation.failure));
+  }
+  if (operation.kind !== "put" || operation.ignoreValue === true) {
+    return 0;
+  }
+  const before = store?.peek(operation.key);
+  return operation.value.length + (before === undefined ? operation.key.length + VERSION_OVERHEAD_BYTES : -before.value.length);
+}

@@ -1,0 +1,416 @@
+/**
+ * Writes our state to disk as a snapshot, sends its chunks to lagging peers, and loads a peer's snapshot into a fresh state machine that
+ * replaces ours atomically. All of it runs in slices between requests. Nothing is reported to the replica before the storage has verified
+ * it. A full disk only ends the snapshot, and what cannot be read back is replaced by a new one. Any other failure ends the server.
+ */
+
+import { assert } from "../../base/assert.js";
+import { MalformedBytes } from "../../base/bytes.js";
+import { crc32c } from "../../base/crc32c.js";
+import { rulesOf } from "../../base/levels.js";
+import { crc32 } from "../../base/native.js";
+import { LONG_SLICE_UNITS } from "../../base/slices.js";
+import type { KvStore, ReadView, Restore } from "../../kv/kv-store.js";
+import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
+import { bytesFrom, configurationAt, currentLevel, snapshotBase } from "../../paxos/replica.js";
+import { type Micros, type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
+import type { SnapshotMeta } from "../../paxos/terms/message.js";
+import type { Durable } from "../../paxos/terms/record.js";
+import type { Clock } from "../../ports/clock.js";
+import type { PeerNetwork } from "../../ports/peer-network.js";
+import type { SnapshotBase, SnapshotReceiver, SnapshotWriter } from "../../ports/snapshot-store.js";
+import { StorageFailure } from "../../storage/storage-failure.js";
+import type { Lifecycle } from "../lifecycle/lifecycle.js";
+import type { Logger } from "../logger.js";
+import type { Applier } from "../loop/applier.js";
+import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.js";
+import type { MemoryMonitor } from "../monitors/memory-monitor.js";
+import { sizeText, timeText } from "../recording/quantities.js";
+import type { WriteQueue } from "../requests/write-queue.js";
+import type { ServerStorage } from "../storage-port.js";
+import { type ScheduleConfig, SnapshotSchedule } from "./snapshot-schedule.js";
+
+const PAUSE_MS = 1;
+const DROPPED = "This server loads the state of another one, and has no memory to keep its own meanwhile.";
+
+export type SnapshotsOptions = {
+  readonly config: ScheduleConfig;
+  readonly clock: Clock;
+  readonly life: Pick<Lifecycle, "guard" | "fatal" | "refuseRequests" | "takeRequests">;
+  readonly log: Logger;
+  readonly network: Pick<PeerNetwork, "send">;
+  readonly storage: Pick<ServerStorage, "snapshots" | "logDamage" | "freeBytes">;
+  /** As the start found it. */
+  readonly durable: Pick<Durable, "snapshot">;
+  /** A fresh state machine to be filled from chunks; throws on bytes that are not a snapshot. */
+  readonly restore: () => Restore;
+  readonly driver: Pick<ReplicaDriver, "replica" | "deliver">;
+  readonly applier: Applier;
+  readonly memory: Pick<MemoryMonitor, "hasRoomBeside">;
+  /** Fails all requests and ends all watches. */
+  readonly failAll: (why: string) => void;
+  /** Must be told when the state is replaced, because it misses the replies of the skipped slots. */
+  readonly writes: Pick<WriteQueue, "onGap">;
+};
+
+type SnapshotEffect = Extract<ServerEffect, { kind: "sendChunk" | "receiveSnapshot" | "storeChunk" | "loadSnapshot" }>;
+
+export class Snapshots {
+  private readonly options: SnapshotsOptions;
+  /** The view being written, or null. A writer that finds another value here gives up. */
+  private taking: ReadView | null = null;
+  /** Whether a snapshot writer is open or being opened. The store allows only one at a time. */
+  private writing = false;
+  private loading = false;
+  private stopped = false;
+  private begunAt: Micros = 0;
+  /** The damage to the log that was reported last, and the snapshot of which a chunk could not be read. */
+  private toldDamage = "";
+  private unreadable: Slot | null = null;
+  /** The slot of the newest snapshot that was begun or loaded. */
+  private lastSlot: number;
+  /** `writesOf` the store at that slot. A start counts from 0, and replays the log since then. */
+  private lastWrites = 0;
+  private readonly schedule: SnapshotSchedule;
+  private receiver: SnapshotReceiver | null = null;
+  /** The receiver takes one call at a time: each waits for the one before. */
+  private receiverCalls: Promise<void> = Promise.resolve();
+
+  constructor(options: SnapshotsOptions) {
+    this.options = options;
+    this.lastSlot = options.durable.snapshot?.index ?? 0;
+    this.schedule = new SnapshotSchedule(options.config, options.durable.snapshot?.bytes ?? 0);
+  }
+
+  /** A batch was applied and the state machine is between two batches. */
+  onApplied(): void {
+    if (this.schedule.isLong(this.slots, this.logBytes)) {
+      this.takeIfDue(this.options.clock.nowMicros());
+    }
+  }
+
+  tick(now: Micros): void {
+    this.mend();
+    this.takeIfDue(now);
+  }
+
+  /** Takes a snapshot, unless one is in progress or nothing was applied since the last. */
+  takeNow(): void {
+    if (this.canBegin) {
+      this.begin();
+    }
+  }
+
+  /** The state in memory is whole, so damaged files can be replaced from it before the next start needs them. */
+  private mend(): void {
+    const { storage, driver, log } = this.options;
+    const { snapshot, trimmed } = driver.replica.durable;
+    const damage = storage.logDamage();
+    if (damage !== null && damage.text !== this.toldDamage) {
+      this.toldDamage = damage.text;
+      log.log("error", "log-damaged", damage.text);
+    }
+    const isLogDamaged = damage !== null && trimmed < damage.last;
+    if (isLogDamaged && snapshot !== null && trimmed < snapshot.index) {
+      driver.deliver({ kind: "logDamaged" });
+    } else if (isLogDamaged || snapshot?.index === this.unreadable) {
+      this.takeNow();
+    }
+  }
+
+  /** Reclaiming goes first: snapshots that follow each other closely would otherwise halt it for good. */
+  private takeIfDue(now: Micros): void {
+    const { applier, driver, storage } = this.options;
+    const { store } = applier;
+    if (!this.canBegin || store.isReclaiming) {
+      return;
+    }
+    const { roster } = configurationAt(driver.replica, applier.applied);
+    const rank = roster.filter(({ replica }) => replica < driver.replica.durable.replica).length;
+    const isDue = this.schedule.isDue({
+      now,
+      rank,
+      members: roster.length,
+      slots: this.slots,
+      logBytes: this.logBytes,
+      writes: writesOf(store) - this.lastWrites,
+      stateBytes: store.stats().dataBytes,
+      freeBytes: storage.freeBytes(),
+    });
+    if (isDue) {
+      this.begin();
+    }
+  }
+
+  /** The log since the newest snapshot. */
+  private get slots(): number {
+    return this.options.applier.applied - this.lastSlot;
+  }
+
+  private get logBytes(): number {
+    return bytesFrom(this.options.driver.replica, slotOf(this.lastSlot + 1));
+  }
+
+  private countFrom(store: KvStore): void {
+    this.lastSlot = store.appliedSlot;
+    this.lastWrites = writesOf(store);
+    this.schedule.reset(store.stats().dataBytes);
+  }
+
+  private get canBegin(): boolean {
+    const { applier } = this.options;
+    return applier.applied > this.lastSlot && !applier.store.busy && !this.writing && !this.loading && !this.stopped;
+  }
+
+  onEffect(effect: SnapshotEffect): void {
+    switch (effect.kind) {
+      case "sendChunk":
+        this.background(this.sendChunk(effect));
+        return;
+      case "receiveSnapshot":
+        this.queueCall(() => this.receive(effect.meta));
+        return;
+      case "storeChunk":
+        this.queueCall(() => this.storeChunk(effect));
+        return;
+      default:
+        this.queueCall(() => this.load(effect.meta));
+    }
+  }
+
+  stop(): void {
+    this.stopped = true;
+    this.giveUp();
+  }
+
+  /** Opens a view of the state as it is now, and begins to write it down. */
+  private begin(): void {
+    const { applier, driver } = this.options;
+    const view = applier.store.openReadView();
+    const index = slotOf(view.slot);
+    assert(index === applier.applied, "a view shows what was applied");
+    this.countFrom(applier.store);
+    this.taking = view;
+    this.writing = true;
+    this.begunAt = this.options.clock.nowMicros();
+    this.background(this.take(view, { index, stateHash: view.stateHash, ...snapshotBase(driver.replica, index) }));
+  }
+
+  private async take(view: ReadView, base: SnapshotBase): Promise<void> {
+    let writer: SnapshotWriter | null = null;
+    let meta: SnapshotMeta | null = null;
+    try {
+      writer = await this.options.storage.snapshots.create(base);
+      meta = await this.writeDown(view, writer);
+    } catch (error) {
+      endUnlessFull(error);
+      this.options.log.log("error", "snapshot-failed", "The disk is too full for a snapshot; the log grows until one succeeds.");
+    }
+    if (meta === null) {
+      this.giveUp();
+      await writer?.abort();
+    }
+    this.taking = null;
+    this.writing = false;
+    if (meta !== null) {
+      this.onTaken(meta);
+    }
+  }
+
+  private onTaken(meta: SnapshotMeta): void {
+    const { index, bytes, chunks } = meta;
+    const took = timeText(this.options.clock.nowMicros() - this.begunAt);
+    const text = `This server wrote a snapshot of slot ${index}: ${sizeText(bytes)} in ${took}.`;
+    this.options.log.log("info", "snapshot-taken", text, { slot: index, bytes, chunks });
+    this.options.life.guard(() => this.options.driver.deliver({ kind: "snapshotTaken", meta }));
+  }
+
+  /** Null where it was given up meanwhile. */
+  private async writeDown(view: ReadView, writer: SnapshotWriter): Promise<SnapshotMeta | null> {
+    while (this.taking === view && !view.done) {
+      const chunk = view.next(LONG_SLICE_UNITS);
+      await this.pause(); // hashing a chunk is a slice of its own
+      if (chunk !== undefined && this.taking === view) {
+        await writer.push(chunk);
+      }
+    }
+    if (this.taking !== view) {
+      return null;
+    }
+    view.close();
+    const meta = await writer.finish();
+    return this.taking === view ? meta : null;
+  }
+
+  /** A newer state takes over, the disk is full, or the server stops. */
+  private giveUp(): void {
+    const view = this.taking;
+    this.taking = null;
+    if (view !== null && !view.done) {
+      view.close();
+    }
+  }
+
+  private async sendChunk({ to, header, index, chunk }: Extract<SnapshotEffect, { kind: "sendChunk" }>): Promise<void> {
+    const bytes = await this.options.storage.snapshots.readChunk(index, chunk).catch((error: unknown) => this.onUnreadable(index, error));
+    if (bytes !== null && !this.stopped) {
+      const checksum = rulesOf(currentLevel(this.options.driver.replica)).sendsCrc32 ? crc32 : crc32c;
+      this.options.network.send([to], header, { kind: "snapshotChunk", index, chunk, bytes, crc: checksum(bytes) });
+    }
+  }
+
+  /** The peer gets no answer, and asks elsewhere. */
+  private onUnreadable(index: Slot, error: unknown): null {
+    if (!(error instanceof StorageFailure)) {
+      throw error;
+    }
+    if (index > (this.unreadable ?? 0)) {
+      this.unreadable = index;
+      const text = `${error.path}: ${error.finding}. This server goes on, and writes a new snapshot after the next write. Check the disk.`;
+      this.options.log.log("error", "snapshot-damaged", text);
+    }
+    return null;
+  }
+
+  private async receive(meta: SnapshotMeta): Promise<void> {
+    this.receiver = null;
+    try {
+      this.receiver = await this.options.storage.snapshots.receive(meta);
+    } catch (error) {
+      endUnlessFull(error);
+      this.refuse(meta, error); // its chunks are dropped, and the replica retries as if they were lost
+    }
+  }
+
+  private async storeChunk({ index, chunk, bytes }: Extract<SnapshotEffect, { kind: "storeChunk" }>): Promise<void> {
+    if (this.receiver?.meta.index !== index) {
+      return;
+    }
+    try {
+      await this.receiver.storeChunk(chunk, bytes);
+      this.options.life.guard(() => this.options.driver.deliver({ kind: "chunkStored", index, chunk }));
+    } catch (error) {
+      if (!(error instanceof MalformedBytes)) {
+        endUnlessFull(error);
+      }
+      this.options.log.log("warn", "chunk-refused", `Chunk ${chunk} of the snapshot of slot ${index} was not stored: ${String(error)}`);
+    }
+  }
+
+  /** Verifies what was received, fills a fresh state machine from it, and lets that one take over. */
+  private async load(meta: SnapshotMeta): Promise<void> {
+    const { receiver } = this;
+    this.receiver = null;
+    this.loading = true;
+    this.giveUp();
+    const complete = receiver !== null && receiver.meta.index === meta.index && (await this.place(receiver));
+    if (complete && !this.options.memory.hasRoomBeside(meta.bytes)) {
+      this.options.life.guard(() => this.dropState());
+    }
+    const store = complete ? await this.restore(meta) : null;
+    this.loading = false;
+    this.options.life.guard(() => this.takeOver(meta, store));
+  }
+
+  /** Otherwise the kernel would kill this server while it loads, and again after each start. */
+  private dropState(): void {
+    const { life, log, failAll, applier } = this.options;
+    log.log("warn", "state-dropped", DROPPED);
+    life.refuseRequests(DROPPED);
+    failAll(DROPPED);
+    applier.dropStore();
+  }
+
+  /** Whether what was received verifies, and is in place. */
+  private async place(receiver: SnapshotReceiver): Promise<boolean> {
+    try {
+      const verified = await receiver.finish();
+      if (!verified) {
+        this.refuse(receiver.meta, "it does not verify");
+      }
+      return verified;
+    } catch (error) {
+      endUnlessFull(error);
+      await receiver.abort();
+      this.refuse(receiver.meta, error);
+      return false;
+    }
+  }
+
+  private refuse({ index }: SnapshotMeta, reason: unknown): void {
+    this.options.log.log("warn", "snapshot-rejected", `The snapshot of slot ${index} from another server is not taken: ${String(reason)}`);
+  }
+
+  /** Builds the received state. Null if its bytes are intact but do not form the state that the sender announced. */
+  private async restore(meta: SnapshotMeta): Promise<KvStore | null> {
+    try {
+      const restore = this.options.restore();
+      for await (const chunk of this.options.storage.snapshots.chunks(meta.index)) {
+        restore.write(chunk);
+        while (!restore.step(LONG_SLICE_UNITS)) {
+          await this.pause();
+        }
+      }
+      const store = restore.finish();
+      if (store.appliedSlot === meta.index && store.stateHash() === meta.stateHash) {
+        return store;
+      }
+      this.refuse(meta, "its state differs from the one that its sender announced");
+    } catch (error) {
+      if (!(error instanceof SnapshotFailure)) {
+        throw error;
+      }
+      this.refuse(meta, error);
+    }
+    return null;
+  }
+
+  private takeOver(meta: SnapshotMeta, store: KvStore | null): void {
+    const { life, log, driver, applier, writes } = this.options;
+    if (store === null) {
+      assert(!applier.isDropped, "a snapshot with intact bytes loads; a restart brings back the state that made room for it");
+      driver.deliver({ kind: "snapshotLoaded", meta, ok: false });
+      return;
+    }
+    this.countFrom(store);
+    // This must come first: slots after the snapshot are applied at once, and their replies depend on knowing about the gap.
+    writes.onGap();
+    applier.replaceStore(store);
+    life.takeRequests(DROPPED);
+    const text = `This server was too far behind, and took the state of slot ${meta.index} from another one.`;
+    log.log("info", "snapshot-loaded", text, { slot: meta.index });
+    driver.deliver({ kind: "snapshotLoaded", meta, ok: true });
+  }
+
+  private queueCall(call: () => Promise<void>): void {
+    this.receiverCalls = this.receiverCalls.then(() => (this.stopped ? undefined : call())).catch((error: unknown) => this.onError(error));
+  }
+
+  private background(work: Promise<void>): void {
+    work.catch((error: unknown) => this.onError(error));
+  }
+
+  private onError(error: unknown): void {
+    if (!this.stopped) {
+      this.options.life.fatal(error);
+    }
+  }
+
+  /** Yields to the rest of the server. */
+  private pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.options.clock.after(PAUSE_MS, resolve);
+    });
+  }
+}
+
+function writesOf({ done }: KvStore): number {
+  return done.puts + done.deletes;
+}
+
+/** Rethrows `error` unless the disk is full. That only ends the snapshot, because the log has its own reserve. */
+function endUnlessFull(error: unknown): void {
+  if (!(error instanceof StorageFailure && error.kind === "full")) {
+    throw error;
+  }
+}

@@ -1,0 +1,41 @@
+/** The table of docs/SETTINGS.md is made from the table of settings. To write it anew, run this file with `--rewrite`. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { test } from "node:test";
+import { formatBytes, formatDuration } from "../base/quantities.js";
+import { SETTINGS, type Setting } from "./settings.js";
+
+const PAGE = new URL("../../../docs/SETTINGS.md", import.meta.url);
+const HEAD = "| Setting | Default | Values | Meaning |\n|---|---|---|---|\n";
+
+function amount({ kind }: Setting, value: number): string {
+  if (value === 0 || (kind !== "bytes" && kind !== "duration")) {
+    return value.toLocaleString("en");
+  }
+  return kind === "bytes" ? formatBytes(value) : formatDuration(value).replace(/ m$/, " min");
+}
+
+function rowOf(setting: Setting): string {
+  const { name, kind, limit, choices, summary, isRequired } = setting;
+  const [usual, values] =
+    limit === undefined
+      ? [setting.default ?? (isRequired ? "required" : ""), choices?.join(", ") ?? kind]
+      : [
+          amount(setting, limit.default),
+          `${amount(setting, limit.min)} to ${kind === "ratio" ? "below " : ""}${amount(setting, limit.max)}`,
+        ];
+  return `| \`${name}\` | ${usual} | ${values} | ${summary.replace(/\b[a-z]+(_[a-z]+)+\b/g, "`$&`")} |\n`;
+}
+
+test("the page on settings is up to date", () => {
+  const page = readFileSync(PAGE, "utf8");
+  const start = page.indexOf(HEAD);
+  assert.notEqual(start, -1, "the page has its table");
+  const end = start + HEAD.length;
+  const fresh = page.slice(0, end) + SETTINGS.map(rowOf).join("") + page.slice(end).replace(/^(\|.*\n)*/, "");
+  if (process.argv.includes("--rewrite")) {
+    writeFileSync(PAGE, fresh);
+  } else {
+    assert.equal(page, fresh, "run: node dist/src/settings/settings-page.test.js --rewrite");
+  }
+});

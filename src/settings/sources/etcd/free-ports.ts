@@ -1,0 +1,29 @@
+/** Port 0 in etcd's URLs, as tests use it. A server announces its addresses before it listens, so the ports are chosen here. */
+import { type AddressInfo, createServer } from "node:net";
+import type { Given } from "./given.js";
+
+/** The flags of a group name one listener, and get one port for each scheme. */
+const GROUPS = [
+  ["listen-client-urls", "advertise-client-urls"],
+  ["listen-peer-urls", "initial-advertise-peer-urls", "initial-cluster"],
+  ["listen-client-http-urls"],
+  ["listen-metrics-urls"],
+];
+
+export function withFreePorts(given: Given): Given {
+  const holders = new Map<string, ReturnType<typeof createServer>>();
+  const portFor = (key: string): number => {
+    const holder = holders.get(key) ?? createServer().listen(0); // without a host, it is bound at once
+    holders.set(key, holder);
+    return (holder.address() as AddressInfo).port;
+  };
+  const entries = [...given].map(([flag, value]) => {
+    const group = GROUPS.findIndex((flags) => flags.includes(flag));
+    const withPort = (_: string, start: string, scheme: string): string => `${start}${portFor(group + scheme)}`;
+    return [flag, group < 0 ? value : { ...value, text: value.text.replace(/((https?):\/\/[^,]*:)0(?=\/?(,|$))/g, withPort) }] as const;
+  });
+  for (const holder of holders.values()) {
+    holder.close();
+  }
+  return new Map(entries);
+}

@@ -1,0 +1,141 @@
+/**
+ * Turns etcd's flags, variables and configuration file into Synod's settings, which are then checked like any others.
+ * It must never drop a value without a note for the log.
+ */
+import type { Environment, Flags } from "#client";
+import { parseDuration } from "../../../base/quantities.js";
+import { checkAll, type RawSettings, SettingError, throwAll } from "../../raw-settings.js";
+import { showSettings } from "../../server-config.js";
+import { flagOf, SETTINGS } from "../../settings.js";
+import { withFreePorts } from "./free-ports.js";
+import { etcdFlags, etcdVariables, type Given, itemsOf, mergeGiven, unknownVariables, type Value } from "./given.js";
+import { ETCD_DEFAULT, Translation } from "./translation.js";
+import { type Owner, translateClientUrls, translateMetricsUrls, translatePeerUrls } from "./urls.js";
+import { translateUsers } from "./users.js";
+
+/** All settings of a server, and sentences for the log about the values that were ignored. */
+export type Translated = { readonly settings: RawSettings; readonly notes: readonly string[] };
+
+/** A start with one of these settings is Synod's own. ETCD_* variables around it are meant for another program. */
+const OWN_ADDRESSES = ["my_addr", "my_paxos", "replica", "join"];
+
+/**
+ * Reads etcd's sources. The result adds them to `own`; it needs the data directory's owner, because etcd's initial-* flags count only for
+ * a new server. Both steps throw `SettingError`.
+ */
+export function etcdTranslator(
+  own: RawSettings,
+  flags: Flags,
+  environment: Environment,
+  readFile: (path: Value) => Given,
+): (owner: Owner, alias?: string) => Translated {
+  const direct: Given = new Map([...etcdVariables(environment), ...etcdFlags(flags)]);
+  const address = OWN_ADDRESSES.find((name) => own.has(name));
+  if (address !== undefined || direct.size === 0) {
+    return () => untranslated(new Translation(direct, own), address);
+  }
+  const path = direct.get("config-file");
+  const file: Given = path?.text ? readFile(path) : new Map();
+  const overridden = [...file].flatMap(([name, value]) => ((direct.get(name) ?? value).text === value.text ? [] : [value]));
+  const given = withFreePorts(mergeGiven(file, direct));
+  return (owner, alias) => {
+    const to = new Translation(given, own);
+    to.ignore(overridden, "because flags and variables beat the file, unlike in etcd");
+    to.ignore(unknownVariables(environment), "because etcd has no such variable");
+    checkAll([
+      () => applyRules(to),
+      () => applyDefaults(to),
+      () => translateCompaction(to),
+      () => translateUsers(to),
+      () => translateLogOutputs(to),
+      () => translateHostWhitelist(to),
+      () => translateClientUrls(to),
+      () => translateMetricsUrls(to),
+      () => translatePeerUrls(to, owner, alias),
+      () => showSettings({ layers: [to.settings], workingDir: "" }), // so that wrong numbers are named in the same error
+    ]);
+    return to;
+  };
+}
+
+function untranslated(to: Translation, address: string | undefined): Translated {
+  const foreign = [...to.given.values()].filter(({ origin }) => !SETTINGS.some((setting) => flagOf(setting) === origin.where));
+  const flag = foreign.find(({ origin }) => origin.layer === "flag");
+  if (flag !== undefined) {
+    throw new SettingError(
+      `${flag.origin.where} is a flag of etcd, and cannot be combined with ${address}`,
+      "etcd's flags for all addresses (join is --initial-cluster-state existing), or only Synod's settings; docs/ETCD-FLAGS.md lists the pairs",
+    );
+  }
+  to.ignore(foreign, `because ${address} is set`);
+  return to;
+}
+
+function applyRules(to: Translation): void {
+  const ignored = new Map<string, readonly Value[]>();
+  const refused: SettingError[] = [];
+  for (const { text, origin, rule } of to.given.values()) {
+    if (rule.kind === "mapped") {
+      const converted = rule.convert(text);
+      for (const setting of rule.settings) {
+        to.set(setting, ...(converted === undefined ? [] : [{ text: converted, origin }]));
+      }
+    } else if (rule.kind === "refused" && !rule.isMet(text)) {
+      refused.push(new SettingError(`${origin.where} is refused, because ${rule.reason}`, rule.remedy));
+    } else if (rule.kind === "ignored" && rule.isMet?.(text) !== true) {
+      const { reason = "Synod has no such setting (docs/ETCD-FLAGS.md)" } = rule;
+      ignored.set(reason, [...(ignored.get(reason) ?? []), { text, origin }]);
+    }
+  }
+  for (const [reason, values] of ignored) {
+    to.ignore(values, `because ${reason}`);
+  }
+  throwAll(refused);
+}
+
+/** The log always goes to stderr. The first file among the outputs gets it too. */
+function translateLogOutputs(to: Translation): void {
+  const outputs = itemsOf(to.given.get("log-outputs") ?? to.given.get("log-output"));
+  const others = outputs.filter(({ text }) => !/^(|default|(\/dev\/)?stderr|systemd\/journal)$/.test(text));
+  const file = others.find(({ text }) => !/^(\/dev\/)?stdout$/.test(text));
+  to.set("log_file", ...(file === undefined ? [] : [{ ...file, text: file.text.replace(/^file:\/\//, "") }]));
+  const unused = others.filter((output) => output !== file);
+  to.ignore(
+    unused.map(({ text, origin }) => ({ text, origin: { ...origin, where: `${text} (${origin.where})` } })),
+    "because the log goes to stderr and at most one file",
+  );
+}
+
+/** The list is a defence against DNS rebinding, which Synod has without it. So `*` opens nothing. */
+function translateHostWhitelist(to: Translation): void {
+  const hosts = itemsOf(to.given.get("host-whitelist")).filter(({ text }) => text !== "*");
+  to.set("allowed_hosts", ...hosts);
+  for (const { origin } of hosts.slice(0, 1)) {
+    to.notes.push(`${origin.where} binds browsers only, and they may also use the address of a member. Other programs may use any name.`);
+  }
+}
+
+function applyDefaults(to: Translation): void {
+  to.set("name", { text: "default", origin: ETCD_DEFAULT });
+  to.set("data_dir", { text: `${to.settings.get("name")?.[0]?.value}.etcd`, origin: ETCD_DEFAULT });
+  to.set("data_layout", { text: "member", origin: ETCD_DEFAULT });
+  to.set("admin_from", { text: "certificate", origin: ETCD_DEFAULT });
+  // An operator who has tuned the shrinking of the quorum relies on it.
+  if (!to.settings.has("min_voters") && !to.settings.has("remove_after_ms")) {
+    to.set("quorum", { text: "majority", origin: ETCD_DEFAULT });
+  }
+}
+
+/** A periodic retention without a unit counts hours, and 0 turns compaction by age off. */
+function translateCompaction(to: Translation): void {
+  const mode = to.valueOr("auto-compaction-mode", "periodic");
+  const retention = to.valueOr("auto-compaction-retention", "0");
+  if (mode.text === "revision") {
+    to.set("history_max_revisions", ...(/^\d+$/.test(retention.text) ? [retention] : []));
+    to.ignore(/^\d+$/.test(retention.text) ? [] : [retention], "because the mode revision takes a number of revisions");
+  } else if (mode.text !== "periodic") {
+    throw new SettingError(`${mode.origin.where} is '${mode.text}'; expected periodic or revision`, `${mode.origin.prefix}periodic`);
+  } else if (parseDuration(retention.text, { bareIsMs: false }) !== 0) {
+    to.set("history_max_age_ms", { ...retention, text: retention.text.replace(/^[\d.]+$/, "$&h") });
+  }
+}

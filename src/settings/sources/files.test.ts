@@ -1,0 +1,158 @@
+/** Files of settings as people and editors write them, and the stores that version 0.1.0 made where it misread one. */
+import { deepEqual, equal, match, throws } from "node:assert/strict";
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { after, beforeEach, test } from "node:test";
+import { operatorSecret } from "../operator-secret.js";
+import { resolveServerConfig } from "../server-config.js";
+import { readEtcdFile } from "./etcd/yaml.js";
+import { readSources } from "./read-sources.js";
+import { type Input, refusal, THREE } from "./testing/resolve.js";
+
+const root = realpathSync(mkdtempSync(join(tmpdir(), "synod-files-")));
+const home = join(root, "home");
+process.env["HOME"] = home;
+beforeEach(() => process.chdir(mkdtempSync(join(root, "cwd-"))));
+after(() => rmSync(root, { recursive: true }));
+
+const latin1 = (text: string): Buffer => Buffer.from(text, "latin1");
+
+function saved(path: string, content: string | Uint8Array): string {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, content, { mode: 0o600 });
+  return path;
+}
+
+const etcd = (content: string | Uint8Array): Input => ({ flags: { configFile: saved("f", content) } });
+const own = (content: string | Uint8Array): Input => ({ text: THREE, flags: { config: saved("f", content) } });
+
+/** With paths relative to the working directory. */
+function configOf({ text, flags = {}, env = {} }: Input) {
+  const sources = readSources(text, flags, env, readEtcdFile);
+  const { config } = resolveServerConfig({ ...sources, version: "1", workingDir: process.cwd() });
+  return { ...config, dataDir: config.dataDir.replace(`${process.cwd()}/`, "") };
+}
+
+const READ: ReadonlyArray<readonly [file: string | Uint8Array, expected: object]> = [
+  ["data-dir: /srv/ann's # Ann's disk\n", { dataDir: "/srv/ann's" }],
+  ["name: a\ndata-dir: Null\n", { dataDir: "a.etcd" }],
+  ["data-dir: 'Null'\n", { dataDir: "Null" }],
+  ["# c\rdata-dir: d\r", { dataDir: "d" }],
+  ["name: a\ninitial-cluster: >-\n  a=http://localhost:1,\n  b=http://localhost:2\n", { replicas: ["127.0.0.1:1", "127.0.0.1:2"] }],
+  ["data-dir: >\n  /srv/d\n", { dataDir: "/srv/d" }],
+  ["data-dir:\n  /srv/d\n", { dataDir: "/srv/d" }],
+  ["name: a\nclient-transport-security: {}\n", { name: "a" }],
+  ['{"name":"a","heartbeat-interval":50}\n', { name: "a", pingMs: 50 }],
+  ['"name": "a"\n', { name: "a" }],
+  ["Name : a\n...\n", { name: "a" }],
+  ["---\nname: a\n---\n", { name: "a" }],
+  ["  name: a\n  data-dir: d\n", { name: "a", dataDir: "d" }],
+  ["quota-backend-bytes: 8.589934592e+09\n", { quotaBytes: 2 ** 33 }],
+  ["quota-backend-bytes: 8_589_934_592\nheartbeat-interval: 0x10\n", { quotaBytes: 2 ** 33, pingMs: 16 }],
+  ["name: 010\nproxy: off\nclient-transport-security:\n  client-cert-auth: no\n", { name: "010" }],
+  ["x-usual: &usual {name: a, data-dir: d}\n<<: *usual\nname: b\n", { name: "b", dataDir: "d" }],
+  ["\ufeffname: a\r\n", { name: "a" }],
+  [Buffer.from("\ufeffname: é\r\n", "utf16le"), { name: "é" }],
+  [latin1("# caf\xe9\nname: a\n"), { name: "a" }],
+  ["", { name: "default" }],
+];
+for (const [file, expected] of READ) {
+  test(`etcd's file ${JSON.stringify(file.toString())}`, () => {
+    const config = configOf(etcd(file));
+    deepEqual(config, { ...config, ...expected, warnings: [] });
+  });
+}
+
+test("Synod's own file, as Windows saves it", () => {
+  for (const text of ['# c\rname:"é"', '\ufeff# c\r\nname:"é"', '\ufeff{"name":"é"}']) {
+    deepEqual([configOf(own(text)).name, configOf(own(Buffer.from(text, "utf16le"))).name], ["é", "é"]);
+  }
+});
+
+test("doubtful files that started a server still do, with a warning", () => {
+  for (const [input, name, warning] of [
+    [() => etcd("name: a\nname: b"), "b", /^f 2: name is given twice/],
+    [() => own('{"name":"a",\n"name":"b"}'), "b", /^f 2: name is given twice/],
+    [() => etcd("name: a: b"), "a: b", /^f 1: this is not valid YAML.*read line by line/],
+    [() => own(latin1("name:'caf\xe9'")), "caf\ufffd", /^name \(f 1:6\) is not UTF-8/],
+  ] as const) {
+    const config = configOf(input());
+    equal(config.name, name);
+    match(config.warnings.join(), warning);
+  }
+});
+
+test("~ is the home directory", () => {
+  equal(configOf(own("data_dir:'~/data'")).dataDir, join(home, "data"));
+  equal(configOf(etcd("data-dir: ~/data")).dataDir, join(home, "data"));
+  equal(configOf({ text: THREE, env: { SYNOD_SECRET_FILE: "~/s" } }).secretFile, join(home, "s"));
+  equal(configOf(own("data_dir:'~data'")).dataDir, "~data");
+});
+
+const MISREAD: ReadonlyArray<readonly [input: typeof etcd, file: string | Uint8Array, store: string]> = [
+  [etcd, "data-dir: ann's # Ann's disk\n", "ann's # Ann's disk"],
+  [etcd, "name: a\n---\nname: b\n", "b.etcd"],
+  [etcd, "name: a\ndata-dir: Null\n", "Null"],
+  [etcd, "# c\rdata-dir: d\r", "default.etcd"],
+  [etcd, latin1("data-dir: caf\xe9\n"), "caf\ufffd"],
+  [own, latin1("data_dir:'caf\xe9'"), "caf\ufffd"],
+  [own, "# c\rdata_dir:'d'\r", "synod-data/127.0.0.1_9000"],
+  [own, "data_dir:'~/data'", "~/data"],
+];
+for (const [input, file, store] of MISREAD) {
+  test(`a store at the misread path of ${JSON.stringify(file.toString())} stays in use, with a warning`, () => {
+    saved(join(store, "log"), "");
+    const { dataDir, warnings } = configOf(input(file));
+    equal(dataDir, store);
+    match(warnings.join(), /exists: .*move/);
+  });
+}
+
+test("so does a secret, but not an empty directory", () => {
+  mkdirSync("Null");
+  equal(configOf(etcd("data-dir: Null")).dataDir, "default.etcd");
+  saved("~/secret", "");
+  equal(configOf(own("secret_file:'~/secret'")).secretFile, join(process.cwd(), "~/secret"));
+});
+
+const deep = (levels: number): string => `{"name":${"[".repeat(levels)}${"]".repeat(levels)}}`;
+const REFUSED: ReadonlyArray<readonly [input: typeof etcd, file: string | Uint8Array, message: RegExp]> = [
+  [etcd, "name: a\n---\nname: b\n", /^f 3: a second YAML document/],
+  [etcd, latin1("data-dir: caf\xe9\n"), /\(f 1: data-dir\) is not UTF-8/],
+  [own, latin1("\ndata_dir:'caf\xe9'"), /\(f 2:10\) is not UTF-8/],
+  [etcd, "name: a\n  data-dir: d\n", /^f 1: this is not valid YAML/],
+  [etcd, "quota-backend-bytes: much", /\| quota-backend-bytes: 2147483648$/],
+  [etcd, "client-transport-security:\n  client-cert-auth: maybe", /\| client-cert-auth: true$/],
+  [etcd, "initial-cluster-state: old", /\| initial-cluster-state: new$/],
+  [etcd, "listen-client-urls: http://localhost:2380", /such as listen-client-urls: http:\/\/127.0.0.1:1380$/],
+  [etcd, "data_dir: 'd'", /\| data-dir\n.* goes to --config$/],
+  [own, "name: a\ndata-dir: d\n", /\| --config-file f\n/],
+  [own, '{"ping_ms":"soon"}', /\| "ping_ms": 100$/],
+  [own, '{\n"name":"a"\n"ping_ms":1}', /^f is not valid JSON: .* in line 3 /],
+  [own, deep(30_000), /^name \(f\) is a list or an object/],
+  [own, deep(100_000), /^f is longer than 65536 characters/],
+  [etcd, deep(100_000), /^f 1: nested deeper than 64 levels/],
+  [etcd, "#\n".repeat(600_000), /is larger than 1 MiB/],
+];
+for (const [input, file, message] of REFUSED) {
+  test(`refused with ${message}`, () => match(refusal(input(file)), message));
+}
+
+test("two new servers with one name are told so", () => {
+  const list = "initial-cluster: default=http://a:1,default=http://b:1\n";
+  for (const rest of [
+    "initial-cluster-state: existing",
+    ..."ab".split("").map((host) => `initial-advertise-peer-urls: http://${host}:1`),
+  ]) {
+    const sources = readSources(undefined, etcd(list + rest).flags ?? {}, {}, readEtcdFile);
+    throws(() => sources.layersFor(null), /repeats the name 'default'/);
+    equal(sources.layersFor("a:1").length, 1, "a server with data starts");
+  }
+});
+
+test("a secret file may be UTF-16; a damaged one is named", () => {
+  const text = `# c\n${"ab".repeat(32)}\n`;
+  equal(operatorSecret({ secretFile: saved("s", Buffer.from(`\ufeff${text}`, "utf16le")) }, {}), text);
+  throws(() => operatorSecret({ secretFile: saved("s", "abc") }, {}), { message: /^the secret file 's' .*line 1/, hint: /a new copy/ });
+});

@@ -1,0 +1,131 @@
+/** Both kinds of bucket keep the same contract: a directory, and S3 as a real Garage serves it. Then what is particular to each. */
+import assert from "node:assert/strict";
+import { randomBytes, randomUUID } from "node:crypto";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { inspect } from "node:util";
+import { type Bucket, openBucket } from "../../src/archive/bucket.js";
+import { Garage, LACKS_GARAGE } from "../support/garage.js";
+import { eachOf } from "../support/wait.js";
+
+const scratch = mkdtempSync(join(tmpdir(), "synod-bucket-"));
+after(() => rmSync(scratch, { recursive: true }));
+const SMALL = Buffer.from("small");
+const LARGE = randomBytes(32 * 2 ** 20);
+const namesIn = async (bucket: Bucket, prefix = ""): Promise<readonly string[]> => (await bucket.list(prefix)).map(({ name }) => name);
+
+function contract(open: (path: string) => Promise<Bucket>): void {
+  test("an object comes back as it was put, and is replaced whole", async () => {
+    const bucket = await open("bytes");
+    assert.deepEqual(await bucket.list(""), []);
+    assert.equal(await bucket.get("a/b"), undefined);
+    for (const bytes of [LARGE, LARGE.subarray(7, 5000), Buffer.alloc(0)]) {
+      await bucket.put("a/b", bytes);
+      assert.ok(bytes.equals((await bucket.get("a/b")) ?? SMALL));
+      assert.deepEqual(await bucket.list(""), [{ name: "a/b", size: bytes.length }]);
+    }
+  });
+
+  test("a list is sorted, follows its prefix, and has nothing of a neighbour", async () => {
+    const [bucket, neighbour] = [await open("list/"), await open("list2")];
+    await neighbour.put("a/0", SMALL);
+    await Promise.all(["b", "a/2/x", "ab/1", "a/1", "a-"].map((name) => bucket.put(name, SMALL)));
+    assert.deepEqual(await namesIn(bucket), ["a-", "a/1", "a/2/x", "ab/1", "b"]);
+    assert.deepEqual(await namesIn(bucket, "a/"), ["a/1", "a/2/x"]);
+    assert.deepEqual(await namesIn(bucket, "a/2"), ["a/2/x"]);
+    assert.deepEqual(await namesIn(bucket, "c/"), []);
+  });
+
+  test("names and paths may hold what URLs and XML escape", async () => {
+    const odd = `a b+c&amp;<d>"'%41#=:(é)*😀`;
+    const bucket = await open(odd);
+    await bucket.put(`${odd}/${odd}`, SMALL);
+    assert.deepEqual(await namesIn(bucket, odd), [`${odd}/${odd}`]);
+    assert.deepEqual(await bucket.get(`${odd}/${odd}`), SMALL);
+  });
+
+  test("a delete takes one object, and can be repeated", async () => {
+    const bucket = await open("delete");
+    await Promise.all(["a/b/1", "a/2"].map((name) => bucket.put(name, SMALL)));
+    await bucket.delete("a/b/1");
+    await bucket.delete("a/b/1");
+    assert.deepEqual(await namesIn(bucket), ["a/2"]);
+  });
+}
+
+describe("a directory", () => {
+  contract((path) => openBucket(join(scratch, path)));
+
+  test("it is private, and leaves neither empty folders nor what a killed writer began", async () => {
+    const path = join(scratch, "tidy up");
+    const bucket = await openBucket(pathToFileURL(path).href);
+    await bucket.put("a/b", SMALL);
+    assert.deepEqual([statSync(path).mode & 0o777, statSync(join(path, "a/b")).mode & 0o777], [0o700, 0o600]);
+    const [abandoned, begun] = [`.synod-${randomUUID()}`, `.synod-${randomUUID()}`];
+    for (const name of [abandoned, begun, ".foreign"]) {
+      writeFileSync(join(path, name), "");
+    }
+    utimesSync(join(path, abandoned), 0, 0);
+    utimesSync(join(path, ".foreign"), 0, 0);
+    await bucket.put("c", SMALL);
+    await bucket.delete("a/b");
+    assert.deepEqual(await namesIn(bucket), ["c"]);
+    assert.deepEqual(readdirSync(path).sort(), [".foreign", begun, "c"]);
+  });
+
+  test("a file in its place is an error, not an empty archive", async () => {
+    writeFileSync(join(scratch, "file"), "");
+    await assert.rejects((await openBucket(join(scratch, "file"))).list(""), { message: /ENOTDIR/, hint: /directory/ });
+  });
+});
+
+describe("S3", { skip: LACKS_GARAGE }, () => {
+  let garage: Garage;
+  before(async () => {
+    garage = await Garage.start();
+  });
+  after(() => garage.stop());
+  const open = (path: string, env = {}): Promise<Bucket> => openBucket(`${garage.url}/${path}`, { env: { ...garage.env, ...env } });
+  contract(open);
+
+  test("a list goes on over pages", async () => {
+    const bucket = await open("pages");
+    const names = Array.from({ length: 1001 }, (_, at) => `a+${1000 + at}`);
+    await eachOf(names, 4, (name) => bucket.put(name, SMALL));
+    assert.deepEqual(await namesIn(bucket), names);
+  });
+
+  test("the region is learned from the service", async () => {
+    assert.deepEqual(await (await open("region", { AWS_REGION: "" })).list(""), []);
+  });
+
+  test("a missing bucket is no missing object", async () => {
+    const bucket = await openBucket("s3://other", { env: garage.env });
+    await assert.rejects(bucket.get("a"), { message: /NoSuchBucket/, hint: /creating the bucket/ });
+  });
+
+  test("wrong keys are not quoted, and a renewed file is read without a restart", async () => {
+    const file = join(scratch, "aws", "credentials");
+    mkdirSync(join(scratch, "aws"));
+    const write = (id: string, secret: string) => writeFileSync(file, `[backup]\naws_access_key_id=${id}\naws_secret_access_key=${secret}`);
+    const env = { AWS_ACCESS_KEY_ID: "", AWS_SECRET_ACCESS_KEY: "", AWS_SHARED_CREDENTIALS_FILE: file, AWS_PROFILE: "backup" };
+    write("GKformer", "former-secret");
+    const [reader, writer] = [await open("keys", env), await open("keys", env)];
+    await assert.rejects(reader.list(""), (error) => /AccessDenied/.test(inspect(error)) && !inspect(error).includes("former"));
+    write(garage.env.AWS_ACCESS_KEY_ID, garage.env.AWS_SECRET_ACCESS_KEY);
+    await writer.put("a", LARGE);
+    assert.deepEqual(await namesIn(reader), ["a"]);
+  });
+
+  test("while the server is down a call fails with its address, and afterwards all is there", async () => {
+    const bucket = await open("down");
+    await bucket.put("a", SMALL);
+    await garage.kill();
+    await assert.rejects(bucket.get("a"), { message: `cannot read s3://archive/down/a at ${garage.env.AWS_ENDPOINT_URL}: ECONNREFUSED` });
+    await garage.restart();
+    assert.deepEqual(await bucket.get("a"), SMALL);
+  });
+});

@@ -1,0 +1,265 @@
+/** `synod archive run` as an operator meets it, on one server of Synod and of etcd. The cases share the server, and each has its archive. */
+import assert from "node:assert/strict";
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { generateIdentity, identityToRecipient } from "age-encryption";
+import { Caller, CliError, EXIT } from "#client";
+import { type Bucket, openBucket } from "../../src/archive/bucket.js";
+import { readCatalog } from "../../src/archive/catalog.js";
+import { encodeObject, type Header } from "../../src/archive/format.js";
+import { HEAD, manifestName, pieceName } from "../../src/archive/format-names.js";
+import { Archiver, type RunOptions } from "../../src/archive/run.js";
+import { serveMetrics } from "../../src/archive/run-metrics.js";
+import { KV } from "../../src/gen/etcd/rpc_pb.js";
+import { ApiClient } from "../support/api-client.js";
+import { ArchiverProcess } from "../support/archiver.js";
+import { etcdWithAllChecks } from "../support/etcd.js";
+import { freePorts, SYNOD, synod } from "../support/processes.js";
+import { runTool, toolOf } from "../support/snapshots.js";
+import { CHEAP_LOGINS, KINDS, ROOT_PASSWORD, type Servers, withServers } from "../support/stores.js";
+import { until } from "../support/wait.js";
+import { ALL_KEYS, contentOf, linesOf } from "./extracted.js";
+
+const etcd = etcdWithAllChecks();
+/** The cases in which the kind of server plays no part. */
+const SAME_ON_ETCD = /^(two archivers|retention|a wrong clock)/;
+const HOUR_MS = 3_600_000;
+const FULL = new CliError("the disk is full", { exitCode: EXIT.io });
+let files = 0;
+
+async function stageFor(servers: Servers, t: TestContext) {
+  const { folder } = servers.cluster;
+  const url = join(folder, `archive-${files++}`);
+  const args = [url, `--endpoints=${servers.endpoint(0)}`, "--command-timeout=60s", "--every=100ms"];
+  const archiver = await ArchiverProcess.create(args);
+  const client = new ApiClient(servers.endpoint(0));
+  t.after(() => archiver.end("SIGKILL").finally(() => client.close()));
+  const extract = async (...flags: string[]) => {
+    const file = join(folder, `extract-${files++}`);
+    await runTool([SYNOD, "archive", "extract", url, file, ...flags]);
+    return { file, ...(await contentOf(readFileSync(file))) };
+  };
+  return {
+    ...{ url, args, archiver, client, extract },
+    put: async (key: string, value = "") =>
+      Number((await client.call(KV.method.put, { key: Buffer.from(key), value: Buffer.from(value) })).header?.revision),
+    live: async () => linesOf((await client.call(KV.method.range, ALL_KEYS)).kvs),
+    timelines: async () => (await readCatalog(await openBucket(url))).timelines,
+    /** Runs the archiver until it has caught up. */
+    async record(...flags: string[]) {
+      await archiver.start(...flags).caughtUp();
+      await archiver.end("SIGKILL");
+    },
+    /** Runs an archiver in this process, where a test can make its bucket fail, until `isDone`. Gives its status. */
+    async recordUntil(isDone: (status: Archiver["status"]) => boolean, changes: Partial<RunOptions> = {}) {
+      const [caller, ending, quiet] = [new Caller([servers.endpoint(0)], { timeoutMs: 60_000 }), new AbortController(), () => {}];
+      const inside = new Archiver({
+        ...{ caller, bucket: await openBucket(url), recipients: [], stop: ending.signal, note: quiet, warn: quiet, onProgress: quiet },
+        ...{ everyMs: 20, baseEveryMs: HOUR_MS, keepMs: HOUR_MS, ...changes },
+      });
+      const running = inside.run().catch(() => "a stop may leave work undone");
+      try {
+        await until("the archiver", () => isDone(inside.status) || null);
+      } finally {
+        ending.abort();
+        await running.finally(() => caller.close());
+      }
+      return inside.status;
+    },
+    async refused(status: number, text: RegExp, ...flags: string[]) {
+      const result = await synod(["archive", "run", ...args, ...flags]);
+      assert.match(result.stderr, text);
+      assert.equal(result.status, status);
+    },
+  };
+}
+
+type Stage = Awaited<ReturnType<typeof stageFor>>;
+
+async function restore(servers: Servers, file: string): Promise<void> {
+  const { dataDir, paxosAddress } = servers.cluster.server(0);
+  await servers.kill(0);
+  rmSync(dataDir, { recursive: true });
+  const peer = `http://${paxosAddress}`;
+  const flags = ["--name=member0", `--data-dir=${dataDir}`, `--initial-cluster=member0=${peer}`, `--initial-advertise-peer-urls=${peer}`];
+  await runTool([servers.kind === "etcd" ? toolOf(etcd?.program ?? "", "etcdutl") : SYNOD, "snapshot", "restore", file, ...flags]);
+  servers.restart(0);
+  await servers.leader();
+}
+
+const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> = {
+  async "a stop writes what is left, a restart goes on, and a compaction past the archive leaves a gap"(stage) {
+    const { archiver, client, put } = stage;
+    await archiver.start("--every=1h").caughtUp();
+    await put("before the stop");
+    assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
+    assert.deepEqual((await stage.extract()).lines, await stage.live());
+    const last = await put("while it is down");
+    await stage.record();
+    assert.equal((await stage.timelines()).length, 1, archiver.log);
+    const lost = await put("lost");
+    await client.call(KV.method.compact, { revision: BigInt(await put("after the gap")), physical: true });
+    await stage.record();
+    const spans = (await stage.timelines()).flatMap((timeline) => timeline.spans.map((span) => span.last));
+    assert.deepEqual(spans, [last, lost + 1], archiver.log);
+  },
+
+  async "a revision in fragments stays whole, and a bucket that comes back loses nothing"(stage) {
+    const { archiver, client, url } = stage;
+    await archiver.start().caughtUp();
+    for (let batch = 0; batch < 3; batch++) {
+      const keys = Array.from({ length: 100 }, (_, at) => Buffer.from(`huge/${batch}/${at}`.padEnd(10_000, "k")));
+      await client.call(KV.method.txn, { success: keys.map((key) => ({ request: { case: "requestPut", value: { key } } }) as const) });
+    }
+    await archiver.caughtUp();
+    // A directory in the head's place fails every flush.
+    await until("the head to be out of the way", () => {
+      rmSync(join(url, "head"), { force: true });
+      mkdirSync(join(url, "head"));
+    });
+    await client.call(KV.method.deleteRange, { key: Buffer.from("huge/"), rangeEnd: Buffer.from("huge0") });
+    await until(
+      "a growing lag",
+      async () => ((await archiver.metric("failures_total")) > 3 && (await archiver.metric("lag_seconds")) > 0.3) || null,
+    );
+    renameSync(join(url, "head"), `${url}.obstacle`);
+    await archiver.caughtUp();
+    const { lines, revision } = await stage.extract();
+    assert.deepEqual(lines, await stage.live());
+    await client.call(KV.method.compact, { revision: BigInt(revision), physical: true });
+  },
+
+  async "two archivers that begin at once end up in one timeline"(stage) {
+    const both = [stage.archiver, await ArchiverProcess.create(stage.args)].map((archiver) => archiver.start("--base-every=1s"));
+    try {
+      await until("parts of both in the last timeline", async () => {
+        await stage.put("twice");
+        const { parts = [], bases = [] } = (await stage.timelines()).at(-1) ?? {};
+        return (bases.length > 0 && new Set(parts.map(({ writer }) => writer)).size === 2) || null;
+      });
+      await Promise.all(both.map((archiver) => archiver.caughtUp()));
+    } finally {
+      await Promise.all(both.map((archiver) => archiver.end("SIGKILL")));
+    }
+    assert.deepEqual((await stage.extract()).lines, await stage.live());
+  },
+
+  async "retention deletes old bases and parts, and nothing else"(stage) {
+    const { archiver, url, put } = stage;
+    await put("old");
+    await stage.record();
+    const [{ name, bases, parts } = assert.fail()] = await stage.timelines();
+    const notes = join(url, name, "log", "notes");
+    writeFileSync(notes, "mine");
+    await put("newer");
+    await put("newest");
+    archiver.start("--base-every=300ms", "--keep=1ms");
+    await until("the first objects to go", async () => {
+      const names = readdirSync(url, { recursive: true, encoding: "utf8" });
+      return [bases[0]?.objects[0], parts[0]?.name].some((old) => names.includes(old as string)) ? null : true;
+    });
+    await archiver.end("SIGKILL");
+    assert.deepEqual((await stage.extract()).lines, await stage.live());
+    assert.equal(readFileSync(notes, "utf8"), "mine");
+  },
+
+  async "retention clears away bases that fail, and makes room on a full disk"(stage) {
+    const real = await openBucket(stage.url);
+    const deleted: string[] = [];
+    const bucketWith = (put: Bucket["put"]): Bucket => ({
+      ...{ url: real.url, put, get: (name) => real.get(name), list: (prefix) => real.list(prefix) },
+      delete: (name) => real.delete(name).then(() => void deleted.push(name)),
+    });
+    const failing = bucketWith((name, bytes) =>
+      real.put(name, bytes).then(() => (name.includes("/base/") ? Promise.reject(FULL) : undefined)),
+    );
+    await stage.recordUntil(() => deleted.length >= 2, { bucket: failing });
+    const { baseMs } = await stage.recordUntil((status) => status.baseMs > 0);
+    await stage.recordUntil((status) => status.baseMs > baseMs, { baseEveryMs: 1 });
+    deleted.length = 0;
+    const full = bucketWith((name, bytes) => (deleted.length === 0 ? Promise.reject(FULL) : real.put(name, bytes)));
+    const revision = await stage.put("once there is room");
+    await stage.recordUntil((status) => status.revision === revision, { bucket: full, baseEveryMs: 1, keepMs: 1 });
+  },
+
+  async "a wrong clock brings no stream of bases, and does not look healthy"(stage) {
+    const bucket = await openBucket(stage.url);
+    const write = async (name: string, header: Header) => bucket.put(name, (await encodeObject(name, header)).bytes);
+    const { baseMs, revision } = await stage.recordUntil((status) => status.baseMs > 0);
+    const [
+      {
+        name: timeline,
+        bases: [base = assert.fail()],
+      } = assert.fail(),
+    ] = await stage.timelines();
+    const future = { ...base, timeMs: baseMs + 48 * HOUR_MS };
+    await write(pieceName(future, 1), { kind: "piece" });
+    await write(manifestName(future), { kind: "manifest", pieces: [""], fileBytes: 0, authRevision: 0 });
+    const status = await stage.recordUntil((now) => now.baseMs > 0);
+    assert.equal(status.baseMs, baseMs);
+    assert.equal((await synod(["archive", "list", stage.url])).status, 0, "the head shows that the clock is right again");
+    await write(HEAD, { kind: "head", timeline, baseRevision: revision, revision, completeMs: future.timeMs });
+    const listed = await synod(["archive", "list", stage.url]);
+    assert.match(listed.stderr, /in the future/);
+    assert.equal(listed.status, 5);
+    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const server = await serveMetrics(address, { ...status, completeMs: future.timeMs });
+    const page = await (await fetch(`http://${address}/metrics`)).text().finally(() => server.close().closeAllConnections());
+    assert.match(page, /^synod_archive_lag_seconds \d{6}/m);
+  },
+
+  async "a cluster that is restored twice gets a timeline each time, even with the same id, revisions and last writes"(stage, servers) {
+    const { put } = stage;
+    await put("before the backup");
+    await stage.record();
+    const backup = await stage.extract();
+    const lives: (readonly string[])[] = [];
+    const ids = new Set<string>();
+    for (const life of ["first", "second", "third"]) {
+      await (life !== "first" && restore(servers, backup.file));
+      await until("a read", stage.live);
+      await put("life", life);
+      await put("the same");
+      await put("the same");
+      const { header } = await servers.ask<{ header: { cluster_id: string } }>(0, "maintenance/status");
+      if (life === "second" && !ids.has(header.cluster_id)) {
+        await stage.refused(128, /is the archive of cluster.*\ntry: --new-cluster/);
+      }
+      ids.add(header.cluster_id);
+      await stage.record(`--new-cluster=${header.cluster_id}`);
+      lives.push(await stage.live());
+    }
+    assert.ok(servers.kind === "Synod" || ids.size === 1, "etcd keeps its id, which is the hard case");
+    for (const [at, lines] of lives.entries()) {
+      assert.deepEqual((await stage.extract(`--timeline=${at + 1}`)).lines, lines, stage.archiver.log);
+    }
+    assert.deepEqual((await stage.extract()).lines, lives.at(-1));
+  },
+
+  async "it needs root, saves users, and refuses to stop encrypting"(stage, servers) {
+    await servers.addUser("reader", "secret", "");
+    await servers.enableUsers();
+    await stage.refused(4, /permission denied/, "--user=reader:secret");
+    const [identity, keyFile] = [await generateIdentity(), `${stage.url}.key`];
+    writeFileSync(keyFile, identity);
+    const asRoot = `--user=root:${ROOT_PASSWORD}`;
+    await stage.record(asRoot, `--recipient=${await identityToRecipient(identity)}`);
+    const { users } = await stage.extract(`--identity=${keyFile}`);
+    assert.deepEqual([users.isEnabled, ...users.users.map(({ name }) => name)], [true, "reader", "root"]);
+    await stage.refused(128, /is encrypted, and no recipient is given/, asRoot);
+    const inFile = await synod(["archive", "run", join(keyFile, "archive"), `--endpoints=${servers.endpoint(0)}`, asRoot]);
+    assert.equal(inFile.status, 6, inFile.stderr);
+  },
+};
+
+for (const kind of KINDS) {
+  const options = { ...CHEAP_LOGINS, byEtcdFlags: true, ...(kind === "etcd" && etcd && { program: [etcd.program] }) };
+  test(`archive run on ${kind}`, { skip: kind === "etcd" && !etcd && "etcd 3.5 is not installed" }, (t) =>
+    withServers(kind, options, async (servers) => {
+      for (const [title, check] of Object.entries(CASES).filter(([name]) => kind === "Synod" || !SAME_ON_ETCD.test(name))) {
+        await t.test(title, async (one) => check(await stageFor(servers, one), servers));
+      }
+    }),
+  );
+}

@@ -1,0 +1,46 @@
+/** The table of bad days: what a new measurement replaces, which rows are named, and that the manual shows the recorded runs. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { ROOT } from "../support/processes.js";
+import { type Measurement, merge, pageOf, readResults } from "./results.js";
+
+function measured(row: string, store: string, version: string, gapsMs: readonly (number | null)[]): Measurement {
+  const runs = gapsMs.map((gapMs) => (gapMs === null ? null : { isBlocked: false, servedPercent: 100, gapMs, lost: 0 }));
+  return { row, store, version, machine: "A machine.", runs };
+}
+
+test("new runs replace their own row and store, and every line keeps its version and number of runs", () => {
+  const old = [
+    measured("stalls", "etcd", "3.5.30", [1000]),
+    measured("stalls", "majority", "old", [9000]),
+    measured("power-cut", "majority", "old", [800]),
+  ];
+  const page = pageOf(merge(old, [measured("stalls", "majority", "new", [1200, null, 1400])]));
+  assert.deepEqual(
+    page.split("\n").filter((line) => line.includes(" lost |")),
+    [
+      "| power-cut | `majority` old | 100 %, 0.8 s, 0 lost | 100 %, 0.8 s, 0 lost | 1 |",
+      "| stalls | etcd 3.5.30 | 100 %, 1.0 s, 0 lost | 100 %, 1.0 s, 0 lost | 1 |",
+      "|  | `majority` new | 100 %, 1.3 s, 0 lost | 100 %, 1.4 s, 0 lost | **2 of 3** |",
+    ],
+  );
+  assert.match(page, /worse than etcd in 0 of 1 rows compared\./);
+});
+
+test("a row that is worse is named with the figure that shows it", () => {
+  const page = pageOf([
+    ...["power-cut", "stalls"].map((row) => measured(row, "etcd", "3.5.30", [1000, 1100, 1200])),
+    measured("power-cut", "majority", "new", [900, 7000, 1000]),
+    measured("stalls", "majority", "new", [900, 7000, 5000]),
+  ]);
+  assert.match(
+    page,
+    /2 of 2 rows compared:\n- power-cut, by the worst \(gap\)\n- stalls, by the median \(gap\) and by the worst \(gap\)\n/,
+  );
+});
+
+test("the manual shows the recorded runs", () => {
+  assert.ok(readFileSync(join(ROOT, "docs", "BAD-DAYS.md"), "utf8").includes(pageOf(readResults())));
+});

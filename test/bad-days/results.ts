@@ -1,0 +1,96 @@
+/** The runs of all rows, and the table that is made of them. A measurement replaces only its own row and store. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { tableOf, writeFigures } from "../support/page.js";
+import { ROOT } from "../support/processes.js";
+import { BAD_DAYS } from "./days.js";
+import { type Outcome, outcomeText, summaryOf, worseIn } from "./outcome.js";
+
+const FILE = join(ROOT, "bench", "results", "bad-days.json");
+
+/** In the order of the table. */
+export const STORES = ["etcd", "majority", "shrinking"] as const;
+
+/** All runs of one row on one store. */
+export type Measurement = {
+  readonly row: string;
+  readonly store: string;
+  /** The version of etcd, or the commit of Synod. */
+  readonly version: string;
+  readonly machine: string;
+  /** Null for a run whose steps could not be taken. */
+  readonly runs: readonly (Outcome | null)[];
+  /** Shown beside the number of runs. */
+  readonly remark?: string;
+};
+
+/** What the manual shows. */
+export function readResults(): readonly Measurement[] {
+  return JSON.parse(readFileSync(FILE, "utf8"));
+}
+
+/** Puts `fresh` into the file of results and into the manual. */
+export function writeResults(fresh: readonly Measurement[]): void {
+  const all = merge(readResults(), fresh);
+  writeFileSync(FILE, `[\n${all.map((measurement) => `  ${JSON.stringify(measurement)}`).join(",\n")}\n]\n`);
+  writeFigures("BAD-DAYS", "bad days", pageOf(all));
+}
+
+/** One measurement for each row and store, in the order of the table. */
+export function merge(old: readonly Measurement[], fresh: readonly Measurement[]): readonly Measurement[] {
+  return BAD_DAYS.flatMap(({ name }) => STORES.flatMap((store) => find(fresh, name, store) ?? find(old, name, store) ?? []));
+}
+
+/** For each row that both have played, how `majority` is worse than etcd: "" if it is not. */
+export function verdictsOn(results: readonly Measurement[]): ReadonlyMap<string, string> {
+  const verdicts = new Map<string, string>();
+  for (const { name } of BAD_DAYS) {
+    const [ours, theirs] = ["majority", "etcd"].map((store) => figuresOf(find(results, name, store)));
+    if (ours !== undefined && theirs !== undefined) {
+      const ways = (["median", "worst"] as const).flatMap((figure) => {
+        const worse = worseIn(ours[figure], theirs[figure]);
+        return worse.length === 0 ? [] : `by the ${figure} (${worse.join(", ")})`;
+      });
+      verdicts.set(name, ways.join(" and "));
+    }
+  }
+  return verdicts;
+}
+
+/** The table, the machines and the verdict, in Markdown. */
+export function pageOf(results: readonly Measurement[]): string {
+  const machines = [...new Set(results.map(({ machine }) => machine))];
+  const lines = results.map((measurement, at) => {
+    const { row, store, version, machine } = measurement;
+    const figures = figuresOf(measurement);
+    return [
+      results[at - 1]?.row === row ? "" : row,
+      `${store === "etcd" ? store : `\`${store}\``} ${version}`,
+      ...(figures === undefined ? ["**not played**", ""] : [figures.median, figures.worst].map(outcomeText)),
+      `${runsText(measurement)}${machines.length > 1 ? `, machine ${machines.indexOf(machine) + 1}` : ""}`,
+    ];
+  });
+  const verdicts = verdictsOn(results);
+  const worse = [...verdicts].flatMap(([row, verdict]) => (verdict === "" ? [] : `- ${row}, ${verdict}`));
+  const count = `Under \`majority\`, Synod is worse than etcd in ${worse.length} of ${verdicts.size} rows compared`;
+  return [
+    [`${count}${worse.length === 0 ? "." : ":"}`, ...worse].join("\n"),
+    "Each cell has the calls served, the longest gap, and the acknowledged writes that were lost.",
+    tableOf(["row", "store", "median", "worst", "runs"], lines),
+    ...machines.map((machine, at) => `Machine${machines.length > 1 ? ` ${at + 1}` : ""}: ${machine}`),
+  ].join("\n\n");
+}
+
+function find(results: readonly Measurement[], row: string, store: string): Measurement | undefined {
+  return results.find((one) => one.row === row && one.store === store);
+}
+
+function figuresOf(measurement: Measurement | undefined): ReturnType<typeof summaryOf> | undefined {
+  const played = measurement?.runs.filter((run) => run !== null) ?? [];
+  return played.length === 0 ? undefined : summaryOf(played);
+}
+
+function runsText({ runs, remark }: Measurement): string {
+  const played = runs.filter((run) => run !== null).length;
+  return `${played === runs.length ? played : `**${played} of ${runs.length}**`}${remark === undefined ? "" : `, ${remark}`}`;
+}

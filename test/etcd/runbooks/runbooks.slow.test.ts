@@ -1,0 +1,14 @@
+/** Operators' scripts, each played unchanged on Synod and on etcd 3.5. The run on etcd shows that the script asks for nothing more. */
+import { test } from "node:test";
+import { ADDRESSES } from "./addresses.js";
+import { DIRECTORIES } from "./directories.js";
+import { GRAMMAR } from "./grammar.js";
+import { LACKS_ETCD_35, play } from "./host.js";
+
+const RUNBOOKS = { ...DIRECTORIES, ...GRAMMAR, ...ADDRESSES };
+
+for (const [name, runbook] of Object.entries(RUNBOOKS)) {
+  for (const store of ["etcd", "Synod"] as const) {
+    test(`${name}: ${store}`, { skip: LACKS_ETCD_35 }, () => play(store, runbook));
+  }
+}
