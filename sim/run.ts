@@ -97,7 +97,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     const core = await heal({ cluster, nemesis, scenario, clients, upgrade }, splitPrng(prng));
     if (core.length > 0) {
       await demandEndOnTime(cluster, core, scenario);
-      await holders.demandEnds(core);
+      await holders.demandEnds(core, scenario.settings.failRate);
       await clients.readAll(core);
       await watchClients.conclude(core);
     }

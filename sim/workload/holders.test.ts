@@ -2,7 +2,7 @@
  * Beliefs of simulated holders: they count from the first sending of what was answered, however late the answers come (PROTOCOL §5.3, rule
  * L5).
  */
-import { ok } from "node:assert/strict";
+import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { seedPrng } from "../../src/base/prng.js";
 import { type LeaseId, revision } from "../../src/kv/model.js";
@@ -69,4 +69,25 @@ test("holders count from the first sending, also of a grant that they asked for 
   await engine.run(60_000_000, () => failures.length > 0);
   ok(failures.length === 0, String(failures[0]));
   ok(renewals > 20 && repeated > 10, `${renewals} renewals, ${repeated} grants asked for again`);
+});
+
+test("leases that nobody renews must all end in time; where acceptors fail at random, they must keep ending", async () => {
+  /** The violations if three leases end at these seconds. */
+  async function violations(failRate: number, endSeconds: readonly number[]): Promise<string[]> {
+    const engine = new Engine(drain);
+    const leases = { size: 3 };
+    for (const seconds of endSeconds) {
+      engine.after(seconds * 1_000_000, () => leases.size--);
+    }
+    const found: string[] = [];
+    const monitor = { fail: ({ message }: Error) => found.push(message) };
+    const cluster = { engine, monitor, run: engine.run.bind(engine), server: () => ({ store: { leases } }) } as unknown as Cluster;
+    await new Holders({ cluster, replay: new Replay(() => {}), count: 0, loyalty: 0 }, seedPrng(1)).demandEnds([0], failRate);
+    return found.map((message) => /(\d+) leases/.exec(message)?.[1] ?? message);
+  }
+  deepEqual(await violations(0, [1, 2, 19]), []);
+  deepEqual(await violations(0, [15, 30, 45]), ["2"]);
+  deepEqual(await violations(0.3, [15, 30, 45]), []);
+  deepEqual(await violations(0.3, [15, 30, 70]), ["1"]);
+  deepEqual(await violations(0.3, []), ["3"]);
 });

@@ -88,11 +88,18 @@ export class Holders {
     }
   }
 
-  /** Waits until every lease has ended on the healthy `servers`. A timeout is a violation. */
-  async demandEnds(servers: readonly number[]): Promise<void> {
+  /**
+   * Waits until every lease has ended on the healthy `servers`. A timeout is a violation. Acceptors that fail at random outlast the healing
+   * and promise no pace, so with a `failRate` the time starts again as long as leases end.
+   */
+  async demandEnds(servers: readonly number[], failRate: number): Promise<void> {
     const { cluster } = this;
     const left = (): number => Math.max(0, ...servers.map((index) => cluster.server(index)?.store.leases.size ?? 0));
-    await cluster.run(cluster.engine.now + ALL_ENDED_SECONDS * MICROS_A_SECOND, () => left() === 0);
+    let before: number;
+    do {
+      before = left();
+      await cluster.run(cluster.engine.now + ALL_ENDED_SECONDS * MICROS_A_SECOND, () => left() === 0);
+    } while (failRate > 0 && left() > 0 && left() < before);
     if (left() > 0) {
       cluster.monitor.fail(new Violation("liveness", `${left()} leases that nobody renews last for ${ALL_ENDED_SECONDS} s and more`));
     }
