@@ -1,5 +1,5 @@
 /**
- * Ends the faults, leaves some servers behind, and checks liveness (PROTOCOL §7.5; after TigerBeetle's liveness mode). Within a time limit
+ * Ends the faults, leaves some servers behind, and checks liveness (after TigerBeetle's liveness mode). Within a time limit
  * the core must have a coordinator, take a write through each server, and agree on one state.
  */
 import type { Hash64 } from "../../src/base/hash64.js";

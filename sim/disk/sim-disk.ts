@@ -1,5 +1,5 @@
 /**
- * The disk of one server (PROTOCOL §7.2). Operations take time, finish in order for each file, and may be lost or torn when their process
+ * The disk of one server. Operations take time, finish in order for each file, and may be lost or torn when their process
  * dies. It must never lose synced data, except by an injected fault.
  */
 import { assert } from "../../src/base/assert.js";

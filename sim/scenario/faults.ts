@@ -1,5 +1,5 @@
 /**
- * Every fault that the simulator can inject (PROTOCOL §7.2), as plain values. A run's faults are listed before it begins, so that shrinking
+ * Every fault that the simulator can inject, as plain values. A run's faults are listed before it begins, so that shrinking
  * can leave some out. Servers are numbered from 0.
  */
 import type { CrashPlan } from "../engine/host.js";

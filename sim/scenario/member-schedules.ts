@@ -1,4 +1,4 @@
-/** Named schedules for membership changes (PROTOCOL §4, §7.3). */
+/** Named schedules for membership changes (PROTOCOL §4). */
 import { nextInt, type Prng } from "../../src/base/prng.js";
 import type { Fault } from "./faults.js";
 import { only } from "./policies.js";

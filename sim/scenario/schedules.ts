@@ -1,4 +1,4 @@
-/** Named schedules: hand-written cases that random faults meet too rarely (PROTOCOL §7.3). Each replaces the faults of a drawn scenario. */
+/** Named schedules: hand-written cases that random faults meet too rarely. Each replaces the faults of a drawn scenario. */
 import { present } from "../../src/base/assert.js";
 import { nextInt, type Prng } from "../../src/base/prng.js";
 import type { Boundary } from "../engine/host.js";

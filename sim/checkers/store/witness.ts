@@ -1,5 +1,5 @@
 /**
- * The witness checks each answer against a replay of the decided log, as etcd's robustness tests do (PROTOCOL §7.5). It never looks at a
+ * The witness checks each answer against a replay of the decided log, as etcd's robustness tests do. It never looks at a
  * server.
  * - An answer matches the log at the revision that it names.
  * - That revision is at least as new as any that was reported before the request.
