@@ -12,7 +12,7 @@ import type { Fault, Job, Order, Outcome, Reply } from "./load/job.js";
 import { fill, restart } from "./restart.js";
 import type { Row } from "./rows.js";
 import { turns } from "./statistics.js";
-import { empty, type System, start, type View, viewOf } from "./systems.js";
+import { empty, inProduction, type Protocol, type System, start, type View, viewOf } from "./systems.js";
 
 /** The number of rounds, and their durations in milliseconds. */
 export type Pace = {
@@ -24,6 +24,8 @@ export type Pace = {
   /** Before each turn. */
   readonly warmUpMs: number;
   readonly measureMs: number;
+  /** A turn of a production row, which needs more calls than a second has. */
+  readonly productionMs: number;
   /** How long a cluster is idle or lightly loaded before its CPU time counts, and one round of that. */
   readonly ageMs: number;
   readonly idleMs: number;
@@ -53,7 +55,7 @@ export type Figures = {
 };
 
 /** The running servers of a system. */
-type Cluster = { readonly system: System; readonly servers: Servers };
+type Cluster = { readonly system: System; readonly protocol: Protocol; readonly servers: Servers };
 
 const ATTEMPTS_MAX = 3;
 /** etcd is compiled ahead and runs at its full rate at once, so it gets only this part of each warm-up. */
@@ -75,6 +77,7 @@ export class Contest {
   private jobsSent = 0;
   /** The clusters that the rows of load share. */
   private warm: readonly Cluster[] = [];
+  private warmKind: Row["kind"] = "load";
   /** Turns that had to be taken again, in words. */
   readonly repeated: string[] = [];
 
@@ -91,7 +94,7 @@ export class Contest {
   /** The figures of each system, round by round. */
   async measure(row: Row, systems: readonly System[]): Promise<Figures[][]> {
     const { kind } = row;
-    if (kind !== "load" || systems.some((system, side) => this.warm[side]?.system !== system)) {
+    if (kind !== this.warmKind || systems.some((system, side) => this.warm[side]?.system !== system)) {
       await this.endWarm();
     }
     switch (kind) {
@@ -100,8 +103,10 @@ export class Contest {
         return await this.withClusters(row, systems, (clusters) => this.steady(row, clusters, this.pace.ageMs));
       case "restart":
         return await this.withClusters(row, systems, (clusters) => this.restarts(row, clusters));
+      case "production":
       case "load":
-        return await this.loads(row, systems).catch(async (error: Error) => {
+        this.warmKind = kind;
+        return await (kind === "load" ? this.loads(row, systems) : this.production(row, systems)).catch(async (error: Error) => {
           await this.endWarm();
           throw error;
         });
@@ -164,6 +169,24 @@ export class Contest {
     return await this.inTurns(row, this.warm, (cluster) => this.load(row, cluster, this.warm));
   }
 
+  /** The clusters are warmed by the row's mix with one call in flight at each server, so that batches are small. */
+  private async production(row: Row, systems: readonly System[]): Promise<Figures[][]> {
+    const { everyMs: _, ...unpaced } = row.load;
+    const run = async (cluster: Cluster, load: Row["load"], millis: number): Promise<void> => {
+      const view = await viewOf(cluster.servers);
+      await this.run({ ...baseJob(cluster, view), ...load, ports: portsOf(row, view), measureMs: shareOf(cluster) * millis });
+    };
+    if (this.warm.length === 0) {
+      this.warm = await startAll(row, systems);
+      for (const cluster of this.warm) {
+        await this.again(`filling ${cluster.system.name}`, () => run(cluster, { ...unpaced, streams: 16 }, 0));
+        await this.again(`warming up ${cluster.system.name}`, () => run(cluster, { ...unpaced, streams: 1 }, this.pace.clusterWarmUpMs));
+      }
+    }
+    await Promise.all(this.warm.map((cluster) => this.again(row.name, () => run(cluster, row.load, this.pace.firstWarmUpMs))));
+    return await this.inTurns(row, this.warm, (cluster) => this.load(row, cluster, this.warm));
+  }
+
   /** Writes every key of the row once. */
   private async writeKeys({ load: { keys, valueBytes } }: Row, cluster: Cluster): Promise<void> {
     await this.run({ ...baseJob(cluster, await viewOf(cluster.servers)), ...MIXED, keys, valueBytes, measureMs: 0 });
@@ -183,7 +206,7 @@ export class Contest {
     return await this.again(`${row.name}: ${cluster.system.name}`, async () => {
       const before = await viewOf(cluster.servers);
       const [coordinator] = before.servers;
-      const { measureMs } = this.pace;
+      const measureMs = row.kind === "production" ? this.pace.productionMs : this.pace.measureMs;
       const warmUpMs = row.kind === "cold" ? 0 : this.pace.warmUpMs;
       const othersPercent = cpuMeter(all.filter((other) => other !== cluster).flatMap(pidsOf));
       const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports: portsOf(row, before), warmUpMs, measureMs });
@@ -296,8 +319,9 @@ async function startAll(row: Row, systems: readonly System[]): Promise<readonly 
   const clusters: Cluster[] = [];
   try {
     for (const system of systems) {
-      const servers = await start(system, row.servers);
-      clusters.push({ system, servers });
+      const setUp = row.kind === "production" ? inProduction(system) : system;
+      const servers = await start(setUp, row.servers);
+      clusters.push({ system, protocol: setUp.protocol, servers });
       await system.prepare?.(servers);
     }
     return clusters;
@@ -312,7 +336,7 @@ const shareOf = ({ system }: Cluster): number => (system.kind === "etcd" ? ETCD_
 
 function baseJob(cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" | "token" | "ports" | "pids" | "warmUpMs"> {
   return {
-    ...cluster.system.protocol,
+    ...cluster.protocol,
     token: cluster.servers.token,
     ports: view.servers.slice(0, 1).map((server) => server.port),
     pids: view.servers.map((server) => server.pid),
@@ -320,8 +344,8 @@ function baseJob(cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" 
   };
 }
 
-function portsOf({ toFollower }: Row, { servers }: View): readonly number[] {
-  return (toFollower ? servers.slice(1, 2) : servers.slice(0, 1)).map((server) => server.port);
+function portsOf({ kind, toFollower }: Row, { servers }: View): readonly number[] {
+  return (kind === "production" ? servers : toFollower ? servers.slice(1, 2) : servers.slice(0, 1)).map((server) => server.port);
 }
 
 const pidsOf = ({ servers }: Cluster): readonly number[] => servers.cluster.servers.flatMap((server) => server.pid ?? []);

@@ -3,13 +3,15 @@ import type { Fault, Job } from "./load/job.js";
 
 /** The figure that a row compares. */
 export type Judged = {
-  readonly figure: "perSecond" | "p50Ms" | "gapMs" | "cpuPercent" | "startCpuMs" | "startMs" | "residentMiB";
+  readonly figure: "perSecond" | "p50Ms" | "p99Ms" | "clusterMicros" | "gapMs" | "cpuPercent" | "startCpuMs" | "startMs" | "residentMiB";
   readonly unit: string;
   readonly better: "higher" | "lower";
 };
 
 const RATE: Judged = { figure: "perSecond", unit: "/s", better: "higher" };
 const LATENCY: Judged = { figure: "p50Ms", unit: " ms", better: "lower" };
+const TAIL: Judged = { figure: "p99Ms", unit: " ms", better: "lower" };
+const CALL_CPU: Judged = { figure: "clusterMicros", unit: " µs CPU", better: "lower" };
 const GAP: Judged = { figure: "gapMs", unit: " ms", better: "lower" };
 const CPU: Judged = { figure: "cpuPercent", unit: " % CPU", better: "lower" };
 const START_CPU: Judged = { figure: "startCpuMs", unit: " ms CPU", better: "lower" };
@@ -21,11 +23,12 @@ type Load = Pick<Job, "connections" | "streams" | "keys" | "valueBytes" | "putSh
 export type Row = {
   readonly name: string;
   /**
+   * `production`: as `load`, but at all servers in turn, on clusters that are set up as in production and keep their keys.
    * `load`: all clusters run, and are loaded in turns. `light`: all are loaded at the same time, at each server. `idle`: nobody uses them.
    * `restart`: a lone server with the row's keys is killed and started, in turns. Else a new cluster for each turn, whose coordinator gets
    * this signal under writes to all servers; or, for `cold`, which is loaded at once.
    */
-  readonly kind: "load" | "cold" | "light" | "idle" | "restart" | Fault;
+  readonly kind: "production" | "load" | "cold" | "light" | "idle" | "restart" | Fault;
   readonly judged: Judged;
   /** More lines of the table from the same measurement. */
   readonly also: ReadonlyArray<{ readonly name: string; readonly judged: Judged }>;
@@ -53,6 +56,17 @@ const TXN = { work: "txn-puts", keys: 256, hasDeadlines: true } as const;
 const LIGHT = { work: "prefix-watches", everyMs: 10, connections: 3, keys: 100, valueBytes: 6000, putShare: 0.5 } as const;
 const FAULT = { judged: GAP, connections: 3, everyMs: 10, roundsFactor: 0.6 } as const;
 
+const PRODUCTION = {
+  kind: "production",
+  work: "production",
+  keys: 30_000,
+  valueBytes: 2048,
+  putShare: 0.6,
+  connections: 3,
+  hasDeadlines: true,
+  isQuick: true,
+} as const;
+
 type Details = Partial<Load> & Partial<Omit<Row, "name" | "load">>;
 
 function row(name: string, details: Details = {}): Row {
@@ -61,7 +75,19 @@ function row(name: string, details: Details = {}): Row {
   return { name, kind, judged, also, roundsFactor, servers, toFollower, isQuick, isExtra, load: { ...PLAIN, ...load } };
 }
 
+function production(perSecond: number): Row {
+  const name = `production at ${perSecond}/s`;
+  const also = [
+    { name: `${name}, p50 of updates`, judged: LATENCY },
+    { name: `${name}, p99 of updates`, judged: TAIL },
+  ];
+  return row(name, { ...PRODUCTION, everyMs: 1000 / perSecond, judged: CALL_CPU, also });
+}
+
 export const ROWS: readonly Row[] = [
+  production(100),
+  production(600),
+  row("production at saturation", { ...PRODUCTION, streams: 64 }),
   row("put 1x1", { ...LONE, isQuick: true }),
   row("put 1x1 at a follower", { ...LONE, toFollower: true }),
   row("one put every 20 ms", { connections: 1, everyMs: 20, judged: LATENCY }),

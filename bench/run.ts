@@ -3,9 +3,9 @@
  * `--write` puts it into docs/PERFORMANCE.md, which says what the figures mean.
  */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { isRecent } from "../test/support/etcd.js";
@@ -26,21 +26,22 @@ const FULL: Pace = {
   firstWarmUpMs: 2500,
   warmUpMs: 200,
   measureMs: 1000,
+  productionMs: 3000,
   ageMs: 60_000,
   idleMs: 3000,
   faultMs: 3000,
 };
-const QUICK: Pace = { ...FULL, rounds: 3, clusterWarmUpMs: 8000 };
+const QUICK: Pace = { ...FULL, rounds: 3, clusterWarmUpMs: 8000, productionMs: 2000 };
 const TLS_ROWS = "put 1x1,put 16x16,get 16x16,100 KB";
 const MS_A_MINUTE = 60_000;
 
 const HELP = `Usage: npm run bench -- [options]
 
-  --quick         six rows, three rounds: about 2 minutes
+  --quick         nine rows, three short rounds, and no control of a commit against itself
   --rows NAMES    only these rows, or parts of their names, parted by commas
-  --node PATH     Synod under this Node.js too, in the same turns
+  --node PATH     Synod under this Node.js too, in the same turns; with --compare, both commits under it
   --warm MINUTES  in place of the rows: the CPU at light load and idle, of clusters that old
-  --compare REV   against another commit of Synod, in place of etcd
+  --compare REV   against another commit of Synod, or a folder with a built one, in place of etcd
   --apis          Synod's etcd API against its own, in place of etcd
   --tls           clients with TLS against clients without, in place of etcd
   --write         write the table to docs/PERFORMANCE.md, the chart to bench/results/, the headline to the README
@@ -64,8 +65,8 @@ function checkOut(revision: string): string {
 type Choice = { readonly compare?: string; readonly node?: string; readonly tls?: boolean; readonly apis?: boolean };
 
 function chooseSystems({ compare, node, tls = false, apis = false }: Choice): System[] {
-  if (node !== undefined && (tls || apis || compare !== undefined)) {
-    fail("--node is for comparisons with etcd");
+  if (node !== undefined && (tls || apis)) {
+    fail("--node is for comparisons with etcd and with another commit");
   }
   if (tls) {
     return [
@@ -81,13 +82,16 @@ function chooseSystems({ compare, node, tls = false, apis = false }: Choice): Sy
   }
   if (compare !== undefined) {
     // With default settings, which every commit understands.
-    return [root, checkOut(compare)].map((at) => synodAt(at, { settings: {} })).map((system) => ({ ...system, name: system.version }));
+    const other = existsSync(join(compare, "bin", "synod")) ? resolve(compare) : checkOut(compare);
+    return [root, other]
+      .map((at) => synodAt(at, { settings: {}, ...(node !== undefined && { node }) }))
+      .map((system) => ({ ...system, name: system.version }));
   }
   const etcd = etcdIfAny();
   if (node !== undefined && etcd.length === 0) {
     fail("--node needs etcd to compare with");
   }
-  return [synodAt(root), ...(node === undefined ? [] : [synodAt(root, { node })]), ...etcd];
+  return [...(node === undefined ? [] : [synodAt(root, { node })]), synodAt(root), ...etcd];
 }
 
 async function measureAll(rows: readonly Row[], systems: readonly System[], pace: Pace): Promise<Run> {
@@ -189,7 +193,7 @@ async function main(): Promise<void> {
     (row) => !values.apis || hasEitherApi(row),
   );
   const measured = await measureAll(rows, systems, values.quick ? QUICK : FULL);
-  const run = values.compare === undefined ? measured : await withNoChange(measured, systems);
+  const run = values.compare === undefined || values.quick ? measured : await withNoChange(measured, systems);
   publish(values.tls ? "tls" : "benchmark", passage(run));
   if (values.write && !values.tls) {
     writeLatest(run, join(root, "bench", "results"));

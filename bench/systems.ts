@@ -1,14 +1,15 @@
 /** The systems that are measured: Synod from any checkout, and etcd. Both are started as a user would, and speak TLS between servers. */
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import { splitAddress } from "../src/base/address.js";
 import { etcdToCompare } from "../test/support/etcd.js";
-import { measuredSynod } from "../test/support/measured.js";
+import { measuredSynod, pemPath } from "../test/support/measured.js";
 import type { Settings } from "../test/support/server-process.js";
 import { type Kind, Servers, type Status, type StoreOptions } from "../test/support/stores.js";
 import type { Job } from "./load/job.js";
+import { CLIENT_PAIR } from "./load/socket.js";
 
 /** etcd stops taking writes at 2 GiB of history; Synod compacts its own in time. */
-const ETCD_QUOTA_BYTES = 8 * 2 ** 30;
+const QUOTA_FLAG = `--quota-backend-bytes=${8 * 2 ** 30}`;
 
 /** How the load generator speaks to a cluster. */
 export type Protocol = Pick<Job, "api" | "isEncrypted">;
@@ -34,6 +35,19 @@ export type View = { readonly revision: number; readonly servers: readonly Serve
 /** Starts a cluster and waits for its coordinator. The caller must close it. */
 export function start({ kind, options }: System, size: number): Promise<Servers> {
   return Servers.start(kind, { ...options, size });
+}
+
+/** The system as production runs it: started by etcd's flags, the same for both kinds, with mutual TLS for clients and peers. */
+export function inProduction(system: System): System {
+  const tls = ["", "peer-"].flatMap((side) => [
+    `--${side}cert-file=${pemPath("server")}`,
+    `--${side}key-file=${pemPath("server-key")}`,
+    `--${side}trusted-ca-file=${pemPath("ca")}`,
+    `--${side}client-cert-auth`,
+  ]);
+  const access = { ca: readFileSync(pemPath("ca"), "utf8"), own: CLIENT_PAIR };
+  const options = { ...system.options, ...access, byEtcdFlags: true, etcdFlags: [...tls, QUOTA_FLAG] };
+  return { ...system, protocol: { api: "etcd", isEncrypted: true }, options };
 }
 
 /** Waits until one server coordinates. */
@@ -62,8 +76,7 @@ type SynodOptions = Partial<Protocol> & { readonly settings?: Settings; readonly
 export function synodAt(root: string, chosen: SynodOptions = {}): System {
   const { api = "etcd", isEncrypted = false, settings = { quorum: "majority" } } = chosen;
   const { commit, nodeVersion, program, bareNode } = measuredSynod(root, chosen.node);
-  const pem = (name: string): string => join(root, "src", "grpc", "testdata", `${name}.pem`);
-  const tls = isEncrypted ? { cert: pem("server"), key: pem("server-key"), plain_text: "true" } : {};
+  const tls = isEncrypted ? { cert: pemPath("server"), key: pemPath("server-key"), plain_text: "true" } : {};
   const options = { program, settings: { ...settings, ...tls } };
   const node = { version: nodeVersion, program: bareNode };
   return { name: "Synod", version: commit, protocol: { api, isEncrypted }, kind: "Synod", options, node };
@@ -75,6 +88,6 @@ export function etcdIfAny(): readonly System[] {
   if (etcd === null) {
     return [];
   }
-  const options = { program: [etcd.program], etcdFlags: ["--peer-auto-tls", `--quota-backend-bytes=${ETCD_QUOTA_BYTES}`] };
+  const options = { program: [etcd.program], etcdFlags: ["--peer-auto-tls", QUOTA_FLAG] };
   return [{ name: "etcd", version: etcd.version, protocol: { api: "etcd", isEncrypted: false }, kind: "etcd", options }];
 }

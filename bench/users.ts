@@ -25,6 +25,7 @@ const PACE: Pace = {
   firstWarmUpMs: 1500,
   warmUpMs: 150,
   measureMs: 800,
+  productionMs: 0,
   ageMs: 0,
   idleMs: 0,
   faultMs: 0,

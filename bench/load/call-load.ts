@@ -1,18 +1,26 @@
 /** Unary calls of a job: what each asks, and when the next one leaves. */
 import { Call, type Method } from "./call.js";
 import { Connection } from "./connection.js";
-import { Ranges, TxnPuts } from "./etcd-messages.js";
+import { FreshGets, Ranges, TxnPuts } from "./etcd-messages.js";
 import type { Job } from "./job.js";
 import type { Load } from "./load.js";
 import { APIS, Gets, Puts } from "./messages.js";
 import { openEncrypted, openPlain } from "./socket.js";
 import type { Tally } from "./tally.js";
 
+export type CallHooks = {
+  /** Gets each call with a right answer, also one that has `missed`. By default those that have not are counted. */
+  readonly onGood?: (call: Call) => void;
+  /** May change a call whose key and method are chosen, before it is sent. */
+  readonly onChosen?: (call: Call) => void;
+};
+
 export class CallLoad implements Load {
   readonly ready: Promise<unknown>;
   private readonly job: Job;
   private readonly tally: Tally;
   private readonly onGood: (call: Call) => void;
+  private readonly onChosen: CallHooks["onChosen"];
   private readonly connections: readonly Connection[];
   private readonly put: Method;
   private readonly get: Method;
@@ -21,14 +29,20 @@ export class CallLoad implements Load {
   private onIdle: () => void = () => {};
   private nextKey = 0;
 
-  /** `onGood` gets each call that ended well; by default it is counted. */
-  constructor(job: Job, tally: Tally, onGood = (call: Call) => tally.good(call.sentAt)) {
+  constructor(job: Job, tally: Tally, { onGood, onChosen }: CallHooks = {}) {
     const { api, work, keys, valueBytes, ports } = job;
     this.job = job;
     this.tally = tally;
-    this.onGood = onGood;
-    this.put = work === "txn-puts" ? new TxnPuts(valueBytes) : new Puts(APIS[api], valueBytes);
-    this.get = work === "ranges" ? new Ranges(keys, valueBytes) : new Gets(APIS[api], valueBytes);
+    this.onGood = onGood ?? ((call) => call.missed || tally.good(call.sentAt));
+    this.onChosen = onChosen;
+    const isGuarded = work === "txn-puts" || (work === "production" && job.measureMs > 0);
+    this.put = isGuarded ? new TxnPuts(valueBytes) : new Puts(APIS[api], valueBytes);
+    this.get =
+      work === "ranges"
+        ? new Ranges(keys, valueBytes)
+        : work === "production"
+          ? new FreshGets(valueBytes)
+          : new Gets(APIS[api], valueBytes);
     const open = job.isEncrypted ? openEncrypted : openPlain;
     const events = {
       onDone: (connection: Connection, call: Call) => this.done(connection, call),
@@ -103,6 +117,8 @@ export class CallLoad implements Load {
       call.key = work === "txn-puts" ? call.slot : keys === 1 ? 0 : Math.floor(Math.random() * keys);
       call.method = putShare === 1 || (putShare > 0 && Math.random() < putShare) ? this.put : this.get;
     }
+    call.missed = false;
+    this.onChosen?.(call);
     call.sentAt = performance.now();
     connection.send(call);
   }
@@ -112,8 +128,8 @@ export class CallLoad implements Load {
       this.tally.failures++;
     } else if (call.fault !== null) {
       this.fail(call.fault);
-    } else if (!call.missed) {
-      this.tally.puts += call.method.isPut ? 1 : 0;
+    } else {
+      this.tally.puts += call.method.isPut && !call.missed ? 1 : 0;
       this.onGood(call);
     }
     if (this.sending && this.job.everyMs === undefined) {

@@ -1,8 +1,8 @@
-/** Calls that only etcd's API has, as bytes: the transaction by which Kubernetes updates an object, and a range of all keys. */
+/** Calls that only etcd's API has, as bytes: the transaction by which Kubernetes updates an object, a checked get, a range of all keys. */
 import { fromBinary } from "@bufbuild/protobuf";
 import { RangeResponseSchema } from "../../src/gen/etcd/rpc_pb.js";
 import type { Call, Method } from "./call.js";
-import { FIRST_KEY, firstValue, KEY_PREFIX, Template } from "./messages.js";
+import { APIS, FIRST_KEY, firstValue, Gets, KEY_PREFIX, Template } from "./messages.js";
 import { bytesField, Cursor, grpcMessage, numberField, WIRE_VARINT, wideField, writeWide } from "./protobuf.js";
 
 /** Compare: 2 target, 3 key, 6 mod_revision; the result EQUAL is 0. */
@@ -13,6 +13,14 @@ const SUCCEEDED = [2];
 const REVISION = [1, 3];
 /** ... response_range, kvs, mod_revision. */
 const REVISION_READ = [3, 1, 2, 3];
+/** RangeResponse: kvs, mod_revision. */
+const REVISION_GOT = [2, 3];
+
+/** The range of all keys. */
+export const ALL_KEYS = {
+  key: Buffer.from(KEY_PREFIX),
+  rangeEnd: Buffer.from(KEY_PREFIX).map((byte, at) => (at === KEY_PREFIX.length - 1 ? byte + 1 : byte)),
+};
 
 /**
  * If the key still has the revision that the call knows, put, else read the key. Nobody else may write the call's key. It must exist: the first
@@ -52,6 +60,21 @@ export class TxnPuts implements Method {
   }
 }
 
+/** Gets that must not return a revision older than the one that the call knows. */
+export class FreshGets extends Gets {
+  private readonly revision = new Cursor();
+
+  constructor(valueBytes: number) {
+    super(APIS.etcd, valueBytes);
+  }
+
+  override fault(call: Call, bytes: Buffer, from: number, end: number): string | null {
+    const got = this.revision.set(bytes, from, end).find(REVISION_GOT, WIRE_VARINT) ? this.revision.number() : 0;
+    const stale = got < call.revision ? `key ${call.key} was read at revision ${got} after ${call.revision} was acknowledged` : null;
+    return super.fault(call, bytes, from, end) ?? stale;
+  }
+}
+
 /** Every key with its value, in one answer. Nobody may write meanwhile. */
 export class Ranges implements Method {
   readonly path = "/etcdserverpb.KV/Range";
@@ -64,9 +87,7 @@ export class Ranges implements Method {
   private right: Buffer | null = null;
 
   constructor(keys: number, valueBytes: number) {
-    const end = Buffer.from(KEY_PREFIX);
-    end[end.length - 1] = (end.at(-1) ?? 0) + 1;
-    this.request = grpcMessage(Buffer.concat([bytesField(1, Buffer.from(KEY_PREFIX)), bytesField(2, end)]));
+    this.request = grpcMessage(Buffer.concat([bytesField(1, ALL_KEYS.key), bytesField(2, ALL_KEYS.rangeEnd)]));
     this.keys = keys;
     this.value = new Template(firstValue(valueBytes));
   }

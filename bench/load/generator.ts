@@ -8,6 +8,7 @@ import { CallLoad } from "./call-load.js";
 import type { Job, Order, Outcome, Reply } from "./job.js";
 import { KeepAlives } from "./keep-alives.js";
 import type { Load } from "./load.js";
+import { ProductionLoad } from "./production-load.js";
 import { Tally } from "./tally.js";
 import { WatchLoad } from "./watch-load.js";
 
@@ -16,6 +17,8 @@ function loadOf(job: Job, tally: Tally): Load {
     case "watches":
     case "prefix-watches":
       return new WatchLoad(job, tally);
+    case "production":
+      return new ProductionLoad(job, tally);
     case "keep-alives":
       return new KeepAlives(job, tally);
     default:
@@ -49,10 +52,10 @@ async function measure(job: Job, load: Load, tally: Tally): Promise<Outcome> {
   const seconds = (performance.now() - from) / 1000;
   const [ownCpuMicros = 0, ...cpu] = [process.pid, ...job.pids].map((pid, i) => cpuMicros(pid) - (cpuBefore[i] ?? 0));
   const gapMs = Math.max(tally.gapMs, performance.now() - tally.lastGoodAt);
-  const { count } = tally;
+  const { count, untimed } = tally;
   await tally.patiently(load.finish(), open);
   const [p50Ms = 0, p99Ms = 0] = tally.quantiles(count, [0.5, 0.99]);
-  return { puts: tally.puts, failures: tally.failures, calls: count, seconds, p50Ms, p99Ms, gapMs, cpuMicros: cpu, ownCpuMicros };
+  return { puts: tally.puts, failures: tally.failures, calls: count + untimed, seconds, p50Ms, p99Ms, gapMs, cpuMicros: cpu, ownCpuMicros };
 }
 
 process.on("message", async ({ id, job }: Order) => {

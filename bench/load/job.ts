@@ -8,16 +8,16 @@ export type Fault = "SIGKILL" | "SIGSTOP";
  * Work in place of puts and gets of single keys, all of it through etcd's API. `txn-puts`: each call in flight has a key of its own, and
  * puts it if it has the revision of the last put. `ranges`: each get reads all keys. `watches`: each key has a watcher, and a put is done when
  * that watcher has its event. `prefix-watches`: the same, but each connection watches each key, as a prefix. `keep-alives`: each connection has
- * one stream, on which `streams` leases are renewed.
+ * one stream, on which `streams` leases are renewed. `production`: see production-load.ts.
  */
-export type Work = "txn-puts" | "ranges" | "watches" | "prefix-watches" | "keep-alives";
+export type Work = "txn-puts" | "ranges" | "watches" | "prefix-watches" | "keep-alives" | "production";
 
 export type Job = {
   readonly api: ApiName;
   readonly work?: Work;
   /** Each call tells a timeout of its own, as those of Go's client do. */
   readonly hasDeadlines?: boolean;
-  /** Connections use TLS. */
+  /** Connections use TLS, and show a certificate to a server that asks for one. */
   readonly isEncrypted: boolean;
   /** The token of a login, sent with each call. */
   readonly token?: string;

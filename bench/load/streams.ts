@@ -2,10 +2,11 @@
 import type { Channel } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
 import type { Job } from "./job.js";
+import { CLIENT_PAIR } from "./socket.js";
 import { SILENCE_MS, type Tally } from "./tally.js";
 
 const HOST = "127.0.0.1";
-const ANYONE = { kind: "certificate", trustsAnyone: true } as const;
+const ANYONE = { kind: "certificate", trustsAnyone: true, own: CLIENT_PAIR } as const;
 
 /** `count` connections, spread over the job's ports. Losing one fails the job. */
 export function openChannels({ ports, isEncrypted }: Job, count: number, tally: Tally): Channel[] {

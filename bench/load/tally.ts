@@ -11,6 +11,8 @@ export class Tally {
   failures = 0;
   /** From here on, figures since `begin`. */
   count = 0;
+  /** Right answers that are not in `count`, since they are not timed. */
+  untimed = 0;
   gapMs = 0;
   lastGoodAt = performance.now();
   /** Rejects with the first failure. */
@@ -28,6 +30,7 @@ export class Tally {
   /** The measured time begins. Returns when. */
   begin(): number {
     this.count = 0;
+    this.untimed = 0;
     this.gapMs = 0;
     this.lastGoodAt = performance.now();
     return this.lastGoodAt;
@@ -43,6 +46,10 @@ export class Tally {
     this.latencies[this.count++] = now - sentAt;
     this.gapMs = Math.max(this.gapMs, now - this.lastGoodAt);
     this.lastGoodAt = now;
+  }
+
+  goodUntimed(): void {
+    this.untimed++;
   }
 
   fail(reason: string): void {

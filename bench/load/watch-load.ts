@@ -44,10 +44,12 @@ export class WatchLoad implements Load {
     this.copies = this.isByPrefix ? job.connections : 1;
     this.uncreated = keys * this.copies;
     this.seen = Array<number>(this.uncreated).fill(0);
-    this.puts = new CallLoad(job, tally, ({ method, key, revision, sentAt }) => {
-      for (let copy = 0; method.isPut && copy < this.copies; copy++) {
-        this.pair(revision, copy, { kind: "put", key, at: sentAt });
-      }
+    this.puts = new CallLoad(job, tally, {
+      onGood: ({ method, key, revision, sentAt }) => {
+        for (let copy = 0; method.isPut && copy < this.copies; copy++) {
+          this.pair(revision, copy, { kind: "put", key, at: sentAt });
+        }
+      },
     });
     this.channels = openChannels(job, Math.min(job.connections, this.uncreated), tally);
     const created = new Promise<void>((resolve) => {

@@ -59,9 +59,9 @@ export type Member = {
 
 /** etcd's flags for `member`, then `more`. The URLs use TLS where `more` asks for it. */
 export function etcdFlags({ index, dataDir, clientAddress, peerAddress, advertised }: Member, more: readonly string[]): readonly string[] {
-  const schemeBy = (flag: string): string => (more.some((one) => one.startsWith(flag)) ? "https" : "http");
-  const client = `${schemeBy("--cert-file")}://${clientAddress}`;
-  const peer = (address = ""): string => `${schemeBy("--peer-auto-tls")}://${address}`;
+  const schemeBy = (flag: RegExp): string => (more.some((one) => flag.test(one)) ? "https" : "http");
+  const client = `${schemeBy(/^--cert-file/)}://${clientAddress}`;
+  const peer = (address = ""): string => `${schemeBy(/^--peer-(auto-tls|cert-file)/)}://${address}`;
   return [
     ...["--name", `member${index}`, "--data-dir", dataDir],
     ...["--listen-client-urls", client, "--advertise-client-urls", client],

@@ -7,7 +7,7 @@ import { type TestContext, test } from "node:test";
 import { Cluster, type ClusterOptions } from "./cluster.js";
 import type { CutNetwork } from "./cut-network.js";
 import { etcdFlags, LACKS_ETCD } from "./etcd.js";
-import { askHttp } from "./http-ask.js";
+import { askHttp, type HttpAsk } from "./http-ask.js";
 import { Relay } from "./relay.js";
 import type { Settings } from "./server-process.js";
 import { until, within } from "./wait.js";
@@ -26,26 +26,27 @@ const ASK_MS = 2000;
 const TEST_MS = 300_000;
 
 /** How to set a cluster up. */
-export type StoreOptions = Pick<ClusterOptions, "dataDirOf"> & {
-  /** The number of servers; default 1. */
-  readonly size?: number;
-  /** The words that start a server, before its settings. By default `node bin/synod server`, and the `etcd` on the PATH. */
-  readonly program?: readonly string[];
-  /** For Synod's servers. */
-  readonly settings?: Settings;
-  /** For etcd's servers. With `--cert-file` they serve clients by TLS. */
-  readonly etcdFlags?: readonly string[];
-  /** Starts Synod by the same flags as etcd, in place of its own argument. */
-  readonly byEtcdFlags?: boolean;
-  /** Under etcd's flags, where server `index` is dialled by its peers. By default where it listens. */
-  readonly advertised?: (index: number) => string;
-  /** The authority in PEM form, if the servers use TLS. */
-  readonly ca?: string;
-  /** Whether `start` waits for a leader; default true. The harness cannot ask servers that demand a client certificate. */
-  readonly waits?: boolean;
-  /** Puts each server on a host of its own, which `isolate` needs. Only inside a `networkTest`. */
-  readonly network?: CutNetwork;
-};
+export type StoreOptions = Pick<ClusterOptions, "dataDirOf"> &
+  Pick<HttpAsk, "own"> & {
+    /** The number of servers; default 1. */
+    readonly size?: number;
+    /** The words that start a server, before its settings. By default `node bin/synod server`, and the `etcd` on the PATH. */
+    readonly program?: readonly string[];
+    /** For Synod's servers. */
+    readonly settings?: Settings;
+    /** For etcd's servers. With `--cert-file` they serve clients by TLS. */
+    readonly etcdFlags?: readonly string[];
+    /** Starts Synod by the same flags as etcd, in place of its own argument. */
+    readonly byEtcdFlags?: boolean;
+    /** Under etcd's flags, where server `index` is dialled by its peers. By default where it listens. */
+    readonly advertised?: (index: number) => string;
+    /** The authority in PEM form, if the servers use TLS. */
+    readonly ca?: string;
+    /** Whether `start` waits for a leader; default true. Servers that demand a client certificate can be asked only with `own`. */
+    readonly waits?: boolean;
+    /** Puts each server on a host of its own, which `isolate` needs. Only inside a `networkTest`. */
+    readonly network?: CutNetwork;
+  };
 
 /** etcd's `--initial-cluster`, which lists the first `members` servers, and `--initial-cluster-state`. */
 export type InitialCluster = { readonly members: number; readonly state: "new" | "existing" };
@@ -142,9 +143,13 @@ export class Servers {
 
   /** Calls the JSON gateway of a server, such as `ask(0, "kv/compaction", { revision })`. */
   async ask<Answer>(index: number, path: string, request: object = {}): Promise<Answer> {
-    const { ca } = this.options;
+    const { ca, own } = this.options;
     const headers = this.token === "" ? {} : { authorization: this.token };
-    const asked = askHttp(this.endpoint(index), `/v3/${path}`, JSON.stringify(request), { headers, ...(ca !== undefined && { ca }) });
+    const asked = askHttp(this.endpoint(index), `/v3/${path}`, JSON.stringify(request), {
+      headers,
+      ...(ca !== undefined && { ca }),
+      ...(own && { own }),
+    });
     const { status, text } = await within(`an answer to ${path}`, asked, path === "maintenance/status" ? ASK_MS : undefined);
     assert.equal(status, 200, text);
     return JSON.parse(text);
