@@ -15,7 +15,7 @@ export async function serveMetrics(address: string, status: Readonly<RunStatus>)
   const server = createServer((request, response) => {
     const isPage = request.url?.split("?")[0] === "/metrics";
     response.writeHead(isPage ? 200 : 404, { "content-type": "text/plain; version=0.0.4; charset=utf-8" });
-    response.end(isPage ? pageOf(status) : "See /metrics.\n");
+    response.end(isPage ? metricsText(status) : "See /metrics.\n");
   });
   await once(server.listen({ port, ...(host !== "" && { host }) }), "listening").catch((error) => {
     throw badArgument(`cannot listen at ${address}: ${reasonOf(error)}`, hint);
@@ -23,7 +23,8 @@ export async function serveMetrics(address: string, status: Readonly<RunStatus>)
   return server;
 }
 
-function pageOf({ completeMs, revision, baseMs, writtenBytes, failures, timelines }: Readonly<RunStatus>): string {
+/** The page for one scrape. */
+export function metricsText({ completeMs, revision, baseMs, writtenBytes, failures, timelines }: Readonly<RunStatus>): string {
   // A time in the future comes from a wrong clock, and must not look like health.
   const lagMs = Math.abs(Date.now() - (completeMs || performance.timeOrigin));
   const metrics = [

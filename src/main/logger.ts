@@ -1,5 +1,7 @@
 /** The server's log: one line of JSON for machines, or one readable line for people. It must never write to stdout. */
+
 import { closeSync, constants, openSync, writeSync } from "node:fs";
+import type { LogCode } from "../base/log-codes.js";
 import type { LogFormat, LogLevel, ServerConfig } from "../server/config.js";
 import type { LogFields, Logger } from "../server/logger.js";
 
@@ -14,7 +16,7 @@ const CONTROL = /\p{Cc}/gu;
 type Entry = {
   readonly level: LogLevel;
   readonly server: string;
-  readonly code: string;
+  readonly code: LogCode;
   readonly message: string;
   readonly fields: LogFields;
 };

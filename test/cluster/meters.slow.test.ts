@@ -30,7 +30,7 @@ test("a server's count of its requests", async (t) => {
   });
 });
 
-/** The metrics that etcd's dashboards and alerts use. docs/ETCD-COMPATIBILITY.md explains those left out. */
+/** The metrics that etcd's dashboards and alerts use. docs/METRICS.md explains those left out. */
 const ETCD_NAMES = `
   etcd_server_has_leader etcd_server_is_leader etcd_server_leader_changes_seen_total etcd_server_proposals_pending
   etcd_server_proposals_committed_total etcd_server_proposals_applied_total etcd_server_proposals_failed_total
@@ -83,7 +83,7 @@ async function answersPrometheus(cluster: Cluster): Promise<void> {
     ETCD_NAMES.filter((name) => !after.has(name)),
     [],
   );
-  match(readFileSync(join(ROOT, "docs", "ETCD-COMPATIBILITY.md"), "utf8"), /`grpc_server_handling_seconds` \| left out/);
+  match(readFileSync(join(ROOT, "docs", "METRICS.md"), "utf8"), /`grpc_server_handling_seconds` is left out/);
   const rise = (name: string): number => (after.get(name) ?? 0) - (before.get(name) ?? 0);
   for (const [name, by] of [
     ["synod_write_duration_seconds_count", WRITES],

@@ -2,7 +2,9 @@
  * The inputs and outputs of a replica. `step(state, event)` returns effects as plain values, and the caller must run them in order.
  * The types enforce the rule of durability: a pledge outside `thenSend` does not compile.
  */
+
 import type { Hash64 } from "../../base/hash64.js";
+import type { LogCode } from "../../base/log-codes.js";
 import type { Ballot } from "./ballot.js";
 import type { Batch } from "./batch.js";
 import type { Address, Micros, Slot } from "./ids.js";
@@ -112,7 +114,7 @@ export type Effect =
   /** Deliver a tick at `at` (or soon after): something is due before the next regular one. It does not cancel earlier wakes. */
   | { readonly kind: "wake"; readonly at: Micros }
   /** Something a person should read, once: founding progress, a refused peer, a wiped disk. `code` is stable, `text` a sentence. */
-  | { readonly kind: "notice"; readonly level: "info" | "warn" | "error"; readonly code: string; readonly text: string }
+  | { readonly kind: "notice"; readonly level: "info" | "warn" | "error"; readonly code: LogCode; readonly text: string }
   /** This replica was removed for good: its clients should turn to others. A `halt` follows, once its last replies are sent. */
   | { readonly kind: "leaving" }
   /** This replica's disk cannot be trusted (PROTOCOL §6). The replica stops, and no client may be answered from its state. */

@@ -2,6 +2,7 @@
  * Collects the effects of one step in the order in which they must run. Only this file assigns an lsn (log sequence number), fixes a header
  * or applies a record, so a pledge always follows the records that it depends on.
  */
+import type { LogCode } from "../../base/log-codes.js";
 import type { Effect, PledgeSend } from "./effect.js";
 import type { Address } from "./ids.js";
 import type { Header, Notice, Pledge } from "./message.js";
@@ -59,7 +60,7 @@ export function persist(
 }
 
 /** Emits a log line for the operator, once per code and text. */
-export function notice(state: ReplicaState, out: Outbox, level: "info" | "warn" | "error", code: string, text: string): void {
+export function notice(state: ReplicaState, out: Outbox, level: "info" | "warn" | "error", code: LogCode, text: string): void {
   const key = `${code} ${text}`;
   if (!state.noticed.has(key)) {
     if (state.noticed.size >= NOTICES_MAX) {

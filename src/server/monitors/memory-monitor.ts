@@ -2,6 +2,7 @@
  * Keeps the store within the memory of the smallest server that may vote: it refuses growth where a write arrives, and warns before that.
  * It counts bytes as the quota does, so a delete makes room at once. It must never refuse a write that adds nothing.
  */
+import type { LogCode } from "../../base/log-codes.js";
 import { collectGarbage } from "../../base/native.js";
 import { formatBytes } from "../../base/quantities.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
@@ -35,7 +36,7 @@ export type MemoryMonitorOptions = {
   readonly driver: Pick<ReplicaDriver, "replica">;
 };
 
-type Notice = { readonly code: string; readonly text: string };
+type Notice = { readonly code: LogCode; readonly text: string };
 
 export class MemoryMonitor {
   private readonly options: MemoryMonitorOptions;

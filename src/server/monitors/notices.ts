@@ -1,5 +1,6 @@
 /** Notices for people: warnings of the replica are kept for `status`; an obstacle or a risk is logged whenever it changes. */
 
+import type { LogCode } from "../../base/log-codes.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import { ALARM } from "../../paxos/safety/refusals.js";
 import type { Micros } from "../../paxos/terms/ids.js";
@@ -96,7 +97,7 @@ export class Notices {
     this.refusal("unreadable-commands", text, now);
   }
 
-  private refusal(code: string, text: string, now: Micros): void {
+  private refusal(code: LogCode, text: string, now: Micros): void {
     const { told } = this;
     if (now - this.toldSince >= REFUSAL_EVERY_MICROS) {
       told.clear();

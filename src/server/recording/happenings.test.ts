@@ -16,10 +16,10 @@ test("all lines reach the log, those about the cluster are kept, and name their 
   happenings.log("info", "listening", "Clients connect to a:1.");
   happenings.log("info", "disk", "This server accepts no new values. Free space on this server's disk.");
   state.self = UNASSIGNED;
-  happenings.log("error", "whatever", "This server is new.");
+  happenings.log("error", "close-failed", "This server is new.");
   equal(happenings.after(0)[1]?.text, "This server is new.");
   state.self = replicaId(3);
-  deepEqual(lines, ["listening", "disk", "whatever"]);
+  deepEqual(lines, ["listening", "disk", "close-failed"]);
   deepEqual(
     happenings.after(0).map(({ text }) => text),
     ["Server 3 accepts no new values. Free space on server 3's disk.", "Server 3 is new."],

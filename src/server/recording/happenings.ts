@@ -2,6 +2,7 @@
  * Keeps the recent log lines about the cluster, with their times, for people who did not watch the log.
  * The lists of several servers are shown merged, so "this server" is replaced by the ReplicaId.
  */
+import type { LogCode } from "../../base/log-codes.js";
 import type { ReplicaId } from "../../paxos/terms/ids.js";
 import type { Clock } from "../../ports/clock.js";
 import type { LogFields, Logger } from "../logger.js";
@@ -46,7 +47,7 @@ export class Happenings implements Logger {
     this.self = self;
   }
 
-  log(level: Parameters<Logger["log"]>[0], code: string, text: string, fields?: LogFields): void {
+  log(level: Parameters<Logger["log"]>[0], code: LogCode, text: string, fields?: LogFields): void {
     this.next.log(level, code, text, fields);
     if (level === "error" || TOLD.has(code)) {
       this.add(VIEWS.has(code) ? `This server reports: ${text}` : text);

@@ -1,6 +1,6 @@
 /**
  * The metrics of etcd that its dashboards and alerts use, with what they mean in Synod. A name that is missing here is explained in
- * docs/ETCD-COMPATIBILITY.md.
+ * docs/METRICS.md.
  */
 import type { DescMethod } from "@bufbuild/protobuf";
 import { MethodCounts } from "../../../grpc/terms/call-counts.js";
@@ -133,7 +133,7 @@ function calls({ calls: counts }: Facts): readonly Family[] {
     }
   }
   return [
-    counter("grpc_server_started_total", "Calls by gRPC that began.", started),
+    counter("grpc_server_started_total", "Calls by gRPC that began, without those by JSON.", started),
     counter("grpc_server_handled_total", "Calls by gRPC that ended, by their status.", handled),
   ];
 }

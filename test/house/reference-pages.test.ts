@@ -1,0 +1,57 @@
+/** The tables of docs/METRICS.md and docs/LOG-CODES.md are made from the program. To write them anew, run this file with `--rewrite`. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { metricsText } from "../../src/archive/run-metrics.js";
+import { LOG_CODES } from "../../src/base/log-codes.js";
+import { startServer } from "../../src/embedded/index.js";
+import { askHttp } from "../support/http-ask.js";
+import { tableOf, writeFigures } from "../support/page.js";
+import { readTexts } from "./texts.js";
+
+const REMEDY = "run: node dist/test/house/reference-pages.test.js --rewrite";
+const LACKS_FILE_METRICS = process.platform !== "linux" && "only Linux has the metrics of open files";
+const texts = readTexts();
+
+function checkTable(page: string, name: string, table: string): void {
+  if (process.argv.includes("--rewrite")) {
+    writeFigures(page, name, table);
+    return;
+  }
+  const text = texts.find(({ path }) => path === `docs/${page}.md`)?.text;
+  assert.equal(text?.split(`<!-- ${name} -->`)[1]?.split("<!-- end -->")[0]?.trim(), table, REMEDY);
+}
+
+/** A row for each metric of a scrape: its name, type and help. */
+function rowsOf(scrape: string): ReadonlyArray<readonly [string, string, string]> {
+  const metrics = [...scrape.matchAll(/^# HELP (\S+) (.*)\n# TYPE \1 (\S+)$/gm)];
+  assert.equal(metrics.length, scrape.match(/^# TYPE /gm)?.length, "every metric has its help");
+  return metrics.map(([, name, help = "", type = ""]) => [`\`${name}\``, type, help]);
+}
+
+test("the page on metrics has those that a server and an archiver serve", { skip: LACKS_FILE_METRICS }, async () => {
+  await using server = await startServer({ inMemory: true });
+  const served = rowsOf((await askHttp(server.endpoint, "/metrics", "", { method: "GET" })).text);
+  const isOwn = ([name]: readonly [string, string, string]): boolean => name.startsWith("`synod_");
+  const tables = {
+    synod: served.filter(isOwn),
+    etcd: served.filter((row) => !isOwn(row)),
+    archiver: rowsOf(metricsText({ completeMs: 0, revision: 0, baseMs: 0, writtenBytes: 0, failures: 0, timelines: 0 })),
+  };
+  for (const [name, rows] of Object.entries(tables)) {
+    checkTable("METRICS", name, tableOf(["Metric", "Type", "Meaning"], rows));
+  }
+});
+
+test("the page on log codes is up to date", () => {
+  const rows = Object.entries(LOG_CODES).map(([code, text]) => [`\`${code}\``, text]);
+  checkTable("LOG-CODES", "codes", tableOf(["Code", "Meaning, and what to do"], rows));
+});
+
+// The compiler checks the reverse: no other code can be logged.
+test("each log code is still named by a server's source", () => {
+  const sources = texts.filter(({ path }) => /^src\/(api|main|paxos|server)\/.*\.ts$/.test(path) && !/\.test\.ts$|\/testing\//.test(path));
+  assert.deepEqual(
+    Object.keys(LOG_CODES).filter((code) => !sources.some(({ text }) => text.includes(`"${code}"`))),
+    [],
+  );
+});
