@@ -1,6 +1,6 @@
 /**
- * `npm run bench:archive`: records a store of each size in `--megabytes` into a directory, under a steady load and at full speed, and
- * extracts it. `--encrypt` adds a key of age; `--write` puts the result into docs/PERFORMANCE.md.
+ * `npm run bench -- archive`: records a store of each size in `--megabytes` into a directory, under a steady load and at full speed, and
+ * extracts it. `--encrypt` adds a key of age; `--write` puts the result into bench/results/.
  */
 import assert from "node:assert/strict";
 import { fork } from "node:child_process";
@@ -17,7 +17,7 @@ import { ApiClient } from "../test/support/api-client.js";
 import { ArchiverProcess } from "../test/support/archiver.js";
 import { flagsOf, numberOf } from "../test/support/flags.js";
 import { measuredSynod } from "../test/support/measured.js";
-import { MACHINE_TEXT, tableOf, writeFigures } from "../test/support/page.js";
+import { MACHINE_TEXT, tableOf, writeResult } from "../test/support/page.js";
 import { ROOT, SYNOD } from "../test/support/processes.js";
 import { runTool } from "../test/support/snapshots.js";
 import { type Servers, withServers } from "../test/support/stores.js";
@@ -39,7 +39,7 @@ const options = {
   encrypt: { type: "boolean" },
   write: { type: "boolean" },
 } as const;
-const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench:archive -- --megabytes 10,100 --seconds 30");
+const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- archive --megabytes 10,100 --seconds 30");
 const sizes = flags.megabytes.split(",").map((text) => numberOf("megabytes", text, { min: 1, max: 4000, isWhole: true }));
 const steadyMs = 1000 * numberOf("seconds", flags.seconds, { min: 1, max: 3600, isWhole: true });
 const size = numberOf("servers", flags.servers, { min: 1, max: 5, isWhole: true });
@@ -153,5 +153,5 @@ const setup = `${size} ${size === 1 ? "server" : "servers"}, ${flags.encrypt ? "
 const text = `Synod ${measuredSynod(ROOT).commit}, ${setup}. ${MACHINE_TEXT}\n\n${table}`;
 console.log(text);
 if (flags.write) {
-  writeFigures("PERFORMANCE", "archive", text);
+  writeResult("archive.md", text);
 }

@@ -13,15 +13,15 @@ export type Bar = {
   readonly second?: number;
 };
 
-const WIDTH = 860;
-const NAME_WIDTH = 210;
+const WIDTH = 940;
+const NAME_WIDTH = 350;
 const RATIO_WIDTH = 120;
 const ROW_HEIGHT = 24;
 const TOP = 92;
 const BOTTOM = 34;
 const MARKS = [1, 2, 5, 10, 20, 50, 100];
 const CLOSE_MARKS = [1, 1.25, 1.5, 2, 3];
-const NOTE = "The longer a bar, the larger the difference; thin lines span all pairs. 16x16: 16 connections with 16 calls in flight each.";
+const NOTE = "The longer a bar, the larger the difference; thin lines span all rounds.";
 const MIDDLE = (NAME_WIDTH + WIDTH - RATIO_WIDTH) / 2;
 const HALF = (WIDTH - RATIO_WIDTH - NAME_WIDTH) / 2 - 10;
 

@@ -1,12 +1,12 @@
 /**
- * `npm run bench:embedded`: how long a unit test waits for a server in memory. Each round is a new process that imports the package, then
+ * `npm run bench -- embedded`: how long a unit test waits for a server in memory. Each round is a new process that imports the package, then
  * starts a server, writes one key and stops it, again and again. It must never warm up anything before the first start.
  */
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { connect } from "../packages/client/src/index.js";
 import { measuredSynod } from "../test/support/measured.js";
-import { MACHINE_TEXT, tableOf, writeFigures } from "../test/support/page.js";
+import { MACHINE_TEXT, tableOf, writeResult } from "../test/support/page.js";
 import { ROOT } from "../test/support/processes.js";
 import { spread } from "./statistics.js";
 
@@ -47,7 +47,7 @@ function report(): void {
   const text = `Synod ${measuredSynod(ROOT).commit}, ${ROUNDS} processes. ${MACHINE_TEXT}\n\n${tableOf(["step", "median, ms", "fastest", "slowest"], rows)}`;
   console.log(text);
   if (process.argv.includes("--write")) {
-    writeFigures("PERFORMANCE", "embedded", text);
+    writeResult("embedded.md", text);
   }
 }
 

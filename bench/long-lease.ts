@@ -1,5 +1,5 @@
 /**
- * `npm run bench:lease`: when does a lease of 300 s end that nobody renews, if the coordinator is killed every 40 s? Synod and etcd run at
+ * `npm run bench -- lease`: when does a lease of 300 s end that nobody renews, if the coordinator is killed every 40 s? Synod and etcd run at
  * the same time, for seven minutes at most. The exit status is 1 if Synod's lease ends early or not at all.
  */
 import { setTimeout as sleep } from "node:timers/promises";

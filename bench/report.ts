@@ -38,12 +38,12 @@ export function numberText(value: number): string {
 }
 
 /** The median of one figure for each system, "a / b"; empty where the row has none. */
-function cell(figures: ReadonlyArray<readonly Figures[]>, name: keyof Figures): string {
+export function cell(figures: ReadonlyArray<readonly Figures[]>, name: keyof Figures): string {
   const medians = figures.map((side) => side.flatMap((each) => each[name] ?? []));
   return medians.some((side) => side.length === 0) ? "" : medians.map((side) => numberText(spread(side).median)).join(" / ");
 }
 
-function rangeText({ min, max }: Spread): string {
+export function rangeText({ min, max }: Spread): string {
   return `${ratioText(min)} to ${ratioText(max)}`;
 }
 
@@ -53,7 +53,7 @@ export function verdict(ratio: Spread, noChange: Spread): string {
 }
 
 /** The figure of the first system over that of the second, for each round; undefined where there is no such pair. */
-function ratioOf(figures: ReadonlyArray<readonly Figures[]>, name: keyof Figures): Spread | undefined {
+export function ratioOf(figures: ReadonlyArray<readonly Figures[]>, name: keyof Figures): Spread | undefined {
   const [first = [], second = []] = figures.map((side) => side.flatMap((each) => each[name] ?? []));
   return first.length === 0 || second.length === 0 ? undefined : spread(pairRatios(first, second, "higher"));
 }
@@ -74,7 +74,10 @@ function winner({ row, figures }: RowResult, systems: readonly Named[]): string 
 export function pairsOf(run: Run): Run[] {
   const lines = run.results.flatMap((result) => [
     result,
-    ...result.row.also.map((more) => ({ row: { ...result.row, ...more }, figures: result.figures })),
+    ...result.row.also.map((more) => ({
+      row: { ...result.row, ...more },
+      figures: result.figures.map((side) => side.map((round) => ({ [more.judged.figure]: round[more.judged.figure] }))),
+    })),
   ]);
   const last = run.systems.length - 1;
   return run.systems.slice(0, Math.max(1, last)).map((_, side) => {
@@ -148,7 +151,7 @@ function chart(run: Run): string {
   const [main = run, other] = pairsOf(run);
   const [first, second] = main.systems as readonly [Named, Named];
   const bars = main.results.map(({ row, figures }, at): Bar => {
-    const bar = { name: row.name, ratio: spread(ratiosOf(row, figures)) };
+    const bar = { name: row.title, ratio: spread(ratiosOf(row, figures)) };
     return other === undefined ? bar : { ...bar, second: spread(ratiosOf(row, other.results[at]?.figures ?? [])).median };
   });
   const nodes = `on Node ${first.node?.version}${other === undefined ? "" : ` (bars) and ${other.systems[0]?.node?.version} (dots)`}`;
@@ -167,9 +170,15 @@ function startText({ results }: Run): string[] {
   return [`Node alone takes ${numberText(bare)} ms of CPU to start, and Synod **${ratioText(median("startCpuMs") / bare)}** that.`];
 }
 
-/** The run as a passage of docs/PERFORMANCE.md. */
+/** The paragraph of remarks, if there are any. */
+export function remarksText({ remarks }: Run): string[] {
+  const lines = ["Turns that were taken again, and rows that failed:", ...remarks.map((remark) => `- ${remark}`)];
+  return remarks.length === 0 ? [] : [lines.join("\n")];
+}
+
+/** The run with all its figures, and what was measured where. */
 export function passage(run: Run): string {
-  const { systems, pace, results, remarks } = run;
+  const { systems, pace, results } = run;
   const names = [...new Set(systems.map(fullName))].join(" against ");
   const times = [
     ...(results.some(({ row }) => row.kind === "load") ? [`rounds of ${pace.measureMs / 1000} s`] : []),
@@ -180,39 +189,7 @@ export function passage(run: Run): string {
     table(pair),
     ...startText(pair),
   ]);
-  const repeated = ["Turns that were taken again, and rows that failed:", ...remarks.map((remark) => `- ${remark}`)].join("\n");
-  return [`${[names, ...times].join(", ")}. ${MACHINE_TEXT}`, ...tables, ...(remarks.length === 0 ? [] : [repeated])].join("\n\n");
-}
-
-/** A whole run for the README: the first system under load, and every row that it does not win in all rounds. */
-export function headline(run: Run): string {
-  const [{ systems, results } = run] = pairsOf(run);
-  const [first, second] = systems as readonly [Named, Named];
-  const times = (names: RegExp): string => {
-    const medians = results.filter(({ row }) => names.test(row.name)).map(({ row, figures }) => spread(ratiosOf(row, figures)).median);
-    const { min, max } = spread(medians);
-    return [...new Set([min.toFixed(1), max.toFixed(1)])].join(" to ");
-  };
-  const rowsWonBy = (title: string, winners: readonly string[]): string[] => {
-    const found = results.filter((result) => winners.includes(winner(result, systems)));
-    return found.length === 0 ? [] : [`- ${title}: ${found.map(({ row }) => inWords(row)).join(", ")}.`];
-  };
-  const notWon = [
-    ...rowsWonBy(`${second.name} is better`, [second.name]),
-    ...rowsWonBy("No clear difference", [`${first.name}?`, `${second.name}?`]),
-  ];
-  const lines = [
-    `With three servers and 64 or more concurrent requests, on ${MACHINE.cores} cores and Node ${first.node?.version}, a warm Synod answers:`,
-    `- ${times(/^put (?!1x1)\d+x/)} times as many puts of 256 bytes as ${fullName(second)};`,
-    `- ${times(/^get (?!1x1)\d+x/)} times as many linearizable gets;`,
-    `- ${times(/^Kubernetes/)} times as many of the transactions by which Kubernetes writes.`,
-    ...(notWon.length === 0 ? [] : ["", "It does not win every row of the chart:", ...notWon]),
-  ];
-  return lines.map((line) => line.replace(/(?=.{119})(.{1,118}) /g, "$1\n  ")).join("\n");
-}
-
-function inWords({ name, judged }: Row): string {
-  return judged.unit.includes("CPU") ? `CPU time (${name})` : name.replace(" 1x1", " by one client");
+  return [`${[names, ...times].join(", ")}. ${MACHINE_TEXT}`, ...tables, ...remarksText(run)].join("\n\n");
 }
 
 /** Writes `latest.svg`, the chart that the README shows, and `latest.json` with the figures of every round. */

@@ -22,6 +22,8 @@ type Load = Pick<Job, "connections" | "streams" | "keys" | "valueBytes" | "putSh
 
 export type Row = {
   readonly name: string;
+  /** Its figure in plain words, for the manual. By default the name. */
+  readonly title: string;
   /**
    * `production`: as `load`, but at all servers in turn, on clusters that are set up as in production and keep their keys.
    * `load`: all clusters run, and are loaded in turns. `light`: all are loaded at the same time, at each server. `idle`: nobody uses them.
@@ -31,7 +33,7 @@ export type Row = {
   readonly kind: "production" | "load" | "cold" | "light" | "idle" | "restart" | Fault;
   readonly judged: Judged;
   /** More lines of the table from the same measurement. */
-  readonly also: ReadonlyArray<{ readonly name: string; readonly judged: Judged }>;
+  readonly also: ReadonlyArray<{ readonly name: string; readonly title: string; readonly judged: Judged }>;
   /** Times the usual number of rounds: more where they are noisy, fewer where they are long. */
   readonly roundsFactor: number;
   readonly servers: number;
@@ -40,7 +42,7 @@ export type Row = {
   readonly toFollower: boolean;
   /** Whether `--quick` measures it. */
   readonly isQuick: boolean;
-  /** Whether only `--rows` measures it, because it tells little that other rows do not. */
+  /** Whether only `--rows` measures it, to keep the usual run short. */
   readonly isExtra: boolean;
 };
 
@@ -71,57 +73,61 @@ type Details = Partial<Load> & Partial<Omit<Row, "name" | "load">>;
 
 function row(name: string, details: Details = {}): Row {
   const { kind = "load", judged = RATE, servers = 3, toFollower = false, isQuick = false, ...rest } = details;
-  const { also = [], roundsFactor = 1, isExtra = false, ...load } = rest;
-  return { name, kind, judged, also, roundsFactor, servers, toFollower, isQuick, isExtra, load: { ...PLAIN, ...load } };
+  const { title = name, also = [], roundsFactor = 1, isExtra = false, ...load } = rest;
+  return { name, title, kind, judged, also, roundsFactor, servers, toFollower, isQuick, isExtra, load: { ...PLAIN, ...load } };
 }
+
+const memory = (name: string): Row["also"][number] => ({ name, title: name, judged: MEMORY });
 
 function production(perSecond: number): Row {
   const name = `production at ${perSecond}/s`;
+  const load = `${perSecond} calls a second`;
   const also = [
-    { name: `${name}, p50 of updates`, judged: LATENCY },
-    { name: `${name}, p99 of updates`, judged: TAIL },
+    { name: `${name}, p50`, title: `${load}: median time of an update`, judged: LATENCY },
+    { name: `${name}, p99`, title: `${load}: p99 of updates`, judged: TAIL },
   ];
-  return row(name, { ...PRODUCTION, everyMs: 1000 / perSecond, judged: CALL_CPU, also });
+  return row(name, { ...PRODUCTION, everyMs: 1000 / perSecond, judged: CALL_CPU, title: `${load}: CPU time for a call`, also });
 }
 
 export const ROWS: readonly Row[] = [
   production(100),
   production(600),
-  row("production at saturation", { ...PRODUCTION, streams: 64 }),
-  row("put 1x1", { ...LONE, isQuick: true }),
-  row("put 1x1 at a follower", { ...LONE, toFollower: true }),
-  row("one put every 20 ms", { connections: 1, everyMs: 20, judged: LATENCY }),
-  row("put 8x8", { connections: 8, streams: 8 }),
-  row("put 16x16", { isQuick: true }),
-  row("put 32x32", { connections: 32, streams: 32 }),
-  row("put 256x1", { connections: 256, streams: 1 }),
-  row("put 16x16 at a follower", { toFollower: true, keys: 100_000 }),
-  row("put 100 KB", { ...LARGE, isQuick: true }),
-  row("Kubernetes' txn 256 B", { ...TXN, isQuick: true }),
-  row("Kubernetes' txn 2 KB", { ...TXN, valueBytes: 2048 }),
-  row("get 1x1", { putShare: 0, connections: 1, streams: 1 }),
-  row("get 8x8", { putShare: 0, connections: 8, streams: 8 }),
-  row("get 16x16", { putShare: 0, isQuick: true }),
+  row("production at saturation", { ...PRODUCTION, streams: 64, title: "saturation: calls a second" }),
+  row("put 1x1", { ...LONE, isQuick: true, title: "rate of writes from one client" }),
+  row("put 1x1 at a follower", { ...LONE, toFollower: true, isExtra: true }),
+  row("one put every 20 ms", { connections: 1, everyMs: 20, judged: LATENCY, isExtra: true }),
+  row("put 8x8", { connections: 8, streams: 8, isExtra: true }),
+  row("put 16x16", { isQuick: true, title: "rate of small writes, 256 at once" }),
+  row("put 32x32", { connections: 32, streams: 32, title: "rate of small writes, 1,024 at once" }),
+  row("put 256x1", { connections: 256, streams: 1, isExtra: true }),
+  row("put 16x16 at a follower", { toFollower: true, keys: 100_000, isExtra: true }),
+  row("put 100 KB", { ...LARGE, isQuick: true, title: "rate of writes of 100 KB" }),
+  row("Kubernetes' txn 256 B", { ...TXN, isQuick: true, isExtra: true }),
+  row("Kubernetes' txn 2 KB", { ...TXN, valueBytes: 2048, title: "rate of guarded updates of 2 KB, 256 at once" }),
+  row("get 1x1", { putShare: 0, connections: 1, streams: 1, isExtra: true }),
+  row("get 8x8", { putShare: 0, connections: 8, streams: 8, isExtra: true }),
+  row("get 16x16", { putShare: 0, isQuick: true, title: "rate of reads, 256 at once" }),
   row("get 16x16 at a follower", { toFollower: true, putShare: 0, keys: 100_000, isExtra: true }),
   row("get 100 KB", { ...LARGE, putShare: 0, isExtra: true }),
-  row("range of 10k keys 4x1", { work: "ranges", keys: 10_000, putShare: 0, connections: 4, streams: 1 }),
-  row("event for 1 watcher", { ...WATCHED, keys: 1, roundsFactor: LONE.roundsFactor }),
+  row("range of 10k keys 4x1", { work: "ranges", keys: 10_000, putShare: 0, connections: 4, streams: 1, isExtra: true }),
+  row("event for 1 watcher", { ...WATCHED, keys: 1, roundsFactor: LONE.roundsFactor, isExtra: true }),
   row("event for one of 10k watchers", { ...WATCHED, keys: 10_000, isExtra: true }),
-  row("keep-alive 16x16", { work: "keep-alives" }),
-  row("first second of puts", { kind: "cold", roundsFactor: 0.6 }),
-  row("light load", { ...LIGHT, kind: "light", judged: CPU, also: [{ name: "memory at light load", judged: MEMORY }] }),
-  row("idle", { kind: "idle", judged: CPU }),
-  row("start", { kind: "restart", servers: 1, keys: 100, judged: START_CPU }),
+  row("keep-alive 16x16", { work: "keep-alives", title: "rate of lease renewals" }),
+  row("first second of puts", { kind: "cold", roundsFactor: 0.6, isExtra: true }),
+  row("light load", { ...LIGHT, kind: "light", judged: CPU, also: [memory("memory at light load")], isExtra: true }),
+  row("idle", { kind: "idle", judged: CPU, title: "CPU time of an idle server", also: [memory("memory of an empty server")] }),
+  row("start", { kind: "restart", servers: 1, keys: 100, judged: START_CPU, title: "CPU time to start a server" }),
   row("restart with 1 M keys", {
     kind: "restart",
     servers: 1,
     keys: 1_000_000,
     judged: START,
-    also: [{ name: "memory with 1 M keys", judged: MEMORY }],
+    title: "time to restart with a million keys",
+    also: [memory("memory with a million keys")],
     roundsFactor: 0.6,
   }),
-  row("coordinator killed", { ...FAULT, kind: "SIGKILL", isQuick: true }),
-  row("coordinator hangs", { ...FAULT, kind: "SIGSTOP" }),
+  row("coordinator killed", { ...FAULT, kind: "SIGKILL", isQuick: true, title: "pause of writes when the leader is killed" }),
+  row("coordinator hangs", { ...FAULT, kind: "SIGSTOP", isExtra: true }),
 ];
 
 /** Whether the row can be measured by Synod's own API and by etcd's. */

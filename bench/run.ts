@@ -1,6 +1,6 @@
 /**
  * `npm run bench`: measures Synod against etcd, or with `--compare` against another commit of itself, row by row and in turns. Prints a table;
- * `--write` puts it into docs/PERFORMANCE.md, which says what the figures mean.
+ * `--write` puts it into bench/results/. docs/PERFORMANCE.md says what the figures mean.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
@@ -9,28 +9,18 @@ import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { isRecent } from "../test/support/etcd.js";
-import { fail } from "../test/support/flags.js";
-import { MACHINE_TEXT, writeFigures } from "../test/support/page.js";
+import { fail, numberOf } from "../test/support/flags.js";
+import { MACHINE_TEXT, writeResult } from "../test/support/page.js";
 import { Contest, type Pace } from "./contest.js";
 import { measureFloods } from "./floods/measure.js";
-import { fullName, headline, passage, type RowResult, type Run, ratiosOf, summary, writeLatest } from "./report.js";
+import { FULL, measureAll } from "./measure.js";
+import { fullName, passage, type Run, ratiosOf } from "./report.js";
 import { hasEitherApi, pickRows, ROWS, type Row } from "./rows.js";
 import { bothWays } from "./statistics.js";
 import { etcdIfAny, type System, synodAt } from "./systems.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-const FULL: Pace = {
-  rounds: 5,
-  clusterWarmUpMs: 20_000,
-  firstWarmUpMs: 2500,
-  warmUpMs: 200,
-  measureMs: 1000,
-  productionMs: 3000,
-  ageMs: 60_000,
-  idleMs: 3000,
-  faultMs: 3000,
-};
 const QUICK: Pace = { ...FULL, rounds: 3, clusterWarmUpMs: 8000, productionMs: 2000 };
 const TLS_ROWS = "put 1x1,put 16x16,get 16x16,100 KB";
 const MS_A_MINUTE = 60_000;
@@ -44,8 +34,9 @@ const HELP = `Usage: npm run bench -- [options]
   --compare REV   against another commit of Synod, or a folder with a built one, in place of etcd
   --apis          Synod's etcd API against its own, in place of etcd
   --tls           clients with TLS against clients without, in place of etcd
-  --write         write the table to docs/PERFORMANCE.md, the chart to bench/results/, the headline to the README
+  --write         write the table to bench/results/; "npm run bench -- all" writes the manual
   --floods        in place of the rows: memory and latency under the floods of docs/SECURITY.md
+  --seconds N     the length of each flood; default 10
 
 Rows: ${ROWS.map((row) => row.name).join(", ")}`;
 
@@ -92,25 +83,6 @@ function chooseSystems({ compare, node, tls = false, apis = false }: Choice): Sy
     fail("--node needs etcd to compare with");
   }
   return [...(node === undefined ? [] : [synodAt(root, { node })]), synodAt(root), ...etcd];
-}
-
-async function measureAll(rows: readonly Row[], systems: readonly System[], pace: Pace): Promise<Run> {
-  const contest = new Contest(pace);
-  const results: RowResult[] = [];
-  const failed: string[] = [];
-  for (const row of rows) {
-    try {
-      const result = { row, figures: await contest.measure(row, systems) };
-      console.error(summary({ systems, pace, results: [result], remarks: [] }));
-      results.push(result);
-    } catch (error) {
-      failed.push(`FAILED ${(error as Error).message}`);
-      console.error(failed.at(-1));
-      process.exitCode = 1;
-    }
-  }
-  await contest.close();
-  return { systems, pace, results, remarks: [...failed, ...contest.repeated] };
 }
 
 /** Adds to each row the ratios of each system against itself. */
@@ -160,6 +132,7 @@ async function main(): Promise<void> {
       apis: { type: "boolean", default: false },
       write: { type: "boolean", default: false },
       floods: { type: "boolean", default: false },
+      seconds: { type: "string", default: "10" },
       help: { type: "boolean", default: false },
     },
   });
@@ -178,11 +151,12 @@ async function main(): Promise<void> {
   const publish = (name: string, text: string): void => {
     console.log(`\n${text}`);
     if (values.write) {
-      writeFigures("PERFORMANCE", name, text);
+      writeResult(`${name}.md`, text);
     }
   };
   if (values.floods) {
-    publish("floods", `${systems.map(fullName).join(" and ")}. ${MACHINE_TEXT}\n\n${await measureFloods(systems)}`);
+    const floodMs = 1000 * numberOf("seconds", values.seconds, { min: 0.1, max: 600, isWhole: false });
+    publish("floods", `${systems.map(fullName).join(" and ")}. ${MACHINE_TEXT}\n\n${await measureFloods(systems, floodMs)}`);
     return;
   }
   if (values.warm !== undefined) {
@@ -190,15 +164,11 @@ async function main(): Promise<void> {
     return;
   }
   const rows = pickRows(values.rows ?? (values.tls && !values.quick ? TLS_ROWS : undefined), values.quick).filter(
-    (row) => !values.apis || hasEitherApi(row),
+    (row) => (!values.apis || hasEitherApi(row)) && !(values.tls && row.kind === "production"),
   );
   const measured = await measureAll(rows, systems, values.quick ? QUICK : FULL);
   const run = values.compare === undefined || values.quick ? measured : await withNoChange(measured, systems);
   publish(values.tls ? "tls" : "benchmark", passage(run));
-  if (values.write && !values.tls) {
-    writeLatest(run, join(root, "bench", "results"));
-    writeFigures("../README", "headline", headline(run));
-  }
 }
 
 await main();

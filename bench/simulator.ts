@@ -1,5 +1,5 @@
 /**
- * `npm run bench:sim`: measures the simulator's speed, or runs many seeds and sums their coverage. Each result is saved in dist/, so a
+ * `npm run bench -- sim`: measures the simulator's speed, or runs many seeds and sums their coverage. Each result is saved in dist/, so a
  * stopped run resumes, unless the simulated code has changed.
  *
  * `-- [--from N] [--seeds N] [--jobs N] [--speed] [--write]`. See docs/PERFORMANCE.md.

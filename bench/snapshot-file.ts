@@ -1,6 +1,6 @@
 /**
- * `npm run bench:snapshot`: moves a large store from etcd into Synod and back, as a snapshot file, and checks that the pairs are the same.
- * `--keys` and `--value-bytes` set its size; `--write` puts the result into docs/PERFORMANCE.md.
+ * `npm run bench -- snapshot`: moves a large store from etcd into Synod and back, as a snapshot file, and checks that the pairs are the same.
+ * `--keys` and `--value-bytes` set its size; `--write` puts the result into bench/results/.
  */
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
@@ -12,7 +12,7 @@ import { ApiClient } from "../test/support/api-client.js";
 import { etcdToCompare } from "../test/support/etcd.js";
 import { fail, flagsOf, numberOf } from "../test/support/flags.js";
 import { measuredSynod } from "../test/support/measured.js";
-import { MACHINE_TEXT, tableOf, writeFigures } from "../test/support/page.js";
+import { MACHINE_TEXT, tableOf, writeResult } from "../test/support/page.js";
 import { ending, ROOT, spawnProgram } from "../test/support/processes.js";
 import { restoring, runTool, toolOf } from "../test/support/snapshots.js";
 import { type Kind, Servers } from "../test/support/stores.js";
@@ -34,7 +34,7 @@ const options = {
   "value-bytes": { type: "string", default: "1024" },
   write: { type: "boolean" },
 } as const;
-const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench:snapshot -- --keys 10000 --value-bytes 100");
+const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- snapshot --keys 10000 --value-bytes 100");
 const keys = numberOf("keys", flags.keys, { min: 1, max: 50_000_000, isWhole: true });
 const valueBytes = numberOf("value-bytes", flags["value-bytes"], { min: 0, max: TXN_BYTES, isWhole: true });
 const etcd = etcdToCompare() ?? fail("this benchmark needs etcd");
@@ -122,5 +122,5 @@ const table = tableOf(["step", "s", "CPU s", "peak MB", ""], rows);
 const text = `Synod ${measuredSynod(ROOT).commit}, etcd ${etcd.version}, ${numberText(keys)} values of ${valueBytes} bytes. ${MACHINE_TEXT}\n\n${table}`;
 console.log(text);
 if (flags.write) {
-  writeFigures("PERFORMANCE", "snapshot", text);
+  writeResult("snapshot.md", text);
 }

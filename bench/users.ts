@@ -1,6 +1,6 @@
 /**
- * `npm run bench:users`: what users cost. First the rates of puts and gets with users on and off, in turns. Then a storm of logins at the
- * coordinator, beside a client that writes steadily. `--write` puts the result into docs/PERFORMANCE.md; `--smoke` only shows that it runs.
+ * `npm run bench -- users`: what users cost. First the rates of puts and gets with users on and off, in turns. Then a storm of logins at the
+ * coordinator, beside a client that writes steadily. `--write` puts the result into bench/results/; `--smoke` only shows that it runs.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -8,7 +8,7 @@ import { hashSync } from "bcryptjs";
 import { Auth, KV, Maintenance } from "../src/gen/etcd/rpc_pb.js";
 import { ApiClient } from "../test/support/api-client.js";
 import { flagsOf } from "../test/support/flags.js";
-import { MACHINE_TEXT, tableOf, writeFigures } from "../test/support/page.js";
+import { MACHINE_TEXT, tableOf, writeResult } from "../test/support/page.js";
 import { ROOT } from "../test/support/processes.js";
 import type { Servers } from "../test/support/stores.js";
 import { Contest, type Pace } from "./contest.js";
@@ -120,7 +120,7 @@ async function measureStorm(servers: Servers, logins: number): Promise<string> {
 }
 
 const options = { write: { type: "boolean" }, smoke: { type: "boolean" } } as const;
-const { write, smoke } = flagsOf(() => parseArgs({ options }).values, "npm run bench:users -- [--write | --smoke]");
+const { write, smoke } = flagsOf(() => parseArgs({ options }).values, "npm run bench -- users [--write | --smoke]");
 const system = synodAt(ROOT);
 const pace = smoke ? SMOKE : PACE;
 const rates = await measureRates(system, pace);
@@ -129,5 +129,5 @@ const storm = await measureStorm(servers, smoke ? 10 : LOGINS).finally(() => ser
 const text = `Synod ${system.version}, three servers, medians of ${pace.rounds} rounds. ${MACHINE_TEXT}\n\n${rates}\n\n${storm}`;
 console.log(text);
 if (write && !smoke) {
-  writeFigures("PERFORMANCE", "users", text);
+  writeResult("users.md", text);
 }

@@ -1,6 +1,6 @@
-/** `npm run bench:budgets`: memory, restart, event loop and idle cost beside their budgets and etcd. It must never hide a missed budget. */
+/** `npm run bench -- budgets`: memory, restart, event loop and idle cost beside their budgets and etcd. It must never hide a missed budget. */
 import { parseArgs } from "node:util";
-import { MACHINE_TEXT, writeFigures } from "../../test/support/page.js";
+import { MACHINE_TEXT, writeResult } from "../../test/support/page.js";
 import { ROOT } from "../../test/support/processes.js";
 import { numberText } from "../report.js";
 import { etcdIfAny, type System, synodAt } from "../systems.js";
@@ -9,12 +9,12 @@ import { type Figure, measureIdle, measureSpace, measureTurns } from "./parts.js
 const PARTS = ["space", "turns", "idle"];
 /** The event loop is measured with this many times the keys. */
 const TURNS_FACTOR = 5;
-const HELP = `Usage: npm run bench:budgets -- [options]
+const HELP = `Usage: npm run bench -- budgets [options]
 
   --keys N      a multiple of 1000, at most and by default 1000000; "turns" takes ${TURNS_FACTOR} times as many
   --only PART   one of ${PARTS.join(", ")}
   --alone       without etcd
-  --write       write the table to docs/PERFORMANCE.md`;
+  --write       write the table to bench/results/`;
 
 const flag = { type: "boolean", default: false } as const;
 const { values } = parseArgs({
@@ -66,5 +66,5 @@ ${rows.join("\n")}
 `;
 console.log(`\n${page}`);
 if (values.write) {
-  writeFigures("PERFORMANCE", "budgets", page);
+  writeResult("budgets.md", page);
 }

@@ -1,4 +1,4 @@
-/** The measurements of `npm run bench:budgets`, each on fresh server processes. They must never change a setting of the servers. */
+/** The measurements of `npm run bench -- budgets`, each on fresh server processes. They must never change a setting of the servers. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:client [-- ROUNDS --write]`: synod-client beside etcd3, both installed as a user does it, against three servers of Synod and of
+ * `npm run bench -- client [-- ROUNDS --write]`: synod-client beside etcd3, both installed as a user does it, against three servers of Synod and of
  * etcd. The two take turns on the same servers, each time in a new process. Prints Markdown.
  */
 import { execFileSync } from "node:child_process";
@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
-import { MACHINE_TEXT, tableOf, writeFigures } from "../../test/support/page.js";
+import { MACHINE_TEXT, tableOf, writeResult } from "../../test/support/page.js";
 import { ROOT } from "../../test/support/processes.js";
 import { pairRatios, spread, turns } from "../statistics.js";
 import { etcdIfAny, type System, start, synodAt, viewOf } from "../systems.js";
@@ -99,7 +99,7 @@ try {
   }
   console.log(parts.join("\n\n"));
   if (values.write) {
-    writeFigures("PERFORMANCE", "client", parts.join("\n\n"));
+    writeResult("client.md", parts.join("\n\n"));
   }
 } finally {
   rmSync(folder, { recursive: true, force: true });

@@ -7,13 +7,13 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { ending } from "../../test/support/processes.js";
 import { residentBytes } from "../../test/support/usage.js";
-import type { Job, Reply } from "../load/job.js";
+import type { Job, Order, Reply } from "../load/job.js";
 import { type System, start, viewOf } from "../systems.js";
 import { ATTACKS, type Attack } from "./attacks.js";
 
 const SERVERS = 3;
-const FLOOD_MS = 10_000;
-const WARM_UP_MS = 2000;
+/** The flood runs for this share of its time before the puts count. */
+const WARM_UP_SHARE = 0.2;
 const PUT_EVERY_MS = 10;
 const SAMPLE_MS = 50;
 const MIB = 2 ** 20;
@@ -21,7 +21,7 @@ const MIB = 2 ** 20;
 const script = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 /** Measures memory before the flood and at its peak, in MiB, and the puts of the normal client. */
-async function measure(system: System, attack: Attack, generator: ChildProcess): Promise<string> {
+async function measure(system: System, attack: Attack, generator: ChildProcess, floodMs: number): Promise<string> {
   const cluster = await start(system, SERVERS);
   let attacker: ChildProcess | undefined;
   let timer: NodeJS.Timeout | undefined;
@@ -32,14 +32,14 @@ async function measure(system: System, attack: Attack, generator: ChildProcess):
     }
     const { port, pid } = coordinator;
     const client = { connections: 1, streams: 1, keys: 1, valueBytes: 256, putShare: 1, everyMs: PUT_EVERY_MS };
-    const job: Job = { ...system.protocol, ports: [port], pids: [], warmUpMs: WARM_UP_MS, measureMs: FLOOD_MS, ...client };
+    const job: Job = { ...system.protocol, ports: [port], pids: [], warmUpMs: WARM_UP_SHARE * floodMs, measureMs: floodMs, ...client };
     const before = residentBytes(pid);
     let highest = before;
     timer = setInterval(() => {
       highest = Math.max(highest, residentBytes(pid));
     }, SAMPLE_MS);
     attacker = fork(script("attacker.js"), [system.protocol.api, String(port), attack.name]);
-    generator.send(job);
+    generator.send({ id: 0, job } satisfies Order);
     const [reply] = (await once(generator, "message")) as [Reply];
     const noticed = "error" in reply ? `failed: ${reply.error}` : `${reply.outcome.p99Ms.toFixed(1)} ms`;
     return `${Math.round(before / MIB)} → ${Math.round(highest / MIB)} MiB | ${noticed}`;
@@ -53,14 +53,14 @@ async function measure(system: System, attack: Attack, generator: ChildProcess):
 }
 
 /** The table, as Markdown. */
-export async function measureFloods(systems: readonly System[]): Promise<string> {
+export async function measureFloods(systems: readonly System[], floodMs: number): Promise<string> {
   const generator = fork(script("../load/generator.js"));
   const heads = systems.map(({ name }) => `${name}: memory | p99 of puts`);
   const lines = [`| flood | ${heads.join(" | ")} |`, `|---|${"---|---|".repeat(systems.length)}`];
   for (const attack of ATTACKS) {
     const cells: string[] = [];
     for (const system of systems) {
-      cells.push(await measure(system, attack, generator));
+      cells.push(await measure(system, attack, generator, floodMs));
     }
     lines.push(`| ${attack.name} | ${cells.join(" | ")} |`);
     console.error(lines.at(-1));

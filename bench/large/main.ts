@@ -1,11 +1,11 @@
-/** `npm run bench:large`: much data, large answers and greedy clients, on one server of Synod and one of etcd. See docs/PERFORMANCE.md. */
+/** `npm run bench -- large`: much data, large answers and greedy clients, on one server of Synod and one of etcd. See docs/PERFORMANCE.md. */
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
-import { MACHINE_TEXT, writeFigures } from "../../test/support/page.js";
+import { MACHINE_TEXT, writeResult } from "../../test/support/page.js";
 import { ROOT } from "../../test/support/processes.js";
 import { numberText } from "../report.js";
 import { etcdIfAny, type System, synodAt } from "../systems.js";
@@ -15,12 +15,12 @@ import { type Run, type Side, textOf } from "./table.js";
 
 const RESULTS = join(ROOT, "bench", "results", "large.json");
 const NAMES = ROWS.map(({ name }) => name);
-const HELP = `Usage: npm run bench:large -- [options]
+const HELP = `Usage: npm run bench -- large [options]
 
   --rows A,B    only these of ${NAMES.join(", ")}
   --size X      scales the data: from 0.001 to 1, which is the default
   --alone       without etcd
-  --write       put these rows, at this size, into the table of docs/PERFORMANCE.md`;
+  --write       put these rows, at this size, into the table in bench/results/`;
 
 async function measure(system: System, row: Row, size: number): Promise<Side> {
   const memoryBytesMax = totalmem() * (row.isAlone ? 0.75 : 0.5);
@@ -48,12 +48,12 @@ function write(run: Run): void {
   const earlier: readonly Run[] = existsSync(RESULTS) ? JSON.parse(readFileSync(RESULTS, "utf8")) : [];
   const runs = [...earlier.filter(({ row, size }) => row !== run.row || size !== run.size), run];
   writeFileSync(RESULTS, `${JSON.stringify(runs, null, 2)}\n`);
-  writeFigures("PERFORMANCE", "large", textOf(runs));
+  writeResult("large.md", textOf(runs));
 }
 
 const flag = { type: "boolean", default: false } as const;
 const options = { rows: { type: "string" }, size: { type: "string", default: "1" }, alone: flag, write: flag, help: flag } as const;
-const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench:large -- --help");
+const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- large --help");
 if (flags.help) {
   console.log(HELP);
   process.exit(0);

@@ -1,4 +1,4 @@
-/** The rows of `npm run bench:large`. Each gets a new server, and a size of which 1 is the full one. None may take a wrong answer for a success. */
+/** The rows of `npm run bench -- large`. Each gets a new server, and a size of which 1 is the full one. None may take a wrong answer for a success. */
 import assert from "node:assert/strict";
 import { fork } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-/** The table of `npm run bench:large`, with a column for each size. Pure. It must never hide a missed target or a failed run. */
+/** The table of `npm run bench -- large`, with a column for each size. Pure. It must never hide a missed target or a failed run. */
 import { tableOf } from "../../test/support/page.js";
 import { numberText } from "../report.js";
 import { type Figure, ROWS, type Target } from "./rows.js";

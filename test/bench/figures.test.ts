@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { drawChart } from "../../bench/chart.js";
-import { headline, pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../bench/report.js";
+import { headline, isProduction, publishedTable } from "../../bench/published.js";
+import { pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../bench/report.js";
 import { pickRows, ROWS, type Row } from "../../bench/rows.js";
 import { bothWays, pairRatios, spread, turns } from "../../bench/statistics.js";
 
@@ -98,15 +99,39 @@ function runOfThree(): Run {
 test("each runtime has its table against etcd, in which a lost row names etcd", () => {
   const [first = "", second = ""] = pairsOf(runOfThree()).map(table);
   assert.ok(first.includes("| put 8x8 | 20 / 10/s | **2.0x** | 2.0x to 2.0x | Synod | 20 / 10 (2.0x) | 20 / 10 (2.0x) |"), first);
-  assert.ok(second.includes("| memory with 1 M keys | 30 / 10 MiB | **3.0x** | 3.0x to 3.0x | etcd |"), second);
+  assert.ok(second.includes("| memory with a million keys | 30 / 10 MiB | **3.0x** | 3.0x to 3.0x | etcd |"), second);
   assert.match(passage(runOfThree()), /Node 20.*5 ms of CPU to start, and Synod \*\*4.0x.*Node 24.*Synod \*\*6.0x/s);
 });
 
-test("the headline has the rates of the first runtime, and names the rows that it loses", () => {
-  const text = headline(runOfThree());
-  assert.match(text, /- 2\.0 times as many puts of 256 bytes as etcd 3\.5;/);
-  assert.match(text, /etcd is better: one put every 20 ms,.*\sCPU time \(idle\), CPU time \(start\),/s);
-  assert.doesNotMatch(text, /put 8x8/);
+test("the manual has the first runtime in full, and the ratio of the second", () => {
+  const text = publishedTable(runOfThree(), isProduction);
+  assert.ok(text.includes("| Synod on Node 20 / etcd | ratio | range | better | ratio on Node 24 |"), text);
+  assert.ok(text.includes("| 100 calls a second: p99 of updates | 20 / 10 ms | **2.0x** | 2.0x to 2.0x | etcd | 3.0x |"), text);
+  assert.doesNotMatch(text, /small writes/);
+});
+
+test("the headline begins with production, and names each other row as a win, a tie or a loss", () => {
+  const run = runOfThree();
+  const tie = {
+    row: rowNamed("keep-alive 16x16"),
+    figures: [
+      [9, 12],
+      [9, 12],
+      [10, 10],
+    ].map((side) => side.map((perSecond) => ({ perSecond }))),
+  };
+  const results = run.results.filter(({ row }) => !row.isExtra).map((result) => (result.row === tie.row ? tie : result));
+  const text = headline({ ...run, results });
+  assert.ok(
+    text.split("\n").every((line) => line.length <= 120),
+    text,
+  );
+  const [production = "", wins = "", ties = "", losses = ""] = text.replaceAll("\n  ", " ").split("\n- ");
+  assert.ok(production.includes("| 600 calls a second: CPU time for a call | 2.0x | etcd |"), text);
+  assert.match(wins, /^\*\*Synod is better.*small writes, 256 at once \(2\.0x\)/);
+  assert.equal(ties, "**No clear difference:** rate of lease renewals (1.05x).");
+  assert.match(losses, /^\*\*etcd is better.*CPU time of an idle server \(2\.0x\); memory of an empty server/);
+  assert.doesNotMatch(text, /\dx\d/);
 });
 
 test("half as fast is drawn as long as twice as fast, on the other side of the middle", () => {

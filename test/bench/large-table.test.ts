@@ -1,4 +1,4 @@
-/** The table of `npm run bench:large`, from made-up runs: it shows each missed target and each failure. */
+/** The table of `npm run bench -- large`, from made-up runs: it shows each missed target and each failure. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { textOf } from "../../bench/large/table.js";

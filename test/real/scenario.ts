@@ -10,10 +10,10 @@ import { parseArgs } from "node:util";
 import { etcdToCompare, isRecent } from "../support/etcd.js";
 import { fail, flagsOf } from "../support/flags.js";
 import { measuredSynod } from "../support/measured.js";
+import { writeResult } from "../support/page.js";
 import { ROOT } from "../support/processes.js";
 import { type Kind, Servers } from "../support/stores.js";
 import { within } from "../support/wait.js";
-import { record } from "./records.js";
 import { SERVERS, Store } from "./store.js";
 
 const STEP_MS_MAX = 300_000;
@@ -95,7 +95,7 @@ export async function runScenario({ name, versions, play, takesUsers = false }: 
     process.exit(1);
   }
   if (flags.write) {
-    record(`${name}${flags.users ? "-users" : ""}`, label, `${output.join("\n")}\n`);
+    writeResult(`${name}${flags.users ? "-users" : ""}-${label}.txt`, output.join("\n"));
   }
   process.exit(0);
 }

@@ -1,4 +1,4 @@
-/** Puts measured figures into the manual, so that nobody copies them by hand. */
+/** Puts measured figures into the manual and into bench/results/, so that nobody copies them by hand. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
@@ -13,8 +13,20 @@ export const MACHINE = {
   kernel: /^[\d.]+/.exec(release())?.[0],
 };
 
-/** Names this machine beside figures. */
-export const MACHINE_TEXT = `${MACHINE.cpu}, ${MACHINE.cores} cores, ${MACHINE.memoryGiB} GiB, Linux ${MACHINE.kernel}, Node ${process.version}.`;
+/** Names this machine. */
+export const HARDWARE_TEXT = `${MACHINE.cpu}, ${MACHINE.cores} cores, ${MACHINE.memoryGiB} GiB, Linux ${MACHINE.kernel}`;
+
+/** Names this machine and the running Node.js beside figures. */
+export const MACHINE_TEXT = `${HARDWARE_TEXT}, Node ${process.version}.`;
+
+/** The folder of recorded results. */
+export const RESULTS = join(ROOT, "bench", "results");
+
+/** Replaces a file in bench/results/. */
+export function writeResult(file: string, text: string): void {
+  writeFileSync(join(RESULTS, file), `${text.trim()}\n`);
+  console.error(`Wrote bench/results/${file}.`);
+}
 
 /** A table in Markdown. */
 export function tableOf(heads: readonly string[], rows: ReadonlyArray<readonly string[]>): string {

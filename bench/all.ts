@@ -1,0 +1,166 @@
+/**
+ * `npm run bench -- all`: measures every table of docs/PERFORMANCE.md, the most important first, and writes each as soon as it has it.
+ * Nothing else writes that page. It must never leave figures of two commits there.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { parseArgs } from "node:util";
+import { isRecent } from "../test/support/etcd.js";
+import { fail, flagsOf } from "../test/support/flags.js";
+import { HARDWARE_TEXT, RESULTS, writeFigures } from "../test/support/page.js";
+import { ROOT } from "../test/support/processes.js";
+import type { Pace } from "./contest.js";
+import { FULL, measureAll } from "./measure.js";
+import { headline, isProduction, publishedTable } from "./published.js";
+import { fullName, type Run, remarksText, writeLatest } from "./report.js";
+import { pickRows } from "./rows.js";
+import { type Played, scenarioSentence, scenarioTable } from "./scenarios.js";
+import { etcdIfAny, type System, synodAt } from "./systems.js";
+
+const TRIAL: Pace = {
+  ...FULL,
+  rounds: 1,
+  clusterWarmUpMs: 500,
+  firstWarmUpMs: 200,
+  measureMs: 300,
+  productionMs: 500,
+  ageMs: 0,
+  idleMs: 500,
+};
+const TRIAL_KEYS_MAX = 1000;
+/** A program that takes longer is ended, so that the others still run. */
+const PROGRAM_MS_MAX = 300_000;
+const NOT_MEASURED = "Not measured.";
+
+/** `marks` are the places in the page that `measure` fills. */
+type Part = { readonly name: string; readonly marks: readonly string[]; readonly measure: () => Promise<void> };
+
+/** A part that is the table which a program of this folder prints. */
+function printedBy(name: string, script: string, words: () => readonly string[]): Part {
+  const measure = async (): Promise<void> => {
+    const lines = (await run(`bench/${script}`, words())).split("\n");
+    publish(name, lines.slice(lines.findIndex((line) => line.startsWith("|"))).join("\n"));
+  };
+  return { name, marks: [name], measure };
+}
+
+const PARTS: readonly Part[] = [
+  { name: "rows", marks: ["production", "benchmark"], measure: measureRows },
+  { name: "scenarios", marks: ["scenarios"], measure: playScenarios },
+  printedBy("command", "command.js", () => (flags.node === undefined ? [] : ["--node", process.execPath])),
+  printedBy("large", "large/main.js", () => ["--rows=readers,writers,flood", `--size=${flags.trial ? 0.01 : 1}`]),
+  printedBy("archive", "archive.js", () => (flags.trial ? ["--megabytes=1", "--seconds=1"] : ["--megabytes=100", "--seconds=12"])),
+  printedBy("floods", "run.js", () => ["--floods", `--seconds=${flags.trial ? 0.2 : 3}`]),
+];
+const NAMES = PARTS.map(({ name }) => name);
+
+const HELP = `Usage: npm run bench -- all [options]
+
+Measures every table of docs/PERFORMANCE.md, in about 22 minutes. It needs etcd 3.5, kube-apiserver and Patroni.
+
+  --node PATH   the Node.js of the image, on which Synod is measured; some tables have the running Node.js beside it
+  --write       write the page, the chart and the README's figures
+  --only A,B    only these of ${NAMES.join(", ")}; with --write, only at the page's commit
+  --trial       tiny loads, to see that it runs`;
+
+const flag = { type: "boolean", default: false } as const;
+const options = { node: { type: "string" }, only: { type: "string" }, write: flag, trial: flag, help: flag } as const;
+const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- all --help");
+if (flags.help) {
+  console.log(HELP);
+  process.exit(0);
+}
+const parts = (flags.only?.split(",") ?? NAMES).map(
+  (name) => PARTS.find((part) => part.name === name.trim()) ?? fail(`--only ${name}: give some of ${NAMES.join(", ")}`),
+);
+const synods = [...(flags.node === undefined ? [] : [synodAt(ROOT, { node: flags.node })]), synodAt(ROOT)];
+const synod = synods[0] as System;
+const etcd = etcdIfAny().find(({ version }) => isRecent(version)) ?? fail("this needs etcd 3.5 or newer\ntry: set SYNOD_ETCD to its path");
+
+function publish(mark: string, figures: string, page = "PERFORMANCE"): void {
+  if (flags.write) {
+    writeFigures(page, mark, figures);
+  } else {
+    console.log(`${figures}\n`);
+  }
+}
+
+/** Runs a built program under the Node.js that is measured, and returns its output. */
+async function run(script: string, words: readonly string[]): Promise<string> {
+  const command = [join(ROOT, "dist", script), ...words];
+  const child = spawn(flags.node ?? process.execPath, command, { stdio: ["ignore", "pipe", "inherit"], timeout: PROGRAM_MS_MAX });
+  const [output, [status]] = await Promise.all([text(child.stdout), once(child, "exit")]);
+  if (status !== 0) {
+    throw new Error(`${command.join(" ")} failed after printing:\n${output}`);
+  }
+  return output;
+}
+
+async function measureRows(): Promise<void> {
+  const rows = pickRows(undefined, false).map((row) =>
+    flags.trial ? { ...row, load: { ...row.load, keys: Math.min(row.load.keys, TRIAL_KEYS_MAX) } } : row,
+  );
+  const publishRun = (soFar: Run): void => {
+    publish("production", publishedTable(soFar, isProduction));
+    publish("benchmark", [publishedTable(soFar, (row) => !isProduction(row)), ...remarksText(soFar)].join("\n\n"));
+    publish("headline", headline(soFar), "../README");
+    if (flags.write) {
+      writeLatest(soFar, RESULTS);
+    }
+  };
+  const whole = await measureAll(rows, [...synods, etcd], flags.trial ? TRIAL : FULL, flags.write ? publishRun : undefined);
+  publishRun(whole);
+}
+
+/** Patroni mostly waits, so it runs on both stores at the same time. */
+async function playScenarios(): Promise<void> {
+  const all: Played[] = [];
+  for (const name of ["Kubernetes", "Patroni"]) {
+    const script = name.toLowerCase();
+    const on = (store: string): Promise<string> => run(`test/real/${script}.js`, [`--store=${store}`, ...(flags.write ? ["--write"] : [])]);
+    const [ours, theirs] = name === "Patroni" ? await bothOf(on("synod"), on("etcd")) : [await on("synod"), await on("etcd")];
+    const files = [`${script}-synod-node${Number.parseInt(synod.node?.version ?? "", 10)}.txt`, `${script}-etcd.txt`] as const;
+    all.push({ name, synod: ours, etcd: theirs, files });
+    publish("scenarios", scenarioTable(all));
+    publish("scenarios", scenarioSentence(all), "../README");
+  }
+}
+
+/** Waits for both even if one fails, so that the other does not run into the next part. */
+async function bothOf(first: Promise<string>, second: Promise<string>): Promise<readonly [string, string]> {
+  await Promise.allSettled([first, second]);
+  return [await first, await second];
+}
+
+/** Names the commit and the machine, and clears the figures of an earlier run. */
+function begin(): void {
+  const nodes = synods.map(({ node }) => node?.version).join(" and ");
+  const what = `${fullName(synod)} on Node ${nodes}, ${fullName(etcd)}.\n${HARDWARE_TEXT}.`;
+  const setUp = flags.trial ? `**A trial run, whose figures mean nothing.** ${what}` : what;
+  if (!flags.write) {
+    console.log(`${setUp}\n`);
+    return;
+  }
+  if (flags.only !== undefined && !readFileSync(join(ROOT, "docs", "PERFORMANCE.md"), "utf8").includes(`\n${setUp}\n`)) {
+    fail("the page has figures of another commit, Node.js or machine\ntry: the same command without --only");
+  }
+  publish("measured", setUp);
+  for (const mark of parts.flatMap(({ marks }) => marks)) {
+    publish(mark, NOT_MEASURED);
+  }
+  if (parts.some(({ name }) => name === "scenarios")) {
+    publish("scenarios", "", "../README");
+  }
+}
+
+begin();
+for (const { name, measure } of parts) {
+  await measure().catch((error: Error) => {
+    console.error(`FAILED ${name}: ${error.message}\ntry: the same command with --only ${name}`);
+    process.exitCode = 1;
+  });
+  console.error(`== ${name} ended ${Math.round(performance.now() / 1000)} s after the start`);
+}

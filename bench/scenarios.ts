@@ -1,0 +1,38 @@
+/** The results of the scenarios of test/real/, from their printed outputs. Pure. */
+import { tableOf } from "../test/support/page.js";
+import { ratioText } from "./chart.js";
+
+/** The outputs of one scenario on both stores. `files` are their names in bench/results/. */
+export type Played = {
+  readonly name: string;
+  readonly synod: string;
+  readonly etcd: string;
+  readonly files: readonly [synod: string, etcd: string];
+};
+
+const HEADS = ["Synod / etcd", "CPU, s", "ratio", "duration, s", "memory, MiB", "disk, MiB", "output"];
+
+function figure(output: string, title: string): number {
+  const found = new RegExp(`^${title} +([\\d.]+)`, "m").exec(output)?.[1];
+  if (found === undefined) {
+    throw new Error(`the output of a scenario has no line "${title}"`);
+  }
+  return Number(found);
+}
+
+const cpuRatio = ({ synod, etcd }: Played): string => ratioText(figure(synod, "CPU time") / figure(etcd, "CPU time"));
+
+export function scenarioTable(all: readonly Played[]): string {
+  const lines = all.map((played) => {
+    const both = (title: string): string => `${figure(played.synod, title)} / ${figure(played.etcd, title)}`;
+    const links = `[Synod](../bench/results/${played.files[0]}), [etcd](../bench/results/${played.files[1]})`;
+    return [played.name, both("CPU time"), `**${cpuRatio(played)}**`, ...["duration", "resident memory", "disk"].map(both), links];
+  });
+  return tableOf(HEADS, lines);
+}
+
+/** For the README. */
+export function scenarioSentence(all: readonly Played[]): string {
+  const ratios = all.map((played) => `${cpuRatio(played)} under ${played.name}`).join(" and ");
+  return `In short runs with real programs, which mostly wait and restart servers, Synod's CPU time over etcd's is\n${ratios}.`;
+}
