@@ -9,6 +9,8 @@ import { CallLoad } from "../../bench/load/call-load.js";
 import type { Job, Work } from "../../bench/load/job.js";
 import { KeepAlives } from "../../bench/load/keep-alives.js";
 import type { Load } from "../../bench/load/load.js";
+import { KEY_PREFIX } from "../../bench/load/messages.js";
+import { ProductionLoad } from "../../bench/load/production-load.js";
 import { Tally } from "../../bench/load/tally.js";
 import { WatchLoad } from "../../bench/load/watch-load.js";
 import * as wire from "../../src/gen/etcd/rpc_pb.js";
@@ -30,8 +32,12 @@ class Store {
   put({ key, value }: { readonly key: Uint8Array; readonly value: Uint8Array }): Of<typeof wire.PutResponseSchema> {
     const pair = { key, value, modRevision: ++this.revision };
     const name = Buffer.from(key).toString();
+    const previous = this.pairs.get(name);
     this.pairs.set(name, pair);
     this.tell(name, pair);
+    if (this.watchers.has(KEY_PREFIX)) {
+      this.tell(KEY_PREFIX, pair, previous);
+    }
     return { header: this.header() };
   }
 
@@ -52,9 +58,13 @@ class Store {
     return { header: this.header(), kvs, count: BigInt(kvs.length) };
   }
 
-  tell(name: string, kv: Pair): void {
+  get(key: Uint8Array): Pair | undefined {
+    return this.pairs.get(Buffer.from(key).toString());
+  }
+
+  tell(name: string, kv: Pair, prevKv?: Pair): void {
     for (const { stream, watchId } of this.watchers.get(name) ?? []) {
-      stream.send(bytesOf(wire.WatchResponseSchema, { watchId, events: [{ kv }] }));
+      stream.send(bytesOf(wire.WatchResponseSchema, { watchId, events: [{ kv, ...(prevKv && { prevKv }) }] }));
     }
   }
 
@@ -95,7 +105,12 @@ function serve(store: Store): GrpcServer {
     unary: new Map([
       ["/etcdserverpb.KV/Put", unary([wire.PutRequestSchema, wire.PutResponseSchema], (request) => store.put(request))],
       ["/etcdserverpb.KV/Txn", unary([wire.TxnRequestSchema, wire.TxnResponseSchema], (request) => store.txn(request))],
-      ["/etcdserverpb.KV/Range", unary([wire.RangeRequestSchema, wire.RangeResponseSchema], () => store.range())],
+      [
+        "/etcdserverpb.KV/Range",
+        unary([wire.RangeRequestSchema, wire.RangeResponseSchema], ({ key, rangeEnd }) =>
+          rangeEnd.length > 0 ? store.range() : { kvs: [store.get(key) ?? {}] },
+        ),
+      ],
       [
         "/etcdserverpb.Lease/LeaseGrant",
         unary([wire.LeaseGrantRequestSchema, wire.LeaseGrantResponseSchema], ({ ID, TTL }) => ({ ID, TTL })),
@@ -118,6 +133,7 @@ const LOADS = {
   watches: WatchLoad,
   "prefix-watches": WatchLoad,
   "keep-alives": KeepAlives,
+  production: ProductionLoad,
 } as const;
 
 /** Tells when enough is done. */
@@ -143,10 +159,17 @@ async function outcome(work: Work, store: Store, silenceMs?: number): Promise<st
     hasDeadlines: work === "txn-puts",
     connections: 2,
     streams: 2,
-    keys: KEYS,
+    keys: work === "production" ? 2 * KEYS : KEYS,
     valueBytes: VALUE_BYTES,
-    putShare: work === "ranges" ? 0 : 1,
+    putShare: work === "ranges" ? 0 : work === "production" ? 0.6 : 1,
   };
+  if (work === "production") {
+    const filling = new ProductionLoad({ ...job, measureMs: 0 }, new Tally());
+    await filling.ready;
+    filling.start();
+    await filling.finish();
+    filling.close();
+  }
   const tally = new Counter();
   const load: Load = new LOADS[work](job, tally);
   const revision = store.revision;
@@ -282,4 +305,34 @@ test("keep-alives: a lease that is gone, and the answer to another request, are 
   }
   assert.match(await outcome("keep-alives", new Ends()), /with a TTL of 0 s in place of 600 s/);
   assert.match(await outcome("keep-alives", new AnswersOne()), /answer to a keep-alive/);
+});
+
+test("production: a failed guard, a stale get, a skipped event and a missing previous value are noticed", async () => {
+  class Misses extends Store {
+    override txn(request: wire.TxnRequest): TxnResponse {
+      return { ...super.txn(request), succeeded: false };
+    }
+  }
+  class Stale extends Store {
+    override get(key: Uint8Array): Pair | undefined {
+      const pair = super.get(key);
+      return pair && { ...pair, modRevision: 1n };
+    }
+  }
+  class Skips extends Store {
+    override tell(name: string, pair: Pair, previous?: Pair): void {
+      if (pair.modRevision !== 20n) {
+        super.tell(name, pair, previous);
+      }
+    }
+  }
+  class Forgets extends Store {
+    override tell(name: string, pair: Pair): void {
+      super.tell(name, pair);
+    }
+  }
+  assert.match(await outcome("production", new Misses()), /lost revision/);
+  assert.match(await outcome("production", new Stale()), /read at revision 1 after \d+ was acknowledged/);
+  assert.match(await outcome("production", new Skips()), /got revision 21 in place of 20/);
+  assert.match(await outcome("production", new Forgets()), /lacks the value or the previous value/);
 });
