@@ -91,17 +91,32 @@ test("chunks keep to their size, and records larger than one are cut into pieces
   assert.deepEqual(chunksOf(restored.openReadView()), chunks);
 });
 
-test("a session whose kept replies fill more than a chunk", () => {
-  const store = Store.empty();
-  const registered = run(store, { kind: "registerSession", nonce: 1n, secret: EMPTY_BYTES });
-  const session = registered.kind === "registered" ? registered.session : 0;
-  for (let seq = 0; seq < 5; seq++) {
-    const command = { kind: "put", key: bytes("k"), value: new Uint8Array(500_000), prevKv: true } as const;
-    runIn(store, { session, seq, firstUnacked: 0, command });
-  }
-  const restored = restoreFrom(chunksOf(store.openReadView()));
-  assert.equal(restored.stateHash(), store.stateHash());
-});
+for (const [what, replyBytes] of [
+  ["fill more than a chunk", 1.5 * SNAPSHOT_CHUNK_BYTES],
+  ["do not fit into the chunk under way", 0.6 * SNAPSHOT_CHUNK_BYTES],
+] as const) {
+  test(`sessions whose kept replies ${what} are shown as they were, although they are used between the chunks`, () => {
+    const store = Store.empty();
+    const command = { kind: "put", key: bytes("k"), value: new Uint8Array(replyBytes), prevKv: true } as const;
+    const sessions = [1n, 2n, 3n].map((nonce) => {
+      const registered = run(store, { kind: "registerSession", nonce, secret: EMPTY_BYTES });
+      assert.ok(registered.kind === "registered");
+      return registered.session;
+    });
+    const use = (session: number, seq: number): unknown => runIn(store, { session, seq, firstUnacked: seq, command });
+    run(store, command);
+    for (const [seq, used] of sessions.entries()) {
+      for (const session of sessions) {
+        use(session, 2 * seq);
+      }
+      const hash = store.stateHash();
+      const view = store.openReadView();
+      const first = view.next(Number.MAX_SAFE_INTEGER)?.slice() as Uint8Array;
+      use(used, 2 * seq + 1);
+      assert.equal(restoreFrom([first, ...chunksOf(view)]).stateHash(), hash);
+    }
+  });
+}
 
 test("the empty store", () => {
   const store = Store.empty();

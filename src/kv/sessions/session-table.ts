@@ -153,7 +153,7 @@ export class SessionTable {
     return image;
   }
 
-  /** A session of the image as it was then. */
+  /** A session of the image as it was then. Valid until the next change of the table, because it may be the live one. */
   imageOf(image: SessionImage, id: SessionId): Session {
     const session = image.saved.get(id) ?? this.sessions.get(id);
     assert(session !== undefined, "a session is saved before it goes");

@@ -13,10 +13,10 @@ import { IndexCursor } from "../index/index-cursor.js";
 import type { ReadView } from "../kv-store.js";
 import type { LeaseImage } from "../leases/lease-table.js";
 import { SNAPSHOT_CHUNK_BYTES } from "../limits.js";
-import { FIRST_KEY, OPEN_END, type Revision, revision } from "../model.js";
+import { FIRST_KEY, OPEN_END, type Revision, revision, type SessionId } from "../model.js";
 import type { Budget } from "../operations/budget.js";
 import type { Quota } from "../operations/quota.js";
-import { REPLY_STATE, type Session } from "../sessions/session.js";
+import { REPLY_STATE } from "../sessions/session.js";
 import type { SessionImage, SessionTable } from "../sessions/session-table.js";
 import type { Mvcc } from "../versions/mvcc.js";
 import { NO_ROW, type Row } from "../versions/versions.js";
@@ -169,7 +169,7 @@ export class SnapshotView implements ReadView {
   private *run(): Chunks {
     yield* this.writeAuth();
     for (const id of this.image.ids) {
-      yield* this.writeSession(this.source.sessions.imageOf(this.image, id));
+      yield* this.writeSession(id);
     }
     yield* this.writeLeases();
     yield* this.writeKeys();
@@ -323,25 +323,28 @@ export class SnapshotView implements ReadView {
     }
   }
 
-  private *writeSession(session: Session): Chunks {
+  private *writeSession(id: SessionId): Chunks {
+    const session = this.source.sessions.imageOf(this.image, id);
     let size = VERSION_FIELDS_BYTES + session.kept * 32;
     for (let seq = session.prunedTo; seq < session.executedEnd; seq++) {
       size += session.bytesKeptFor(seq);
     }
     this.budget.left -= 1 + (session.executedEnd - session.prunedTo) / 10;
     if (size >= SNAPSHOT_CHUNK_BYTES) {
-      yield* this.writeLarge(size, () => this.writeSessionRecord(session));
+      yield* this.writeLarge(size, () => this.writeSessionRecord(id));
     } else {
       yield* this.makeRoom(size);
-      this.writeSessionRecord(session);
+      this.writeSessionRecord(id);
     }
     if (this.budget.left <= 0) {
       yield undefined;
     }
   }
 
-  private writeSessionRecord(session: Session): void {
+  /** Looks the session up again: if it was used during a pause, the image now holds a copy, and the live one has changed. */
+  private writeSessionRecord(id: SessionId): void {
     const { writer } = this;
+    const session = this.source.sessions.imageOf(this.image, id);
     writer.u8(RECORD_TAG.session).varint(session.id).bytes(session.secret);
     if (this.hasUsers) {
       writer.u32(session.owner);
