@@ -32,10 +32,10 @@ function invariantOf({ breaks }) {
 
 function write(bugs, record) {
   const sorted = bugs.toSorted((a, b) => invariantOf(a) - invariantOf(b));
-  const rows = sorted.map(({ name, what, breaks }) => {
+  const rows = sorted.map(({ name, breaks }) => {
     const { by, seed, schedule } = record.get(name) ?? { by: "**nothing yet**", seed: 0 };
     const where = seed === 0 ? "" : schedule === "swarm" ? `${seed}` : `${seed} (${schedule})`;
-    return `| ${name} | ${what} | ${breaks} | ${by.split(":")[0]} | ${where} |`;
+    return `| ${name} | ${breaks} | ${by.split(":")[0]} | ${where} |`;
   });
   writeFileSync(
     page,
@@ -43,13 +43,14 @@ function write(bugs, record) {
 
 These bugs test the tests. Each is [planted](../sim/mutants/README.md) in a copy of the program, and the ordinary checks
 must catch it. Every implemented invariant of [PROTOCOL §7.1](PROTOCOL.md) has at least one.
+The files in \`sim/mutants\` say in a sentence what each does wrong.
 
 \`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught; add \`--storm\` if the seed is a storm.
 \`npm run mutants\` tries them all and writes this page. The column "caught by" names the first check that fails, which
 may belong to another invariant.
 
-| name | what is wrong | breaks | caught by | seed |
-|---|---|---|---|---|
+| name | breaks | caught by | seed |
+|---|---|---|---|
 ${rows.join("\n")}
 `,
   );
