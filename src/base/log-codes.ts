@@ -43,7 +43,7 @@ export const LOG_CODES = {
   "no-secret": "There is no secret, and none can be made. Set `SYNOD_SECRET`.",
   "old-disk": "A peer runs on an old copy of its directory. Reset that peer.",
   "open-to-all": "Other machines may read and write without a login. Turn on users or `client_ca`.",
-  peer: "A peer does not count: it has another cluster, lineage, disk or list of founders. See `synod status`.",
+  peer: "A peer does not count. That is normal while it joins; otherwise see `synod status`.",
   "peer-refused": "A connection between servers was refused. Compare their secrets, certificates and ports.",
   priority: "The coordinator moves, or `coordinator_priority` is paused or waits for `synod upgrade finish`.",
   quarantined: "This server's data cannot be trusted, so it does not serve. Reset it, and keep the directory.",
