@@ -29,7 +29,7 @@ export function readVersions(
     const { afterMs, beforeMs } = times.spanOf(revision);
     versions.push({
       revision: BigInt(revision),
-      value,
+      value: value.slice(), // the answer is encoded later, when a write may have reused the store's bytes
       deleted: version.kind === "delete",
       lease: version.kind === "put" ? version.pair.lease : 0n,
       version: BigInt(version.kind === "put" ? version.pair.version : 0),
