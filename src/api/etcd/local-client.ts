@@ -100,9 +100,13 @@ export class LocalClient {
     });
   }
 
-  /** Reads a range in slices, linearizably unless it `isStale`. `onPair`: see `KvStore.openRange`. */
+  /**
+   * Reads a range in slices, linearizably unless it `isStale`. `onPair`: see `KvStore.openRange`. Without it, a read of the newest revision
+   * starts again if a compaction overtakes it.
+   */
   range(request: RangeRequest & { readonly isStale?: boolean }, onPair?: (pair: Found) => void): Promise<RangeResult> {
     const { server } = this.options;
+    const mayRepeat = (request.revision ?? 0) === 0 && onPair === undefined;
     return this.wait((resolve, reject) => {
       const answer = (): void => {
         if (!this.mayGoOn(reject)) {
@@ -114,7 +118,13 @@ export class LocalClient {
             scan.close();
           } else if (scan.step(SHORT_SLICE_UNITS)) {
             const result = scan.result();
-            "kind" in result ? reject(new Refusal(ofKvError(result))) : resolve(result);
+            if (!("kind" in result)) {
+              resolve(result);
+            } else if (result.kind === "compacted" && mayRepeat) {
+              answer();
+            } else {
+              reject(new Refusal(ofKvError(result)));
+            }
           } else {
             return false;
           }

@@ -156,7 +156,7 @@ export class RangeWork implements RangeScan {
   }
 
   private *run(): Sliced<KvError | undefined> {
-    const refused = this.rows === undefined ? checkRange(this.mvcc, this.request, this.now) : undefined;
+    const refused = this.rows === undefined ? (checkRange(this.mvcc, this.request, this.now) ?? this.checkOvertaken()) : undefined;
     if (refused !== undefined) {
       return refused;
     }
@@ -173,8 +173,9 @@ export class RangeWork implements RangeScan {
       if (budget.left <= 0) {
         cursor.park(mvcc.versions.keyOf(newest));
         yield;
-        if (this.at < mvcc.compactedRevision && this.rows === undefined) {
-          return kvError("compacted");
+        const overtaken = this.rows === undefined ? this.checkOvertaken() : undefined;
+        if (overtaken !== undefined) {
+          return overtaken;
         }
         cursor.resume();
       }
@@ -186,6 +187,11 @@ export class RangeWork implements RangeScan {
       mvcc.counts.set(this.rangeFrom(this.rest.key), this.count - this.rest.before);
     }
     return undefined;
+  }
+
+  /** A compaction may pass the read's revision in any pause, also in the one before the first slice. */
+  private checkOvertaken(): KvError | undefined {
+    return this.at < this.mvcc.compactedRevision ? kvError("compacted") : undefined;
   }
 
   /** Notes where the page begins and ends. True if the page is complete, and the one before has left the count. */
