@@ -24,6 +24,7 @@ const FOR_BROWSERS = {
 /** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
 const MODULES = { index: "src/embedded/index.ts", client: "src/client/index.ts" };
 const CLIENT = "packages/client/src/index.ts";
+const LOADER = "packages/client/src/ctl/loader.ts";
 const CLIENT_DIST = "packages/client/dist";
 
 /**
@@ -83,32 +84,65 @@ const ONLY_USED_CLIENT = {
   },
 };
 
-/** Makes dist/synod: the program behind `bin/synod` with one file for each command, the two modules, and the files that they share. */
+/** Makes dist/synod: the program behind `bin/synod`, and the two modules. */
 export async function buildCommand() {
-  await bundle({ main: "src/cli/main.ts", "bcrypt-worker": "src/adapters/bcrypt-worker.ts", ...MODULES }, "dist/synod");
+  await buildPackage("dist/synod", "src/cli/main.ts", { "bcrypt-worker": "src/adapters/bcrypt-worker.ts", ...MODULES });
 }
 
-/** Makes packages/client/dist: the library, and the program behind `synodctl`. */
+/** Makes packages/client/dist: the program behind `synodctl`, and the library. */
 export async function buildClient() {
-  await bundle({ index: CLIENT, ctl: "packages/client/src/ctl/main.ts" }, CLIENT_DIST);
+  await buildPackage(CLIENT_DIST, "packages/client/src/ctl/main.ts", { index: CLIENT });
   cpSync(join(root, "LICENSE"), join(root, CLIENT_DIST, "LICENSE"));
 }
 
-/** Libraries are bundled too, since Node loads one file much faster than a package of many. */
-async function bundle(entryPoints, outdir) {
-  rmSync(join(root, outdir), { recursive: true, force: true });
-  const { metafile } = await build({
+/** The modules are ES modules. The program is CommonJS, because Node 20 can cache the compiled code of nothing else. */
+async function buildPackage(outdir, program, modules) {
+  rmSync(join(root, outdir), { recursive: true, force: true, maxRetries: 3 }); // a running command may write its cache there
+  const inputs = await Promise.all([
+    bundle({ entryPoints: modules, outdir }, (code) => code),
+    bundle({ entryPoints: { main: program }, outdir, outExtension: { ".js": ".cjs" } }, toCommonJs),
+    build({ ...COMMON, entryPoints: { loader: LOADER }, outdir, outExtension: { ".js": ".cjs" }, format: "cjs", metafile: true }),
+  ]);
+  writeFileSync(
+    join(root, outdir, "LICENSES.txt"),
+    licencesOf({ inputs: Object.assign({}, ...inputs.map(({ metafile }) => metafile.inputs)) }),
+  );
+}
+
+/** Makes one file for each entry and each `import()`, and the files that they share. Libraries are bundled too: few files load faster. */
+async function bundle(options, convert) {
+  const result = await build({
     ...COMMON,
-    entryPoints,
-    outdir,
+    ...options,
     bundle: true,
     splitting: true,
     metafile: true,
     alias: { yaml: "./node_modules/yaml/browser/index.js" }, // its ES module: the build for Node calls `require`
     plugins: [FEW_FILES_AT_START, ONLY_USED_BUILTINS, ONLY_USED_CLIENT],
   });
-  restoreConstants(outdir);
-  writeFileSync(join(root, outdir, "LICENSES.txt"), licencesOf(metafile));
+  for (const name of Object.keys(result.metafile.outputs)) {
+    rewrite(name, (code) => convert(restoreConstants(code)));
+  }
+  return result;
+}
+
+function rewrite(path, change) {
+  writeFileSync(join(root, path), change(readFileSync(join(root, path), "utf8")));
+}
+
+/**
+ * Converts a file of a split bundle, whose imports and exports have a fixed form. esbuild splits only ES modules, and its own conversion
+ * would call a getter at each use of an import. Here an import is a constant, so no module may assign to a variable that it exports.
+ */
+function toCommonJs(code) {
+  const converted = code
+    .replace(/^import (\{[^}]*\}|\w+) from (".+");$/gm, (_, names, path) => `const ${names.replaceAll(" as ", ": ")} = require(${path});`)
+    .replace(/^import (".+");$/gm, "require($1);")
+    .replace(/^export (\{[^}]*\});$/m, (_, names) => `module.exports = ${names.replace(/(\S+) as (\w+)/g, "$2: $1")};`)
+    .replace(/\bimport\(("[^"]+\.cjs")\)/g, "Promise.resolve($1).then(require)")
+    .replaceAll("import.meta.url", 'require("node:url").pathToFileURL(__filename).href')
+    .replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`); // V8 keeps ASCII in half the memory
+  return `"use strict";${converted}`;
 }
 
 /**
@@ -116,11 +150,8 @@ async function bundle(entryPoints, outdir) {
  * That saves 6 % of the instructions for 15,000 puts and as many gets: 10.1 in place of 10.7 billion, by cachegrind, for a server in memory
  * and its client in one process of Node 20.
  */
-function restoreConstants(outdir) {
-  for (const name of readdirSync(join(root, outdir)).filter((one) => one.endsWith(".js"))) {
-    const path = join(root, outdir, name);
-    writeFileSync(path, readFileSync(path, "utf8").replace(/^var (?=[A-Z][A-Z\d_]* = )/gm, "const "));
-  }
+function restoreConstants(code) {
+  return code.replace(/^var (?=[A-Z][A-Z\d_]* = )/gm, "const ");
 }
 
 /** Adds the types of `synod` and `synod/client` to dist/synod. */
@@ -172,7 +203,7 @@ export async function buildSimulator() {
     build({ ...COMMON, entryPoints: ["sim/cli/main.ts"], outdir, bundle: true, packages: "external" }),
     build({ ...FOR_BROWSERS, entryPoints: { page: "sim/cli/page/main.tsx" }, outdir }),
   ]);
-  restoreConstants(outdir);
+  rewrite(`${outdir}/main.js`, restoreConstants);
   appendFileSync(join(root, outdir, "page.js"), `/*\n${licencesOf(page.metafile)}*/\n`); // pages are passed on
 }
 

@@ -92,9 +92,9 @@ Later runs add servers and users to the same CA, or renew their certificates. No
   synod certs --user alice
 `;
 
+const ETCD_SWITCHES = ETCD_FLAGS.filter(({ isSwitch }) => isSwitch).map(({ name }) => `--${name}`);
 /** A setting with the name of one of etcd's switches is written as that switch, without a value. */
-const isNoSwitch = (setting: (typeof SETTINGS)[number]): boolean =>
-  !ETCD_FLAGS.some(({ name, isSwitch }) => isSwitch && `--${name}` === flagOf(setting));
+const isNoSwitch = (setting: (typeof SETTINGS)[number]): boolean => !ETCD_SWITCHES.includes(flagOf(setting));
 
 /** The flags of settings are hidden, because `SERVER_HELP` lists them, and docs/ETCD-FLAGS.md those of etcd. */
 const SETTING_FLAGS: Terms = {

@@ -60,7 +60,7 @@ function simulatorFlags(): Terms {
 
 function variables(): readonly string[] {
   const folder = join(ROOT, "dist/synod");
-  const code = readdirSync(folder).flatMap((name) => (name.endsWith(".js") ? readFileSync(join(folder, name), "utf8") : []));
+  const code = readdirSync(folder).flatMap((name) => (/\.c?js$/.test(name) ? readFileSync(join(folder, name), "utf8") : []));
   const named = [...code.join("").matchAll(NAMED_VARIABLE)].map(([, read, set]) => read ?? set ?? "");
   // The names of the connection's variables are computed, so they are seen by watching the lookup.
   const looked: string[] = [];

@@ -1,0 +1,125 @@
+/**
+ * The cache of compiled code, on a copy of the built loader with a program of one line. The program prints a word. A cache that is
+ * forged to print another word shows whether it was run.
+ */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { chmodSync, chownSync, cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { Script } from "node:vm";
+import { crc32 } from "node:zlib";
+import { ROOT, runProgram } from "../support/processes.js";
+
+const STRANGER = 12_345;
+const NEEDS_ROOT = {
+  skip:
+    spawnSync("test", ["-x", tmpdir()], { uid: STRANGER }).status !== 0 && "it needs root, and a temporary folder that others can enter",
+};
+
+function install(t: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), "synod-cache-"));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  chmodSync(folder, 0o755);
+  const [main, loader, cache] = [join(folder, "main.cjs"), join(folder, "loader.cjs"), join(folder, "compile-cache")];
+  const write = (word: string): void => writeFileSync(main, `console.log("${word}");`);
+  const entry = (): string => join(cache, readdirSync(cache)[0] ?? "");
+  cpSync(join(ROOT, "dist/synod/loader.cjs"), loader);
+  write("genuine");
+
+  /** `first` is code that runs before the loader. */
+  async function run(env = {}, first = ""): Promise<string> {
+    const program = `${first}; require("./loader.cjs").load("./main.cjs")`;
+    const usual = { HOME: "", NODE_COMPILE_CACHE: "", NODE_DISABLE_COMPILE_CACHE: "" };
+    const { status, stdout, stderr } = await runProgram(process.execPath, ["-e", program], { cwd: folder, env: { ...usual, ...env } });
+    assert.deepEqual([status, stderr], [0, ""]);
+    return stdout.trim();
+  }
+
+  /** Leaves the code of another program in the cache, with the checksum of the genuine one. */
+  async function forge(): Promise<void> {
+    write("planted");
+    await run();
+    write("genuine");
+    const bytes = readFileSync(entry());
+    bytes.writeUInt32LE(crc32(bytes.subarray(0, -4), crc32(readFileSync(main), crc32(process.execPath))), bytes.length - 4);
+    writeFileSync(entry(), bytes);
+    assert.equal(await run(), "planted", "a cache that only its owner can write is run");
+  }
+  return { folder, loader, cache, entry, write, run, forge };
+}
+
+test("a cache that others may write is not run", async (t) => {
+  const { cache, entry, run, forge } = install(t);
+  await forge();
+  chmodSync(cache, 0o775);
+  assert.equal(await run(), "genuine");
+  chmodSync(cache, 0o755);
+  chmodSync(entry(), 0o646);
+  assert.equal(await run(), "genuine");
+  assert.equal(statSync(entry()).mode & 0o022, 0, "it is replaced");
+});
+
+test("a cache of another user is not run, unless that user owns the program", NEEDS_ROOT, async (t) => {
+  const { loader, cache, entry, run, forge } = install(t);
+  await forge();
+  chownSync(cache, STRANGER, STRANGER);
+  assert.equal(await run(), "genuine");
+  chownSync(entry(), STRANGER, STRANGER);
+  chownSync(loader, STRANGER, STRANGER);
+  assert.equal(await run(), "planted");
+  chownSync(loader, 0, 0);
+  chownSync(cache, 0, 0);
+  assert.equal(await run(), "genuine");
+});
+
+test("a user who may not write runs without a cache, and root leaves none in that user's installation", NEEDS_ROOT, async (t) => {
+  const { loader, cache, run } = install(t);
+  chownSync(loader, STRANGER, STRANGER);
+  assert.equal(await run({}, `process.setuid(${STRANGER})`), "genuine");
+  assert.equal(await run(), "genuine");
+  assert.equal(existsSync(cache), false);
+});
+
+test("a stale, cut or damaged cache is replaced", async (t) => {
+  const { entry, write, run } = install(t);
+  write("earlier");
+  await run();
+  write("genuine"); // of the same length, which is all that V8 compares
+  assert.equal(await run(), "genuine");
+  const whole = readFileSync(entry());
+  const changed = Buffer.from(whole.toString("latin1").replace("genuine", "damaged"), "latin1");
+  for (const bytes of [Buffer.alloc(0), whole.subarray(0, whole.length / 2), changed]) {
+    writeFileSync(entry(), bytes);
+    assert.equal(await run(), "genuine");
+    assert.notDeepEqual(readFileSync(entry()), bytes);
+  }
+});
+
+test("commands may start together, and leave a cache that the next one keeps", async (t) => {
+  const { entry, run } = install(t);
+  assert.deepEqual(await Promise.all([run(), run(), run(), run()]), Array(4).fill("genuine"));
+  const { mtimeMs } = statSync(entry());
+  await run();
+  assert.equal(statSync(entry()).mtimeMs, mtimeMs);
+});
+
+test("Node's variables move the cache or turn it off", async (t) => {
+  const { folder, cache, run } = install(t);
+  assert.equal(await run({ NODE_DISABLE_COMPILE_CACHE: "1" }), "genuine");
+  assert.equal(await run({ NODE_COMPILE_CACHE: join(folder, "main.cjs") }), "genuine");
+  assert.equal(await run({ NODE_COMPILE_CACHE: join(folder, "elsewhere") }), "genuine");
+  assert.equal(readdirSync(join(folder, "elsewhere/synod")).length, 1);
+  assert.equal(existsSync(cache), false);
+});
+
+test("every file of both programs is CommonJS, also those that few commands load", () => {
+  for (const folder of ["dist/synod", "packages/client/dist"].map((path) => join(ROOT, path))) {
+    for (const name of readdirSync(folder).filter((one) => one.endsWith(".cjs"))) {
+      const code = readFileSync(join(folder, name), "utf8");
+      assert.doesNotThrow(() => new Script(`() => {${code}\n}`), name);
+      assert.doesNotMatch(code, /\bimport\("/, name);
+    }
+  }
+});
