@@ -1,4 +1,4 @@
-/** Three rows of `npm run bad-days`, on Synod alone: a running majority serves, and no acknowledged write is lost. */
+/** Three rows of `npm run check -- bad-days`, on Synod alone: a running majority serves, and no acknowledged write is lost. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** The rows of `npm run bad-days`. Every store goes through the same steps, while one client writes all day. */
+/** The rows of `npm run check -- bad-days`. Every store goes through the same steps, while one client writes all day. */
 import { SmallDisk } from "../campaign/disks.js";
 import { runProgram } from "../support/processes.js";
 import { pause } from "../support/wait.js";

@@ -1,4 +1,7 @@
-/** `npm run bad-days`: plays each row on etcd and on Synod under both quorums. Exits with 1 if `majority` is worse than etcd in a row. */
+/**
+ * `npm run check -- bad-days`: plays each row on etcd and on Synod under both quorums. Exits with 1 if `majority` is worse than etcd in a
+ * row.
+ */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -15,7 +18,7 @@ import { type Outcome, outcomeText } from "./outcome.js";
 import { type Measurement, merge, pageOf, STORES, verdictsOn, writeResults } from "./results.js";
 import { obstacleTo, runTrial, synodUnder } from "./trial.js";
 
-const HELP = `Usage: npm run bad-days -- [ROW ...] [options]
+const HELP = `Usage: npm run check -- bad-days [ROW ...] [options]
 
   --only STORES    some of etcd, majority and shrinking, separated by commas
   --runs N         how often each row is played on each store; default 3
@@ -28,7 +31,7 @@ Rows: ${BAD_DAYS.map(({ name }) => name).join(", ")}`;
 const flag = { type: "boolean", default: false } as const;
 const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
 const options = { only: text(STORES.join()), runs: text("3"), checkout: text(ROOT), keep: flag, write: flag, help: flag };
-const { values, positionals } = flagsOf(() => parseArgs({ options, allowPositionals: true }), "npm run bad-days -- --help");
+const { values, positionals } = flagsOf(() => parseArgs({ options, allowPositionals: true }), "npm run check -- bad-days --help");
 if (values.help) {
   console.log(HELP);
   process.exit(0);

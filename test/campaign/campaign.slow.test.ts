@@ -83,7 +83,7 @@ test("wrong flags are told with what is allowed", async (t) => {
     [["--servers", "99"], /--servers 99: give a whole number from 1 to 9/],
     [["--minutes", "soon"], /--minutes soon: give a number from 0\.1 to 1440/],
     [["--quorum", "all"], /--quorum all: give majority or shrinking/],
-    [["--hours", "1"], /Unknown option '--hours'[\s\S]*try: npm run campaign/],
+    [["--hours", "1"], /Unknown option '--hours'[\s\S]*try: npm run check -- campaign/],
   ] as const) {
     const { child, output } = start(scratch, ...flags);
     const { status } = await ending(child);

@@ -1,6 +1,6 @@
 /**
- * `npm run campaign -- --minutes M --servers N [--seed S] [--out FILE]`: real server processes under real faults and load, for as long
- * as told; then what clients were told is compared with what the store holds. Prints what it saw; with --write as a page of
+ * `npm run check -- campaign --minutes M --servers N [--seed S] [--out FILE]`: real server processes under real faults and load, for as
+ * long as told; then what clients were told is compared with what the store holds. Prints what it saw; with --write as a page of
  * bench/results/ too. Exits 1 where something is wrong, and names the folder with the history and the servers' logs and data.
  *
  * This is the outer half: it makes the folder and, where the system allows, network and mount namespaces for run.ts, and removes all
@@ -22,7 +22,7 @@ const RUN = fileURLToPath(new URL("run.js", import.meta.url));
 const SERVERS_MAX = 9;
 
 const EXAMPLE =
-  "npm run campaign -- --minutes 10 --servers 5 [--seed S] [--quorum majority] [--no-users] [--out FILE] [--clients N] " +
+  "npm run check -- campaign --minutes 10 --servers 5 [--seed S] [--quorum majority] [--no-users] [--out FILE] [--clients N] " +
   "[--rate PER_SECOND] [--loopback] [--keep] [--write]";
 
 function readFlags() {

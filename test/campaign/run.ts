@@ -1,6 +1,7 @@
 /**
- * The inner half of `npm run campaign`: runs below `unshare` where that is possible, with its options as JSON in its argument, says
- * how it goes on stderr, each action in actions.log, and the outcome as JSON on stdout. Exits 1 where something is wrong. Ends when its parent does.
+ * The inner half of `npm run check -- campaign`: runs below `unshare` where that is possible, with its options as JSON in its argument,
+ * says how it goes on stderr, each action in actions.log, and the outcome as JSON on stdout. Exits 1 where something is wrong. Ends when
+ * its parent does.
  */
 import { appendFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** The files of deploy/, as their own tools judge them. `npm run deploy:check` runs them. */
+/** The files of deploy/, as their own tools judge them. `npm run check -- deploy` runs them. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { devNull } from "node:os";

@@ -1,4 +1,4 @@
-/** `npm run deploy:check`: builds the image, and runs it alone, as the compose file does, and as the chart does (docs/DEPLOYING.md). */
+/** `npm run check -- deploy`: builds the image, and runs it alone, as the compose file does, and as the chart does (docs/DEPLOYING.md). */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { chownSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
@@ -14,7 +14,7 @@ import { buildImage, type Image, readImage } from "./image.js";
 import { startKubernetes } from "./kubernetes.js";
 import { DEPLOY, missing, output, step, TOOLS } from "./tools.js";
 
-const USAGE = "npm run deploy:check -- [--node PROGRAM] [--image FOLDER]";
+const USAGE = "npm run check -- deploy [--node PROGRAM] [--image FOLDER]";
 const API_PORT = 6443;
 
 /** As Docker makes a named volume: with the owner that its place has in the image. */

@@ -1,4 +1,4 @@
-/** A short run of the comparison with a real etcd; `npm run differential` makes a long one. */
+/** A short run of the comparison with a real etcd; `npm run check -- differential` makes a long one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LACKS_ETCD } from "../support/etcd.js";

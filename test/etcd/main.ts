@@ -1,6 +1,6 @@
 /**
- * `npm run differential -- --operations N [--seed N] [--users]`: random requests of etcd's API to Synod and to the etcd that is installed here,
- * whose answers must be equal. Exits 1 at the first difference, and prints it. With --users several users ask, of etcd 3.5.
+ * `npm run check -- differential --operations N [--seed N] [--users]`: random requests of etcd's API to Synod and to the etcd that is
+ * installed here, whose answers must be equal. Exits 1 at the first difference, and prints it. With --users several users ask, of etcd 3.5.
  */
 import { parseArgs } from "node:util";
 import { etcdToCompare, LACKS_ETCD } from "../support/etcd.js";
@@ -17,7 +17,7 @@ function report(tally: Tally): string {
 }
 
 async function main(): Promise<number> {
-  const usage = "npm run differential -- --operations 100000 [--seed N] [--users]";
+  const usage = "npm run check -- differential --operations 100000 [--seed N] [--users]";
   const read = () =>
     parseArgs({
       options: { operations: { type: "string", default: "10000" }, seed: { type: "string", default: "1" }, users: { type: "boolean" } },

@@ -1,4 +1,4 @@
-/** A short run of the comparison with etcd 3.5 while users are on; `npm run differential -- --users` makes a long one. */
+/** A short run of the comparison with etcd 3.5 while users are on; `npm run check -- differential --users` makes a long one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Auth } from "../../src/gen/etcd/rpc_pb.js";
@@ -8,7 +8,7 @@ import { compareUsers } from "./users-differential.js";
 
 const OPERATIONS = 3000;
 const ETCD = etcdWithAllChecks();
-const SKIP = ETCD === undefined && "needs etcd 3.5.30 or newer: set SYNOD_ETCD, or run `npm run differential -- --users` once";
+const SKIP = ETCD === undefined && "needs etcd 3.5.30 or newer: set SYNOD_ETCD, or run `npm run check -- differential --users` once";
 const CALLS = [...Auth.methods.map(({ name }) => name), "Range", "Put", "DeleteRange", "Txn", "Watch", "LeaseRevoke", "Compact", "Status"];
 
 test("random requests of several users get the same answers as from etcd", { skip: SKIP }, async () => {

@@ -1,7 +1,7 @@
 /**
- * `npm run fuzz -- --minutes M [--seed N]`: hostile callers and damaged files against real servers, in rounds of a minute. The seed of a round says what kind
- * it is and what is sent, so `--minutes 1 --seed N` repeats it. Prints a line for each round; exits 1 unless all were clean, and then names
- * the folders with the servers' logs and what was sent last. See docs/TESTING.md.
+ * `npm run check -- fuzz --minutes M [--seed N]`: hostile callers and damaged files against real servers, in rounds of a minute. The seed
+ * of a round says what kind it is and what is sent, so `--minutes 1 --seed N` repeats it. Prints a line for each round; exits 1 unless all
+ * were clean, and then names the folders with the servers' logs and what was sent last. See docs/TESTING.md.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -29,7 +29,7 @@ function rowText({ kind, seed, said, answered, writes, grownMib, problems }: Row
 }
 
 async function main(): Promise<number> {
-  const flags = flagsOf(readFlags, "npm run fuzz -- --minutes 10 [--seed N]");
+  const flags = flagsOf(readFlags, "npm run check -- fuzz --minutes 10 [--seed N]");
   const minutes = numberOf("minutes", flags.minutes, { min: 0.05, max: 1440, isWhole: false });
   const first = numberOf("seed", flags.seed ?? `${Date.now() % 1_000_000}`, { min: 0, max: 0xffff_ffff, isWhole: true });
   const endsAt = performance.now() + minutes * ROUND_MS;
@@ -44,7 +44,7 @@ async function main(): Promise<number> {
   }
   await rounds.close();
   console.log(
-    `${seed - first} rounds, ${failed} failed${failed === 0 ? "" : "; repeat one with: npm run fuzz -- --minutes 1 --seed SEED"}`,
+    `${seed - first} rounds, ${failed} failed${failed === 0 ? "" : "; repeat one with: npm run check -- fuzz --minutes 1 --seed SEED"}`,
   );
   return failed === 0 ? 0 : 1;
 }

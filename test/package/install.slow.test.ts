@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -13,6 +13,7 @@ import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { freePorts, ROOT } from "../support/processes.js";
 import { until } from "../support/wait.js";
+import { copyCheckout } from "./checkout.js";
 import { npmOnline, type Packed, run } from "./npm.js";
 
 const SERVERS = 2;
@@ -93,27 +94,13 @@ test("the package installs and works", async (t) => {
   });
 });
 
-/** Makes a repository of the working tree. Its dependencies are borrowed, and no part of its commit. */
-function copyCheckout(copy: string): string {
-  const paths = run(ROOT, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0");
-  for (const path of paths.filter((one) => one !== "" && one !== "node_modules" && existsSync(join(ROOT, one)))) {
-    cpSync(join(ROOT, path), join(copy, path));
-  }
-  run(copy, "git", "init", "--quiet");
-  run(copy, "git", "add", "--all");
-  run(copy, "git", "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--quiet", "--no-gpg-sign", "--message=copy");
-  symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"));
-  utimesSync(join(copy, "package-lock.json"), 0, 0); // so `npm start` never installs into the borrowed directory
-  return copy;
-}
-
 function checkContents(project: string, { files }: Packed): void {
   const read = (path: string): string => readFileSync(join(project, "node_modules/synod", path), "utf8");
   const paths = files.map(({ path }) => path);
   for (const path of paths) {
     assert.match(path, SHIPPED);
   }
-  const code = paths.flatMap((path) => (path.endsWith(".js") ? read(path) : [])).join("");
+  const code = paths.flatMap((path) => (/\.c?js$/.test(path) ? read(path) : [])).join("");
   assert.equal(NOT_THE_PRODUCT.exec(code)?.[0], undefined);
   for (const [cited] of code.matchAll(/\bdocs\/[A-Z-]+\.md/g)) {
     assert.ok(paths.includes(cited), `${cited} is cited, and not shipped`);

@@ -1,6 +1,6 @@
 /**
- * `npm run round-trip`: the data of a real kube-apiserver moves from three etcd servers to three of Synod and back, by snapshots, under
- * kubeadm's flags and certificates (docs/MIGRATING.md). It must never touch the machine's network, or leave a process behind.
+ * `npm run check -- round-trip`: the data of a real kube-apiserver moves from three etcd servers to three of Synod and back, by snapshots,
+ * under kubeadm's flags and certificates (docs/MIGRATING.md). It must never touch the machine's network, or leave a process behind.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -146,7 +146,7 @@ function runInside(): never {
   process.exit(spawnSync(command, [...args, ...process.argv], { stdio: "inherit", env: { ...process.env, [INSIDE]: path } }).status ?? 1);
 }
 
-const { keep } = flagsOf(() => parseArgs({ options: { keep: { type: "boolean" } } }).values, "npm run round-trip -- [--keep]");
+const { keep } = flagsOf(() => parseArgs({ options: { keep: { type: "boolean" } } }).values, "npm run check -- round-trip [--keep]");
 const etcd = process.env[INSIDE] ?? runInside();
 const folder = mkdtempSync(join(tmpdir(), "synod-round-trip-"));
 process.on("exit", () => (keep ? console.error(`kept: ${folder}`) : rmSync(folder, { recursive: true, maxRetries: 5 })));

@@ -1,6 +1,6 @@
 /**
- * The frame of `npm run patroni` and `npm run kubernetes`: flags, the store, timed steps, and the output in bench/results/. It must never
- * write the output of a failed run, or leave a process behind.
+ * The frame of `npm run check -- patroni` and `npm run check -- kubernetes`: flags, the store, timed steps, and the output in
+ * bench/results/. It must never write the output of a failed run, or leave a process behind.
  */
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** `npm run release:samples -- COMMIT...`: builds each commit, lets its servers and commands write data, and packs that as a sample. */
+/** `npm run release -- samples COMMIT...`: builds each commit, lets its servers and commands write data, and packs that as a sample. */
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

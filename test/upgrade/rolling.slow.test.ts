@@ -8,8 +8,10 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "../../packages/client/src/index.js";
+import { rulesOf } from "../../src/base/levels.js";
 import { startServer } from "../../src/embedded/index.js";
 import { LEASE_TIMING } from "../../src/kv/leases/beats.js";
+import { readVersion } from "../../src/main/package.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { followEach } from "../support/follower.js";
 import { runProgram, synod } from "../support/processes.js";
@@ -21,7 +23,7 @@ const WRITES_BETWEEN = 100;
 const SETTINGS = { snapshot_every_slots: 20, keep_slots: 0, keep_bytes: 0, segment_bytes: "4MiB", remove_after_ms: 0 };
 const FIRST = { version: "0.1.0", level: 9, format: "7", ...(await buildOf(RELEASES[1])) };
 const LAST = { version: "0.2.0", level: 10, format: "8", ...(await buildOf(RELEASES[2])) };
-const OURS = { version: "0.3.0", level: 11, format: "9" };
+const OURS = { version: readVersion(), level: 11, format: "9" };
 const LONG_LEASE = { ID: "7", TTL: 3600 };
 const { UPGRADE_KILLS = "1" } = process.env;
 
@@ -218,7 +220,10 @@ test("`upgrade finish` takes servers of an older release to the level that they 
     await cluster.awaitCoordinator();
     assert.match((await run(cluster, "status")).stdout, /to reach level 10, run \S*synod upgrade finish/);
     assert.match((await run(cluster, "upgrade", "finish")).stdout, /^the cluster is at level 10;/);
-    assert.match((await run(cluster, "upgrade", "finish")).stderr, new RegExp(`runs Synod ${LAST.version}[^]*${OURS.version}`));
+    assert.match(
+      (await run(cluster, "upgrade", "finish")).stderr,
+      new RegExp(`runs Synod ${LAST.version}[^]*${rulesOf(OURS.level).release}`),
+    );
   });
 });
 

@@ -1,4 +1,6 @@
-/** `npm run release:surface [-- RELEASE]`: adds the checkout's surface to the record, and for a release its protos. It must never remove. */
+/**
+ * `npm run release -- surface [RELEASE]`: adds the checkout's surface to the record, and for a release its protos. It must never remove.
+ */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { presentFacts } from "./present.js";

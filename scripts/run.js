@@ -1,0 +1,62 @@
+/** `npm run bench`, `npm run check` and `npm run release`: builds, and runs the program that the first word names. The other words are its own. */
+import { spawnSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+
+/** The file and the purpose of each program. The one named "" runs if no name is given. */
+const PROGRAMS = {
+  bench: {
+    "": ["dist/bench/run.js", "rates, latency and CPU time beside etcd; --help lists its flags"],
+    all: ["dist/bench/all.js", "every table of docs/PERFORMANCE.md"],
+    large: ["dist/bench/large/main.js", "much data, large answers and greedy clients"],
+    budgets: ["dist/bench/budgets/main.js", "memory, restart and idle cost"],
+    users: ["dist/bench/users.js", "the cost of users and logins"],
+    lease: ["dist/bench/long-lease.js", "a long lease under failovers"],
+    snapshot: ["dist/bench/snapshot-file.js", "moving a snapshot from etcd and back"],
+    archive: ["dist/bench/archive.js", "continuous backup"],
+    client: ["dist/bench/client/main.js", "synod-client beside etcd3"],
+    embedded: ["dist/bench/embedded.js", "the start of a server in memory"],
+    sim: ["dist/bench/simulator.js", "the simulator's speed and coverage"],
+  },
+  check: {
+    campaign: ["dist/test/campaign/main.js", "real servers under faults and load"],
+    "bad-days": ["dist/test/bad-days/main.js", "outages, beside etcd"],
+    fuzz: ["dist/test/fuzz/main.js", "hostile callers and damaged files"],
+    differential: ["dist/test/etcd/main.js", "random requests to Synod and etcd"],
+    kubernetes: ["dist/test/real/kubernetes.js", "a real kube-apiserver"],
+    patroni: ["dist/test/real/patroni.js", "PostgreSQL under Patroni"],
+    "round-trip": ["dist/test/real/round-trip.js", "Kubernetes' data from etcd to Synod and back"],
+    deploy: ["dist/test/deploy/main.js", "the image, the compose file and the chart"],
+    chart: ["dist/test/deploy/controllers.js", "the chart under Kubernetes' controllers"],
+  },
+  release: {
+    "": ["scripts/release.js", "with a version, such as 1.2.3: set it and pack both packages"],
+    samples: ["dist/test/releases/make-samples.js", "record the data that a commit writes"],
+    surface: ["dist/test/releases/surface/main.js", "record the names that must keep working"],
+  },
+};
+
+const [script, ...words] = process.argv.slice(2);
+const programs = PROGRAMS[script];
+const name = /^[a-z][a-z-]*$/.test(words[0] ?? "") ? words.shift() : "";
+const rows = Object.entries(programs).map(([one, [, purpose]]) => `  ${(one || "(no name)").padEnd(14)}${purpose}\n`);
+const usage = `Usage: npm run ${script} -- NAME [flags]\n\n${rows.join("")}`;
+const isKnown = Object.hasOwn(programs, name);
+
+if (name === "help" || (name === "" && words.includes("--help"))) {
+  console.log(usage);
+  if (name === "help" || script !== "bench") {
+    process.exit(0); // the plain benchmark goes on to list its flags
+  }
+} else if (!isKnown) {
+  console.error(`Error: ${name === "" ? "a name is missing" : `there is no "${name}"`}\n${usage}`);
+  process.exit(2);
+}
+
+const [file] = programs[name];
+const pathOf = (relative) => fileURLToPath(new URL(`../${relative}`, import.meta.url));
+if (file.startsWith("dist/") && spawnSync(process.execPath, [pathOf("scripts/prepare.js"), "--all"], { stdio: "inherit" }).status !== 0) {
+  process.exit(1);
+}
+// In this process, so that the program gets the signals and sets the exit status.
+process.argv.splice(1, Infinity, pathOf(file), ...words);
+await import(`../${file}`);
