@@ -50,6 +50,7 @@ function printedBy(name: string, script: string, words: () => readonly string[])
 const PARTS: readonly Part[] = [
   { name: "rows", marks: ["production", "benchmark"], measure: measureRows },
   { name: "scenarios", marks: ["scenarios"], measure: playScenarios },
+  printedBy("waits", "waits.js", () => [`--size=${flags.trial ? 0.01 : 1}`]),
   printedBy("command", "command.js", () => (flags.node === undefined ? [] : ["--node", process.execPath])),
   printedBy("large", "large/main.js", () => ["--rows=readers,writers,flood", `--size=${flags.trial ? 0.01 : 1}`]),
   printedBy("archive", "archive.js", () => (flags.trial ? ["--megabytes=1", "--seconds=1"] : ["--megabytes=100", "--seconds=12"])),
