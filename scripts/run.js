@@ -12,6 +12,7 @@ const PROGRAMS = {
     users: ["dist/bench/users.js", "the cost of users and logins"],
     lease: ["dist/bench/long-lease.js", "a long lease under failovers"],
     snapshot: ["dist/bench/snapshot-file.js", "moving a snapshot from etcd and back"],
+    waits: ["dist/bench/waits.js", "a restart with a long log, and a restore"],
     archive: ["dist/bench/archive.js", "continuous backup"],
     client: ["dist/bench/client/main.js", "synod-client beside etcd3"],
     embedded: ["dist/bench/embedded.js", "the start of a server in memory"],
