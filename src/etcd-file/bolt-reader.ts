@@ -16,6 +16,7 @@ import {
   PAGE_KIND,
   VERSION,
 } from "./bolt-format.js";
+import { gathered, type ReadAt } from "./gathered-reads.js";
 
 const PAGE_BYTES_MIN = 1024;
 const PAGE_BYTES_MAX = 65_536;
@@ -27,9 +28,6 @@ const NODE_BYTES_MAX = 512 * 1024 * 1024;
 const READ_AHEAD = 32;
 /** etcd has ten. */
 const BUCKETS_MAX = 1024;
-
-/** Up to `length` bytes from `position`: fewer only where the file ends. */
-export type ReadAt = (position: number, length: number) => Promise<Uint8Array>;
 
 type Meta = { readonly pageBytes: number; readonly root: number; readonly pages: number; readonly transaction: bigint };
 type LeafEntry = Entry & { readonly isBucket: boolean };
@@ -84,7 +82,7 @@ export class BoltReader {
     return [...this.buckets.keys()];
   }
 
-  /** The entries of a bucket in the order of their keys, a leaf at a time; none if it is missing. A bucket can be read once. */
+  /** The entries of a bucket in the order of their keys, some leaves at a time; none if it is missing. A bucket can be read once. */
   async *leavesOf(name: string): AsyncGenerator<readonly Entry[], void> {
     const bucket = this.buckets.get(name);
     if (bucket !== undefined) {
@@ -114,7 +112,9 @@ export class BoltReader {
   private async nextOn(path: Level[]): Promise<Node | undefined> {
     for (let level = path.at(-1); level !== undefined; level = path.at(-1)) {
       if (level.nodes.length === 0) {
-        level.nodes = await Promise.all(level.unread.splice(-READ_AHEAD).map((page) => this.nodeAt(page)));
+        const pages = level.unread.splice(-READ_AHEAD);
+        const read = gathered(this.read, pages, this.meta.pageBytes);
+        level.nodes = joined(await Promise.all(pages.map((page) => this.nodeAt(page, read))));
       }
       if (level.nodes.length > 0) {
         return level.nodes.pop();
@@ -124,10 +124,10 @@ export class BoltReader {
     return undefined;
   }
 
-  private async nodeAt(page: number): Promise<Node> {
+  private async nodeAt(page: number, read = this.read): Promise<Node> {
     const { pageBytes } = this.meta;
     this.claim(page);
-    const first = await this.read(page * pageBytes, pageBytes);
+    const first = await read(page * pageBytes, pageBytes);
     const head = new ByteReader(first);
     const number = head.big64();
     head.take(4);
@@ -139,7 +139,7 @@ export class BoltReader {
       this.claim(page + further);
     }
     this.bytesRead += pages * pageBytes;
-    return nodeOf(pages === 1 ? first : await this.read(page * pageBytes, pages * pageBytes), `page ${page}`);
+    return nodeOf(pages === 1 ? first : await read(page * pageBytes, pages * pageBytes), `page ${page}`);
   }
 
   private claim(page: number): void {
@@ -154,6 +154,15 @@ export class BoltReader {
     }
     this.seen[at] = bits | bit;
   }
+}
+
+/** Makes one leaf of several, which saves an await for each. `nodes` end with the first. */
+function joined(nodes: Node[]): Node[] {
+  if (nodes.length < 2 || nodes.some(({ children }) => children.length > 0)) {
+    return nodes;
+  }
+  const none: readonly LeafEntry[] = [];
+  return [{ entries: none.concat(...nodes.map(({ entries }) => entries).reverse()), children: [] }];
 }
 
 /** A transaction overwrites the older meta page, so a crash leaves the other one whole. */

@@ -38,7 +38,7 @@ const KNOWN_STORAGE_VERSION = /^(3\.[0-7]\.\d+)?$/;
 export type ImportOptions = {
   /** The most memory that the store may take. */
   readonly memoryBytesMax: number;
-  /** Called after each leaf of the history. */
+  /** Called after some leaves of the history. */
   readonly onLeaf: () => void;
 };
 
@@ -93,7 +93,9 @@ function named({ key, value }: Entry): readonly [string, Uint8Array] {
 async function listOf<T>(bolt: BoltReader, bucket: BucketName, read: (entry: Entry) => T): Promise<T[]> {
   const list: T[] = [];
   for await (const entries of bolt.leavesOf(bucket)) {
-    list.push(...entries.map(read));
+    for (const entry of entries) {
+      list.push(read(entry));
+    }
   }
   return list;
 }
