@@ -23,6 +23,7 @@ import {
   readPlace,
   SNAPSHOT_HEAD_BYTES,
 } from "./snapshot-file.js";
+import { WriteBehind } from "./write-behind.js";
 
 /** The part of the store that a snapshot writer or receiver needs. */
 export type SnapshotSite = {
@@ -34,12 +35,15 @@ export type SnapshotSite = {
   readonly onPlaced: (meta: SnapshotMeta, bytes: number) => void;
   /** Finished or given up: the temporary file is gone. */
   readonly onEnd: () => void;
+  /** Whether a writer goes on before the disk has taken a chunk: where no log needs that disk meanwhile. */
+  readonly writesBehind?: boolean;
 };
 
 /** The temporary file of a writer or receiver. It is appended to, then either becomes a snapshot or is deleted. */
 class TemporarySnapshot {
   private readonly site: SnapshotSite;
   private readonly file: File;
+  private readonly behind: WriteBehind | null;
   readonly path: string;
   private end = SNAPSHOT_HEAD_BYTES;
   private unsynced = SNAPSHOT_HEAD_BYTES;
@@ -51,6 +55,7 @@ class TemporarySnapshot {
     this.site = site;
     this.path = path;
     this.file = file;
+    this.behind = site.writesBehind === true ? new WriteBehind(file) : null;
   }
 
   static async open(site: SnapshotSite, name: string): Promise<TemporarySnapshot> {
@@ -74,11 +79,11 @@ class TemporarySnapshot {
     return this.alone("write a snapshot", async () => {
       assert(!this.ended, "a snapshot takes chunks until it is finished or given up");
       const place = placeOf(chunk, this.end);
-      await writeAt(this.file, place.offset, chunk);
+      await (this.behind?.write(place.offset, chunk) ?? writeAt(this.file, place.offset, chunk));
       this.end += chunk.length;
       this.unsynced += chunk.length;
       if (this.unsynced >= syncAfter) {
-        await this.file.sync();
+        await (this.behind?.beginSync() ?? this.file.sync());
         this.unsynced = 0;
       }
       return place;
@@ -92,6 +97,7 @@ class TemporarySnapshot {
     const end = encodeEnd({ meta, chunks }, this.end);
     await this.alone("finish a snapshot", async () => {
       assert(!this.ended, "a snapshot is finished once, or given up");
+      await this.behind?.drain();
       await writeAt(this.file, this.end, end);
       await this.file.sync();
       await this.file.close();
@@ -111,6 +117,7 @@ class TemporarySnapshot {
         return false;
       }
       this.ended = true;
+      await this.behind?.drain().catch(() => "the file is not wanted");
       await this.file.close();
       await removeIfThere(this.site.fileSystem, this.path);
       return true;
