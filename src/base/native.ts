@@ -9,7 +9,7 @@ declare const Buffer: { allocUnsafeSlow(length: number): Uint8Array } | undefine
 type Builtins = {
   readonly "node:buffer": { isUtf8(bytes: Uint8Array): boolean };
   readonly "node:zlib": { readonly crc32?: (bytes: Uint8Array) => number };
-  readonly "node:crypto": { createHash(name: "sha256"): Digest };
+  readonly "node:crypto": { createHash(name: "sha256"): Digest; randomFill(bytes: Uint8Array, done: () => void): void };
   readonly "node:v8": { setFlagsFromString(flags: string): void; getHeapStatistics(): { readonly used_heap_size: number } };
   readonly "node:vm": { runInNewContext(code: "gc"): () => void };
 };
@@ -28,6 +28,15 @@ export function uncleared(length: number): Uint8Array {
     return new Uint8Array(length);
   }
   return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
+}
+
+/**
+ * Makes an array of `length` arbitrary bytes that another thread has written: the first write to new memory costs several times as much as
+ * a later one. `done` is never called without Node.
+ */
+export function touchElsewhere(length: number, done: (bytes: Uint8Array) => void): void {
+  const bytes = uncleared(length);
+  host?.getBuiltinModule?.("node:crypto").randomFill(bytes, () => done(bytes));
 }
 
 /** V8 begins an incremental collection when arrays have grown by 64 MiB since the last one. */

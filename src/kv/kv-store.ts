@@ -270,6 +270,8 @@ export interface KvStore {
   readonly isReclaiming: boolean;
   /** Reclaims history that was compacted and memory that lies idle, for about `units` microseconds; true when nothing is left to do. */
   maintain(units: number): boolean;
+  /** While the store is filled as fast as possible, another thread prepares its memory. */
+  expectGrowth(isExpected: boolean): void;
   /** The hash of the whole replicated state; equal states have equal hashes. Not while a batch is under way. */
   stateHash(): Hash64;
   stats(): KvStats;

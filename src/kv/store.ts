@@ -325,6 +325,10 @@ export class Store implements KvStore {
     return this.reclaimer.step(units);
   }
 
+  expectGrowth(isExpected: boolean): void {
+    this.mvcc.versions.slab.expectGrowth(isExpected);
+  }
+
   stateHash(withBeats = true): Hash64 {
     assert(!this.busy, "the state between the slices of a batch has no hash");
     const { mvcc, sessions, hasher } = this;

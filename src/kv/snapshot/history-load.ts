@@ -22,9 +22,11 @@ export type Loaded = { readonly store: KvStore; readonly orphans: number };
 export class HistoryLoad {
   private readonly mvcc = new Mvcc();
   private readonly makeStore: (state: RestoredState) => KvStore;
+  private namesLease = false;
 
   constructor(makeStore: (state: RestoredState) => KvStore) {
     this.makeStore = makeStore;
+    this.mvcc.versions.slab.expectGrowth(true);
   }
 
   get memoryBytes(): number {
@@ -67,7 +69,12 @@ export class HistoryLoad {
     mvcc.draftValue(value, 0, value.length);
     mvcc.draftLease(Number(BigInt.asUintN(32, lease)), Number(BigInt.asUintN(32, lease >> 32n)));
     const before = mvcc.locateDraft() ? index.row() : NO_ROW;
-    Object.assign(versions.draft, { previous: before, revision: modRevision, createRevision, version });
+    const { draft } = versions;
+    draft.previous = before;
+    draft.revision = modRevision;
+    draft.createRevision = createRevision;
+    draft.version = version;
+    this.namesLease ||= lease !== NO_LEASE;
     const row = versions.add();
     if (before === NO_ROW) {
       index.insert(row);
@@ -84,11 +91,12 @@ export class HistoryLoad {
   finish({ revision, compactedRevision }: { readonly revision: number; readonly compactedRevision: number }): Loaded {
     const { mvcc } = this;
     mvcc.draftPair(NO_BYTES, 0, 0, 0);
+    mvcc.versions.slab.expectGrowth(false);
     mvcc.visibleRevision = revision;
     if (compactedRevision > 0) {
       mvcc.compact(compactedRevision);
     }
-    const orphans = this.freeOrphans();
+    const orphans = this.namesLease ? this.freeOrphans() : 0;
     const state = { mvcc, sessions: new SessionTable(SESSION_LIMITS), slot: LOADED_SLOT, quota: new Quota(mvcc), auth: new AuthTable() };
     return { store: this.makeStore(state), orphans };
   }

@@ -4,7 +4,7 @@
  * state: nothing here may influence a reply.
  */
 import { assert } from "../../base/assert.js";
-import { uncleared } from "../../base/native.js";
+import { touchElsewhere, uncleared } from "../../base/native.js";
 
 /** A page. Its records are found through their owners, or by walking it from the start. */
 export type Page = {
@@ -54,6 +54,7 @@ export class Slab {
   private current = -1;
   private allocated = 0;
   private liveTotal = 0;
+  private isGrowing = false;
 
   /** Bytes of all pages, spares included. The unused rest of the current page does not count: it takes no memory until it is written. */
   get memoryBytes(): number {
@@ -115,6 +116,12 @@ export class Slab {
     }
   }
 
+  /** While growth is expected, each large page has the next one prepared. */
+  expectGrowth(isExpected: boolean): void {
+    this.isGrowing = isExpected;
+    this.donated = undefined;
+  }
+
   private get currentPage(): Page {
     return this.current < 0 ? NO_PAGE : this.pageAt(this.current);
   }
@@ -136,6 +143,11 @@ export class Slab {
 
   private newPage(bytes: number): Page {
     const { donated } = this;
+    if (this.isGrowing && bytes === LARGE_PAGE_BYTES) {
+      touchElsewhere(bytes, (page) => {
+        this.donated = this.isGrowing ? page : undefined;
+      });
+    }
     if (donated?.length !== bytes) {
       return pageOf(uncleared(bytes));
     }
