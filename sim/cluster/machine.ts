@@ -14,6 +14,7 @@ import { durableDecided } from "../../src/paxos/terms/record.js";
 import type { Clock } from "../../src/ports/clock.js";
 import type { PeerEvents } from "../../src/ports/peer-network.js";
 import type { ServerConfig } from "../../src/server/config.js";
+import { EarlyReplay } from "../../src/server/lifecycle/early-replay.js";
 import { EXIT_STATUS } from "../../src/server/lifecycle/exit-status.js";
 import { loadServer } from "../../src/server/lifecycle/start.js";
 import type { Logger } from "../../src/server/logger.js";
@@ -221,8 +222,14 @@ export class Machine {
   }
 
   private async boot(host: Host): Promise<void> {
-    const { config } = this.options;
+    const { config, engine, sessions } = this.options;
     const clock = this.clock.portOf(host);
+    const endOfTurn = (resume: () => void): void =>
+      clock.endOfTurn(() => {
+        resume();
+        engine.stir();
+      });
+    const replay = new EarlyReplay({ clock: { endOfTurn }, sessions });
     const storage = await openStorage({
       fileSystem: new SimFileSystem(this.disk, host),
       clock,
@@ -231,15 +238,16 @@ export class Machine {
       segmentBytes: config.segmentBytes,
       reserveBytes: 1024,
       isLean: true,
+      follower: replay,
       onFailure: (failure) => host.alive && this.fail(host, failure),
     });
     if (storage.warnings.length > 0) {
       this.options.tally.add("recovery with warnings", storage.warnings.length);
     }
-    await this.serve(host, storage);
+    await this.serve(host, storage, replay);
   }
 
-  private async serve(host: Host, storage: Storage): Promise<void> {
+  private async serve(host: Host, storage: Storage, replay: EarlyReplay): Promise<void> {
     const { network, monitor, address, index, engine, sessions, tally } = this.options;
     const { join, policy } = this;
     const told = {
@@ -254,6 +262,7 @@ export class Machine {
     const { server, config: loaded } = await loadServer({
       config,
       sessions,
+      replay,
       leaseTiming: this.options.leaseTiming,
       ...(this.life > 1 && nextChance(this.prng, SLOW_REPLAY.chance) ? this.slowReplay(host) : { clock: this.clock.portOf(host) }),
       random: { bytes: (count) => this.bytes(count) },

@@ -106,6 +106,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     random: new NodeRandom(),
     network: supervisor?.networkOver(network) ?? network,
     storage: disk.storage,
+    replay: disk.replay,
     trace: null,
     finishesUpgrade: given.isLocal === true || supervisor != null,
     rootPasswordHash: userParts.rootPasswordHash,

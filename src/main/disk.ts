@@ -5,6 +5,7 @@ import { UNASSIGNED } from "../paxos/terms/ids.js";
 import type { FileSystem } from "../ports/file.js";
 import type { ServerConfig } from "../server/config.js";
 import { newestConfiguration, ownerOf } from "../server/lifecycle/directory-checks.js";
+import { EarlyReplay, type EarlyReplayOptions } from "../server/lifecycle/early-replay.js";
 import { BLOCK_BYTES } from "../storage/limits.js";
 import { openStorage, type Storage } from "../storage/storage.js";
 import { failureOf, type StorageFailure } from "../storage/storage-failure.js";
@@ -12,9 +13,13 @@ import { findStore, guard, refuseMistaken } from "./data-directory.js";
 import { takeEtcdData } from "./etcd-data.js";
 import { finishForcing, forceNewCluster, markUsed, USED_FILE } from "./force-new-cluster.js";
 
+type OnProgress = EarlyReplayOptions["onProgress"];
+
 /** An open data directory. */
 export type Disk = {
   readonly storage: Storage;
+  /** It may have loaded the state while the log was read. */
+  readonly replay: EarlyReplay;
   /** The Paxos address of the server that wrote it; null if it holds no data yet. */
   readonly owner: string | null;
   /** Sets the listener for a failure of the disk, and calls it at once if the disk has failed already. */
@@ -22,14 +27,14 @@ export type Disk = {
 };
 
 /** Rejects with a StorageFailure if the directory is locked, foreign, damaged or of a newer version. */
-export async function openDisk(config: ServerConfig, fileSystem: FileSystem): Promise<Disk> {
+export async function openDisk(config: ServerConfig, fileSystem: FileSystem, onProgress?: OnProgress): Promise<Disk> {
   const { dataDir, dataLayout } = config;
   try {
     await refuseMistaken(fileSystem, dataDir);
     const store = await findStore(fileSystem, dataDir, dataLayout);
     const notes = await takeEtcdData(config, fileSystem, store);
     await finishForcing(fileSystem, store);
-    const disk = await openAsForced({ ...config, dataDir: store }, fileSystem);
+    const disk = await openAsForced({ ...config, dataDir: store }, fileSystem, onProgress);
     // A full disk must not prevent the start.
     const unguarded = await guard(fileSystem, dataDir, store, dataLayout).then(
       () => [],
@@ -42,10 +47,10 @@ export async function openDisk(config: ServerConfig, fileSystem: FileSystem): Pr
 }
 
 /** Obeys `force_new_cluster` at the first start that has it. Only a start without it allows the next use. */
-async function openAsForced(config: ServerConfig, fileSystem: FileSystem): Promise<Disk> {
+async function openAsForced(config: ServerConfig, fileSystem: FileSystem, onProgress: OnProgress): Promise<Disk> {
   const { dataDir } = config;
   const isAsked = config.forceNewCluster === "true";
-  let disk = await open(config, fileSystem);
+  let disk = await open(config, fileSystem, onProgress);
   const wasUsed = (await fileSystem.list(dataDir)).includes(USED_FILE);
   const { durable } = disk.storage;
   let note = wasUsed
@@ -55,7 +60,7 @@ async function openAsForced(config: ServerConfig, fileSystem: FileSystem): Promi
   if (isAsked && !wasUsed && hasOthers && durable.replica !== UNASSIGNED && disk.owner !== null) {
     await disk.storage.close();
     note = await forceNewCluster(fileSystem, dataDir, disk.owner);
-    disk = await open(config, fileSystem);
+    disk = await open(config, fileSystem, onProgress);
   }
   if (isAsked !== wasUsed) {
     await markUsed(fileSystem, dataDir, isAsked).catch((error: unknown) => disk.storage.close().then(() => Promise.reject(error)));
@@ -67,22 +72,27 @@ function withWarnings(disk: Disk, more: readonly string[]): Disk {
   return { ...disk, storage: { ...disk.storage, warnings: [...disk.storage.warnings, ...more] } };
 }
 
-async function open({ dataDir, segmentBytes }: ServerConfig, fileSystem: FileSystem): Promise<Disk> {
+async function open(config: ServerConfig, fileSystem: FileSystem, onProgress: OnProgress): Promise<Disk> {
+  const { dataDir, segmentBytes } = config;
   let early: StorageFailure | null = null;
   let report = (failure: StorageFailure): void => {
     early = failure;
   };
+  const clock = new NodeClock();
+  const replay = new EarlyReplay({ clock, onProgress });
   const storage = await openStorage({
     fileSystem,
-    clock: new NodeClock(),
+    clock,
     random: new NodeRandom(),
     directory: dataDir,
     segmentBytes: Math.ceil(segmentBytes / BLOCK_BYTES) * BLOCK_BYTES,
     isLean: true,
+    follower: config.forceNewCluster === "true" ? null : replay, // forcing loads a state of its own
     onFailure: (failure) => report(failure),
   });
   return {
     storage,
+    replay,
     owner: ownerOf(storage.durable),
     onFailure(listener) {
       report = listener;

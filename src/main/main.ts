@@ -48,7 +48,7 @@ export async function runServer({ draft, configFor, notes }: Start): Promise<Run
     try {
       // A wrong file is refused before the data directory is made, unless the certificate is to be made in there.
       let credentials = draft.selfSigned === "true" ? undefined : readCredentials();
-      const disk = await openDisk(draft, supervisor?.diskOver(fileSystem) ?? fileSystem);
+      const disk = await openDisk(draft, supervisor?.diskOver(fileSystem) ?? fileSystem, startup.report);
       let config: ServerConfig;
       try {
         config = await configFor(disk.owner);

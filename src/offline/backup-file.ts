@@ -16,9 +16,9 @@ import type { File, FileSystem } from "../ports/file.js";
 import type { SnapshotBase, SnapshotWriter } from "../ports/snapshot-store.js";
 import { removeIfThere } from "../storage/directory/layout.js";
 import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.js";
-import { chunksOf } from "../storage/directory/read-directory.js";
 import {
   type ChunkPlace,
+  chunksOf,
   encodeEnd,
   encodeHead,
   hashChunk,

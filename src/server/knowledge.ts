@@ -189,3 +189,7 @@ export const AWAITS_VOTE =
 export function replayText(applied: number, last: number): string {
   return `This server replays its log: slot ${applied} of ${last}.`;
 }
+
+export function loadingText(slot: number): string {
+  return `This server loads its snapshot of slot ${slot}.`;
+}

@@ -10,6 +10,7 @@ import type { SnapshotMeta } from "../paxos/terms/message.js";
 import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../paxos/terms/record.js";
 import type { Clock } from "../ports/clock.js";
 import type { DirectoryLock, FileSystem } from "../ports/file.js";
+import type { LogFollower } from "../ports/log-follower.js";
 import type { Random } from "../ports/random.js";
 import type { SnapshotStore } from "../ports/snapshot-store.js";
 import type { Wal } from "../ports/wal.js";
@@ -47,6 +48,8 @@ export type StorageOptions = {
   readonly reserveBytes?: number;
   /** Whether old decided commands are left on disk, as `stored` batches, for the caller to read piece by piece. Default false. */
   readonly isLean?: boolean;
+  /** Is shown the commands that are left on disk. */
+  readonly follower?: LogFollower | null;
   /** Called once, when the disk failed after the opening: the process must send nothing more and end. */
   readonly onFailure: (failure: StorageFailure) => void;
 };
@@ -88,6 +91,7 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
     segmentBytes,
     ballastBytes: options.ballastBytes ?? segmentBytes,
     isLean: options.isLean ?? false,
+    follower: options.follower ?? null,
     reserveBytes: options.reserveBytes ?? SPACE_RESERVE_DEFAULT,
   };
   const lock = await lockDirectory(settings);
@@ -184,7 +188,7 @@ async function rewound(settings: Settings, log: RecoveredLog, space: SpaceKeeper
   const { fileSystem, directory, random } = settings;
   const numbers = log.live.map(({ number }) => number);
   return (await rewind(log, { fileSystem, directory, space, salt: drawSalt(random) }))
-    ? recoverLog(fileSystem, directory, numbers, settings.isLean)
+    ? recoverLog(fileSystem, directory, numbers, { isLean: settings.isLean, follower: null })
     : log;
 }
 
@@ -216,7 +220,7 @@ async function recover(settings: Settings, inventory: Extract<Inventory, { kind:
   for (const name of inventory.temporaries) {
     await fileSystem.remove(pathIn(directory, name));
   }
-  const log = await recoverLog(fileSystem, directory, inventory.segments, settings.isLean);
+  const log = await recoverLog(fileSystem, directory, inventory.segments, settings);
   if (log === null) {
     throw new StorageFailure("corrupt", "the log is gone: no segment of it is left", { path: directory, remedy: REMEDY_CORRUPT });
   }

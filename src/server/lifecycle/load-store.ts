@@ -7,7 +7,7 @@ import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { SnapshotStore } from "../../ports/snapshot-store.js";
 
 /** Fills `restore` with all chunks of the snapshot. Throws what the storage or the state machine finds wrong. */
-export async function loadStore(snapshots: SnapshotStore, meta: SnapshotMeta, restore: Restore): Promise<KvStore> {
+export async function loadStore(snapshots: Pick<SnapshotStore, "chunks">, meta: SnapshotMeta, restore: Restore): Promise<KvStore> {
   const pages = meta.bytes > LARGE_PAGE_BYTES ? new ReadPages() : undefined;
   return await loadChunks(snapshots.chunks(meta.index, pages?.roomFor), restore, pages);
 }

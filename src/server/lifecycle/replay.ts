@@ -14,7 +14,7 @@ import type { Storage } from "../../storage/storage.js";
 import { REMEDY_CORRUPT, StorageFailure } from "../../storage/storage-failure.js";
 import { takeOrigin } from "./origin.js";
 
-/** The most that is read at once, unless one batch is larger. */
+/** The most that is read or applied at once, unless one batch is larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 const PIECE_SLOTS = 4096;
 
@@ -28,34 +28,40 @@ export async function replayStored(store: KvStore, log: Log, directory: string):
   let configuration = durable.snapshot?.configuration ?? durable.trimmedConfiguration;
   while (store.appliedSlot < last) {
     const from = slotOf(store.appliedSlot + 1);
-    const piece = await log.wal.read(from, digestsFrom(durable, from, last));
+    const digests = pieceOf(durable, from, last).map(({ digest }) => digest);
+    const piece = await log.wal.read(from, digests);
     if (piece === null) {
       throw new StorageFailure("corrupt", `slot ${from} of the log cannot be read a second time`, {
         path: directory,
         remedy: REMEDY_CORRUPT,
       });
     }
-    const governing = present(configuration, "a log with values has a configuration");
     try {
-      applyEntries(store, piece, levelsOf(governing, piece));
+      configuration = applyPiece(store, piece, present(configuration, "a log with values has a configuration"));
     } catch (error) {
       throw error instanceof MalformedBytes ? unreadable(store.appliedSlot + 1, error, directory) : error;
-    }
-    configuration = piece.reduce(configurationAfter, governing);
-    while (!store.maintain(Number.MAX_SAFE_INTEGER)) {
-      // What the piece has compacted is freed before the next one comes.
     }
   }
 }
 
-function digestsFrom(durable: Durable, from: Slot, last: Slot): readonly Batch["digest"][] {
-  const digests: Batch["digest"][] = [];
-  for (let bytes = 0; from + digests.length <= last && bytes < PIECE_BYTES && digests.length < PIECE_SLOTS; ) {
-    const batch = present(heldValue(durable, slotOf(from + digests.length)), "the log holds its decided slots");
-    digests.push(batch.digest);
+/** The values from slot `from` on that are applied at once. */
+export function pieceOf(durable: Durable, from: Slot, last: Slot): readonly Batch[] {
+  const piece: Batch[] = [];
+  for (let bytes = 0; from + piece.length <= last && bytes < PIECE_BYTES && piece.length < PIECE_SLOTS; ) {
+    const batch = present(heldValue(durable, slotOf(from + piece.length)), "the log holds its decided slots");
+    piece.push(batch);
     bytes += batchBytes(batch);
   }
-  return digests;
+  return piece;
+}
+
+/** Applies the values of the next slots, which follow the configuration `base`. Returns the configuration after them. */
+export function applyPiece(store: KvStore, piece: readonly Batch[], base: Configuration): Configuration {
+  applyEntries(store, piece, levelsOf(base, piece));
+  while (!store.maintain(Number.MAX_SAFE_INTEGER)) {
+    // What the piece has compacted is freed before the next one comes.
+  }
+  return piece.reduce(configurationAfter, base);
 }
 
 function unreadable(slot: number, { message }: MalformedBytes, directory: string): StorageFailure {

@@ -1,5 +1,6 @@
 /** The way from an open data directory to a server, for production and for the simulator. */
 import { onlyRoot } from "../../kv/auth/listing.js";
+import type { KvStore } from "../../kv/kv-store.js";
 import type { SessionLimits } from "../../kv/sessions/session-table.js";
 import { Store } from "../../kv/store.js";
 import { fingerprintOf } from "../../paxos/membership/restored.js";
@@ -7,27 +8,31 @@ import { isSecondStore } from "../../paxos/safety/quarantine.js";
 import { durableDecided } from "../../paxos/terms/record.js";
 import type { Storage } from "../../storage/storage.js";
 import type { ServerConfig } from "../config.js";
-import { replayText } from "../knowledge.js";
+import { loadingText, replayText } from "../knowledge.js";
 import type { Logger } from "../logger.js";
 import { Server } from "../server.js";
 import type { ServerOptions } from "../server-options.js";
 import { checkDirectory, withFounders } from "./directory-checks.js";
+import type { EarlyReplay } from "./early-replay.js";
 import { loadStore } from "./load-store.js";
 import { replayStored } from "./replay.js";
 
 export type StartOptions = Omit<ServerOptions, "storage" | "durable" | "store" | "restore"> & {
   readonly storage: Storage;
   readonly sessions?: SessionLimits;
+  /** It has followed the opening of `storage`. */
+  readonly replay?: EarlyReplay;
   /** Told at each stage of loading the state how to ask for its progress. */
   readonly onProgress?: (progress: () => string) => void;
 };
 
 /**
- * Checks the directory, loads the newest snapshot and replays the old part of the log. `server.start` applies the rest. `config` names the
- * founders of a restored directory. Rejects with a StorageFailure, and leaves the storage open.
+ * Checks the directory. Loads the newest snapshot and replays the old part of the log, unless `replay` has. `server.start` applies the rest.
+ * `config` names the founders of a restored directory. Rejects with a StorageFailure, and leaves the storage open.
  */
 export async function loadServer({
   onProgress,
+  replay,
   ...options
 }: StartOptions): Promise<{ readonly server: Server; readonly config: ServerConfig }> {
   const { storage, log, sessions } = options;
@@ -36,10 +41,7 @@ export async function loadServer({
   checkDirectory(durable, config);
   logStart(config, storage, log);
   const restore = Store.restore.bind(null, sessions); // a closure would share its scope with `store`, and keep it alive
-  onProgress?.(() => `This server loads its snapshot of slot ${durable.snapshot?.index ?? 0}.`);
-  const store = durable.snapshot === null ? Store.empty(sessions) : await loadStore(storage.snapshots, durable.snapshot, restore());
-  onProgress?.(() => replayText(store.appliedSlot, durableDecided(durable)));
-  await replayStored(store, storage, config.dataDir);
+  const store = replay?.take(durable) ?? (await loadState(options, onProgress));
   if (fingerprintOf(durable) !== undefined && (config.rootPassword ?? config.rootPasswordFile) !== null) {
     const outcome = store.auth.isEnabled
       ? "Root keeps the password that it had there."
@@ -47,6 +49,15 @@ export async function loadServer({
     log.log("warn", "configuration", `The root password is not used, because a restored cluster has the users of its snapshot. ${outcome}`);
   }
   return { server: new Server({ ...options, config, durable, store, restore }), config };
+}
+
+async function loadState({ storage, sessions, config }: StartOptions, onProgress: StartOptions["onProgress"]): Promise<KvStore> {
+  const { durable, snapshots } = storage;
+  onProgress?.(() => loadingText(durable.snapshot?.index ?? 0));
+  const store = durable.snapshot === null ? Store.empty(sessions) : await loadStore(snapshots, durable.snapshot, Store.restore(sessions));
+  onProgress?.(() => replayText(store.appliedSlot, durableDecided(durable)));
+  await replayStored(store, storage, config.dataDir);
+  return store;
 }
 
 /** Logs the state that the server starts with, and any warnings. */

@@ -6,7 +6,7 @@ import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import { type Durable, durableDecided } from "../../paxos/terms/record.js";
 import type { DirectoryLock, FileSystem } from "../../ports/file.js";
 import { chooseSnapshot } from "../snapshots/snapshot-choice.js";
-import { readContent, readPlace } from "../snapshots/snapshot-file.js";
+import { chunksOf } from "../snapshots/snapshot-file.js";
 import { verifySnapshot } from "../snapshots/snapshot-writing.js";
 import { codeOf, failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
 import { recoverLog } from "../wal/recovery.js";
@@ -117,18 +117,4 @@ async function readState(fileSystem: FileSystem, directory: string): Promise<Pic
   const { chosen, warnings } = await chooseSnapshot(fileSystem, directory, log.durable, inventory.snapshots);
   // If an older snapshot replaces a damaged one, the slots that the damaged one covered are still known to be decided.
   return { durable: { ...log.durable, snapshot: chosen?.meta ?? null, hint: durableDecided(log.durable) }, warnings };
-}
-
-/** The chunks of the snapshot file at `path`, in order, each checked. */
-export async function* chunksOf(fileSystem: FileSystem, path: string): AsyncIterable<Uint8Array> {
-  const file = await fileSystem.open(path, { mode: "read", durable: false });
-  try {
-    for (const place of (await readContent(file, path)).chunks) {
-      yield await readPlace(file, path, place);
-    }
-  } catch (error) {
-    throw failureOf(error, path, "read a snapshot");
-  } finally {
-    await file.close();
-  }
 }

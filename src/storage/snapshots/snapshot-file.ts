@@ -11,10 +11,10 @@ import { crc32 } from "../../base/native.js";
 import { readHash, readSnapshotMeta, writeHash, writeSnapshotMeta } from "../../paxos/codec/message-fields.js";
 import { levelOf } from "../../paxos/terms/configuration.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import type { File } from "../../ports/file.js";
+import type { File, FileSystem } from "../../ports/file.js";
 import { newerFormat } from "../directory/layout.js";
 import { FORMAT_VERSION, LAYOUT_VERSION, SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX } from "../limits.js";
-import { REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
+import { failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
 import { setU64, viewOf } from "../wal/block.js";
 
 /** Where a chunk lies in the file. `hash` identifies it; `crc` is much faster to check, and null in earlier formats. */
@@ -148,6 +148,20 @@ export async function readPlace(file: File, path: string, place: ChunkPlace, roo
     throw damaged(path, `the chunk at byte ${place.offset} is damaged`);
   }
   return chunk;
+}
+
+/** The chunks of the snapshot file at `path`, in order, each checked. `roomFor` supplies the memory to read into. */
+export async function* chunksOf(fileSystem: FileSystem, path: string, roomFor?: (bytes: number) => Uint8Array): AsyncIterable<Uint8Array> {
+  const file = await fileSystem.open(path, { mode: "read", durable: false });
+  try {
+    for (const place of (await readContent(file, path)).chunks) {
+      yield await readPlace(file, path, place, roomFor?.(place.bytes));
+    }
+  } catch (error) {
+    throw failureOf(error, path, "read a snapshot");
+  } finally {
+    await file.close();
+  }
 }
 
 /** Whether places and facts agree: count, bytes and the hash of the whole. */

@@ -9,8 +9,10 @@ import { compareBallots, equalBallots } from "../../paxos/terms/ballot.js";
 import { slot } from "../../paxos/terms/ids.js";
 import { applyRecord, copyDurable, type Durable, leaveOnDisk, type WalRecord } from "../../paxos/terms/record.js";
 import type { File, FileSystem } from "../../ports/file.js";
-import { newerFormat, pathIn, segmentName } from "../directory/layout.js";
+import type { LogFollower } from "../../ports/log-follower.js";
+import { newerFormat, pathIn, segmentName, snapshotName } from "../directory/layout.js";
 import { LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
+import { chunksOf } from "../snapshots/snapshot-file.js";
 import { type DamagedRange, failureOf, REMEDY_CORRUPT, StorageFailure } from "../storage-failure.js";
 import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.js";
 import { decodeSegmentHeader, type SegmentHeader } from "./segment-header.js";
@@ -51,22 +53,22 @@ type OpenedSegment = Opened & { readonly header: SegmentHeader };
 /** The newest segments, whose values always stay in memory. */
 const SEGMENTS_HELD = 2;
 
-/**
- * Recovers the log of `directory` from the segment files with these numbers; null where none of them is a segment and none ever was.
- * `isLean`: the decided commands of older segments are checked, but left on disk.
- */
+/** `isLean`: the decided commands of older segments are checked and shown to `follower`, but left on disk. */
+export type Reading = { readonly isLean: boolean; readonly follower: LogFollower | null };
+
+/** Recovers the log of `directory` from the segment files with these numbers; null where none of them is a segment and none ever was. */
 export async function recoverLog(
   fileSystem: FileSystem,
   directory: string,
   numbers: readonly number[],
-  isLean = false,
+  reading: Reading = { isLean: false, follower: null },
 ): Promise<RecoveredLog | null> {
   const opened: Opened[] = [];
   try {
     for (const number of numbers) {
       opened.push(await openSegment(fileSystem, pathIn(directory, segmentName(number)), number));
     }
-    return await recoverFrom(opened, directory, isLean);
+    return await recoverFrom(opened, fileSystem, directory, reading);
   } catch (error) {
     throw failureOf(error, directory, "read the log");
   } finally {
@@ -86,7 +88,12 @@ async function openSegment(fileSystem: FileSystem, path: string, number: number)
   return { file, at, head: head.slice(0, header?.bytes ?? 0), header };
 }
 
-async function recoverFrom(opened: readonly Opened[], directory: string, isLean: boolean): Promise<RecoveredLog | null> {
+async function recoverFrom(
+  opened: readonly Opened[],
+  fileSystem: FileSystem,
+  directory: string,
+  { isLean, follower }: Reading,
+): Promise<RecoveredLog | null> {
   const segments = opened.filter(isSegment).sort((a, b) => a.header.generation - b.header.generation);
   const newest = segments.at(-1);
   await refuseLostHeaders(opened, newest?.header.generation ?? 0);
@@ -100,7 +107,13 @@ async function recoverFrom(opened: readonly Opened[], directory: string, isLean:
     throw corrupt(newest.at.path, `goes on in a segment of generation ${newest.header.generation + 1}, which is gone or damaged`);
   }
   const chain = chainOf(segments, newestScan.oldestLive, directory);
-  const { durable, live, ends } = await replayChain(chain, newestScan, isLean);
+  const leanSegments = isLean ? chain.length - SEGMENTS_HELD : 0;
+  if (leanSegments > 0) {
+    await follower?.begin(() => outlookOf(newest, newestScan), {
+      chunks: (index, roomFor) => chunksOf(fileSystem, pathIn(directory, snapshotName(index)), roomFor),
+    });
+  }
+  const { durable, live, ends } = await replayChain(scansOf(chain, newestScan), leanSegments, follower);
   // A segment is written in one format, and the newest header always holds our identity.
   const isResumable = newest.header.version === LAYOUT_VERSION && newest.header.base.replica === durable.replica;
   return {
@@ -184,18 +197,48 @@ function valuelessRecords({ at }: OpenedSegment, { batches }: SegmentScan): read
 
 type Replayed = Pick<RecoveredLog, "durable" | "live"> & { readonly ends: readonly SegmentEnd[] };
 
-async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentScan, isLean: boolean): Promise<Replayed> {
+type Scanned = { readonly segment: OpenedSegment; readonly scan: SegmentScan };
+
+/** The state after the newest segment, from that segment alone: without values, and without what only they say. */
+function outlookOf({ at, header }: OpenedSegment, { batches }: SegmentScan): Durable {
+  const durable = copyDurable(header.base);
+  for (const batch of batches.filter((one) => one.header.holdsState)) {
+    for (const record of decodeRecords(batch.body, batch.header.records, at.path, batch.position)) {
+      applyRecord(durable, record);
+    }
+  }
+  return durable;
+}
+
+/** Scans the segments in order. The disk reads the next one while the caller works. Its failure waits for its turn. */
+async function* scansOf(chain: readonly OpenedSegment[], newestScan: SegmentScan): AsyncIterable<Scanned> {
+  const scanOf = async (segment: OpenedSegment, next: SegmentHeader | undefined): Promise<Scanned> => {
+    refuseShort(segment);
+    const known = next && { end: next.previousEnd, lastLsn: next.firstLsn - 1 };
+    return { segment, scan: known === undefined ? newestScan : await scanSegment(segment.file, segment.header, known) };
+  };
+  const start = (i: number) => Promise.allSettled(chain.slice(i, i + 1).map((segment) => scanOf(segment, chain[i + 1]?.header)));
+  let ahead = start(0);
+  try {
+    for (let i = 1, [outcome] = await ahead; outcome !== undefined; i++, [outcome] = await ahead) {
+      if (outcome.status === "rejected") {
+        throw outcome.reason;
+      }
+      ahead = start(i);
+      yield outcome.value;
+    }
+  } finally {
+    await ahead; // no file is closed during a read
+  }
+}
+
+/** The decided commands of the first `leanSegments` are left on disk. */
+async function replayChain(scans: AsyncIterable<Scanned>, leanSegments: number, follower: LogFollower | null): Promise<Replayed> {
   const ends: SegmentEnd[] = [];
   const live: LiveSegment[] = [];
   let durable: Durable | null = null;
   let stored = 0;
-  for (const [i, segment] of chain.entries()) {
-    refuseShort(segment);
-    const next = chain[i + 1]?.header;
-    const scan =
-      next === undefined
-        ? newestScan
-        : await scanSegment(segment.file, segment.header, { end: next.previousEnd, lastLsn: next.firstLsn - 1 });
+  for await (const { segment, scan } of scans) {
     refuseDamage(segment, scan);
     durable ??= copyDurable(segment.header.base);
     refuseContradiction(segment, durable);
@@ -205,7 +248,10 @@ async function replayChain(chain: readonly OpenedSegment[], newestScan: SegmentS
       replayBatch(durable, batch, segment.at.path);
       notePlace(replayed, { position: batch.position, bodyBytes, first, last });
     }
-    const last = isLean && i < chain.length - SEGMENTS_HELD ? Math.min(durable.hint, replayed.maxSlot) : 0;
+    const last = slot(live.length < leanSegments ? Math.min(durable.hint, replayed.maxSlot) : 0);
+    if (last > stored) {
+      await follower?.follow(durable, last);
+    }
     for (stored = Math.max(stored, durable.trimmed); stored < last; stored++) {
       leaveOnDisk(durable, slot(stored + 1));
     }
