@@ -110,15 +110,17 @@ export class FieldReader {
 
   /** Any 64 bits with a sign. */
   int64(): bigint {
-    const from = this.at;
-    const value = this.number();
-    if (value !== Number.POSITIVE_INFINITY) {
-      return BigInt(value);
-    }
-    return this.bits(from);
+    return BigInt(this.exact());
   }
 
-  /** The same as the nearest safe integer. */
+  /** The same as a number, unless that is negative or would be inexact. */
+  exact(): number | bigint {
+    const from = this.at;
+    const value = this.number();
+    return value === Number.POSITIVE_INFINITY ? this.bits(from) : value;
+  }
+
+  /** Any 64 bits with a sign, as the nearest safe integer. */
   integer(): number {
     const from = this.at;
     const value = this.number();

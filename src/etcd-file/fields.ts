@@ -10,14 +10,14 @@ const writer = new FieldWriter();
 /** The fields of one message. Those that nobody asks for are ignored, since a later etcd may add some. Throws MalformedBytes. */
 export class Fields {
   private readonly ids: number[] = [];
-  private readonly values: (bigint | Uint8Array)[] = [];
+  private readonly values: (number | bigint | Uint8Array)[] = [];
 
   constructor(message: Uint8Array) {
     for (reader.begin(message); reader.next(); ) {
       const { tag, field } = reader;
       this.ids.push(field);
       if (tag === numberTag(field) || tag === bytesTag(field)) {
-        this.values.push(tag === numberTag(field) ? reader.int64() : reader.bytes());
+        this.values.push(tag === numberTag(field) ? reader.exact() : reader.bytes());
       } else {
         reader.skip();
         this.values.push(EMPTY_BYTES); // kept, so that it is refused where a number is asked for
@@ -27,7 +27,7 @@ export class Fields {
 
   /** A view of the message. */
   bytes(id: number): Uint8Array {
-    return asBytes(this.values[this.ids.lastIndexOf(id)] ?? EMPTY_BYTES);
+    return asBytes(this.last(id) ?? EMPTY_BYTES);
   }
 
   repeated(id: number): Uint8Array[] {
@@ -35,24 +35,37 @@ export class Fields {
   }
 
   int64(id: number): bigint {
-    const value = this.values[this.ids.lastIndexOf(id)] ?? 0n;
+    return BigInt(this.exact(id));
+  }
+
+  /** A whole number from 0 to `most`; `what` names it in the error. */
+  upTo(id: number, most: number, what: string): number {
+    const value = Number(this.exact(id));
+    if (value < 0 || value > most) {
+      throw new MalformedBytes(`${what} is ${this.int64(id)}`);
+    }
+    return value;
+  }
+
+  private exact(id: number): number | bigint {
+    const value = this.last(id) ?? 0n;
     if (value instanceof Uint8Array) {
       throw new MalformedBytes(`field ${id} of a record is no number`);
     }
     return value;
   }
 
-  /** A whole number from 0 to `most`; `what` names it in the error. */
-  upTo(id: number, most: number, what: string): number {
-    const value = Number(this.int64(id));
-    if (value < 0 || value > most) {
-      throw new MalformedBytes(`${what} is ${this.int64(id)}`);
+  private last(id: number): number | bigint | Uint8Array | undefined {
+    for (let at = this.ids.length - 1; at >= 0; at--) {
+      if (this.ids[at] === id) {
+        return this.values[at];
+      }
     }
-    return value;
+    return undefined;
   }
 }
 
-function asBytes(value: bigint | Uint8Array): Uint8Array {
+function asBytes(value: number | bigint | Uint8Array): Uint8Array {
   if (!(value instanceof Uint8Array)) {
     throw new MalformedBytes("a record has a number in place of bytes");
   }

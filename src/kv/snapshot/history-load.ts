@@ -67,14 +67,18 @@ export class HistoryLoad {
     const { versions, index, leases } = mvcc;
     mvcc.draftKey(key, 0, key.length);
     mvcc.draftValue(value, 0, value.length);
-    mvcc.draftLease(Number(BigInt.asUintN(32, lease)), Number(BigInt.asUintN(32, lease >> 32n)));
+    if (lease === NO_LEASE) {
+      mvcc.draftLease(0, 0);
+    } else {
+      mvcc.draftLease(Number(BigInt.asUintN(32, lease)), Number(BigInt.asUintN(32, lease >> 32n)));
+      this.namesLease = true;
+    }
     const before = mvcc.locateDraft() ? index.row() : NO_ROW;
     const { draft } = versions;
     draft.previous = before;
     draft.revision = modRevision;
     draft.createRevision = createRevision;
     draft.version = version;
-    this.namesLease ||= lease !== NO_LEASE;
     const row = versions.add();
     if (before === NO_ROW) {
       index.insert(row);
