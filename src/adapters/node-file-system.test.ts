@@ -48,6 +48,19 @@ function quickPace(): FlushPace {
 fileSystemConformance("node", async () => ({ fileSystem: new NodeFileSystem(), directory: place() }));
 fileSystemConformance("node on a quick disk", async () => ({ fileSystem: new NodeFileSystem(quickPace()), directory: place() }));
 
+test("reads that may block give the same bytes, and let the event loop turn", async () => {
+  const path = place();
+  writeFileSync(path, Uint8Array.of(1, 2, 3, 4));
+  const file = await new NodeFileSystem().open(path, { mode: "read", durable: false, mayBlock: true });
+  let turns = 0;
+  const timer = setInterval(() => turns++, 1);
+  while (turns < 3) {
+    assert.deepEqual([...(await file.read(1, 2)), ...(await file.read(3, 9))], [2, 3, 4]);
+  }
+  clearInterval(timer);
+  await file.close();
+});
+
 for (const [name, pace] of [
   ["a disk that nothing is known of", new FlushPace()],
   ["a quick disk", quickPace()],

@@ -22,6 +22,9 @@ const DIRECTORY_MODE = 0o700;
  */
 const SYNCS_ON_WRITE = process.platform === "linux";
 
+/** After this much time in blocking reads, the thread pool is used: the event loop gets a turn, and a slow disk several reads at once. */
+const BLOCKING_MS_MAX = 5;
+
 export class NodeFileSystem implements FileSystem {
   /** The pace of durable writes, which are the log's and run one at a time. */
   private readonly pace: FlushPace;
@@ -47,10 +50,13 @@ export class NodeFileSystem implements FileSystem {
     }
   }
 
-  async open(path: string, { mode, durable }: OpenOptions): Promise<File> {
+  async open(path: string, { mode, durable, mayBlock }: OpenOptions): Promise<File> {
     const flags = mode === "read" ? O_RDONLY : mode === "create" ? O_RDWR | O_CREAT | O_EXCL : O_RDWR;
     const sync = durable && mode !== "read";
     const handle = await open(path, sync && SYNCS_ON_WRITE ? flags | O_DSYNC : flags);
+    if (mode === "read" && mayBlock === true) {
+      return new BlockingFile(handle, false);
+    }
     return sync && SYNCS_ON_WRITE ? new LogFile(handle, this.pace) : new NodeFile(handle, sync);
   }
 
@@ -109,13 +115,17 @@ class NodeFile implements File {
   async read(position: number, length: number, room: Uint8Array = uncleared(length)): Promise<Uint8Array> {
     let filled = 0;
     while (filled < length) {
-      const count = await read(this.descriptor, room.subarray(filled, length), position + filled);
+      const count = await this.readSome(room.subarray(filled, length), position + filled);
       if (count === 0) {
         break;
       }
       filled += count;
     }
     return room.subarray(0, filled);
+  }
+
+  protected readSome(into: Uint8Array, position: number): Promise<number> | number {
+    return read(this.descriptor, into, position);
   }
 
   sync(): Promise<void> {
@@ -137,6 +147,23 @@ class NodeFile implements File {
       this.closed = true;
       await settled((done) => fs.close(this.descriptor, done));
     }
+  }
+}
+
+/** A file that is read on the main thread. From the system's cache, that is several times as fast. */
+class BlockingFile extends NodeFile {
+  private blockedMs = 0;
+
+  protected override readSome(into: Uint8Array, position: number): Promise<number> | number {
+    if (this.blockedMs > BLOCKING_MS_MAX) {
+      return read(this.descriptor, into, position).finally(() => {
+        this.blockedMs = 0;
+      });
+    }
+    const from = performance.now();
+    const count = fs.readSync(this.descriptor, into, 0, into.length, position);
+    this.blockedMs += performance.now() - from;
+    return count;
   }
 }
 

@@ -216,7 +216,7 @@ function split(path: string): { readonly directory: string; readonly name: strin
 /** Verifies a backup of either store by loading its state into memory. Rejects with a StorageFailure. */
 export async function openBackup(fileSystem: FileSystem, path: string, options: OpenOptions = {}): Promise<OpenedBackup> {
   return await aboutBackup(path, async () => {
-    const file = await fileSystem.open(path, { mode: "read", durable: false });
+    const file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
     try {
       const bytes = await file.size();
       if (await isBolt((position, length) => file.read(position, length))) {

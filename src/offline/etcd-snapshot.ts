@@ -13,7 +13,8 @@ import { dataBytesWithin, pageBytesFor, storeBytesWithin } from "../server/memor
 /** A database is a multiple of this, so the rest of a file's size tells whether it has a checksum. */
 const SECTOR_BYTES = 512;
 const CHECKSUM_BYTES = 32;
-const BLOCK_BYTES = 4 * 1024 * 1024;
+/** It stays in the processor's cache between the read and the checksum. */
+const BLOCK_BYTES = 256 * 1024;
 
 export const NO_CHECKSUM =
   "The file has no checksum, like the member/snap/db of a stopped etcd. Such a file may be behind etcd's log, and lack the last " +
@@ -67,7 +68,7 @@ export async function statusOfEtcdSnapshot(
   fileSystem: FileSystem,
   path: string,
 ): Promise<{ readonly hash: number; readonly bytes: number }> {
-  const file = await fileSystem.open(path, { mode: "read", durable: false });
+  const file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
   try {
     const bolt = await BoltReader.open((position, length) => file.read(position, length), await file.size());
     return { hash: await statusHashOf(bolt), bytes: bolt.bytes };

@@ -19,6 +19,8 @@ export type OpenOptions = {
   readonly mode: OpenMode;
   /** Every write is on disk, data and what is needed to read it back, when its callback runs (O_DSYNC or as good). */
   readonly durable: boolean;
+  /** In the mode read: no requests wait, so reads may hold up the event loop for a moment. That saves a round trip for each. */
+  readonly mayBlock?: boolean;
 };
 
 export interface File {

@@ -1,6 +1,6 @@
 /**
- * Applies the old part of the log at start-up, piece by piece from the disk: the log may be as large as the state, and must not need
- * as much memory again. No requests wait yet. The replica applies the rest, which it holds in memory.
+ * Applies the old part of the log at start-up, piece by piece: the log may be as large as the state, and must not need as much memory
+ * again. `replayStored` reads it from the disk, where `EarlyReplay` gave no store. The replica applies the rest, which it holds in memory.
  */
 import { present } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";

@@ -121,7 +121,7 @@ async function make(options: NewDirectoryOptions, fill: (disk: NewDisk) => Promi
     diskId: diskId(toHex(options.random.bytes(16))),
     createSnapshot: (base) =>
       DiskSnapshotWriter.begin(
-        { fileSystem, directory, nameOf: snapshotName, onPlaced: () => {}, onEnd: () => {}, writesBehind: true },
+        { fileSystem, directory, nameOf: snapshotName, onPlaced: () => {}, onEnd: () => {}, isOffline: true },
         SNAPSHOT_WRITE_TEMP,
         base,
       ),

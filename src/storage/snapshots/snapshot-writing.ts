@@ -35,8 +35,8 @@ export type SnapshotSite = {
   readonly onPlaced: (meta: SnapshotMeta, bytes: number) => void;
   /** Finished or given up: the temporary file is gone. */
   readonly onEnd: () => void;
-  /** Whether a writer goes on before the disk has taken a chunk: where no log needs that disk meanwhile. */
-  readonly writesBehind?: boolean;
+  /** No log needs the disk, and no request waits. A writer then goes on before the disk has taken a chunk. */
+  readonly isOffline?: boolean;
 };
 
 /** The temporary file of a writer or receiver. It is appended to, then either becomes a snapshot or is deleted. */
@@ -55,7 +55,7 @@ class TemporarySnapshot {
     this.site = site;
     this.path = path;
     this.file = file;
-    this.behind = site.writesBehind === true ? new WriteBehind(file) : null;
+    this.behind = site.isOffline === true ? new WriteBehind(file) : null;
   }
 
   static async open(site: SnapshotSite, name: string): Promise<TemporarySnapshot> {
@@ -105,7 +105,7 @@ class TemporarySnapshot {
       await fileSystem.syncDirectory(directory);
       this.ended = true;
     });
-    await guard(path, "verify a snapshot", () => verifySnapshot(fileSystem, path, meta));
+    await guard(path, "verify a snapshot", () => verifySnapshot(fileSystem, path, meta, this.site.isOffline));
     this.site.onPlaced(meta, this.end + end.length);
     this.site.onEnd();
   }
@@ -135,8 +135,8 @@ class TemporarySnapshot {
 }
 
 /** Reads a snapshot in place from beginning to end. Throws a StorageFailure of kind corrupt unless it is what `meta` says. */
-export async function verifySnapshot(fileSystem: FileSystem, path: string, meta: SnapshotMeta): Promise<void> {
-  const file = await fileSystem.open(path, { mode: "read", durable: false });
+export async function verifySnapshot(fileSystem: FileSystem, path: string, meta: SnapshotMeta, mayBlock = false): Promise<void> {
+  const file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock });
   try {
     const content = await readContent(file, path);
     if (content.meta.index !== meta.index || content.meta.hash !== meta.hash || content.meta.chain !== meta.chain) {
