@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- all`: measures every table of docs/PERFORMANCE.md, the most important first, and writes each as soon as it has it.
+ * `npm run bench -- all`: measures the tables of docs/PERFORMANCE.md, the most important first, and writes each as soon as it has it.
  * Nothing else writes that page. It must never leave figures of two commits there.
  */
 import { spawn } from "node:child_process";
