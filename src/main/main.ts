@@ -5,6 +5,7 @@
 import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import type { ServerConfig } from "../server/config.js";
+import { StorageFailure } from "../storage/storage-failure.js";
 import { assemble, type RunningServer } from "./assemble.js";
 import { Credentials } from "./credentials.js";
 import { openDisk } from "./disk.js";
@@ -48,6 +49,9 @@ export async function runServer({ draft, configFor, notes }: Start): Promise<Run
     try {
       // A wrong file is refused before the data directory is made, unless the certificate is to be made in there.
       let credentials = draft.selfSigned === "true" ? undefined : readCredentials();
+      if (credentials === undefined) {
+        tryFormerCertificate(readCredentials);
+      }
       const disk = await openDisk(draft, supervisor?.diskOver(fileSystem) ?? fileSystem, startup.report);
       let config: ServerConfig;
       try {
@@ -71,6 +75,17 @@ export async function runServer({ draft, configFor, notes }: Start): Promise<Run
   // A server of `synod up` is not the service that systemd started.
   const reporting = supervisor === null ? reportToSystemd(server, log) : server;
   return { ...reporting, closed: server.closed.finally(() => process.removeListener("uncaughtException", server.fail)) };
+}
+
+/** The self-signed certificate of an earlier start, if it is whole, serves the probes of this one. */
+function tryFormerCertificate(openStartupPort: () => unknown): void {
+  try {
+    openStartupPort();
+  } catch (error) {
+    if (!(error instanceof StorageFailure)) {
+      throw error;
+    }
+  }
 }
 
 /** A normal exit waits for Node's disk threads, so it would hang as long as the disk does. */

@@ -15,9 +15,11 @@ const LONG_START_MS = 1000;
 /** Enough for probes and operators. */
 const CONNECTIONS_MAX = 64;
 
+const readsLog = (): string => "This server reads its log.";
+
 export class StartupPort {
   /** What the server does now, in a sentence. */
-  private progress = (): string => "This server reads its log.";
+  private progress = readsLog;
   private timer: NodeJS.Timeout | undefined;
   private opened: Promise<() => void> | undefined;
 
@@ -25,9 +27,9 @@ export class StartupPort {
     this.progress = progress;
   };
 
-  /** Opens once the start has become long, unless it is closed before. */
+  /** Opens once the start has become long, unless it is closed before. Only the first call counts. */
   open(config: ServerConfig, credentials: Pick<Credentials, "client">): void {
-    this.timer = setTimeout(() => {
+    this.timer ??= setTimeout(() => {
       this.opened = this.listen(config, credentials);
     }, LONG_START_MS);
   }
@@ -36,6 +38,7 @@ export class StartupPort {
   async close(): Promise<void> {
     const { opened } = this;
     this.opened = undefined;
+    this.progress = readsLog; // it refers to the first store, which a peer's snapshot may replace
     clearTimeout(this.timer);
     (await opened)?.();
   }

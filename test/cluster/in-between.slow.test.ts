@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
 import { askHttp, openHttp } from "../support/http-ask.js";
+import { freePorts } from "../support/processes.js";
 import { CHEAP_LOGINS, ROOT_PASSWORD, type Servers, withServers } from "../support/stores.js";
 import { eachOf, until } from "../support/wait.js";
 
@@ -158,4 +159,22 @@ test("during a long start liveness passes, the other probes and the secret get t
     await cluster.client().put("k", "v");
     await server.kill();
     await reader.close();
+  }));
+
+test("a server with a self-signed certificate answers liveness while it reads its data directory", () =>
+  withCluster({ size: 1, starts: false }, async (cluster) => {
+    const server = cluster.server(0);
+    const probes = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const settings = { self_signed: "true", metrics_listen: probes };
+    const get = (path: string) => askHttp(probes, path, "", { method: "GET" });
+    server.start(settings);
+    await pollUntil([200], () => get("/readyz"));
+    await server.kill();
+    const format = join(server.dataDir, "synod-format");
+    rmSync(format);
+    execFileSync("mkfifo", [format]); // the start waits until somebody writes it
+    server.start(settings);
+    await pollUntil([200], () => get("/livez"));
+    equal((await get("/readyz")).status, 503);
+    await server.kill();
   }));
