@@ -28,6 +28,12 @@ test("every field comes back as it was written", () => {
   reader.end();
 });
 
+test("floats with a half of zeros are not taken for zero", () => {
+  for (const value of [0, -0, 1, Number.MIN_VALUE, Number.NaN]) {
+    equal(new ByteReader(new ByteWriter().f64(value).finish()).f64(), value);
+  }
+});
+
 test("numbers lie in the bytes as the formats say: the lowest byte first", () => {
   deepEqual([...new ByteWriter().u32(0x01020304).finish()], [4, 3, 2, 1]);
   deepEqual([...new ByteWriter().u64(0x1_0203_0405).finish()], [5, 4, 3, 2, 1, 0, 0, 0]);

@@ -263,6 +263,13 @@ function wordAt(bytes: Uint8Array, at: number): number {
   return (bytes[at] as number) | ((bytes[at + 1] as number) << 8) | ((bytes[at + 2] as number) << 16) | ((bytes[at + 3] as number) << 24);
 }
 
+/** Eight bytes, in the scratch space. */
+function eightAt(bytes: Uint8Array, at: number): DataView {
+  scratch.setInt32(0, wordAt(bytes, at), true);
+  scratch.setInt32(4, wordAt(bytes, at + 4), true);
+  return scratch;
+}
+
 /** Reads what `ByteWriter` wrote. `bytes` and `raw` return views into the input, not copies. Throws `MalformedBytes`. */
 export class ByteReader {
   private readonly input: Uint8Array;
@@ -304,11 +311,14 @@ export class ByteReader {
   }
 
   f64(): number {
-    return this.eight().getFloat64(0, true);
+    const { input } = this;
+    const at = this.take(8);
+    // Most are unset fields of a request. The runtime keeps this 0 as a small integer, and a float as an object.
+    return (wordAt(input, at) | wordAt(input, at + 4)) === 0 ? 0 : eightAt(input, at).getFloat64(0, true);
   }
 
   big64(): bigint {
-    return this.eight().getBigUint64(0, true);
+    return eightAt(this.input, this.take(8)).getBigUint64(0, true);
   }
 
   varint(): number {
@@ -387,12 +397,5 @@ export class ByteReader {
     if (this.remaining !== 0) {
       throw new MalformedBytes(`${this.remaining} bytes too many`);
     }
-  }
-
-  private eight(): DataView {
-    const at = this.take(8);
-    scratch.setInt32(0, wordAt(this.input, at), true);
-    scratch.setInt32(4, wordAt(this.input, at + 4), true);
-    return scratch;
   }
 }
