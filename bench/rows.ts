@@ -95,7 +95,7 @@ export const ROWS: readonly Row[] = [
   row("production at saturation", { ...PRODUCTION, streams: 64, title: "saturation: calls a second" }),
   row("put 1x1", { ...LONE, isQuick: true, title: "rate of writes from one client" }),
   row("put 1x1 at a follower", { ...LONE, toFollower: true, isExtra: true }),
-  row("one put every 20 ms", { connections: 1, everyMs: 20, judged: LATENCY, isExtra: true }),
+  row("one put every 20 ms", { connections: 1, everyMs: 20, judged: LATENCY, title: "time of a write, at one every 20 ms" }),
   row("put 8x8", { connections: 8, streams: 8, isExtra: true }),
   row("put 16x16", { isQuick: true, title: "rate of small writes, 256 at once" }),
   row("put 32x32", { connections: 32, streams: 32, title: "rate of small writes, 1,024 at once" }),
