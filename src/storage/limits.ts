@@ -29,9 +29,11 @@ export const COMMIT_BUFFER_KEPT = 4 * MIB;
 /** A start copies the live tail in batches of about this size, so that memory stays bounded. */
 export const TAIL_BATCH_BYTES = MIB;
 
-/** A batch that nothing followed for this long is sealed (STORAGE §2). Checked twice as often. */
-export const SEAL_IDLE_MS = 10;
-/** On a slow disk the checks are two commits' time apart, up to this. */
+/** A lone batch that nothing followed for this long is sealed (STORAGE §2). */
+export const SEAL_IDLE_MS = 5;
+/** While commits are less than this apart, a batch waits as long for the next one, which saves its seal. */
+export const SEAL_BUSY_MS = 100;
+/** On a slow disk the wait is two commits' time, up to this. */
 export const SEAL_WAIT_MS_MAX = 10_000;
 
 /** Dead segments kept for later, as many as the log needs between two snapshots by default: filling new ones with zeros costs as much as the commits. */

@@ -13,7 +13,7 @@ import { commandsBatch, configurationBatch, NOOP_BATCH } from "../paxos/terms/ba
 import { slot } from "../paxos/terms/ids.js";
 import type { WalRecord } from "../paxos/terms/record.js";
 import { segmentName, writeAt } from "./directory/layout.js";
-import { FORMAT_VERSION, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "./limits.js";
+import { FORMAT_VERSION, SEAL_BUSY_MS, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "./limits.js";
 import { openStorage } from "./storage.js";
 import { StorageFailure, type StorageFailureKind } from "./storage-failure.js";
 import {
@@ -184,7 +184,7 @@ test("after 10 ms of quiet the last batch is sealed; a commit that meets a seal 
   const parts = worldParts(disk, 1);
   const storage = await openStorage(parts.options);
   await commit(storage, [IDENTITY]);
-  await parts.clock.run(100);
+  await parts.clock.run(2 * SEAL_BUSY_MS);
   const prefilled = disk.changes;
   await parts.clock.run(1000);
   assert.equal(disk.changes, prefilled, "what is sealed is not sealed again");
@@ -195,7 +195,7 @@ test("after 10 ms of quiet the last batch is sealed; a commit that meets a seal 
   assert.equal(await survivesRot(disk, last), false, "sealed: it is damage");
   await commit(storage, [{ kind: "promise", ballot: ballot(1, 1) }]);
   const release = disk.begin({ kind: "stall", at: 0, forMs: 0, server: 0 });
-  await parts.clock.run(20);
+  await parts.clock.run(SEAL_BUSY_MS);
   let done = false;
   storage.wal.commit([{ kind: "promise", ballot: ballot(2, 1) }], () => {
     done = true;
@@ -208,6 +208,26 @@ test("after 10 ms of quiet the last batch is sealed; a commit that meets a seal 
   assert.equal(done, true);
   await storage.close();
   assert.equal((await openWorld(disk, 2)).storage.durable.promised.round, 2);
+});
+
+test("in a busy log the next batch serves as the seal, and the last one is sealed after 100 ms", async () => {
+  const disk = new TestDisk();
+  const parts = worldParts(disk, 1);
+  const storage = await openStorage(parts.options);
+  await commit(storage, [IDENTITY]);
+  const prng = seedPrng(3);
+  const first = accept(1, 1, payload(prng, 100));
+  const last = accept(2, 1, payload(prng, 100));
+  await commit(storage, [first]);
+  await parts.clock.run(SEAL_BUSY_MS - 10);
+  assert.equal(await survivesRot(disk, first), true, "no seal was written");
+  await commit(storage, [last]);
+  assert.equal(await survivesRot(disk, first), false, "a batch follows: it is damage");
+  await parts.clock.run(SEAL_BUSY_MS - 10);
+  assert.equal(await survivesRot(disk, last), true, "the wait began anew");
+  await parts.clock.run(10);
+  assert.equal(await survivesRot(disk, last), false, "sealed: it is damage");
+  await storage.close();
 });
 
 /** Whether a copy of the disk still opens with a byte of the value of `record` rotten in the log. */

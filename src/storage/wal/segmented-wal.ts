@@ -15,7 +15,7 @@ import type { File, FileSystem } from "../../ports/file.js";
 import type { Random } from "../../ports/random.js";
 import type { Wal } from "../../ports/wal.js";
 import { writeAt } from "../directory/layout.js";
-import { BLOCK_BYTES, COMMIT_BYTES_MAX, SEAL_IDLE_MS, SEAL_WAIT_MS_MAX } from "../limits.js";
+import { BLOCK_BYTES, COMMIT_BYTES_MAX, SEAL_BUSY_MS, SEAL_IDLE_MS, SEAL_WAIT_MS_MAX } from "../limits.js";
 import { failureOf, StorageFailure } from "../storage-failure.js";
 import { alignUp, viewOf } from "./block.js";
 import { CommitBuffer } from "./commit-buffer.js";
@@ -91,10 +91,10 @@ export class SegmentedWal implements Wal {
   private writing = false;
   private sealed = true;
   private sealTimer: TimerHandle | null = null;
-  private lsnAtSealTimer = 0;
-  /** When the newest commit began, and how long the last one took. Microseconds. */
+  /** When the newest commit began, when the last one ended, and when its seal is due. Microseconds. */
   private committedAt = 0;
-  private commitMicros = 0;
+  private finishedAt = Number.NEGATIVE_INFINITY;
+  private sealAt = 0;
   private failed = false;
   private closed = false;
   private onIdle: (() => void) | null = null;
@@ -136,8 +136,7 @@ export class SegmentedWal implements Wal {
 
   /** The log is open for commits: what `begin` wrote is sealed as any commit is. */
   ready(): void {
-    this.sealed = false;
-    this.armSeal();
+    this.sealAfter(SEAL_IDLE_MS);
   }
 
   commit(records: readonly WalRecord[], done: () => void): void {
@@ -359,9 +358,7 @@ export class SegmentedWal implements Wal {
     this.reclaim();
     this.flying = null;
     this.writing = false;
-    this.sealed = false;
-    this.commitMicros = this.options.clock.nowMicros() - this.committedAt;
-    this.armSeal();
+    this.planSeal();
     done();
     this.settle();
   }
@@ -382,26 +379,42 @@ export class SegmentedWal implements Wal {
     }
   }
 
-  /** A commit that comes during a seal waits for it. So a slow disk is sealed later, when the steps of an election or a write are over. */
-  private armSeal(): void {
+  /**
+   * The next batch does the work of a seal, so a busy log waits for it. A commit that comes during a seal waits for the seal. So a slow disk
+   * is sealed later too, when the steps of an election or a write are over.
+   */
+  private planSeal(): void {
+    const now = this.options.clock.nowMicros();
+    const isBusy = this.committedAt - this.finishedAt < SEAL_BUSY_MS * MICROS_A_MILLI;
+    const slowMs = Math.min((2 * (now - this.committedAt)) / MICROS_A_MILLI, SEAL_WAIT_MS_MAX);
+    this.finishedAt = now;
+    this.sealAfter(Math.max(isBusy ? SEAL_BUSY_MS : SEAL_IDLE_MS, Math.floor(slowMs)));
+  }
+
+  private sealAfter(waitMs: number): void {
+    this.sealed = false;
+    this.sealAt = this.options.clock.nowMicros() + waitMs * MICROS_A_MILLI;
+    this.armSeal(waitMs);
+  }
+
+  private armSeal(waitMs: number): void {
     if (this.sealTimer === null && !this.closed) {
-      this.lsnAtSealTimer = this.lsn;
-      const waitMs = Math.min(Math.max(SEAL_IDLE_MS / 2, Math.floor((2 * this.commitMicros) / MICROS_A_MILLI)), SEAL_WAIT_MS_MAX);
       this.sealTimer = this.options.clock.after(waitMs, () => this.onSealTimer());
     }
   }
 
-  /** One timer for many commits: it checks twice per SEAL_IDLE_MS whether anything was written since. */
+  /** One timer serves many commits: each moves `sealAt` on, and one that is under way plans the seal anew when it ends. */
   private onSealTimer(): void {
     this.sealTimer = null;
-    if (this.closed || this.failed || this.sealed) {
+    if (this.closed || this.failed || this.sealed || this.writing) {
       return;
     }
-    if (this.writing || this.lsn !== this.lsnAtSealTimer) {
-      this.armSeal();
-      return;
+    const leftMs = Math.floor((this.sealAt - this.options.clock.nowMicros()) / MICROS_A_MILLI);
+    if (leftMs > 0) {
+      this.armSeal(leftMs);
+    } else {
+      this.seal();
     }
-    this.seal();
   }
 
   /** A header without a body behind the last batch: damage to that batch can no longer look like a torn write. */
