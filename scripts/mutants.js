@@ -58,13 +58,14 @@ ${rows.join("\n")}
 
 /**
  * The scenarios to try: the recorded one, others of its named schedule, then ordinary seeds and storms in turn. Every tenth seed runs
- * for 20 virtual minutes, and is left out.
+ * for 20 virtual minutes. Only those have long leases, so they are tried for a bug that one of them caught, and otherwise left out.
  */
 function* scenariosFor({ seed, schedule, isOnly }, drawScenario) {
   if (seed > 0) {
     yield drawScenario(seed, { storm: schedule === "storm" });
   }
-  const seeds = Array.from({ length: isOnly ? 0 : SEEDS_MAX }, (_, i) => i + 1).filter((one) => one % 10 !== 7);
+  const isLong = (one) => one % 10 === 7;
+  const seeds = Array.from({ length: isOnly ? 0 : SEEDS_MAX }, (_, i) => i + 1).filter((one) => isLong(one) === isLong(seed));
   yield* schedule === "swarm" ? [] : seeds.map((one) => drawScenario(one)).filter(({ name }) => name === schedule);
   for (const one of seeds) {
     yield drawScenario(one);
