@@ -21,7 +21,7 @@ test("60 clients that put 1.4 MB at once are all served within the memory", { sk
     const server = cluster.server(0);
     const value = "v".repeat(1_400_000);
     const put = async (): Promise<void> => {
-      await using db = connect(server.clientAddress, { timeoutMs: 60_000 });
+      await using db = connect(server.clientAddress, { timeoutMs: 60_000, dialTimeoutMs: 60_000 });
       await db.put("one", value);
     };
     await Promise.all(Array.from({ length: 60 }, put));
