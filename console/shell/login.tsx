@@ -1,6 +1,6 @@
 /** The form that stands in place of the page while the servers want a login. It must never keep the password. */
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Auth } from "../../src/gen/etcd/rpc_pb.js";
 import { CallError, refusalOf } from "../members/call-error.js";
 import type { Members } from "../members/members.js";
@@ -22,7 +22,7 @@ export function Login({ members, earlier, onLogin }: Props): JSX.Element {
   const [problem, setProblem] = useState("");
   const [isBusy, setBusy] = useState(false);
   const first = useRef<HTMLInputElement>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     document.title = "Log in: Synod";
     first.current?.focus();
   }, []);

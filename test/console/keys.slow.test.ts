@@ -192,8 +192,11 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await rowOf(page, "many/").getByText("100,000").waitFor();
       await rowOf(page, "many/").click();
       await rowOf(page, "000000").waitFor();
-      await page.getByRole("treegrid").press("End");
-      await rowOf(page, "000499").waitFor();
+      for (const last of ["000499", "000999"]) {
+        await page.getByRole("treegrid").press("End");
+        await rowOf(page, last).waitFor();
+        await page.getByText("Loading …").waitFor({ state: "detached" });
+      }
       ok((await page.locator(".rows tr").count()) < 100);
       await page.getByRole("searchbox").fill("99999");
       await rowOf(page, "many/099999").waitFor();

@@ -3,7 +3,7 @@
  * Nothing is saved without a difference shown.
  */
 import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { utf8Decode, utf8Encode } from "../../../src/base/utf8.js";
 import { isDenied } from "../../members/call-error.js";
 import { useMembers } from "../../members/context.js";
@@ -70,7 +70,7 @@ export function ValueBox({ value, onInput, onReview }: BoxProps): JSX.Element {
   const box = useRef<HTMLTextAreaElement>(null);
   /** Set once: the box has its own text from then on, and a long one would be slow to set at each stroke. */
   const [text] = useState(() => utf8Decode(value ?? new Uint8Array()) ?? "");
-  useEffect(() => box.current?.focus({ preventScroll: true }), []);
+  useLayoutEffect(() => box.current?.focus({ preventScroll: true }), []);
   return (
     <textarea
       ref={box}
@@ -96,7 +96,7 @@ function Review({ name, draft, onChange, onSaved, children }: Props & { readonly
   const { base, value, step, restores } = draft;
   const isConflict = step === "conflict";
   const canWrite = value !== undefined && formsOf(value).text !== undefined;
-  useEffect(() => button.current?.focus({ preventScroll: true }), []);
+  useLayoutEffect(() => button.current?.focus({ preventScroll: true }), []);
   const onSave = async (): Promise<void> => {
     setBusy(true);
     setProblem("");

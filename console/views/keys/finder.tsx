@@ -39,14 +39,14 @@ export function Finder({ selected, drafts, onSelect, onCreate }: Props): JSX.Ele
   const { error } = usePoll(REFRESH_EVERY_MS, async (signal) => {
     const more = inView.current.find((row) => row.kind === "more");
     if (text === "") {
-      await (more === undefined ? tree.refresh(inView.current, signal) : tree.loadMore(more.prefix));
+      await (more === undefined ? tree.refresh(inView.current, signal) : tree.loadMore(more));
     }
   });
   const onView = (rows: readonly Row[]): void => {
     inView.current = rows;
     for (const row of rows) {
       if (row.kind === "more") {
-        tree.loadMore(row.prefix).catch(() => {}); // the poll tries again, and tells the error
+        tree.loadMore(row).catch(() => {}); // the poll tries again, and tells the error
       }
     }
   };

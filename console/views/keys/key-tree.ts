@@ -6,7 +6,7 @@ import { Keyspace } from "../../../src/gen/keyspace_pb.js";
 import type { Members } from "../../members/members.js";
 import { pause } from "../../members/poll.js";
 import { bytesOf, type KeyName, nameOf, ROOT } from "../../parts/key-name.js";
-import { entryOf, type Listing, merged, type Page, type Row, rowsOf, stretchesOf } from "./tree.js";
+import { entryOf, type Listing, merged, type Page, type Rest, type Row, rowsOf, stretchesOf } from "./tree.js";
 
 /** The largest share of time for which the tree may keep a server busy. */
 const WORK_SHARE = 0.05;
@@ -63,14 +63,16 @@ export class KeyTree {
     this.draw();
   }
 
-  /** Loads the next part of a folder, unless that is under way. */
-  async loadMore(prefix: KeyName): Promise<void> {
-    if (this.loading.has(prefix)) {
+  /** Loads the next part of a folder, unless that is under way or done: the row that asks may have been drawn before it came. */
+  async loadMore({ prefix, from }: Rest): Promise<void> {
+    const listing = this.listings.get(prefix);
+    const isDue = listing === undefined ? from === ROOT : from !== ROOT && from === listing.next;
+    if (!isDue || this.loading.has(prefix)) {
       return;
     }
     this.loading.add(prefix);
     try {
-      await this.load(prefix, this.listings.get(prefix)?.next ?? ROOT, 0);
+      await this.load(prefix, from, 0);
     } finally {
       this.loading.delete(prefix);
     }

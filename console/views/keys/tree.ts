@@ -74,8 +74,11 @@ export type Row = { readonly depth: number } & (
       readonly isOpen: boolean /** The part of the name that is shown. */;
       readonly label: KeyName;
     }
-  | { readonly kind: "more"; readonly prefix: KeyName }
+  | ({ readonly kind: "more" } & Rest)
 );
+
+/** The part of a folder that is not loaded: from the key `from` on. */
+export type Rest = { readonly prefix: KeyName; readonly from: KeyName };
 
 /** All rows of the tree in order, folders in `open` with what is in them. */
 export function rowsOf(listings: Listings, open: ReadonlySet<KeyName>): readonly Row[] {
@@ -88,7 +91,7 @@ export function rowsOf(listings: Listings, open: ReadonlySet<KeyName>): readonly
     const entry = listing?.entries[top.at++];
     if (entry === undefined) {
       if (listing === undefined || listing.next !== ROOT) {
-        rows.push({ kind: "more", prefix, depth });
+        rows.push({ kind: "more", prefix, from: listing?.next ?? ROOT, depth });
       }
       stack.pop();
       continue;

@@ -1,6 +1,6 @@
 /** The consequences of removing a member, and the button that does it. */
 import type { JSX } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Member, StatusResponse } from "../../../src/gen/admin_pb.js";
 import { removalLines } from "../../../src/operator/removal.js";
 
@@ -13,7 +13,7 @@ type Props = {
 
 export function Removal({ view, member, onKeep, onRemove }: Props): JSX.Element {
   const keep = useRef<HTMLButtonElement>(null);
-  useEffect(() => keep.current?.focus(), []);
+  useLayoutEffect(() => keep.current?.focus(), []);
   const name = `server ${member.replicaId}`;
   return (
     <section class="note hot" aria-labelledby="removal">
