@@ -100,9 +100,11 @@ export class Nemesis {
   private async becomesWhole(): Promise<boolean> {
     const look = async (): Promise<true | null> => (isWhole(await this.statuses()) ? true : null);
     try {
-      await until("all servers to vote", look, WHOLE_MS);
-      await pause(SETTLED_MS);
-      return (await look()) === true;
+      return await until(
+        "all servers to vote, and still a while later",
+        async () => (await look()) && pause(SETTLED_MS).then(look),
+        WHOLE_MS,
+      );
     } catch {
       return false;
     }

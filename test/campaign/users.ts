@@ -16,6 +16,8 @@ const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const SECRET_KEY = Buffer.from("for users only");
 
 const CALL_MS = 3000;
+/** For each of the thousands of calls that prepare a fault: one that fails leaves the fault out. */
+const SETUP_MS = 15_000;
 /** A server that is down is polled often, to meet its first moments. */
 const AFTER_REFUSAL_MS = 200;
 const AFTER_FAILURE_MS = 10;
@@ -72,17 +74,17 @@ export class Outsiders {
     const [root, guest] = [new ApiClient(endpoint, this.rootToken), new ApiClient(endpoint)];
     const name = `guest ${++this.users}`;
     try {
-      await root.call(Auth.method.userAdd, { name, password: name }, CALL_MS);
-      await root.call(Auth.method.userGrantRole, { user: name, role: APP.user }, CALL_MS);
+      await root.call(Auth.method.userAdd, { name, password: name }, SETUP_MS);
+      await root.call(Auth.method.userGrantRole, { user: name, role: APP.user }, SETUP_MS);
       guest.token = await logIn(guest, name, name);
-      await guest.call(KV.method.range, { key: SECRET_KEY }, CALL_MS);
+      await guest.call(KV.method.range, { key: SECRET_KEY }, SETUP_MS);
       await eachOf(Array(BACKLOG.puts).keys(), BACKLOG.width, async (n) => {
-        await root.call(KV.method.put, { key: Buffer.from(`backlog ${n % BACKLOG.keys}`), value: BACKLOG.value }, CALL_MS);
+        await root.call(KV.method.put, { key: Buffer.from(`backlog ${n % BACKLOG.keys}`), value: BACKLOG.value }, SETUP_MS);
       });
       await (ending === "user-deleted"
-        ? root.call(Auth.method.userDelete, { name }, CALL_MS)
-        : root.call(Auth.method.userRevokeRole, { name, role: APP.user }, CALL_MS));
-      await root.call(KV.method.range, { key: SECRET_KEY }, CALL_MS); // now this server has applied the end
+        ? root.call(Auth.method.userDelete, { name }, SETUP_MS)
+        : root.call(Auth.method.userRevokeRole, { name, role: APP.user }, SETUP_MS));
+      await root.call(KV.method.range, { key: SECRET_KEY }, SETUP_MS); // now this server has applied the end
       this.pollers[server]?.get("with an ended right")?.close();
       this.pollers[server]?.set("with an ended right", new ApiClient(endpoint, guest.token));
     } finally {

@@ -16,7 +16,7 @@ import { eachOf, until } from "../support/wait.js";
 const KEY = btoa("secret");
 const STALE_READ = { key: KEY, serializable: true };
 const REFUSALS = [400, 401, 403];
-const SETTINGS = { ...CHEAP_LOGINS.settings, quorum: "majority", request_timeout_ms: 2000 };
+const SETTINGS = { ...CHEAP_LOGINS.settings, quorum: "majority", request_timeout_ms: 20_000 };
 
 function post(servers: Servers, index: number, path: string, request: object, authorization = "") {
   return askHttp(servers.endpoint(index), path, JSON.stringify(request), { headers: { authorization } });
@@ -82,7 +82,7 @@ test("a server that restarts answers nobody by rights that have ended", () =>
 
     // Without a quorum it serves its data to users, and takes no order that it cannot check.
     await Promise.all([0, 1, 2].map((index) => servers.kill(index)));
-    servers.restart(2);
+    servers.cluster.server(2).start({ request_timeout_ms: 2000 }); // how long it waits for a quorum
     const reads = await pollUntil([200], () => post(servers, 2, "/v3/kv/range", STALE_READ, servers.token));
     equal(JSON.parse(reads.at(-1)?.text ?? "").kvs[0].value, btoa("value"));
     equal((await post(servers, 2, "/v3/kv/range", STALE_READ)).status, 400);

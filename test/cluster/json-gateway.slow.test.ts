@@ -4,7 +4,7 @@ import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
 import { askHttp, openHttp } from "../support/http-ask.js";
-import { awaitProbe } from "../support/runbook.js";
+import { until } from "../support/wait.js";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 const PREFIX = { key: base64("/service/pg/"), range_end: base64("/service/pg0") };
@@ -123,14 +123,15 @@ test("without a quorum writes and reads fail, and what Patroni relies on goes on
       return [status, text];
     };
     await cluster.clientOf(0).get("warm-up"); // the first read of new servers may take longer than the short timeout
-    await awaitProbe(address, ["/readyz"]);
-    deepEqual(await probe("/readyz"), [200, "ok\n"]);
     const checks = ["data_corruption", "serializable_read", "linearizable_read", "non_learner", "voters_connected"].map(
       (check) => `[+]${check} ok\n`,
     );
-    deepEqual(await probe("/readyz?verbose"), [200, `${checks.join("")}ok\n`]);
     const well = [200, { health: "true", reason: "" }];
-    deepEqual(await health(), well);
+    await until("the probes to pass", async () => {
+      deepEqual(await probe("/readyz"), [200, "ok\n"]);
+      deepEqual(await probe("/readyz?verbose"), [200, `${checks.join("")}ok\n`]);
+      deepEqual(await health(), well);
+    });
     const watched = `{"create_request":{"key":"${LEADER}"}}`;
     const watch = await openHttp(address, "/v3/watch", watched, { headers: { "grpc-metadata-hasleader": "true" } });
     await Promise.all([cluster.server(1).kill(), cluster.server(2).kill()]);

@@ -23,7 +23,9 @@ test("a login without a quorum", async (t) => {
   await withCluster({ size: 3, settings, observer: { secret: SECRET } }, async (cluster) => {
     const endpoint = cluster.server(0).clientAddress;
     const run = (words: string, secret: string, login = "root:pw") =>
-      synod([...words.split(" "), "--endpoints", endpoint], { env: { SYNOD_SECRET: secret, HOME: folder, ETCDCTL_USER: login } });
+      synod([...words.split(" "), "--endpoints", endpoint], {
+        env: { SYNOD_SECRET: secret, HOME: folder, ETCDCTL_USER: login, SYNOD_DIAL_TIMEOUT: "30s" },
+      });
 
     await t.test("the secret does not cover up a wrong password", async () => {
       await until("the refusal", async () => match((await run("status", SECRET, "root:wrong")).stderr, /authentication failed/));
@@ -74,7 +76,7 @@ test("servers with peer certificates, and each its own secret, root password and
     }
     const endpoint = cluster.server(0).clientAddress;
     const run = (words: readonly string[], env: Record<string, string> = {}) =>
-      synod([...words, "--endpoints", endpoint], { env: { HOME: folder, ...env } });
+      synod([...words, "--endpoints", endpoint], { env: { HOME: folder, SYNOD_DIAL_TIMEOUT: "30s", ...env } });
     const codes = await until("each server to have checked its root password", () => {
       cluster.assertNoCrash();
       const found = cluster.servers.flatMap(({ log }) => /"root-password-(\w+)"/.exec(log)?.[1] ?? []);

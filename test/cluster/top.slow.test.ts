@@ -23,7 +23,7 @@ const GREEDY = "greedy\u001b[2J";
 
 const flagsFor = (servers: Servers, ...words: readonly string[]): readonly string[] => [
   ...words,
-  ...["--endpoints", servers.endpoint(0), "--command-timeout", `${PATIENCE_MS}ms`],
+  ...["--endpoints", servers.endpoint(0), "--dial-timeout", `${PATIENCE_MS}ms`, "--command-timeout", `${PATIENCE_MS}ms`],
 ];
 
 /** Runs `synod top`. `until` reads its samples up to one that is wanted. */

@@ -10,7 +10,7 @@ import { type Browser, chromium, type Page } from "playwright-core";
 import { makeToken, TOKEN_MS } from "../../src/api/http/token.js";
 import { secretOf } from "../../src/grpc/secret.js";
 import { type Cluster, type ClusterOptions, withCluster } from "../support/cluster.js";
-import { SECRET } from "../support/processes.js";
+import { PATIENT, SECRET } from "../support/processes.js";
 
 const CHROMIUM = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"].find(existsSync);
 
@@ -29,9 +29,6 @@ const WIDTH = 1280;
 const HEIGHT = 900;
 /** axe-core is a script for the page; its rules run inside. */
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
-
-/** A browser beside the servers fills a small machine: nobody is deposed for that. A killed server is noticed at once all the same. */
-const PATIENT = { suspect_ms: 5000, grant_ms: 6000 };
 
 export type Look = {
   /** The server whose address is opened; 0 by default. */

@@ -3,7 +3,7 @@ import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
 import { present } from "../../src/base/assert.js";
-import { PATIENCE_MS, pause } from "../support/wait.js";
+import { PATIENCE_MS, pause, until } from "../support/wait.js";
 import { checkLooks, LACKS_BROWSER, withConsole } from "./browser.js";
 
 const SIZE = 5;
@@ -121,8 +121,11 @@ test("the console", { skip: LACKS_BROWSER }, async (t) => {
       const ids = await Promise.all(killed.map(async (index) => (await cluster.statusOf(index)).replicaId));
       await Promise.all(killed.map((index) => cluster.server(index).kill()));
       await begins(page, /^Writes and reads wait\. 2 of 5 voters answer, 3 are needed\.$/);
-      const remedy = present(await page.locator(".trouble dd").last().textContent(), "it is there");
-      equal(ids.every((id) => remedy.includes(`server ${id} (`)) && remedy.includes("One is enough."), true, remedy);
+      // One of them may have answered in the same round of statuses, just before its end.
+      await until("the remedy to name all three", async () => {
+        const remedy = present(await page.locator(".trouble dd").last().textContent(), "it is there");
+        equal(ids.every((id) => remedy.includes(`server ${id} (`)) && remedy.includes("One is enough."), true, remedy);
+      });
       await page.context().close();
       cluster.start(...killed);
     });

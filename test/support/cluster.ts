@@ -123,7 +123,7 @@ export class Cluster {
 
   /** A client of server `index` alone. */
   clientOf(index: number, options: ConnectOptions = {}): Client {
-    return this.client({ endpoints: [this.server(index).clientAddress], ...options });
+    return this.client({ endpoints: [this.server(index).clientAddress], dialTimeoutMs: CLIENT_TIMEOUT_MS, ...options });
   }
 
   /** A client of Synod's own service KeyValueStore. */

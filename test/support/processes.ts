@@ -105,6 +105,11 @@ export function spawnSynod(args: readonly string[], options: Pick<RunOptions, "e
   return spawnProgram(process.execPath, [SYNOD, ...args], options);
 }
 
+/** Settings with which a stall of a busy machine deposes nobody. A killed server is noticed at once all the same. */
+export const PATIENT = { suspect_ms: 5000, grant_ms: 6000 };
+/** The same for the servers that a command starts. */
+export const PATIENT_ENV = { SYNOD_SUSPECT_MS: `${PATIENT.suspect_ms}`, SYNOD_GRANT_MS: `${PATIENT.grant_ms}` };
+
 /** Starts another program with pipes. */
 export function spawnProgram(command: string, args: readonly string[], { env, cwd }: Pick<RunOptions, "env" | "cwd">) {
   const where = cwd === undefined ? {} : { cwd };

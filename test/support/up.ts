@@ -13,6 +13,8 @@ import { until, within } from "./wait.js";
 /** A server that stands still is left for the next after this. */
 const CALL_MS = 3000;
 
+type Env = Readonly<Record<string, string>>;
+
 export class Up {
   /** Client addresses, by number from 0. */
   readonly endpoints: readonly string[];
@@ -24,12 +26,12 @@ export class Up {
   private readonly caller: Caller;
   private said = "";
 
-  private constructor(folder: string, endpoints: readonly string[], args: readonly string[]) {
+  private constructor(folder: string, endpoints: readonly string[], args: readonly string[], env: Env) {
     this.folder = folder;
     this.endpoints = endpoints;
     this.order = [...endpoints];
     this.caller = new Caller(endpoints, { secret: SECRET, timeoutMs: CALL_MS, dialTimeoutMs: CALL_MS });
-    this.child = spawnSynod(["up", ...args], { cwd: folder });
+    this.child = spawnSynod(["up", ...args], { cwd: folder, env });
     this.child.stdin.end();
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream.setEncoding("utf8").on("data", (text: string) => {
@@ -39,11 +41,11 @@ export class Up {
   }
 
   /** Resolves once `count` servers follow one coordinator. */
-  static async start(count: number): Promise<Up> {
+  static async start(count: number, env: Env = {}): Promise<Up> {
     const [port = 0] = await freePorts(2 * count);
     const folder = mkdtempSync(join(tmpdir(), "synod-up-"));
     const endpoints = Array.from({ length: count }, (_, index) => `127.0.0.1:${port + index}`);
-    const up = new Up(folder, endpoints, [String(count), "--port", `${port}`, "--paxos-port", `${port + count}`]);
+    const up = new Up(folder, endpoints, [String(count), "--port", `${port}`, "--paxos-port", `${port + count}`], env);
     try {
       await until("synod up to be ready", () => (up.said.includes("Ready.") ? true : null));
       return up;

@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { connect } from "../../../packages/client/src/index.js";
 import { root } from "../../house/texts.js";
 import { type Servers, testOnBoth } from "../../support/stores.js";
-import { pause } from "../../support/wait.js";
+import { PATIENCE_MS, pause } from "../../support/wait.js";
+import { patient } from "../faults/cast.js";
 import { atOnce, take } from "./cases.js";
 
 const pemPath = (name: string): string => join(root, "src/grpc/testdata", `${name}.pem`);
@@ -26,10 +27,10 @@ async function addUsers(servers: Servers): Promise<void> {
 }
 
 testOnBoth("TLS, and a login that the store does not need", WITH_TLS, async (servers) => {
-  await using db = connect(servers.endpoints, { tls: { ca }, login: { user: "app", password: "unused" } });
+  await using db = patient(servers.endpoints, { tls: { ca }, login: { user: "app", password: "unused" } });
   await db.put("k", "v");
   equal(await db.get("k"), "v");
-  await rejects(connect(`https://${servers.endpoint(0)}`).get("k"), { code: "connection", message: /not trusted/ });
+  await rejects(patient(`https://${servers.endpoint(0)}`).get("k"), { code: "connection", message: /not trusted/ });
 });
 
 testOnBoth("users", { ...WITH_TLS, byEtcdFlags: true }, async (servers, t) => {
@@ -38,7 +39,7 @@ testOnBoth("users", { ...WITH_TLS, byEtcdFlags: true }, async (servers, t) => {
     logins++;
     return "pass:word";
   };
-  await using client = connect(servers.endpoints, { tls: { ca }, login: { user: "app", password }, silenceMs: 600_000 });
+  await using client = patient(servers.endpoints, { tls: { ca }, login: { user: "app", password }, silenceMs: 600_000 });
   const db = client.namespace("app/");
   await using live = await db.live();
   await db.put("k", "1");
@@ -62,16 +63,16 @@ testOnBoth("users", { ...WITH_TLS, byEtcdFlags: true }, async (servers, t) => {
   await t.test("refusals have their codes", async () => {
     await rejects(client.put("other", ""), { code: "permission-denied", outcome: "not-applied" });
     await rejects(client.create("other", ""), /permission denied: user "app" needs each of the rights to write "other", read "other"$/);
-    await rejects(connect(servers.endpoints, { tls: { ca } }).get("app/k"), /user name is empty; users are on: pass the option `login`$/);
+    await rejects(patient(servers.endpoints, { tls: { ca } }).get("app/k"), /user name is empty; users are on: pass the option `login`$/);
     await rejects(take(client.watch({ from: "app/", to: "b" }), 1), { code: "permission-denied" });
     for (const login of [undefined, { user: "app", password: "wrong" }]) {
-      await rejects(connect(servers.endpoints, { tls: { ca }, login }).get("app/k"), { code: "unauthenticated" });
+      await rejects(patient(servers.endpoints, { tls: { ca }, login }).get("app/k"), { code: "unauthenticated" });
     }
   });
 
   await t.test("etcdctl's variables count only without endpoints", async () => {
     Object.assign(process.env, { ETCDCTL_ENDPOINTS: servers.endpoint(0), ETCDCTL_CACERT: pemPath("ca"), ETCDCTL_USER: "app:pass:word" });
-    equal(await connect().count({ prefix: "app/k" }), 1);
-    await rejects(connect(servers.endpoints, { tls: { ca } }).get("app/k"), { code: "unauthenticated" });
+    equal(await connect(undefined, { timeoutMs: PATIENCE_MS, dialTimeoutMs: PATIENCE_MS }).count({ prefix: "app/k" }), 1);
+    await rejects(patient(servers.endpoints, { tls: { ca } }).get("app/k"), { code: "unauthenticated" });
   });
 });

@@ -43,9 +43,9 @@ testOnBoth("held things", {}, async (servers, t) => {
 
       scene("a holder keeps its lock through the next endpoint when its own falls silent", async ({ relay, other }) => {
         await using db = patient([relay.endpoint, servers.endpoint(0)]);
-        const { signal } = await db.lock("kept", { ttlSeconds: 8 });
+        const { signal } = await db.lock("kept", { ttlSeconds: 16 });
         relay.lose("everything");
-        await assert.rejects(other.lock("kept", { timeoutMs: 9000 }), { code: "timeout" });
+        await assert.rejects(other.lock("kept", { timeoutMs: 17_000 }), { code: "timeout" });
         assert.equal(signal.aborted, false);
       }),
 
