@@ -32,7 +32,10 @@ const flags = new Command(SIM)
   .option("--seeds <k>", "how many seeds, from the first on (default 10)")
   .option("--minutes <m>", "virtual minutes of faults for each seed (default 1, and 20 for every tenth)")
   .option("--servers <n>", "servers of the cluster, 1 to 7 (default drawn)")
-  .option("--faults <list>", "kinds of faults or families (network,disk,process,clock,members), with commas; or none (default drawn)")
+  .option(
+    "--faults <list>",
+    "kinds of faults or families (network,disk,process,clock,members,attacks), with commas; or none (default drawn)",
+  )
   .option("--policy <name>", "the servers' setting `quorum`: shrinking, majority, or mixed (default drawn)")
   .option("--storm", "short runs with several faults in each second")
   .option("--trace <file>", "write all that happens to a file")

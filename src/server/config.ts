@@ -198,7 +198,7 @@ export const SETTING_TABLE = {
     "majority: any majority serves, as in etcd (default with etcd's flags); shrinking: dead servers lose their vote",
   ),
   removeAfterMs: number("duration", [0, 5000, HOUR], "quorum shrinking: a server that is down loses its vote after this time; 0: never"),
-  stableMs: number("duration", [0, 3000, HOUR], "quorum shrinking: a server that is back gets its vote after this time"),
+  stableMs: number("duration", [0, 3000, HOUR], "time until a server that is back may vote (quorum shrinking), or take over by priority"),
   minVoters: number("count", [1, 1, REPLICAS_MAX], "quorum shrinking: minimum number of voters that remove_after_ms leaves"),
   coordinatorPriority: number("count", [0, 0, PRIORITY_MAX], "the coordinator hands over to a voter with a higher number that keeps up"),
   maxConnections: number("count", [1, 10_000, 1_000_000], "maximum number of client connections; the limit of open files may allow less"),
