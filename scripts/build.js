@@ -29,7 +29,7 @@ const CLIENT_DIST = "packages/client/dist";
 
 /**
  * esbuild makes one file for each set of commands that share code, and each file costs `synod get` over a millisecond. This plugin lets
- * every lazily loaded command import the program, which is loaded by then anyway, so the code for the start stays together.
+ * every lazily loaded command import what is loaded at each start, so that code stays together.
  */
 const FEW_FILES_AT_START = {
   name: "few-files-at-start",
@@ -41,7 +41,7 @@ const FEW_FILES_AT_START = {
         : undefined,
     );
     plugin.onLoad({ filter: /./, namespace: "lazy" }, ({ path }) => ({
-      contents: `import "./program.js"; export * from ${JSON.stringify(`./${path}`)};`,
+      contents: `import "./store-program.js"; export * from ${JSON.stringify(`./${path}`)};`,
       resolveDir: cli,
     }));
   },

@@ -3,13 +3,11 @@
  * It must never import the code of its own commands at the top: that code is large, and loads when the command runs.
  */
 import { badArgument, COMMANDS, CONNECTION_FLAGS, type Command, type Group, type Program, type Terms } from "#client";
-import { readVersion } from "../main/package.js";
 import { flagOf, SETTINGS } from "../settings/settings.js";
 import { ETCD_FLAGS, spellingsOf } from "../settings/sources/etcd/flags.js";
 import { archive } from "./archive/group.js";
-import { clientOptions } from "./client-options.js";
-import { explain } from "./failures.js";
 import { DEFAULT_DATA_DIR } from "./local-cluster.js";
+import { STORE_PROGRAM } from "./store-program.js";
 import { du, top } from "./top/commands.js";
 
 const tools = () => import("./commands/tools.js");
@@ -369,8 +367,7 @@ const sim: Command = {
 
 /** The whole command line. */
 export const SYNOD: Program = {
-  name: "synod",
-  summary: "A replicated key-value store: several servers hold the same data, and it keeps working when some of them fail.",
+  ...STORE_PROGRAM,
   notes: EXAMPLES,
   sections: {
     "A cluster on this machine": [up, down],
@@ -395,11 +392,4 @@ export const SYNOD: Program = {
     Test: [...COMMANDS.test, checkHistory, sim],
     "Set up": [certs, ...COMMANDS.setUp],
   },
-  connectionFlags: {
-    ...CONNECTION_FLAGS,
-    "--secret-file <file>": "authenticate with the cluster's secret (admin commands default to ~/.synod_secret)",
-  },
-  version: readVersion,
-  connection: clientOptions,
-  explain,
 };

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Script } from "node:vm";
 import { crc32 } from "node:zlib";
-import { ROOT, runProgram } from "../support/processes.js";
+import { ROOT, runProgram, synod } from "../support/processes.js";
 
 const STRANGER = 12_345;
 const NEEDS_ROOT = {
@@ -121,5 +121,20 @@ test("every file of both programs is CommonJS, also those that few commands load
       assert.doesNotThrow(() => new Script(`() => {${code}\n}`), name);
       assert.doesNotMatch(code, /\bimport\("/, name);
     }
+  }
+});
+
+test("synod get loads neither the commands for servers nor their settings", async (t) => {
+  const { folder } = install(t);
+  /** The text of all files that the command has loaded, which are those that it has cached. */
+  const loadedBy = async (command: string): Promise<string> => {
+    const cache = join(folder, command);
+    await synod([command, "--help"], { env: { NODE_COMPILE_CACHE: cache, NODE_DISABLE_COMPILE_CACHE: "" } });
+    const names = readdirSync(join(cache, "synod")).map((name) => name.replace(/(?<=\.cjs)-.*/, ""));
+    return names.map((name) => readFileSync(join(ROOT, "dist/synod", name), "utf8")).join();
+  };
+  const [get, server] = [await loadedBy("get"), await loadedBy("server")];
+  for (const text of ["run one server", "minimum number of voters"]) {
+    assert.deepEqual([get.includes(text), server.includes(text)], [false, true], text);
   }
 });
