@@ -22,7 +22,7 @@ test("backups through pipes, packed, and interrupted", async (t) => {
     const server = cluster.server(0);
     const cwd = join(cluster.folder, "work");
     mkdirSync(cwd);
-    const env = { ETCDCTL_ENDPOINTS: server.clientAddress, SYNOD_DIAL_TIMEOUT: "10m", SYNOD_COMMAND_TIMEOUT: "10m" };
+    const env = { ETCDCTL_ENDPOINTS: server.clientAddress, SYNOD_DIAL_TIMEOUT: "30s", SYNOD_COMMAND_TIMEOUT: "30s" };
     const shell = (line: string) => runProgram("bash", ["-o", "pipefail", "-ec", `synod() { "$0" "$@"; }; ${line}`, SYNOD], { cwd, env });
     const output = async (line: string): Promise<string> => {
       const { status, stdout, stderr } = await shell(line);
@@ -80,7 +80,7 @@ test("backups through pipes, packed, and interrupted", async (t) => {
       await recovery.release();
 
       server.signal("SIGSTOP");
-      const saving = spawnSynod(["snapshot", "save", join(out, "db")], { env });
+      const saving = spawnSynod(["snapshot", "save", join(out, "db"), "--dial-timeout", "10m", "--command-timeout", "10m"], { env });
       await until("the temporary file", () => existsSync(join(out, "db.part")) || null);
       saving.kill("SIGINT");
       assert.deepEqual(await ending(saving), { status: 5, signal: null });
