@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { ROOT, runProgram } from "./processes.js";
 
 /** The released commits, oldest first. */
-export const RELEASES = ["8fd0f06", "3278735", "63da72f3"] as const;
+export const RELEASES = ["8fd0f06", "3278735", "63da72f3", "dc01e650"] as const;
 
 /** The output of a download that found no network. */
 const OFFLINE = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT/;
