@@ -3,6 +3,7 @@ import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { IS_SHORT, ONLY_IN_FULL, sized } from "../src/base/testing/run-settings.js";
 import { runSeeds } from "./batch.js";
 import { type RunResult, runScenario } from "./run.js";
 import { drawScenario } from "./scenario/draw.js";
@@ -11,7 +12,7 @@ import { range } from "./scenario/random.js";
 import type { Scenario } from "./scenario/scenario.js";
 import { drain } from "./testing/drain.js";
 
-const STORMS = 100;
+const STORMS = sized({ short: 20, full: 100 });
 /** Hundreds of storms may miss a Promise that reports a decided value. About one run in twenty of `killedWhileCatchingUp` has one. */
 const RARE = "decidedInPromise";
 const RARE_RUNS_MAX = 100;
@@ -47,7 +48,7 @@ function killedWhileCatchingUp(seed: number): Scenario {
   };
 }
 
-test("storms keep every invariant and meet the hard cases", async () => {
+test("storms keep every invariant, and in a full run meet the hard cases", async () => {
   const { tally, decided } = await runSeeds({
     from: 1,
     count: STORMS,
@@ -55,6 +56,10 @@ test("storms keep every invariant and meet the hard cases", async () => {
     drain,
     onResult: (seed, { violation }) => equal(violation?.message, undefined, `npm run sim -- --storm --seed ${seed}: ${violation?.message}`),
   });
+  ok(decided > STORMS * 50, `only ${decided} slots were decided`);
+  if (IS_SHORT) {
+    return;
+  }
   for (let seed = 1; seed <= RARE_RUNS_MAX && tally.of(RARE) === 0; seed++) {
     const rare = await runScenario(killedWhileCatchingUp(seed), { drain });
     equal(rare.violation, null);
@@ -65,10 +70,11 @@ test("storms keep every invariant and meet the hard cases", async () => {
     [],
     "never seen",
   );
-  ok(decided > STORMS * 50, `only ${decided} slots were decided`);
 });
 
-test("another version of Node runs the same", { skip: OTHER_NODE === undefined && "SYNOD_OTHER_NODE names no other Node" }, async () => {
+test("another version of Node runs the same", {
+  skip: ONLY_IN_FULL || (OTHER_NODE === undefined && "SYNOD_OTHER_NODE names no other Node"),
+}, async () => {
   ok(OTHER_NODE !== undefined);
   const version = spawnSync(OTHER_NODE, ["--version"], { encoding: "utf8" }).stdout.trim();
   notEqual(version.split(".")[0], process.version.split(".")[0], "SYNOD_OTHER_NODE is another major version");

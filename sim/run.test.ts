@@ -1,14 +1,15 @@
 /** A few whole runs: they are clean, and a seed gives the same trace twice in one process. run.slow.test.ts has more. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../src/base/testing/run-settings.js";
 import { type RunResult, runScenario } from "./run.js";
 import { drawScenario } from "./scenario/draw.js";
 import { drain } from "./testing/drain.js";
 
-const SEEDS = [1, 3, 5, 14];
+const SEEDS = sized({ short: [1, 3], full: [1, 3, 5, 14] });
 
 function run(seed: number): Promise<RunResult> {
-  return runScenario(drawScenario(seed, { minutes: 0.5 }), { drain });
+  return runScenario(drawScenario(seed, { minutes: sized({ short: 0.1, full: 0.5 }) }), { drain });
 }
 
 test("the same seed gives the same run, another seed another", async () => {

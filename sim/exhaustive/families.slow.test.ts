@@ -5,6 +5,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { runTranscript } from "../../src/paxos/testing/transcript.js";
 import { loadPlanter, REPOSITORY } from "../testing/planter.js";
 import * as real from "./families.js";
@@ -31,7 +32,7 @@ for (const [i, family] of real.FAMILIES.entries()) {
     ok(schedules > stated / 2 && schedules < 2 * stated, `${schedules} schedules, and docs/SIMULATOR.md says ${stated}`);
   });
 
-  test(`${family.name}: planted bugs are caught`, async () => {
+  test(`${family.name}: planted bugs are caught`, { skip: ONLY_IN_FULL }, async () => {
     const { plantedSimulator } = await loadPlanter();
     const catches = Object.entries(CATCHES[family.name] ?? {});
     ok(catches.length > 0);

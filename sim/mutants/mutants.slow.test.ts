@@ -1,11 +1,11 @@
 /**
- * The planted bugs: each compiles, a copy without any runs like the program, and ten of them, others for each commit, are caught again by the
+ * The planted bugs: each compiles, a copy without any runs like the program, and ten of them, drawn by the run's seed, are caught again by the
  * seed or test that caught them last.
  */
 import { deepEqual, equal, notEqual } from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { nextInt, seedPrng } from "../../src/base/prng.js";
+import { SEED } from "../../src/base/testing/run-settings.js";
 import { runScenario } from "../run.js";
 import { drawScenario } from "../scenario/draw.js";
 import { drain } from "../testing/drain.js";
@@ -17,11 +17,6 @@ type Hunter = {
 };
 
 const SAMPLE = 10;
-
-/** The first digits of the commit, as a number; 0 outside a repository. */
-function commitNumber(): number {
-  return Number.parseInt(spawnSync("git", ["rev-parse", "HEAD"], { cwd: REPOSITORY, encoding: "utf8" }).stdout?.slice(0, 7) || "0", 16);
-}
 
 test("the compiler accepts the sources with each bug", async () => {
   const { readBugs, typeErrors } = await loadPlanter();
@@ -36,9 +31,9 @@ test("a copy without a bug does what the program does", async () => {
   }
 });
 
-test("ten of them, chosen by the commit, are caught again", async (context) => {
+test("ten of them, drawn by the seed, are caught again", async (context) => {
   const { readRecord, hunt } = (await import(new URL("scripts/mutants.js", REPOSITORY).href)) as Hunter;
-  const draw = Number(process.env["SYNOD_DRAW"] ?? commitNumber());
+  const draw = Number(process.env["SYNOD_DRAW"] ?? SEED);
   const prng = seedPrng(draw);
   const left = [...(await loadPlanter()).readBugs()];
   const sample = Array.from({ length: SAMPLE }, () => left.splice(nextInt(prng, 0, left.length), 1)).flat();

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { shrink } from "../shrink/shrink.js";
 import type * as simulator from "../simulator.js";
 import { drain } from "../testing/drain.js";
@@ -52,7 +53,9 @@ for (const file of readdirSync(FOLDER)) {
 }
 
 if (!isRewriting) {
-  test("a failing seed of a planted bug shrinks to next to nothing, and still breaks the same invariant", async () => {
+  test("a failing seed of a planted bug shrinks to next to nothing, and still breaks the same invariant", {
+    skip: ONLY_IN_FULL,
+  }, async () => {
     const { drawScenario, runScenario } = await plantedSimulator("accepted-before-sync");
     const scenario = drawScenario(4, { minutes: 0.25, servers: 5 });
     const { violation } = await runScenario(scenario, { drain });

@@ -6,11 +6,11 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { DISK_TMPDIR } from "../base/testing/run-settings.js";
 import { slot } from "../paxos/terms/ids.js";
 import { openStorage, type Storage } from "../storage/storage.js";
 import { StorageFailure } from "../storage/storage-failure.js";
@@ -24,7 +24,7 @@ const made: string[] = [];
 const children: ChildProcess[] = [];
 
 function place(): string {
-  const directory = mkdtempSync(join(tmpdir(), "synod-test-"));
+  const directory = mkdtempSync(join(DISK_TMPDIR, "synod-test-"));
   made.push(directory);
   return join(directory, "data");
 }

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
 import { nextInt, type Prng, seedPrng } from "../base/prng.js";
+import { sized } from "../base/testing/run-settings.js";
 import { listUsers } from "../kv/auth/listing.js";
 import { OPERATOR } from "../kv/auth/model.js";
 import type { KvStore } from "../kv/kv-store.js";
@@ -19,7 +20,7 @@ import type { Entry } from "./bolt-format.js";
 import { EtcdFileRefused, writeLease, writeStamp, writeUser, writeVersion } from "./records.js";
 import { boltOf, fileOf, importOf } from "./testing/files.js";
 
-const SEEDS = Number(process.env["SYNOD_SEEDS"] ?? 20);
+const SEEDS = Number(process.env["SYNOD_SEEDS"] ?? sized({ short: 6, full: 20 }));
 
 function churn(store: KvStore, prng: Prng, commands: number): void {
   for (let i = 0; i < commands; i++) {
@@ -205,7 +206,7 @@ test("a file with random damage is refused, or gives a store that works", async 
       }
     }
   }
-  assert.ok(outcomes.refused > 100 && outcomes.taken > 20, JSON.stringify(outcomes));
+  assert.ok(outcomes.refused > 5 * SEEDS && outcomes.taken > SEEDS, JSON.stringify(outcomes));
 });
 
 test("a long lease keeps its remaining time, rounded up to whole beats; a short one begins anew", async () => {

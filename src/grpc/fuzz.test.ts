@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { concatBytes } from "../base/bytes.js";
+import { fc } from "../base/testing/fast-check.js";
 import { type Mutation, mutate } from "../base/testing/mutation.js";
 import { encodeFrame, encodeSettings, FLAG, FRAME, SETTING } from "../http2/frames.js";
 import { ClientConnection } from "./client-connection.js";

@@ -1,8 +1,8 @@
 /** The small pure parts, each by table or property: timeouts, status messages, metadata, message reading, deadlines. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { concatBytes } from "../base/bytes.js";
+import { fc } from "../base/testing/fast-check.js";
 import { Deadlines } from "./deadlines.js";
 import { MessageReader } from "./message-reader.js";
 import { appendMetadata, metadataFromFields, metadataGet } from "./terms/metadata.js";

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../base/testing/fast-check.js";
 import { HpackDecoder, HpackError } from "./hpack-decoder.js";
 import { HpackEncoder, RepeatedBlock } from "./hpack-encoder.js";
 import { huffmanDecode, huffmanEncode, huffmanLength } from "./huffman.js";

@@ -1,8 +1,8 @@
 /** The small pure parts, each by table or property: gathering, sniffing, flood budgets, output. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { concatBytes } from "../base/bytes.js";
+import { fc } from "../base/testing/fast-check.js";
 import { CONTROL_BUDGET, FloodGuard } from "./flood-guard.js";
 import { PREFACE } from "./frames.js";
 import { Gather } from "./gather.js";

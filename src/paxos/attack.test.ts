@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MalformedBytes } from "../base/bytes.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../base/prng.js";
+import { sized } from "../base/testing/run-settings.js";
 import { decodeEnvelope, type Envelope, encodeEnvelope, MESSAGE_KIND } from "./codec/message-codec.js";
 import { genesisConfiguration } from "./terms/configuration.js";
 import { type Address, address, clusterId, diskId, replicaId, SLOT_ZERO } from "./terms/ids.js";
@@ -15,7 +16,7 @@ import { lie, pick } from "./testing/liar.js";
 import { randomHeader, randomMessage } from "./testing/random-message.js";
 import { Victim } from "./testing/victim.js";
 
-const SEEDS = 100;
+const SEEDS = sized({ short: 30, full: 100 });
 const STEPS = 400;
 const NAMES = ["n1:1", "n2:1", "n3:1"].map(address);
 const MEMBERS = NAMES.map((named, i) => ({ address: named, diskId: diskId(`${i + 1}`.repeat(32)) }));

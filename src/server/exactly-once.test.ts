@@ -12,6 +12,7 @@ import { TestClock } from "../../sim/testing/test-clock.js";
 import { assert, present } from "../base/assert.js";
 import { EMPTY_BYTES } from "../base/bytes.js";
 import { nextInt, type Prng, seedPrng } from "../base/prng.js";
+import { sized } from "../base/testing/run-settings.js";
 import { utf8Encode } from "../base/utf8.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { NO_SESSION, type SessionId } from "../kv/model.js";
@@ -25,7 +26,7 @@ import type { WriteNumber } from "./requests/write.js";
 import { randomOf } from "./testing/random-of.js";
 
 const SERVERS = 3;
-const SEEDS = 200;
+const SEEDS = sized({ short: 20, full: 200 });
 const STEPS = 2500;
 const QUIET_STEPS = 3000;
 const CLIENTS = 2;

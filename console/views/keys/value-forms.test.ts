@@ -1,6 +1,7 @@
 /** Keys and values as people see them: no byte is lost on the way, and what is too long stays short. */
 import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { sized } from "../../../src/base/testing/run-settings.js";
 import { bytesOf, foldersOf, nameOf, nameOfText, textOf } from "../../parts/key-name.js";
 import { diffLines, inBrief } from "./diff.js";
 import { linesOfJson } from "./json-text.js";
@@ -43,7 +44,8 @@ test("JSON is laid out in lines without a change to what it says", () => {
   for (const text of ["", "12", '"a"', "{", "[1,]", "hello"]) {
     equal(linesOfJson(text), undefined);
   }
-  const deep = `${"[".repeat(5000)}${"]".repeat(5000)}`;
+  const depth = sized({ short: 500, full: 5000 });
+  const deep = `${"[".repeat(depth)}${"]".repeat(depth)}`;
   equal(linesOfJson(deep)?.replace(/\s/g, ""), deep);
 });
 

@@ -2,7 +2,7 @@
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary, toJson } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import { fc } from "../../base/testing/fast-check.js";
 import * as wire from "../../gen/etcd/rpc_pb.js";
 import { TXN_OPERATIONS_MAX } from "../../kv/limits.js";
 import { bytesOfJson, jsonOfBytes } from "./json.js";

@@ -8,6 +8,7 @@ import { Model } from "../../../sim/model/model.js";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { compareBytes } from "../../base/bytes.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.js";
+import { sized } from "../../base/testing/run-settings.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { type HistoryEvent, isOpenEnd, OPEN_END, prefixEnd, type Revision } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
@@ -191,7 +192,7 @@ function runSeed(seed: number): { readonly events: number; readonly compacted: n
 test("random watchers see exactly the history, in order, or are told that it was compacted", () => {
   let events = 0;
   let compacted = 0;
-  for (let seed = 1; seed <= 40; seed++) {
+  for (let seed = 1; seed <= sized({ short: 12, full: 40 }); seed++) {
     const seen = runSeed(seed);
     events += seen.events;
     compacted += seen.compacted;

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../base/testing/fast-check.js";
 import { parseTextFormat, quoteText, TEXT_LENGTH_MAX, type TextField, TextFormatError, type TextValue } from "./text-format.js";
 
 /** `name=value` for each field, lists in brackets: short enough for a table. */

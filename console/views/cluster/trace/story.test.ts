@@ -1,8 +1,8 @@
 /** The pictures against records whose truth is known: clocks on one axis, arrows, and the sentence of each step. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { present } from "../../../../src/base/assert.js";
+import { fc } from "../../../../src/base/testing/fast-check.js";
 import { EVEN, recordedElection, recordedWrite, type Timing, VOTERS } from "../testing/records.js";
 import { offsetsFrom } from "./align.js";
 import { electionStory } from "./election-story.js";

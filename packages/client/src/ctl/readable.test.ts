@@ -1,7 +1,7 @@
 /** The parts of a range that rights cover, against a test of each key by itself. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../../src/base/testing/fast-check.js";
 import { contains, FIRST_KEY, prefixSpan } from "../wire/keys.js";
 import { partsOf } from "./readable.js";
 

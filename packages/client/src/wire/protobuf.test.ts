@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescField, type DescMessage, fromBinary, ScalarType, toBinary } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import { fc } from "../../../../src/base/testing/fast-check.js";
 import { file_etcd_rpc } from "../../../../src/gen/etcd/rpc_pb.js";
 import { KeyValueStore } from "../../../../src/gen/keyvaluestore_pb.js";
 import { pathOf } from "../../../../src/grpc/terms/path.js";

@@ -1,7 +1,7 @@
 /** The words of a transaction arrive as they were typed. */
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../../../src/base/testing/fast-check.js";
 import { quote, textOf } from "../output/text.js";
 import { readTxn } from "./txn-text.js";
 

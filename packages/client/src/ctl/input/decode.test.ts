@@ -2,7 +2,7 @@
 import { deepEqual, equal, rejects, throws } from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../../../src/base/testing/fast-check.js";
 import { decodeLines, decodeText } from "./decode.js";
 
 const utf16 = (text: string): Buffer => Buffer.from(text, "utf16le");

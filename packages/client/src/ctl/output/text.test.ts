@@ -1,7 +1,7 @@
 /** Any bytes survive the way to text and back, also through Go's quoting. */
 import { deepEqual, doesNotMatch, equal } from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../../../src/base/testing/fast-check.js";
 import { bytesOf, harmless, printable, quote, textOf, unquote } from "./text.js";
 
 const characters = fc.string({ unit: "binary" }).map((text) => Buffer.from(text));

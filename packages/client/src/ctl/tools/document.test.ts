@@ -2,8 +2,8 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import fc from "fast-check";
 import { stringify } from "yaml";
+import { fc } from "../../../../../src/base/testing/fast-check.js";
 import { textOf } from "../output/text.js";
 import { documentLine, readDocument } from "./document.js";
 

@@ -1,0 +1,7 @@
+/** fast-check with the run's seed. Left alone, it would take one from the clock. */
+import fc from "fast-check";
+import { SEED } from "./run-settings.js";
+
+fc.configureGlobal({ seed: SEED });
+
+export { fc };
