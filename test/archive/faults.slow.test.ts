@@ -3,7 +3,6 @@
  * the archive must have no gap, and its extract must equal what was read live at 100 revisions. ARCHIVE_ROUNDS makes it longer.
  */
 import assert from "node:assert/strict";
-import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -15,6 +14,8 @@ import { UNKNOWN_TTL_SECONDS } from "../../src/archive/format-log.js";
 import { resolvePoint } from "../../src/archive/point.js";
 import { type ArchiveReader, openArchive } from "../../src/archive/reader.js";
 import { readState } from "../../src/archive/state.js";
+import { nextInt, seedPrng } from "../../src/base/prng.js";
+import { SEED } from "../../src/base/testing/run-settings.js";
 import { KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
 import { ApiCalls } from "../support/api-client.js";
 import { ArchiverProcess } from "../support/archiver.js";
@@ -22,14 +23,19 @@ import { etcdWithAllChecks } from "../support/etcd.js";
 import { Garage, LACKS_GARAGE } from "../support/garage.js";
 import { synod } from "../support/processes.js";
 import { KINDS, type Servers, withServers } from "../support/stores.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { pause, until } from "../support/wait.js";
 import { ALL_KEYS, contentOf, linesOf } from "./extracted.js";
+
+useDefaultTimeouts();
 
 const ROUNDS = Number(process.env["ARCHIVE_ROUNDS"] ?? 1);
 const VICTIMS = ["one archiver", "both archivers", "coordinator", "bucket", "everything"] as const;
 const SAMPLES_A_FAULT = 20;
 const CALL_MS = 5000;
 const etcd = etcdWithAllChecks();
+const prng = seedPrng(SEED);
+const randomInt = (end: number): number => nextInt(prng, 0, end);
 
 /** The cluster was in this state at some moment between the two times. */
 type Sample = { readonly revision: number; readonly lines: readonly string[]; readonly leases: bigint[]; fromMs: number; byMs: number };

@@ -31,7 +31,7 @@ let files = 0;
 async function stageFor(servers: Servers, t: TestContext) {
   const { folder } = servers.cluster;
   const url = join(folder, `archive-${files++}`);
-  const args = [url, `--endpoints=${servers.endpoint(0)}`, "--command-timeout=60s", "--every=100ms"];
+  const args = [url, `--endpoints=${servers.endpoint(0)}`, "--every=100ms"];
   const archiver = await ArchiverProcess.create(args);
   const client = new ApiClient(servers.endpoint(0));
   t.after(() => archiver.end("SIGKILL").finally(() => client.close()));

@@ -10,14 +10,18 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { seedPrng } from "../../src/base/prng.js";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import type { Operation } from "../../src/linearizability/operation.js";
 import { withCluster } from "../support/cluster.js";
 import { whyNoNamespaces } from "../support/cut-network.js";
 import { ending, startProgram } from "../support/processes.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
 import { Nemesis } from "./nemesis.js";
 import { type Abilities, type Fault, type FaultKind, OF_DISKS, Plan, type Round } from "./plan.js";
 import { Windows } from "./windows.js";
+
+useDefaultTimeouts();
 
 const MAIN = fileURLToPath(new URL("main.js", import.meta.url));
 const INTERRUPTED_MS = 30_000;
@@ -61,7 +65,7 @@ test("a short campaign comes to its end, loses nothing, and leaves nothing behin
   t.diagnostic(output());
 });
 
-test("an interrupted campaign removes what it made", async (t) => {
+test("an interrupted campaign removes what it made", { skip: ONLY_IN_FULL }, async (t) => {
   const scratch = scratchFolder(t);
   const { child, output } = start(scratch, "--minutes", "10", "--servers", "3", "--seed", "1");
   await until("the campaign to do something", () => {
@@ -111,7 +115,7 @@ test("the plan is the seed's, deals every kind that the machine can do, and neve
   }
 });
 
-test("members that lost their disk or were removed are back under new ids when a round is over", async (t) => {
+test("members that lost their disk or were removed are back under new ids when a round is over", { skip: ONLY_IN_FULL }, async (t) => {
   await withCluster({ size: 3, settings: { remove_after_ms: 3000, stable_ms: 500 } }, async (cluster) => {
     const nemesis = new Nemesis({ cluster, network: null, disks: new Map(), users: null, tell: (text) => t.diagnostic(text) });
     const round = (fault: Fault): Round => ({ needsWhole: true, faults: [{ afterMs: 0, fault }], calmMs: 0 });

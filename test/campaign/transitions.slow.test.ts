@@ -3,10 +3,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
 import { SECRET } from "../support/processes.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
 import { Nemesis } from "./nemesis.js";
 import type { Fault } from "./plan.js";
 import { APP, enableUsers, Outsiders } from "./users.js";
+
+useDefaultTimeouts();
 
 const FAULTS: readonly Fault[] = [
   { kind: "end-right", target: 0, ending: "user-deleted", ms: 0 },

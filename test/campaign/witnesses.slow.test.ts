@@ -4,10 +4,13 @@ import { test } from "node:test";
 import { Auth, KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
 import { ApiCalls } from "../support/api-client.js";
 import { withCluster } from "../support/cluster.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
 import { Followers } from "./followers.js";
 import { Locks } from "./locks.js";
 import { enableUsers, Outsiders } from "./users.js";
+
+useDefaultTimeouts();
 
 test("a follower that was told another history, or a revision twice, is named", async () => {
   await withCluster({ size: 1 }, async (one) => {

@@ -22,7 +22,7 @@ test("backups through pipes, packed, and interrupted", async (t) => {
     const server = cluster.server(0);
     const cwd = join(cluster.folder, "work");
     mkdirSync(cwd);
-    const env = { ETCDCTL_ENDPOINTS: server.clientAddress, SYNOD_DIAL_TIMEOUT: "30s", SYNOD_COMMAND_TIMEOUT: "30s" };
+    const env = { ETCDCTL_ENDPOINTS: server.clientAddress };
     const shell = (line: string) => runProgram("bash", ["-o", "pipefail", "-ec", `synod() { "$0" "$@"; }; ${line}`, SYNOD], { cwd, env });
     const output = async (line: string): Promise<string> => {
       const { status, stdout, stderr } = await shell(line);

@@ -7,12 +7,17 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { DISK_TMPDIR } from "../../src/base/testing/run-settings.js";
 import { SmallDisk } from "../campaign/disks.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { networkTest } from "../support/own-network.js";
 import { type RunResult, synod } from "../support/processes.js";
 import type { ServerProcess } from "../support/server-process.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
+
+useDefaultTimeouts();
+process.env["TMPDIR"] = DISK_TMPDIR;
 
 const IMAGE_BYTES = 256 * 1024 * 1024;
 

@@ -4,7 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
+
+useDefaultTimeouts();
 
 const WRITERS = 64;
 const WRITES_BEFORE = 600;
@@ -43,7 +47,7 @@ test("kill -9 of the coordinator under load: nothing lost, nothing twice, back b
   });
 });
 
-test("the log was trimmed meanwhile: the killed server comes back by snapshot", async () => {
+test("the log was trimmed meanwhile: the killed server comes back by snapshot", { skip: ONLY_IN_FULL }, async () => {
   const settings = { snapshot_every_slots: 40, keep_slots: 0, keep_bytes: 0, segment_bytes: "4MiB" };
   await withCluster({ size: 3, settings }, async (cluster) => {
     const killed = await crashUnderLoad(cluster, "trimmed");

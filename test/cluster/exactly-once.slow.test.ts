@@ -10,7 +10,10 @@ import { type Client, StoreError } from "../../packages/client/src/index.js";
 import type { SynodClient } from "../../src/client/synod-client.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { PipedPrompt } from "../support/prompt.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { pause, until } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 const CLIENTS = 24;
 const COUNTERS = 4;

@@ -6,7 +6,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
 import { synod } from "../support/processes.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { eachOf } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 const WRITES = 400;
 const WIDTH = 16;

@@ -8,7 +8,10 @@ import { CutNetwork } from "../support/cut-network.js";
 import type { Load } from "../support/load.js";
 import { networkTest } from "../support/own-network.js";
 import type { ServerProcess } from "../support/server-process.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 const SETTINGS = { remove_after_ms: 1500, stable_ms: 500 };
 const WRITERS = 4;

@@ -4,7 +4,10 @@ import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { withCluster } from "../support/cluster.js";
 import { askHttp, openHttp } from "../support/http-ask.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 const PREFIX = { key: base64("/service/pg/"), range_end: base64("/service/pg0") };

@@ -8,7 +8,10 @@ import { test } from "node:test";
 import { KV, Lease } from "../../src/gen/etcd/rpc_pb.js";
 import { ApiCalls, believedUntil } from "../support/api-client.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { pause, until } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 const HOLDERS = 12;
 const TTL_MS = 5000;

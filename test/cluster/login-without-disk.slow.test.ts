@@ -43,7 +43,7 @@ test("servers that cannot write let users log in, read at any of them, and save 
     assert.equal(await get(anns), "etcdserver: permission denied");
     assert.equal(await get(`${roots.split(".")[0]}.${anns.split(".")[1]}`), "etcdserver: invalid auth token");
     assert.match((await login("root", "wrong")).message, /authentication failed/);
-    const flags = ["--endpoints", second, "--user", "root:root's", "--dial-timeout=60s", "--command-timeout=60s"];
+    const flags = ["--endpoints", second, "--user", "root:root's"];
     const saved = await synod(["snapshot", "save", join(cluster.folder, "saved"), ...flags]);
     assert.equal(saved.status, 0, saved.stderr);
   });

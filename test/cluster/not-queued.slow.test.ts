@@ -11,7 +11,10 @@ import { dial, frame, grpcHeaders, grpcMessage, PREFACE } from "../support/byte-
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { GET, getMessage, PUT, putMessage, RawChannel, replyValue, STATUS } from "../support/grpc-call.js";
 import { finishCall, openCall, openSession } from "../support/http2-call.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { within } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 const MIB = 1024 * 1024;
 const HUGE = "x".repeat(MIB);

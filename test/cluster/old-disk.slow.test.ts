@@ -11,6 +11,9 @@ import { copyDirectory } from "../support/copy-directory.js";
 import { RawChannel } from "../support/grpc-call.js";
 import { synod } from "../support/processes.js";
 import type { ServerProcess } from "../support/server-process.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
+
+useDefaultTimeouts();
 
 /** Puts a copy of the data of a server, which may run, in place of what is there. */
 function copy(from: string, to: string): void {

@@ -9,7 +9,10 @@ import { StoreError } from "../../packages/client/src/error.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import type { Load } from "../support/load.js";
 import type { ServerProcess } from "../support/server-process.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 const ALL = [0, 1, 2, 3, 4];
 const WRITERS = 8;

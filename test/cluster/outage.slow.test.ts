@@ -5,10 +5,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StoreError } from "../../packages/client/src/error.js";
+import { DISK_TMPDIR } from "../../src/base/testing/run-settings.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { type CallResult, RawChannel } from "../support/grpc-call.js";
 import { synod } from "../support/processes.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
+
+useDefaultTimeouts();
+process.env["TMPDIR"] = DISK_TMPDIR;
 
 const WRITERS = 64;
 /** All five vote all the time: on a slow machine a server that restarts would lose its vote, and fewer than three could stop the rest. */

@@ -11,7 +11,10 @@ import { CutNetwork } from "../support/cut-network.js";
 import { networkTest } from "../support/own-network.js";
 import { ending, ROOT, startProgram } from "../support/processes.js";
 import { textFormat } from "../support/server-process.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { pause, until } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 const SIZE = 3;
 /** After this long TCP's next attempt is about as far away: it doubles its pause from 0.2 s on, and has just tried at 12.6 s. */

@@ -17,7 +17,7 @@ test("the coordinator moves to the preferred server under load, and an operator 
     await load.stop();
     assert.equal(load.refused.size, 0, "the move refuses no write");
 
-    const endpoints = ["--endpoints", cluster.endpoints.join(), "--command-timeout=50s", "--dial-timeout=50s"];
+    const endpoints = ["--endpoints", cluster.endpoints.join()];
     assert.match((await synod(["status", ...endpoints], { withinMs: 60_000 })).stdout, /coordinator_priority 7 at server \d/);
     assert.match(cluster.servers.map(({ log }) => log).join(), /Handing over to \S+ its coordinator_priority is 7/);
 

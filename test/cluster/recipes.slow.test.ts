@@ -6,7 +6,8 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Running } from "../ctl/user.js";
-import { freePorts, PATIENT_ENV, ROOT, runProgram, spawnProgram } from "../support/processes.js";
+import { freePorts, ROOT, runProgram, spawnProgram } from "../support/processes.js";
+import { serverTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
 
 const LACKS_ADDRESSES = process.platform !== "linux" && "needs the addresses 127.0.0.2 to 127.0.0.4";
@@ -29,8 +30,7 @@ const printed = (output: string): readonly string[] => output.replaceAll("\\\n",
 function machine(t: TestContext, port: number) {
   const home = mkdtempSync(join(tmpdir(), "synod-recipes-"));
   const PATH = join(ROOT, "bin") + delimiter + process.env["PATH"];
-  const patience = { ...PATIENT_ENV, SYNOD_DIAL_TIMEOUT: "30s", SYNOD_COMMAND_TIMEOUT: "30s" };
-  const options = { cwd: home, env: { HOME: home, PATH, SYNOD_SECRET: "", SYNOD_BCRYPT_COST: "4", ...patience } };
+  const options = { cwd: home, env: { HOME: home, PATH, SYNOD_SECRET: "", SYNOD_BCRYPT_COST: "4", ...serverTimeouts(3) } };
   const ported = (line: string): string => line.replaceAll(":8000", `:${port}`).replaceAll(":9000", `:${port + 5}`);
   const started: Running[] = [];
   t.after(async () => {

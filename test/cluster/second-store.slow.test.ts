@@ -30,7 +30,7 @@ async function grow(cluster: Cluster): Promise<void> {
   await cluster.awaitCoordinator();
   for (const { index, paxosAddress } of cluster.others(0)) {
     const add = ["member", "add", `n${index}`, `--peer-urls=http://${paxosAddress}`, `--endpoints=${cluster.server(0).clientAddress}`];
-    const { status, stderr } = await runProgram(SYNODCTL, [...add, "--dial-timeout=30s", "--command-timeout=30s"]);
+    const { status, stderr } = await runProgram(SYNODCTL, add);
     assert.equal(status, 0, stderr);
     cluster.start(index);
     await cluster.awaitVoters([...Array(index + 1).keys()]);

@@ -7,7 +7,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { RawChannel, replyValue } from "../support/grpc-call.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { pause, until } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 const STOPPED_MS = 5000;
 const COUNTERS = 8;

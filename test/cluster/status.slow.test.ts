@@ -24,7 +24,7 @@ test("a login without a quorum", async (t) => {
     const endpoint = cluster.server(0).clientAddress;
     const run = (words: string, secret: string, login = "root:pw") =>
       synod([...words.split(" "), "--endpoints", endpoint], {
-        env: { SYNOD_SECRET: secret, HOME: folder, ETCDCTL_USER: login, SYNOD_DIAL_TIMEOUT: "30s" },
+        env: { SYNOD_SECRET: secret, HOME: folder, ETCDCTL_USER: login },
       });
 
     await t.test("the secret does not cover up a wrong password", async () => {
@@ -64,7 +64,7 @@ test("a login without a quorum", async (t) => {
 test("servers with peer certificates, and each its own secret, root password and key for JWTs", async (t) => {
   const pem = (name: string): string => join(ROOT, "src", "grpc", "testdata", `${name}.pem`);
   const peers = { peer_cert: pem("server"), peer_key: pem("server-key"), peer_ca: pem("ca") };
-  const settings = { ...peers, bcrypt_cost: 4, jwt_method: "HS256", suspect_ms: 5000, grant_ms: 6000 };
+  const settings = { ...peers, bcrypt_cost: 4, jwt_method: "HS256" };
   await withCluster({ size: 3, starts: false, settings, observer: { secret: SECRET } }, async (cluster) => {
     for (const server of cluster.servers) {
       const { index } = server;
@@ -76,7 +76,7 @@ test("servers with peer certificates, and each its own secret, root password and
     }
     const endpoint = cluster.server(0).clientAddress;
     const run = (words: readonly string[], env: Record<string, string> = {}) =>
-      synod([...words, "--endpoints", endpoint], { env: { HOME: folder, SYNOD_DIAL_TIMEOUT: "30s", ...env } });
+      synod([...words, "--endpoints", endpoint], { env: { HOME: folder, ...env } });
     const codes = await until("each server to have checked its root password", () => {
       cluster.assertNoCrash();
       const found = cluster.servers.flatMap(({ log }) => /"root-password-(\w+)"/.exec(log)?.[1] ?? []);

@@ -6,7 +6,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { RawChannel } from "../support/grpc-call.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 test("SIGTERM and a second signal", async (t) => {
   // The autopilot is off: on a busy machine the stopped server may be away for longer than a voter may be.

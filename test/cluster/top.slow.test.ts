@@ -6,7 +6,7 @@ import { askHttp } from "../support/http-ask.js";
 import { spawnSynod, synod } from "../support/processes.js";
 import { buildOf } from "../support/release.js";
 import { CHEAP_LOGINS, ROOT_PASSWORD, type Servers, testOnBoth, withServers } from "../support/stores.js";
-import { PATIENCE_MS, pause, until, within } from "../support/wait.js";
+import { pause, until, within } from "../support/wait.js";
 
 type Row = Readonly<Record<string, string | number | null>>;
 type Sample = {
@@ -21,10 +21,7 @@ const POLITE = ["--user", "polite:polite"];
 /** A name that would clear a terminal. */
 const GREEDY = "greedy\u001b[2J";
 
-const flagsFor = (servers: Servers, ...words: readonly string[]): readonly string[] => [
-  ...words,
-  ...["--endpoints", servers.endpoint(0), "--dial-timeout", `${PATIENCE_MS}ms`, "--command-timeout", `${PATIENCE_MS}ms`],
-];
+const flagsFor = (servers: Servers, ...words: readonly string[]): readonly string[] => [...words, ...["--endpoints", servers.endpoint(0)]];
 
 /** Runs `synod top`. `until` reads its samples up to one that is wanted. */
 function startTop(servers: Servers, ...words: readonly string[]) {

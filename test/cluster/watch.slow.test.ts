@@ -6,6 +6,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { Follower, followEach } from "../support/follower.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
+
+useDefaultTimeouts();
 
 const WRITES_BETWEEN = 200;
 /** All those writes together are more than the connections to a stopped server hold. */

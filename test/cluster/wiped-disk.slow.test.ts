@@ -6,11 +6,15 @@ import assert from "node:assert/strict";
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { RawChannel } from "../support/grpc-call.js";
 import { synod } from "../support/processes.js";
 import type { ServerProcess } from "../support/server-process.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 /** Ends `server` by kill -9 and starts it again without its data. */
 async function wipe(server: ServerProcess): Promise<void> {
@@ -26,7 +30,7 @@ async function twoOthers(cluster: Cluster): Promise<readonly [number, ServerProc
   return [coordinator, wiped, other];
 }
 
-test("a wiped server does not vote under its old identity", async () => {
+test("a wiped server does not vote under its old identity", { skip: ONLY_IN_FULL }, async () => {
   // The autopilot is off, so the lost id keeps the vote that nobody can cast any more.
   await withCluster({ size: 3, settings: { remove_after_ms: 0 } }, async (cluster) => {
     const [coordinator, wiped, other] = await twoOthers(cluster);
@@ -79,7 +83,9 @@ test("a wiped server votes again by itself, under a new id, and is counted on", 
   });
 });
 
-test("two of three disks wiped at once: status says whose, where the data is, and the command that brings it back", async () => {
+test("two of three disks wiped at once: status says whose, where the data is, and the command that brings it back", {
+  skip: ONLY_IN_FULL,
+}, async () => {
   await withCluster({ size: 3 }, async (cluster) => {
     await cluster.client().put("kept", "value");
     await cluster.awaitEqual();
@@ -112,7 +118,9 @@ test("two of three disks wiped at once: status says whose, where the data is, an
   });
 });
 
-test("a data directory that is deleted under a running server is noticed: no write is taken, and the store can still be saved", async () => {
+test("a data directory that is deleted under a running server is noticed: no write is taken, and the store can still be saved", {
+  skip: ONLY_IN_FULL,
+}, async () => {
   await withCluster({ size: 1 }, async (cluster) => {
     await cluster.awaitCoordinator();
     const { dataDir, clientAddress, index } = cluster.server(0);

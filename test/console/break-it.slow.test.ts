@@ -2,13 +2,12 @@
 import { equal, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { PATIENT_ENV } from "../support/processes.js";
 import { Up } from "../support/up.js";
 import { until } from "../support/wait.js";
 import { checkLooks, LACKS_BROWSER, withBrowser, withConsole } from "./browser.js";
 
 test("people try to make the cluster lose a write", { skip: LACKS_BROWSER }, async (t) => {
-  const up = await Up.start(5, PATIENT_ENV);
+  const up = await Up.start(5);
   try {
     await withBrowser(
       (server) => up.endpoints[server] ?? "",

@@ -10,7 +10,7 @@ import { type Browser, chromium, type Page } from "playwright-core";
 import { makeToken, TOKEN_MS } from "../../src/api/http/token.js";
 import { secretOf } from "../../src/grpc/secret.js";
 import { type Cluster, type ClusterOptions, withCluster } from "../support/cluster.js";
-import { PATIENT, SECRET } from "../support/processes.js";
+import { SECRET } from "../support/processes.js";
 
 const CHROMIUM = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"].find(existsSync);
 
@@ -48,7 +48,7 @@ export type Console = { readonly cluster: Cluster; readonly open: Open };
 
 /** Runs `body` with a browser and a cluster, and ends both whatever happens. */
 export async function withConsole(options: ClusterOptions, body: (console: Console) => Promise<void>): Promise<void> {
-  await withCluster({ ...options, settings: { ...PATIENT, ...options.settings } }, (cluster) =>
+  await withCluster(options, (cluster) =>
     withBrowser(
       (server) => cluster.server(server).clientAddress,
       (open) => body({ cluster, open }),

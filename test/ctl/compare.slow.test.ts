@@ -17,7 +17,7 @@ test("compare names every kind of difference, and finds none between equal store
     await using here = connect(synod, { timeoutMs: PATIENCE_MS });
     await using there = connect(etcd, { timeoutMs: PATIENCE_MS });
     const run = async (line: string, at = synod) => {
-      const { status, stdout, stderr } = await runProgram(SYNODCTL, [...line.split(" "), "--endpoints", at, "--command-timeout=60s"], {
+      const { status, stdout, stderr } = await runProgram(SYNODCTL, [...line.split(" "), "--endpoints", at], {
         cwd,
       });
       return `${status} ${(stdout + stderr).replaceAll(etcd, "ETCD")}`;

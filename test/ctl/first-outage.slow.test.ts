@@ -18,7 +18,7 @@ test("the first outage", async (t) => {
 
   await t.test("with server 1 dead, commands find the others", async () => {
     kill(1);
-    equal((await run("put", "city", "Paris", "--command-timeout", "30s")).stdout, "OK\n");
+    equal((await run("put", "city", "Paris")).stdout, "OK\n");
     // From any other folder a command looks at port 8000, which a test cannot count on having.
     deepEqual((await findLocalServers(port, {})).toSorted(), up.endpoints);
     doesNotMatch(await statusSays(/^degraded: 2 of 3 servers answer/m), /recover/);

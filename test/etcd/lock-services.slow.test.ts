@@ -101,7 +101,7 @@ test("locks and elections answer as etcd's do", { skip: LACKS_ETCD }, async () =
 });
 
 test("locks on three servers", async (t) => {
-  await withCluster({ size: 3, settings: { suspect_ms: 5000, grant_ms: 6000 } }, async (cluster) => {
+  await withCluster({ size: 3 }, async (cluster) => {
     const at = (index: number): string => cluster.server(index).clientAddress;
     const clients = [new ApiClient(at(0)), new ApiClient(at(1)), new ApiClient(at(2))] as const;
     const [client] = clients;

@@ -11,6 +11,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { freePorts, ROOT } from "../support/processes.js";
 import { until } from "../support/wait.js";
 import { copyCheckout } from "./checkout.js";
@@ -72,7 +73,7 @@ test("the package installs and works", async (t) => {
     "npm-global-from-git": [...global, url],
   };
   for (const [name, words] of Object.entries(ways)) {
-    await t.test(`${name}: a cluster, a put and a get`, async (way) => {
+    await t.test(`${name}: a cluster, a put and a get`, { skip: name !== "npm" && ONLY_IN_FULL }, async (way) => {
       const project = join(folder, name);
       mkdirSync(project);
       writeFileSync(join(project, "package.json"), JSON.stringify({ name: "empty-project", private: true, type: "module" }));

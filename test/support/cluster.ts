@@ -14,6 +14,7 @@ import type { StatusResponse } from "../../src/gen/admin_pb.js";
 import { Load, type LoadOptions } from "./load.js";
 import { freePorts, SECRET } from "./processes.js";
 import { ServerProcess, type Settings } from "./server-process.js";
+import { serverTimeouts } from "./timeouts.js";
 import { Hopeless, until } from "./wait.js";
 
 const HOST = "127.0.0.1";
@@ -80,6 +81,7 @@ export class Cluster {
         replicas: index < founders ? (options.replicasOf?.(index, founding) ?? founding) : [],
         join: index < founders ? [] : founding,
         settings: options.settings ?? {},
+        env: serverTimeouts(size),
         client: this.observer,
         elsewhere: (usual) => {
           const command = commandOf(usual, index);

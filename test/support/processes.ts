@@ -9,6 +9,7 @@ import { closeSync, openSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { commandTimeouts } from "./timeouts.js";
 
 /** The checkout. */
 export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
@@ -42,7 +43,7 @@ function environment(extra: Readonly<Record<string, string>> = {}): NodeJS.Proce
     ([name]) => !/^(SYNOD_|ETCDCTL_|NODE_TEST_CONTEXT$|NODE_OPTIONS$|FORCE_COLOR$)/.test(name),
   );
   const usual = { NO_COLOR: "1", XDG_CONFIG_HOME: "/no/contexts", SYNOD_SECRET: SECRET, SYNOD_FOUNDING_WAIT_MS: "0" };
-  return { ...Object.fromEntries(kept), ...usual, ...extra };
+  return { ...Object.fromEntries(kept), ...usual, ...commandTimeouts(), ...extra };
 }
 
 function tracked<T extends ChildProcess>(child: T): T {
@@ -105,11 +106,6 @@ export function spawnSynod(args: readonly string[], options: Pick<RunOptions, "e
   return spawnProgram(process.execPath, [SYNOD, ...args], options);
 }
 
-/** Settings with which a stall of a busy machine deposes nobody. A killed server is noticed at once all the same. */
-export const PATIENT = { suspect_ms: 5000, grant_ms: 6000 };
-/** The same for the servers that a command starts. */
-export const PATIENT_ENV = { SYNOD_SUSPECT_MS: `${PATIENT.suspect_ms}`, SYNOD_GRANT_MS: `${PATIENT.grant_ms}` };
-
 /** Starts another program with pipes. */
 export function spawnProgram(command: string, args: readonly string[], { env, cwd }: Pick<RunOptions, "env" | "cwd">) {
   const where = cwd === undefined ? {} : { cwd };
@@ -120,8 +116,13 @@ export function spawnProgram(command: string, args: readonly string[], { env, cw
 export type Elsewhere = (command: readonly string[]) => readonly string[];
 
 /** Starts `synod ARGS` in the background; what it prints is appended to `logPath`. */
-export function startSynod(args: readonly string[], logPath: string, elsewhere: Elsewhere = (command) => command): ChildProcess {
-  return startLogged(elsewhere([process.execPath, SYNOD, ...args]), logPath);
+export function startSynod(
+  args: readonly string[],
+  logPath: string,
+  elsewhere: Elsewhere = (command) => command,
+  env: RunOptions["env"] = {},
+): ChildProcess {
+  return startLogged(elsewhere([process.execPath, SYNOD, ...args]), logPath, { env: environment(env) });
 }
 
 /** Starts a command line in the background; what it prints is appended to `logPath`. */

@@ -23,6 +23,7 @@ export type ServerOptions = {
   /** The members that a server with an empty disk asks to join; empty for a founder. */
   readonly join: readonly string[];
   readonly settings: Settings;
+  readonly env?: Readonly<Record<string, string>>;
   readonly client: AdminClient;
   /** Where it runs, if not here. */
   readonly elsewhere?: Elsewhere;
@@ -85,7 +86,7 @@ export class ServerProcess {
     }
     appendFileSync(this.options.logPath, `--- started at ${new Date().toISOString()}\n`);
     this.expected = false;
-    this.child = startSynod(["server", this.argument(changes, join)], this.options.logPath, this.options.elsewhere);
+    this.child = startSynod(["server", this.argument(changes, join)], this.options.logPath, this.options.elsewhere, this.options.env);
   }
 
   /** Whether the process may end by itself from now on: it does when its server is removed from the members. */

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { Cluster, type ClusterOptions } from "./cluster.js";
 import type { CutNetwork } from "./cut-network.js";
 import { etcdFlags, LACKS_ETCD } from "./etcd.js";
@@ -278,11 +279,13 @@ export function withBoth(
   );
 }
 
-/** Registers a test that runs `body` on a cluster of each kind, both at the same time. Subtests of `t` share the cluster. */
+/** Registers a test that runs `body` on a cluster of each kind, both at the same time; in a short run only on Synod. Subtests of `t` share the cluster. */
 export function testOnBoth(title: string, options: StoreOptions, body: (servers: Servers, t: TestContext) => Promise<void>): void {
   test(title, { concurrency: KINDS.length, timeout: TEST_MS }, async (both) => {
     const run = (kind: Kind): Promise<void> =>
-      both.test(`on ${kind}`, { skip: lacks(kind) }, (t) => withServers(kind, options, (servers) => body(servers, t)));
+      both.test(`on ${kind}`, { skip: (kind === "etcd" && ONLY_IN_FULL) || lacks(kind) }, (t) =>
+        withServers(kind, options, (servers) => body(servers, t)),
+      );
     await Promise.all(KINDS.map(run));
   });
 }

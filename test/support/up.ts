@@ -8,12 +8,11 @@ import { Caller } from "../../packages/client/src/calls/caller.js";
 import { StoreError } from "../../packages/client/src/error.js";
 import { AdminClient, methodOf } from "../../src/client/admin-client.js";
 import { ending, freePorts, SECRET, spawnSynod } from "./processes.js";
+import { serverTimeouts } from "./timeouts.js";
 import { until, within } from "./wait.js";
 
 /** A server that stands still is left for the next after this. */
 const CALL_MS = 3000;
-
-type Env = Readonly<Record<string, string>>;
 
 export class Up {
   /** Client addresses, by number from 0. */
@@ -26,12 +25,12 @@ export class Up {
   private readonly caller: Caller;
   private said = "";
 
-  private constructor(folder: string, endpoints: readonly string[], args: readonly string[], env: Env) {
+  private constructor(folder: string, endpoints: readonly string[], args: readonly string[]) {
     this.folder = folder;
     this.endpoints = endpoints;
     this.order = [...endpoints];
     this.caller = new Caller(endpoints, { secret: SECRET, timeoutMs: CALL_MS, dialTimeoutMs: CALL_MS });
-    this.child = spawnSynod(["up", ...args], { cwd: folder, env });
+    this.child = spawnSynod(["up", ...args], { cwd: folder, env: serverTimeouts(endpoints.length) });
     this.child.stdin.end();
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream.setEncoding("utf8").on("data", (text: string) => {
@@ -41,11 +40,11 @@ export class Up {
   }
 
   /** Resolves once `count` servers follow one coordinator. */
-  static async start(count: number, env: Env = {}): Promise<Up> {
+  static async start(count: number): Promise<Up> {
     const [port = 0] = await freePorts(2 * count);
     const folder = mkdtempSync(join(tmpdir(), "synod-up-"));
     const endpoints = Array.from({ length: count }, (_, index) => `127.0.0.1:${port + index}`);
-    const up = new Up(folder, endpoints, [String(count), "--port", `${port}`, "--paxos-port", `${port + count}`], env);
+    const up = new Up(folder, endpoints, [String(count), "--port", `${port}`, "--paxos-port", `${port + count}`]);
     try {
       await until("synod up to be ready", () => (up.said.includes("Ready.") ? true : null));
       return up;

@@ -3,8 +3,11 @@ import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import type { Client, RequestOptions } from "../../../packages/client/src/index.js";
 import { testOnBoth } from "../../support/stores.js";
+import { useDefaultTimeouts } from "../../support/timeouts.js";
 import { pause, until, within } from "../../support/wait.js";
 import { eventually, patient, queued, Reader, scenesOf } from "./cast.js";
+
+useDefaultTimeouts();
 
 type Call = (db: Client, key: string, options?: RequestOptions) => Promise<unknown>;
 

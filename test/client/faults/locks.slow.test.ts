@@ -4,8 +4,11 @@ import { once } from "node:events";
 import type { ClientEvent } from "../../../packages/client/src/index.js";
 import { Etcdctl, LACKS_ETCDCTL } from "../../etcd/etcdctl.js";
 import { testOnBoth } from "../../support/stores.js";
+import { useDefaultTimeouts } from "../../support/timeouts.js";
 import { pause, until } from "../../support/wait.js";
 import { eventually, patient, queued, Reader, scenesOf } from "./cast.js";
+
+useDefaultTimeouts();
 
 /** The shortest lease that etcd grants. */
 const BRIEF = { ttlSeconds: 2 };
@@ -43,9 +46,9 @@ testOnBoth("held things", {}, async (servers, t) => {
 
       scene("a holder keeps its lock through the next endpoint when its own falls silent", async ({ relay, other }) => {
         await using db = patient([relay.endpoint, servers.endpoint(0)]);
-        const { signal } = await db.lock("kept", { ttlSeconds: 16 });
+        const { signal } = await db.lock("kept", { ttlSeconds: 8 });
         relay.lose("everything");
-        await assert.rejects(other.lock("kept", { timeoutMs: 17_000 }), { code: "timeout" });
+        await assert.rejects(other.lock("kept", { timeoutMs: 9000 }), { code: "timeout" });
         assert.equal(signal.aborted, false);
       }),
 

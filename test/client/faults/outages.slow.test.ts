@@ -1,6 +1,9 @@
 /** Watches, locks and writes keep their guarantees while the client's server is killed or paused. outage.ts has the witnesses. */
 import { testOnBoth } from "../../support/stores.js";
+import { useDefaultTimeouts } from "../../support/timeouts.js";
 import { type Fault, surviveOutage, THREE } from "./outage.js";
+
+useDefaultTimeouts();
 
 testOnBoth("the client's server fails", THREE, async (servers, t) => {
   const kill: Fault = { begin: (index) => servers.kill(index), end: (index) => servers.restart(index) };

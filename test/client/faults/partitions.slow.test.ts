@@ -3,8 +3,11 @@ import { test } from "node:test";
 import { CutNetwork } from "../../support/cut-network.js";
 import { networkTest } from "../../support/own-network.js";
 import { KINDS, type Kind, lacks, withServers } from "../../support/stores.js";
+import { useDefaultTimeouts } from "../../support/timeouts.js";
 import { eventually, patient, program } from "./cast.js";
 import { type Fault, surviveOutage, THREE } from "./outage.js";
+
+useDefaultTimeouts();
 
 function survivePartitions(kind: Kind): Promise<void> {
   return withServers(kind, { ...THREE, network: new CutNetwork(THREE.size) }, async (servers) => {

@@ -6,8 +6,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { KINDS, lacks, Servers, testOnBoth } from "../../support/stores.js";
+import { useDefaultTimeouts } from "../../support/timeouts.js";
 import { pause } from "../../support/wait.js";
 import { eventually, node, program, scenesOf } from "./cast.js";
+
+useDefaultTimeouts();
 
 const CHURN_MS = 600_000;
 const BACKGROUND = `

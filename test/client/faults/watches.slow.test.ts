@@ -3,8 +3,11 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import type { Change, Client } from "../../../packages/client/src/index.js";
 import { testOnBoth } from "../../support/stores.js";
+import { useDefaultTimeouts } from "../../support/timeouts.js";
 import { pause, until } from "../../support/wait.js";
 import { eventually, Reader, scenesOf } from "./cast.js";
+
+useDefaultTimeouts();
 
 const lineOf = ({ type, key, value = "" }: Change<string>): string => `${type} ${key} ${value}`.trim();
 
