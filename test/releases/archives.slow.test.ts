@@ -1,4 +1,4 @@
-/** Archives of each format open whole: every revision is read back, and the commands take one all the way to a new cluster. */
+/** Archives of each format and release open whole: every revision is read back, and the commands take one all the way to a new cluster. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,15 +12,21 @@ import { FORMAT } from "../../src/archive/format.js";
 import { resolvePoint } from "../../src/archive/point.js";
 import { openArchive } from "../../src/archive/reader.js";
 import { readState } from "../../src/archive/state.js";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { startServer } from "../../src/embedded/index.js";
 import { freePorts, synod } from "../support/processes.js";
+import { LAST_RELEASE, RELEASES } from "../support/release.js";
 import { type ArchiveSample, archiveSamplePath, bytesOf, checkUsers, pairsAt, textOf, unpackFile } from "./sample.js";
 
-for (let format = 1; format <= FORMAT; format++) {
-  describe(`an archive of format ${format}`, () => {
+const OF_FORMATS = Array.from({ length: FORMAT }, (_, at) => `format-${at + 1}`);
+/** Earlier releases wrote no archives. */
+const OF_RELEASES = RELEASES.slice(RELEASES.indexOf("dc01e650"));
+
+for (const sample of [...OF_FORMATS, ...OF_RELEASES]) {
+  describe(`an archive of ${sample}`, { skip: sample !== LAST_RELEASE && ONLY_IN_FULL }, () => {
     const cwd = mkdtempSync(join(tmpdir(), "synod-test-"));
     after(() => rmSync(cwd, { recursive: true, force: true }));
-    const { states, leases } = unpackFile<ArchiveSample>(archiveSamplePath(format), cwd);
+    const { states, leases } = unpackFile<ArchiveSample>(archiveSamplePath(sample), cwd);
     const newest = states.at(-1) ?? assert.fail();
     const command = async (line: string, expected = 0): Promise<string> => {
       const { status, stdout, stderr } = await synod(line.split(" "), { cwd });

@@ -1,4 +1,7 @@
-/** Lets today's `synod archive run` record a cluster, and packs that as the sample of today's format. It never replaces one. */
+/**
+ * `npm run release -- archive [COMMIT]`: lets that commit's `synod archive run` record a cluster, and packs that as its sample. Without a
+ * commit, the checkout writes the sample of its format. It never replaces one.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,12 +13,16 @@ import { openBucket } from "../../src/archive/bucket.js";
 import { readCatalog } from "../../src/archive/catalog.js";
 import { FORMAT } from "../../src/archive/format.js";
 import { startServer } from "../../src/embedded/index.js";
-import { ending, spawnSynod } from "../support/processes.js";
+import { ending, SYNOD, spawnProgram } from "../support/processes.js";
+import { buildOf } from "../support/release.js";
 import { until } from "../support/wait.js";
 import { type ArchiveSample, addUsers, archiveSamplePath, bytesOf, packed, pairsAt } from "./sample.js";
 
 const LEASE_SECONDS = 86_400;
 
+const [commit] = process.argv.slice(2);
+const build = commit === undefined ? { program: SYNOD, lack: undefined } : await buildOf(commit);
+const program = build.program ?? assert.fail(build.lack);
 const folder = mkdtempSync(join(tmpdir(), "synod-sample-"));
 const identity = await generateIdentity();
 const flags = { plain: [], encrypted: ["--recipient", await identityToRecipient(identity)] };
@@ -47,7 +54,11 @@ async function writeRound(name: string): Promise<void> {
 async function record(more: readonly string[], work: () => Promise<void>): Promise<void> {
   const startMs = Date.now();
   const archivers = Object.entries(flags).map(([name, own]) =>
-    spawnSynod(["archive", "run", join(folder, name), "--endpoints", server.endpoint, "--every", "200ms", ...own, ...more]),
+    spawnProgram(
+      process.execPath,
+      [program, "archive", "run", join(folder, name), "--endpoints", server.endpoint, "--every", "200ms", ...own, ...more],
+      {},
+    ),
   );
   for (const name of Object.keys(flags)) {
     const bucket = await openBucket(join(folder, name));
@@ -73,7 +84,7 @@ await caller.close();
 await server.stop();
 
 writeFileSync(join(folder, "identity"), `# Opens only this sample.\n${identity}\n`);
-const path = archiveSamplePath(FORMAT);
+const path = archiveSamplePath(commit ?? `format-${FORMAT}`);
 mkdirSync(dirname(path), { recursive: true });
 writeFileSync(path, packed({ states, leases } satisfies ArchiveSample, folder), { flag: "wx" });
 rmSync(folder, { recursive: true });

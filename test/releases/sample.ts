@@ -108,8 +108,9 @@ export type ArchiveSample = {
   readonly leases: Written["leases"];
 };
 
-export function archiveSamplePath(format: number): string {
-  return join(ROOT, "test/releases/archives", `format-${format}${SUFFIX}`);
+/** `name` is `format-N`, or a released commit. */
+export function archiveSamplePath(name: string): string {
+  return join(ROOT, "test/releases/archives", name + SUFFIX);
 }
 
 export async function pairsAt(caller: Caller, revision = 0): Promise<readonly ReadPair[]> {

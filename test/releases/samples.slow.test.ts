@@ -114,7 +114,7 @@ async function command(...words: readonly string[]): Promise<void> {
 function checkExport(file: string, written: Written): Promise<void> {
   const texts = (pairs: readonly Pair[]): unknown => pairs.map(({ key, value }) => [key, value]);
   return withServer({ inMemory: true }, async (caller) => {
-    await command("import", "", file, "--endpoints", caller.endpoint, "--command-timeout", "60s");
+    await command("import", "", file, "--endpoints", caller.endpoint);
     assert.deepEqual(texts(await pairsAt(caller)), texts(expectedAt(written)));
   });
 }

@@ -63,7 +63,7 @@ test("against a cluster", async (t) => {
     await t.test("put and del print a table", async () => {
       const { clientAddress } = cluster.server(0);
       for (const words of ["put key value", "del key"]) {
-        const { stdout } = await synod([...words.split(" "), "-w", "table", "--endpoints", clientAddress, "--command-timeout", "60s"]);
+        const { stdout } = await synod([...words.split(" "), "-w", "table", "--endpoints", clientAddress]);
         assert.equal(stdout, `RESULT  ENDPOINT\nOK      ${clientAddress}\n`);
       }
     });

@@ -1,12 +1,15 @@
 /** Earlier commits of Synod as programs that run: built from the repository's history, each with its own dependencies, and kept. */
 import assert from "node:assert/strict";
 import { existsSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
-import { tmpdir, userInfo } from "node:os";
+import { userInfo } from "node:os";
 import { join } from "node:path";
+import { DISK_TMPDIR, ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { ROOT, runProgram } from "./processes.js";
 
 /** The released commits, oldest first. */
 export const RELEASES = ["8fd0f06", "3278735", "63da72f3", "dc01e650"] as const;
+/** The one that the gate of CI runs beside the checkout. */
+export const LAST_RELEASE = RELEASES.at(-1) ?? RELEASES[0];
 
 /** The output of a download that found no network. */
 const OFFLINE = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT/;
@@ -15,8 +18,14 @@ const BUILD_MS_MAX = 600_000;
 /** The path of a commit's `bin/synod`, which `node` runs, or the reason to skip a test that needs it. */
 export type Build = { readonly program: string; readonly lack?: undefined } | { readonly program?: undefined; readonly lack: string };
 
-/** Builds `commit`, unless an earlier call on this machine has. Throws if the build fails for another reason than the history or the network. */
+/**
+ * Builds `commit`, unless an earlier call on this machine has. A short run has only the last release. Throws if the build fails for another
+ * reason than the history or the network.
+ */
 export async function buildOf(commit: string): Promise<Build> {
+  if (ONLY_IN_FULL && commit !== LAST_RELEASE) {
+    return { lack: ONLY_IN_FULL };
+  }
   const kept = join(cache(), commit);
   const program = join(kept, "bin", "synod");
   if (existsSync(program)) {
@@ -42,7 +51,7 @@ export async function buildOf(commit: string): Promise<Build> {
 
 function cache(): string {
   const { uid } = userInfo();
-  const folder = join(tmpdir(), `synod-builds-${uid}`);
+  const folder = join(DISK_TMPDIR, `synod-builds-${uid}`);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   assert.equal(lstatSync(folder).uid, uid, `${folder} belongs to another user, and tests would run what is in it`);
   return folder;

@@ -15,14 +15,18 @@ import { readVersion } from "../../src/main/package.js";
 import { type Cluster, withCluster } from "../support/cluster.js";
 import { followEach } from "../support/follower.js";
 import { runProgram, synod } from "../support/processes.js";
-import { buildOf, RELEASES } from "../support/release.js";
+import { buildOf, LAST_RELEASE, RELEASES } from "../support/release.js";
+import { useDefaultTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
+
+useDefaultTimeouts();
 
 const WRITES_BETWEEN = 100;
 /** Snapshots are frequent and no log is kept, so a server that was away needs one. The release knows all these settings. */
 const SETTINGS = { snapshot_every_slots: 20, keep_slots: 0, keep_bytes: 0, segment_bytes: "4MiB", remove_after_ms: 0 };
 const FIRST = { version: "0.1.0", level: 9, format: "7", ...(await buildOf(RELEASES[1])) };
-const LAST = { version: "0.2.0", level: 10, format: "8", ...(await buildOf(RELEASES[2])) };
+const SECOND = { version: "0.2.0", level: 10, format: "8", ...(await buildOf(RELEASES[2])) };
+const THIRD = { version: "0.3.0", level: 11, format: "9", ...(await buildOf(RELEASES[3])) };
 const OURS = { version: readVersion(), level: 11, format: "9" };
 const LONG_LEASE = { ID: "7", TTL: 3600 };
 const { UPGRADE_KILLS = "1" } = process.env;
@@ -40,6 +44,7 @@ function withBuilds(release: Release, builds: Builds, body: (cluster: Cluster) =
 const needing = ({ lack }: Release) => ({ skip: lack ?? false });
 const thrice = (format: string) => [format, format, format];
 const run = (cluster: Cluster, ...args: string[]) => synod([...args, "--endpoints", cluster.endpoints.join(",")]);
+const runBy = ({ program = "" }: Release, ...args: string[]) => runProgram(process.execPath, [program, ...args]);
 const formats = (cluster: Cluster) =>
   cluster.servers.map(({ dataDir }) => /\d+/.exec(readFileSync(join(dataDir, "synod-format"), "utf8"))?.[0]);
 
@@ -81,9 +86,36 @@ async function underLoad(t: TestContext, cluster: Cluster, body: (writes: () => 
   t.diagnostic(`${load.acknowledged.size} writes, the longest gap between two ${Math.round(load.longestGapMs)} ms`);
 }
 
+/** Above its level, the release can still save a backup. It reads none, starts on no directory, and cannot join. */
+async function checkTurnedAway(release: Release, cluster: Cluster, builds: Builds): Promise<void> {
+  const tooNew = new RegExp(`written in format ${OURS.format}, this version of Synod reads up to format ${release.format}`);
+  const backup = join(cluster.folder, "after.snap");
+  assert.equal((await run(cluster, "backup", backup)).status, 0);
+  assert.match((await runBy(release, "backup", "--verify", backup)).stderr, tooNew);
+  const byOldCommand = await runBy(
+    release,
+    "backup",
+    join(cluster.folder, "by-release.snap"),
+    "--endpoints",
+    cluster.endpoints.join(","),
+    "--command-timeout=60s",
+    "--dial-timeout=60s",
+  );
+  assert.equal(byOldCommand.status, 0, byOldCommand.stderr);
+  const last = cluster.server(2);
+  await last.stop();
+  builds[2] = "old";
+  last.start();
+  assert.notEqual((await last.ended()).status, 0);
+  assert.match(last.log, tooNew);
+  rmSync(last.dataDir, { recursive: true });
+  last.start();
+  const turnedAway = `is turned away. It runs Synod ${release.version}`;
+  await until("the others to turn it away", () => cluster.server(0).log.includes(turnedAway) || null);
+}
+
 async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
   const builds: Builds = ["old", "old", "old"];
-  const byRelease = (...args: string[]) => runProgram(process.execPath, [release.program ?? "", ...args]);
   await withBuilds(release, builds, async (cluster) => {
     await underLoad(t, cluster, async (writes) => {
       /** The server is away for long enough to need a snapshot. */
@@ -115,22 +147,25 @@ async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
       await restart(0, "new");
       await restart(1, "new");
       await restart(2, "old"); // its snapshot comes from the checkout
-      const early = await run(cluster, "upgrade", "finish");
-      assert.equal(early.status, 1, early.stderr);
-      assert.match(early.stderr, new RegExp(`Replica \\d \\(\\S+\\) runs Synod ${release.version}`));
-      const next = `level ${release.level}, .* to reach level ${OURS.level}, start server \\d with ${OURS.version}`;
-      assert.match((await run(cluster, "status")).stdout, new RegExp(`${OURS.version}\\n[^]*${release.version}\\n[^]*${next}`));
+      if (release.level < OURS.level) {
+        const early = await run(cluster, "upgrade", "finish");
+        assert.equal(early.status, 1, early.stderr);
+        assert.match(early.stderr, new RegExp(`Replica \\d \\(\\S+\\) runs Synod ${release.version}`));
+        const next = `level ${release.level}, .* to reach level ${OURS.level}, start server \\d with ${OURS.version}`;
+        assert.match((await run(cluster, "status")).stdout, new RegExp(`${OURS.version}\\n[^]*${release.version}\\n[^]*${next}`));
+      }
       await restart(2, "new");
       const large = await (await largeTxn(cluster.endpoints[0] ?? "", "requestDeleteRange")).text();
       assert.match(large, release.level < 10 ? /needs cluster level 10.*synod upgrade finish/ : /"succeeded":true/);
       assert.deepEqual(formats(cluster), thrice(release.format));
       const wayBack = join(cluster.folder, "before.snap");
       assert.equal((await run(cluster, "backup", wayBack)).status, 0);
-      const restored = await byRelease("restore", wayBack, "--to", join(cluster.folder, "restored"), "--address", "127.0.0.1:9000");
+      const restored = await runBy(release, "restore", wayBack, "--to", join(cluster.folder, "restored"), "--address", "127.0.0.1:9000");
       assert.equal(restored.status, 0, restored.stderr);
-      assert.match((await run(cluster, "upgrade", "finish")).stdout, new RegExp(`^the cluster is at level ${OURS.level};`));
+      const finished = `^the cluster is at level ${OURS.level}${release.level < OURS.level ? ";" : " already"}`;
+      assert.match((await run(cluster, "upgrade", "finish")).stdout, new RegExp(finished));
       assert.deepEqual(formats(cluster), thrice(OURS.format));
-      await restart(1, "new");
+      await restart(1, release.level < OURS.level ? "new" : "old"); // without a new level, the way back stays open
       await until("the long lease to keep its age over a handover", async () => {
         await coordinate(((await cluster.awaitCoordinator()) + 1) % 3);
         const left = await askLease(cluster, "timetolive");
@@ -140,44 +175,25 @@ async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
       assert.equal(await askLease(cluster, "keepalive"), LONG_LEASE.TTL);
     });
     assert.equal((await largeTxn(cluster.endpoints[1] ?? "")).status, 200);
-
-    const tooNew = new RegExp(`written in format ${OURS.format}, this version of Synod reads up to format ${release.format}`);
-    const backup = join(cluster.folder, "after.snap");
-    assert.equal((await run(cluster, "backup", backup)).status, 0);
-    assert.match((await byRelease("backup", "--verify", backup)).stderr, tooNew);
-    const byOldCommand = await byRelease(
-      "backup",
-      join(cluster.folder, "by-release.snap"),
-      "--endpoints",
-      cluster.endpoints.join(","),
-      "--command-timeout=60s",
-      "--dial-timeout=60s",
-    );
-    assert.equal(byOldCommand.status, 0, byOldCommand.stderr);
-    const last = cluster.server(2);
-    await last.stop();
-    builds[2] = "old";
-    last.start();
-    assert.notEqual((await last.ended()).status, 0);
-    assert.match(last.log, tooNew);
-    rmSync(last.dataDir, { recursive: true });
-    last.start();
-    const turnedAway = `is turned away. It runs Synod ${release.version}`;
-    await until("the others to turn it away", () => cluster.server(0).log.includes(turnedAway) || null);
+    if (release.level < OURS.level) {
+      await checkTurnedAway(release, cluster, builds);
+    }
   });
 }
 
-for (const release of [FIRST, LAST]) {
+for (const release of [FIRST, SECOND, THIRD]) {
   test(`from ${release.version}: one server at a time, back, and on to level ${OURS.level}`, needing(release), (t) =>
     upgradeFrom(release, t),
   );
 }
 
+test("the last release is among them", () => assert.equal(LAST_RELEASE, RELEASES[3]));
+
 for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
-  test(`kill -9 while the upgrade is finished, round ${round + 1}`, needing(LAST), async (t) => {
+  test(`kill -9 while the upgrade is finished, round ${round + 1}`, needing(SECOND), async (t) => {
     const builds: Builds = ["old", "new", "new"];
-    await withBuilds(LAST, builds, async (cluster) => {
-      assert.deepEqual(formats(cluster), thrice(LAST.format), "a new cluster has the level that all its founders know");
+    await withBuilds(SECOND, builds, async (cluster) => {
+      assert.deepEqual(formats(cluster), thrice(SECOND.format), "a new cluster has the level that all its founders know");
       await cluster.server(0).stop();
       builds[0] = "new";
       cluster.start(0);
@@ -207,7 +223,7 @@ for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
   });
 }
 
-test("`upgrade finish` takes servers of an older release to the level that they know, as `status` says", needing(LAST), async (t) => {
+test("`upgrade finish` takes servers of an older release to the level that they know, as `status` says", needing(SECOND), async (t) => {
   if (FIRST.lack !== undefined) {
     return t.skip(FIRST.lack);
   }
@@ -215,14 +231,14 @@ test("`upgrade finish` takes servers of an older release to the level that they 
   const commandOf = ([node = "", _ours, ...args]: readonly string[]) => [node, program, ...args];
   await withCluster({ size: 1, commandOf }, async (cluster) => {
     await cluster.server(0).stop();
-    program = LAST.program ?? "";
+    program = SECOND.program ?? "";
     cluster.start(0);
     await cluster.awaitCoordinator();
     assert.match((await run(cluster, "status")).stdout, /to reach level 10, run \S*synod upgrade finish/);
     assert.match((await run(cluster, "upgrade", "finish")).stdout, /^the cluster is at level 10;/);
     assert.match(
       (await run(cluster, "upgrade", "finish")).stderr,
-      new RegExp(`runs Synod ${LAST.version}[^]*${rulesOf(OURS.level).release}`),
+      new RegExp(`runs Synod ${SECOND.version}[^]*${rulesOf(OURS.level).release}`),
     );
   });
 });
