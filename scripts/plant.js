@@ -23,7 +23,10 @@ const isWithin = (places, path) => places.some((place) => relative(root, path).s
 /** Production sources by path, tests apart. */
 let sources = null;
 function readSources() {
-  sources ??= new Map(
+  if (sources !== null) {
+    return sources;
+  }
+  sources = new Map(
     ["src", "sim", "packages/client/src"]
       .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((name) => join(root, folder, name)))
       .filter((path) => path.endsWith(".ts") && !/\.test\.ts$|\btesting\b/.test(path))
