@@ -1,0 +1,66 @@
+/** Chooses the test files of a run, and divides them into jobs. A job is one process: `{ name, files }`. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { fileURLToPath } from "node:url";
+
+export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+
+/** Quick unit tests share a process, in which their code is loaded and compiled once. The first pattern that matches names it. */
+const SHARED = {
+  "unit tests of sim/, paxos/ and kv/": /^(sim|src\/(paxos|kv|linearizability|etcd-file))\//,
+  "unit tests of server/, api/ and storage/": /^src\/(server|api|storage|offline)\//,
+  "other unit tests": /^(src|packages|console)\//,
+};
+/** A file that changes its process, ends it, or has hooks or mocks for every test in it, runs alone. */
+const NEEDS_OWN_PROCESS = /\bprocess\.(env\b[^\n;]*\] = |env, |chdir|exit|on\b|once\b|argv)|^(before|beforeEach|afterEach)\(|^mock\./m;
+/** These start real servers, and run when no compiler or simulation does. */
+const WITH_SERVERS = /^(test\/(?!house\/|package\/|releases\/surface\/)|src\/(cli|main)\/.*\.slow\.)/;
+
+const isSlow = (file) => file.endsWith(".slow.test.ts");
+
+/** The source of a built file, relative to the checkout. */
+export function sourceOf(path) {
+  return relative(join(ROOT, "dist"), path)
+    .replace(/^console-logic/, "console")
+    .replace(/\.js$/, ".ts");
+}
+
+export function builtOf(source) {
+  return join(ROOT, "dist", source.replace(/^console/, "console-logic").replace(/\.ts$/, ".js"));
+}
+
+/** The files that test/only-in-full.txt lists. */
+export function onlyInFull() {
+  return readFileSync(join(ROOT, "test", "only-in-full.txt"), "utf8").match(/^[^#\s]\S*/gm);
+}
+
+/** The sources of the tests to run, and how many more a full run would have. `tier` is "quick", "slow" or "all". */
+export function testFiles({ tier, patterns, isShort }) {
+  const chosen = ["test", "src", "packages", "console-logic", "sim"]
+    .flatMap((folder) => readdirSync(join(ROOT, "dist", folder), { recursive: true }).map((name) => join("dist", folder, name)))
+    .filter((path) => path.endsWith(".test.js") && patterns.every((pattern) => path.includes(pattern)))
+    .map((path) => sourceOf(join(ROOT, path)))
+    .filter((file) => tier === "all" || isSlow(file) === (tier === "slow"))
+    .sort();
+  const listed = isShort ? onlyInFull() : [];
+  const files = chosen.filter((file) => !listed.includes(file));
+  return { files, leftOut: chosen.length - files.length };
+}
+
+function jobNameOf(file) {
+  const shared = Object.keys(SHARED).find((name) => SHARED[name].test(file));
+  return shared === undefined || isSlow(file) || NEEDS_OWN_PROCESS.test(readFileSync(join(ROOT, file), "utf8")) ? file : shared;
+}
+
+export function jobsOf(files) {
+  const byName = new Map();
+  for (const file of files) {
+    const name = jobNameOf(file);
+    byName.set(name, [...(byName.get(name) ?? []), file]);
+  }
+  const jobs = [...byName].map(([name, own]) => ({ name: own.length === 1 ? own[0] : name, files: own }));
+  return {
+    computing: jobs.filter(({ name }) => !WITH_SERVERS.test(name)),
+    withServers: jobs.filter(({ name }) => WITH_SERVERS.test(name)),
+  };
+}

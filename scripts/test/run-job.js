@@ -1,0 +1,95 @@
+/** Runs one process of tests, and reports what became of them in terms of the sources. */
+import { subscribe } from "node:diagnostics_channel";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { SourceMap } from "node:module";
+import { tmpdir } from "node:os";
+import { dirname, join, relative, resolve } from "node:path";
+import { run } from "node:test";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { inspect } from "node:util";
+import { builtOf, ROOT } from "./jobs.js";
+
+/** A process that takes longer than this hangs, even on a busy machine. */
+const JOB_MS_MAX = 900_000;
+/** `ONLY_IN_FULL` of src/base/testing/run-settings.ts. */
+const ONLY_IN_FULL = "only in a full run";
+const TICKS_A_SECOND = 100;
+
+/** The CPU time of all processes that have ended below this one. Only Linux tells it. */
+function endedCpuSeconds() {
+  if (process.platform !== "linux") {
+    return Number.NaN;
+  }
+  const [user, system] = readFileSync("/proc/self/stat", "utf8").split(") ").at(-1).split(" ").slice(13, 15);
+  return (Number(user) + Number(system)) / TICKS_A_SECOND;
+}
+
+/** The CPU time of each process that has ended, with its children, by the file that it ran. */
+const cpuSeconds = new Map();
+let counted = endedCpuSeconds();
+subscribe("child_process", ({ process: child }) =>
+  child.once("exit", () => {
+    const before = counted;
+    counted = endedCpuSeconds();
+    cpuSeconds.set(child.spawnargs.at(-1), counted - before);
+  }),
+);
+
+/** `file:line` in the sources for a place in a built file, or undefined. Lines and columns count from 1. */
+function placeInSource(built, line, column) {
+  const path = built.startsWith("file:") ? fileURLToPath(built) : built;
+  if (line === undefined || !existsSync(`${path}.map`)) {
+    return undefined;
+  }
+  const { originalSource, originalLine } = new SourceMap(JSON.parse(readFileSync(`${path}.map`, "utf8"))).findEntry(line - 1, column - 1);
+  return originalSource && `${relative(ROOT, resolve(dirname(path), originalSource))}:${originalLine + 1}`;
+}
+
+/** Lets the stacks in `text` name the sources. Node's --enable-source-maps would make every test file read all of its maps at its start. */
+function withSources(text) {
+  return text.replace(
+    /(file:\/\/\/\S+\.js):(\d+):(\d+)/g,
+    (all, url, line, column) => placeInSource(url, Number(line), Number(column)) ?? all,
+  );
+}
+
+/** Runs the program at `path`, and adds its tests to `result`. */
+async function runProgram(path, name, result) {
+  const startedAt = performance.now();
+  let output = "";
+  let hasFailed = false;
+  for await (const { type, data } of run({ files: [path], timeout: JOB_MS_MAX })) {
+    const place = () => placeInSource(data.file ?? path, data.line, data.column) ?? name;
+    if (type === "test:pass" && data.skip === ONLY_IN_FULL) {
+      result.leftOut++;
+    } else if (type === "test:pass" && data.skip !== undefined) {
+      result.skipped.push(`SKIPPED ${name}: ${data.name}: ${data.skip}`);
+    } else if (type === "test:pass") {
+      result.passed++;
+    } else if (type === "test:fail" && data.details.error.failureType !== "subtestsFailed") {
+      const { error } = data.details;
+      hasFailed = true;
+      result.failed.push(`FAILED ${place()}: ${data.name}\n${withSources(inspect(error.cause ?? error))}\n`);
+      console.log(`       fails: ${place()}: ${data.name}`);
+    } else if (type === "test:stdout" || type === "test:stderr" || type === "test:diagnostic") {
+      output += `${data.message.trimEnd()}\n`;
+    }
+  }
+  if (hasFailed) {
+    result.printed.push(`Printed by ${name}:\n${withSources(output)}`);
+  }
+  result.costs[name] = [(performance.now() - startedAt) / 1000, cpuSeconds.get(path) ?? Number.NaN];
+  const [wall, cpu] = result.costs[name].map((seconds) => (Number.isNaN(seconds) ? "?" : seconds.toFixed(1)).padStart(6));
+  console.log(`${hasFailed ? "FAILED" : "ok    "} ${wall} s ${cpu} CPU s  ${name}`);
+}
+
+/** Runs the job, adds its tests to `result`, and prints its line. Several files run as one program that imports them all. */
+export async function runJob({ name, files }, result) {
+  if (files.length === 1) {
+    return runProgram(builtOf(files[0]), name, result);
+  }
+  const folder = mkdtempSync(join(tmpdir(), "synod-tests-"));
+  const path = join(folder, "all.test.mjs");
+  writeFileSync(path, files.map((file) => `import ${JSON.stringify(pathToFileURL(builtOf(file)))};\n`).join(""));
+  await runProgram(path, name, result).finally(() => rmSync(folder, { recursive: true }));
+}
