@@ -62,6 +62,20 @@ test("notices appear above the prompt's line; closing from outside ends the prom
   assert.match(said(), /stopped\n$/);
 });
 
+test("a notice is not overwritten by a typed line that takes several rows", async () => {
+  const input = new PassThrough();
+  const output = Object.assign(new PassThrough(), { isTTY: true, columns: 10 });
+  const interpreter = new Interpreter(openStore({ endpoints: ["127.0.0.1:1"] }));
+  const prompt = new Prompt(interpreter, { prompt: "> ", history: join(folder(), "h"), input, output });
+  input.write("x".repeat(25));
+  await new Promise((resolve) => setImmediate(resolve));
+  output.read();
+  prompt.announce("news");
+  const said = String(output.read());
+  prompt.close();
+  assert.ok(said.startsWith("\x1b[2A") && said.includes("news\n\n\n"), JSON.stringify(said));
+});
+
 test("the history is kept in order, bounded, and readable only by its owner", () => {
   const path = join(folder(), "history");
   assert.deepEqual(loadHistory(path), []);

@@ -2,7 +2,7 @@
  * The prompt on a terminal: line editing, history, completion; one command at a time. Ctrl-C ends a running command, empties
  * a line, or leaves. It must never run two lines at once.
  */
-import { clearLine, createInterface, cursorTo, type Interface } from "node:readline";
+import { clearScreenDown, createInterface, cursorTo, type Interface, moveCursor } from "node:readline";
 import { bytesFor, renderError } from "#client";
 import { HISTORY_MAX, loadHistory, saveHistory } from "./history.js";
 import type { Interpreter } from "./interpreter.js";
@@ -66,9 +66,13 @@ export class Prompt {
       this.options.output.write(`${text}\n`);
       return;
     }
-    cursorTo(this.options.output, 0);
-    clearLine(this.options.output, 0);
-    this.options.output.write(`${text}\n`);
+    const { output } = this.options;
+    // A long line takes several rows. Readline goes up by as many before it draws the line again, so they are left free.
+    const rows = this.running === undefined ? this.readline.getCursorPos().rows : 0;
+    moveCursor(output, 0, -rows);
+    cursorTo(output, 0);
+    clearScreenDown(output);
+    output.write(`${text}\n${"\n".repeat(rows)}`);
     if (this.running === undefined) {
       this.readline.prompt(true);
     }
