@@ -34,6 +34,8 @@ export class TestCluster {
   readonly addresses: readonly Address[];
   /** How servers ended by themselves, such as "ends with exit status 4". */
   readonly exits: string[] = [];
+  /** What the servers have logged, at any level. */
+  readonly logged: Array<{ readonly server: number; readonly level: string; readonly text: string }> = [];
   /** The number of messages sent, by kind. */
   readonly sent = new Tally();
   /** The number of events that the replicas were stepped with, by kind. */
@@ -50,6 +52,7 @@ export class TestCluster {
     const observer: Observer = {
       sent: (_at, _server, _to, _header, { kind }) => this.sent.add(kind),
       stepped: (_at, _server, { kind }) => this.events.add(kind),
+      logged: (_at, server, level, text) => this.logged.push({ server, level, text }),
       ended: (_at, _server, how) => how === "loses power" || this.exits.push(how),
     };
     const world = { engine: this.engine, tally: new Tally() };

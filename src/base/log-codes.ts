@@ -3,11 +3,13 @@
  * never renamed. docs/LOG-CODES.md is made from this table.
  */
 export const LOG_CODES = {
+  acceptor: "A request of another server, or this server's answer (level trace).",
   "assertion-failed": "A bug; the server exits with 70. Restart it, and report the log.",
   "audit-lost": "The audit log loses lines. Check its path and disk.",
   autopilot: "The coordinator gives or takes a vote.",
   blocked: "Nothing can be written. Start or repair the servers that it names.",
   caller: "A server of another cluster calls, and is ignored.",
+  "caught-up": "This server has applied all that the cluster had decided when it started.",
   certificate: "A certificate was reloaded, expires soon, or is unusable. Renew or correct it, unless the level is info.",
   "chain-differs": "A peer's log does not continue this one. Reset the server that `synod status` finds different.",
   "chunk-refused": "A piece of a peer's snapshot was not stored. Check the disk.",
@@ -22,6 +24,7 @@ export const LOG_CODES = {
   dns: "A peer's name does not resolve, or does again. Repair DNS.",
   "empty-data-directory": "Normal at a first start. Otherwise check `data_dir` and its mount.",
   "etcd-flags": "Some of etcd's flags are ignored or overridden. Check that you can do without them.",
+  "fail-rate": "`fail_rate` made this server refuse or ignore a Prepare or Propose (level trace).",
   "forged-round": "This disk promised an impossible round. Reset the server.",
   founded: "This server founds a new cluster.",
   founding: "A new cluster has yet to form. Start the servers that it names, with equal lists.",
@@ -43,6 +46,7 @@ export const LOG_CODES = {
   "no-secret": "There is no secret, and none can be made. Set `SYNOD_SECRET`.",
   "old-disk": "A peer runs on an old copy of its directory. Reset that peer.",
   "open-to-all": "Other machines may read and write without a login. Turn on users or `client_ca`.",
+  paxos: "A Ping, Prepare, Propose, Inform or other request of this server, or an answer to it (level trace).",
   peer: "A peer does not count. That is normal while it joins; otherwise see `synod status`.",
   "peer-refused": "A connection between servers was refused. Compare their secrets, certificates and ports.",
   priority: "The coordinator moves, or `coordinator_priority` is paused or waits for `synod upgrade finish`.",

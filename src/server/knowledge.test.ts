@@ -6,6 +6,7 @@ import { utf8Encode } from "../base/utf8.js";
 import { NO_LEASE, newFound } from "../kv/model.js";
 import { slot } from "../paxos/terms/ids.js";
 import { Knowledge, type Stage } from "./knowledge.js";
+import { SILENT_LOGGER } from "./logger.js";
 import type { Server } from "./server.js";
 
 const STAGES: readonly Stage[] = ["nothing", "own-log", "data", "caught-up"];
@@ -31,7 +32,7 @@ test("a server knows nothing until it has applied its own log, and says how far 
   await cluster.outcomeOf(cluster.put(follower, "k", "v"));
   const server = cluster.server(follower);
   const applier = { applied: slot(1), isDropped: false };
-  const knowledge = new Knowledge({ server, replica: server.replicaState, applier, cutOffMs: 0, obstacle: () => null });
+  const knowledge = new Knowledge({ server, log: SILENT_LOGGER, replica: server.replicaState, applier, cutOffMs: 0, obstacle: () => null });
   const { decided } = server.replicaState;
   knowledge.onStarted();
   deepEqual([stageOf({ knowledge }), knowledge.lackOf("data")], ["nothing", `This server replays its log: slot 1 of ${decided}.`]);

@@ -4,6 +4,7 @@
  */
 import { MICROS_A_MILLI } from "../base/time.js";
 import { awaitsVote, isListedAt, type ReplicaState, unconnectedVoters } from "../paxos/replica.js";
+import type { Logger } from "./logger.js";
 import type { Applier } from "./loop/applier.js";
 import type { ReadWaiter } from "./requests/reads.js";
 import { StoreError } from "./requests/store-error.js";
@@ -32,6 +33,7 @@ export type KnowledgeOptions = {
     nowMicros(): number;
     read(waiter: ReadWaiter): void;
   };
+  readonly log: Logger;
   readonly replica: Readonly<ReplicaState>;
   readonly applier: Pick<Applier, "applied" | "isDropped">;
   /** A server that has had no coordinator for this long is cut off. */
@@ -114,6 +116,9 @@ export class Knowledge {
     if (this.stage !== "caught-up") {
       const before = this.stage;
       this.stage = this.reached();
+      if (this.stage === "caught-up") {
+        this.options.log.log("info", "caught-up", `This server has caught up, at slot ${this.options.applier.applied}.`);
+      }
       if (this.stage !== before) {
         this.review();
       }

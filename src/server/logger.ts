@@ -5,7 +5,7 @@ import type { LogCode } from "../base/log-codes.js";
 export type LogFields = Readonly<Record<string, string | number | boolean | null>>;
 
 export interface Logger {
-  log(level: "debug" | "info" | "warn" | "error" | "fatal", code: LogCode, text: string, fields?: LogFields): void;
+  log(level: "trace" | "debug" | "info" | "warn" | "error" | "fatal", code: LogCode, text: string, fields?: LogFields): void;
 }
 
 /** Says nothing: for tests and simulations that watch by other means. */

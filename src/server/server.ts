@@ -40,6 +40,7 @@ import { Applier } from "./loop/applier.js";
 import { EventRing } from "./loop/event-ring.js";
 import { FailRate } from "./loop/fail-rate.js";
 import { Intake } from "./loop/intake.js";
+import { MessageLog } from "./loop/message-log.js";
 import { Pulse } from "./loop/pulse.js";
 import { ReplicaDriver, type ServerEffect } from "./loop/replica-driver.js";
 import { replicaOptions } from "./loop/replica-options.js";
@@ -103,6 +104,7 @@ export class Server {
   readonly rights: RightsNews;
   private readonly admission: Admission;
   private readonly changes: Changes;
+  private readonly failRate: FailRate;
   private readonly intake: Intake;
   private readonly snapshots: Snapshots;
   private readonly logSender: LogSender;
@@ -138,8 +140,10 @@ export class Server {
     const ring = new EventRing();
     this.life = new Lifecycle({ ...options, ring, close: (why) => this.close(why) });
     this.recorder = new Recorder({ ...options, replica });
+    const messageLog = config.logLevel === "trace" ? new MessageLog({ ...options, replica }) : null;
     this.driver = new ReplicaDriver({
       ...options,
+      network: messageLog?.over(given.network) ?? given.network,
       replica,
       recorder: this.recorder,
       ring,
@@ -180,6 +184,7 @@ export class Server {
     this.reads = new Reads(this.driver, this.applier, this.meter);
     this.knowledge = new Knowledge({
       server: this,
+      log: options.log,
       replica,
       applier: this.applier,
       cutOffMs: config.requestTimeoutMs,
@@ -188,8 +193,8 @@ export class Server {
     this.changes = new Changes(loop);
     const parts = { ...loop, proposals: this.proposals, writes: this.writes, applier: this.applier, reads: this.reads };
     this.leases = new Leases({ ...parts, pingMs: config.pingMs, notices: this.notices });
-    const failRate = new FailRate(config.failRate, seedPrng(drawSeed(random)));
-    this.intake = new Intake({ ...parts, leases: this.leases, notices: this.notices, failRate });
+    this.failRate = new FailRate(config.failRate, seedPrng(drawSeed(random)));
+    this.intake = new Intake({ ...parts, leases: this.leases, notices: this.notices, failRate: this.failRate, messageLog });
     this.memory = new MemoryMonitor(parts);
     this.snapshots = new Snapshots({ ...parts, memory: this.memory, failAll: (why) => this.failAll(why) });
     this.logSender = new LogSender(parts);
@@ -480,7 +485,8 @@ export class Server {
     const waiting = { waiting: this.writes.waiting, waitingMs: meter.waitingMs };
     const limits = { dataBytesMax: this.memory.dataBytesMax, retentionCuts: this.retention.cuts };
     const { leases, done } = this.store;
-    return { ...meter.totals(), ...waiting, ...limits, work, watches: this.watches.counts(), leases: leases.size, done };
+    const { failures } = this.failRate;
+    return { ...meter.totals(), ...waiting, ...limits, work, watches: this.watches.counts(), leases: leases.size, done, failures };
   }
 
   // --- time, and the end --------------------------------------------------------------------------------------------

@@ -15,6 +15,8 @@ export type ServerCounts = RequestTotals & {
   readonly dataBytesMax: number;
   /** Compactions by this server that cut a retention short. */
   readonly retentionCuts: number;
+  /** Messages that `fail_rate` refused or ignored. */
+  readonly failures: number;
   /** Writes without an answer. */
   readonly waiting: number;
   /** For how long a write has waited and none was answered. */

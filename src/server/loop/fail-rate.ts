@@ -13,6 +13,8 @@ const REFUSE_RATHER_THAN_IGNORE = 0.5;
 export type Verdict = "deliver" | "ignore" | Nack;
 
 export class FailRate {
+  /** The messages refused or ignored so far. */
+  failures = 0;
   private readonly rate: number;
   private readonly prng: Prng;
 
@@ -26,6 +28,7 @@ export class FailRate {
     if (this.rate === 0 || (message.kind !== "prepare" && message.kind !== "propose") || !nextChance(this.prng, this.rate)) {
       return "deliver";
     }
+    this.failures++;
     if (!nextChance(this.prng, REFUSE_RATHER_THAN_IGNORE)) {
       return "ignore";
     }

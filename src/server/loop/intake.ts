@@ -16,6 +16,7 @@ import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Notices } from "../monitors/notices.js";
 import type { Proposals } from "../requests/proposals.js";
 import type { FailRate } from "./fail-rate.js";
+import type { MessageLog } from "./message-log.js";
 import type { ReplicaDriver } from "./replica-driver.js";
 
 export type IntakeOptions = {
@@ -26,6 +27,7 @@ export type IntakeOptions = {
   readonly leases: Pick<Leases, "onConnected" | "onMessage">;
   readonly notices: Pick<Notices, "peerRefused" | "unreadable">;
   readonly failRate: FailRate;
+  readonly messageLog: MessageLog | null;
 };
 
 /** Messages that this layer handles itself: the protocol knows nothing of them. */
@@ -99,9 +101,10 @@ export class Intake implements PeerEvents {
   }
 
   private receive(peer: Address, header: Header, message: Message): void {
-    const { driver, failRate } = this.options;
+    const { driver, failRate, messageLog } = this.options;
     if (isOfServer(message)) {
       if (isKnownPeer(driver.replica, header, peer)) {
+        messageLog?.received(peer, message, "deliver");
         this.serve(peer, message);
       }
       return;
@@ -111,6 +114,7 @@ export class Intake implements PeerEvents {
     }
     // Until our identity is synced no message may carry it, not even a Nack(failing).
     const verdict = isNamed(driver.replica) ? failRate.judge(message) : "deliver";
+    messageLog?.received(peer, message, verdict);
     if (verdict === "deliver") {
       driver.deliver({ kind: "receive", address: peer, header, message });
     } else if (verdict !== "ignore") {
