@@ -94,6 +94,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
       ...tls.warnings,
       ...connectionWarnings(merged, scalars),
       ...loweredWarnings(merged),
+      ...failRateWarnings(scalars),
     ],
   };
   return { config, shown: showSettings(options) };
@@ -251,6 +252,12 @@ function connectionWarnings(merged: RawSettings, { maxConnections }: ScalarSetti
   return raw === undefined || Number(raw.value) <= maxConnections
     ? []
     : [`max_connections is ${raw.value}, but only ${maxConnections} fit into the limit of open files: raise that limit (ulimit -n)`];
+}
+
+function failRateWarnings({ failRate }: ScalarSettings): readonly string[] {
+  return failRate === 0
+    ? []
+    : [`fail_rate is ${failRate}: that share of Prepares and Proposes fails on purpose, which slows writes. Remove it outside tests`];
 }
 
 function required(merged: RawSettings, name: string): RawValue {

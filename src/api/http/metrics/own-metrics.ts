@@ -33,14 +33,16 @@ function requests({ counts, auditLost, certificates }: Facts): readonly Family[]
   ];
 }
 
-function agreement({ status, counts: { work } }: Facts): readonly Family[] {
-  const { replica, applied, blocked, warnings, version } = status;
+function agreement({ status, counts: { work, failures } }: Facts): readonly Family[] {
+  const { replica, applied, blocked, warnings, version, failRate } = status;
   const { role, coordinator, voters, decided, highestKnownDecided, promised } = replica;
   return [
     gauge("synod_build_info", "Always 1; the version is in the label.", [{ labels: { version }, value: 1 }]),
     gauge("synod_cluster_level", "The cluster's level. `synod upgrade finish` raises it.", replica.level),
     gauge("synod_blocked", "1 while nothing can be written; `synod status` says why.", blocked !== null),
     gauge("synod_warnings", "Warnings that `synod status` shows.", warnings.length),
+    gauge("synod_fail_rate", "The setting `fail_rate`. Above 0, this server fails on purpose.", failRate),
+    counter("synod_fail_rate_failures_total", "Prepares and Proposes that `fail_rate` refused or ignored.", failures),
     gauge("synod_coordinates", "1 while this server coordinates.", role === "coordinator"),
     gauge("synod_has_coordinator", "1 while this server knows a coordinator.", coordinator !== null),
     counter("synod_coordinator_changes_total", "Changes of coordinator that this server has seen.", work.coordinators),
