@@ -110,6 +110,7 @@ const up: Command = {
   args: { "[servers]": "number of servers (default: 5, or as many as the data directory has)" },
   flags: {
     "--fail-rate <p>": "for tests: share of messages that servers refuse, such as 0.3",
+    "--trace": "show each Prepare, Propose and Inform, their answers, and the Pings that bring news",
     "--data-dir <dir>": `directory for data and logs (default ${DEFAULT_DATA_DIR})`,
     "--host <host>": "address to listen on (default 127.0.0.1)",
     "--port <port>": "first port for clients; the next servers use the ports after it (default 8000)",

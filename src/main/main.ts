@@ -32,7 +32,7 @@ export type Start = {
  */
 export async function runServer({ draft, configFor, notes }: Start): Promise<RunningServer> {
   const supervisor = await Supervisor.find();
-  const loggerFor = (config: ServerConfig) => supervisor?.logOver(createLogger(config)) ?? createLogger(config);
+  const loggerFor = (config: ServerConfig) => supervisor?.logOver(createLogger(config), config.logLevel) ?? createLogger(config);
   const early = loggerFor(draft);
   for (const note of notes) {
     early.log("warn", "etcd-flags", note);

@@ -6,9 +6,11 @@ import { CutNetwork } from "../adapters/cut-network.js";
 import { SlowDisk } from "../adapters/slow-disk.js";
 import type { ApiError } from "../api/rpc/synod-errors.js";
 import type { TrialCall } from "../api/synod/trial-service.js";
+import type { LogCode } from "../base/log-codes.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
 import type { FileSystem } from "../ports/file.js";
 import type { PeerNetwork } from "../ports/peer-network.js";
+import type { LogLevel } from "../server/config.js";
 import type { Logger } from "../server/logger.js";
 
 /** Set by `synod up` for its servers, which then wait for its first message. */
@@ -22,10 +24,19 @@ export type ToServer =
   | { readonly kind: "faults"; readonly faults: Faults }
   | { readonly kind: "answer"; readonly id: number; readonly answer: Uint8Array | ApiError };
 /** A message from a server to `synod up`. */
-export type ToSupervisor = { readonly kind: "call"; readonly id: number; readonly method: string; readonly message: Uint8Array } | Warning;
+export type ToSupervisor =
+  | { readonly kind: "call"; readonly id: number; readonly method: string; readonly message: Uint8Array }
+  | Warning
+  | Traced;
 /** A warning or an error from the server's log. */
 export type Warning = { readonly kind: "warning"; readonly code: string; readonly text: string };
+/** A line of the log that `synod up --trace` shows. */
+export type Traced = { readonly kind: "traced"; readonly text: string };
 
+/** The codes of those lines. `acceptor` is left out: its lines show the same messages from the other end. */
+const TRACED: ReadonlySet<LogCode> = new Set(["paxos", "fail-rate", "coordination", "caught-up"]);
+/** If `synod up` lags by this many lines, further ones are only in the log. */
+const TRACED_WAITING_MAX = 1000;
 /** Calls that may wait for their answer at the same time; a page has one or two. */
 const CALLS_MAX = 64;
 const NO_FAULTS: Faults = { cutFrom: [], diskDelayMs: 0 };
@@ -73,13 +84,17 @@ export class Supervisor {
     return this.network;
   }
 
-  /** Wraps `inner` so that `synod up` hears of warnings and errors. */
-  logOver(inner: Logger): Logger {
+  /** Wraps `inner` so that `synod up` hears of warnings and errors, and at the level `trace` of the lines that it shows then. */
+  logOver(inner: Logger, logLevel: LogLevel): Logger {
+    let waiting = 0;
     return {
       log(level, code, text, fields) {
         inner.log(level, code, text, fields);
         if ((level === "warn" || level === "error") && process.connected) {
           process.send?.({ kind: "warning", code, text } satisfies Warning, undefined, undefined, () => {}); // the log has it anyway
+        } else if (logLevel === "trace" && TRACED.has(code) && waiting < TRACED_WAITING_MAX && process.connected) {
+          waiting++;
+          process.send?.({ kind: "traced", text } satisfies Traced, undefined, undefined, () => waiting--);
         }
       },
     };

@@ -20,6 +20,7 @@ import { clusterCommands } from "../up/commands.js";
 import { clusterFileOf, paxosOf, planUp, type UpPlan, upDataDir } from "../up/plan.js";
 import { checkPortsFree } from "../up/ports.js";
 import { lockUp, readClusterFile, refuseForeign, refuseIfRunning, writeClusterFile } from "../up/state.js";
+import { traceLine } from "../up/trace.js";
 import { Trial } from "../up/trial/trial.js";
 import { warningsOnce } from "../up/warnings.js";
 
@@ -74,6 +75,10 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
     const web = (clusterId: string): string => webAddress(url, access.secret, clusterId);
     await reportAgreement(cluster, { ...options, web, access }, AbortSignal.any([stops.asked.signal, ended.signal]));
     if (!stops.asked.signal.aborted && !ended.signal.aborted) {
+      if (plan.isTraced) {
+        // Only from here on: the lines of the start would push the addresses off the screen.
+        cluster.onTraced = (number, text) => reports.announce(harmless(traceLine(plan, number, text)));
+      }
       exitCode = await serve(cluster, options, { trial, stops, ended: ended.signal, reports });
     }
     endedAlone = ended.signal.aborted && !stops.asked.signal.aborted;
@@ -160,6 +165,7 @@ async function reportAgreement(cluster: Cluster, { web, access, ...options }: Ag
 
 async function stopCluster(cluster: Cluster, stops: Stops): Promise<void> {
   stops.asked.abort();
+  cluster.onTraced = () => {};
   const count = cluster.running.length;
   if (count > 0) {
     process.stdout.write(`Stopping ${count} ${count === 1 ? "server" : "servers"} ...\n`);

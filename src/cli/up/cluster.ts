@@ -27,6 +27,8 @@ export class Cluster {
   answer: AnswerTrial = async () => ({ status: GRPC_STATUS.UNAVAILABLE, text: "`synod up` is still starting. Try again." });
   /** Hears the warnings and errors that the servers log. */
   onWarning: WarningListener = () => {};
+  /** Hears the lines that `--trace` shows, with the number of their server. */
+  onTraced: (number: number, text: string) => void = () => {};
   private readonly processes = new Map<number, ServerProcess>();
   private readonly onDeath: DeathListener;
 
@@ -135,6 +137,7 @@ export class Cluster {
     const server = new ServerProcess(planned, this.faults.of(planned.number), {
       answer: (method, message) => this.answer(method, message),
       onWarning: (warning) => this.onWarning(planned.number, warning),
+      onTraced: (text) => this.onTraced(planned.number, text),
     });
     this.processes.set(planned.number, server);
     this.save();

@@ -17,6 +17,7 @@ export type UpPlan = {
   readonly dataDirShown: string;
   readonly host: string;
   readonly failRate: string | undefined;
+  readonly isTraced: boolean;
   readonly quorum: string | undefined;
   readonly servers: readonly PlannedServer[];
 };
@@ -62,6 +63,7 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
   checkRanges(count, port, paxosPort);
   checkSaved({ servers: count, host, port, paxosPort }, saved, shown);
   const failRate = readFailRate(textFlag(flags, "failRate"));
+  const isTraced = isSet(flags, "trace");
   const quorum = readQuorum(flags, saved);
   const paxosHost = paxosHostOf(host);
   const numbers = Array.from({ length: count }, (_, index) => index);
@@ -76,6 +78,7 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
       ...replicas.map((replica) => `replica: ${quoteText(replica)}`),
       `data_dir: ${quoteText(join(serverDir, "data"))}`,
       ...(failRate === undefined ? [] : [`fail_rate: ${failRate}`]),
+      ...(isTraced ? ["log_level: 'trace'"] : []),
       ...(quorum === undefined ? [] : [`quorum: ${quoteText(quorum)}`]),
     ];
     return {
@@ -89,7 +92,7 @@ export function planUp(countText: string | undefined, flags: Flags, saved: Clust
       argument: settings.join(" "),
     };
   });
-  return { dataDir, dataDirShown: shown, host, failRate, quorum, servers };
+  return { dataDir, dataDirShown: shown, host, failRate, isTraced, quorum, servers };
 }
 
 /** The Paxos addresses by client address, including servers that never answered. */

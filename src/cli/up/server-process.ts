@@ -21,7 +21,11 @@ export type Ending = {
 /** Answers a call of synod.Trial that a server passes on. */
 export type AnswerTrial = (method: string, message: Uint8Array) => Promise<Uint8Array | ApiError>;
 
-type Listeners = { readonly answer: AnswerTrial; readonly onWarning: (warning: Warning) => void };
+type Listeners = {
+  readonly answer: AnswerTrial;
+  readonly onWarning: (warning: Warning) => void;
+  readonly onTraced: (text: string) => void;
+};
 
 /** Tells a server that `up` is its parent. The name is repeated here, because the server's module is slow to load. */
 const UP_MARK: { readonly [name in typeof UP_VARIABLE]: string } = { SYNOD_UP: "1" };
@@ -44,7 +48,7 @@ export class ServerProcess {
   private isStopped = false;
 
   /** Starts it with `faults`. Throws `CliError` if the log cannot be written. */
-  constructor(planned: PlannedServer, faults: Faults, { answer, onWarning }: Listeners) {
+  constructor(planned: PlannedServer, faults: Faults, { answer, onWarning, onTraced }: Listeners) {
     this.planned = planned;
     const log = openLog(planned.logFile);
     this.logStart = log.size;
@@ -59,6 +63,8 @@ export class ServerProcess {
     this.child.on("message", (said: ToSupervisor) => {
       if (said.kind === "warning") {
         onWarning(said);
+      } else if (said.kind === "traced") {
+        onTraced(said.text);
       } else {
         void answer(said.method, said.message).then((told) => this.tell({ kind: "answer", id: said.id, answer: told }));
       }
