@@ -10,6 +10,15 @@ import { type Spread, spread } from "./statistics.js";
 
 const LINE_CHARS = 120;
 
+/** The rows whose figures the README shows, with titles that need no other page. */
+const HEADLINE_ROWS: ReadonlyMap<string, string> = new Map([
+  ["production at 600/s, p50", "median time of an update, under a load like Kubernetes' at 600 calls a second"],
+  ["production at saturation", "most calls a second under such a load"],
+  ["put 16x16", "rate of small writes, 256 at once"],
+  ["memory with a million keys", "memory of a lone server with a million keys"],
+  ["coordinator killed", "pause of writes when the leader is killed"],
+]);
+
 export const isProduction = ({ kind }: Row): boolean => kind === "production";
 
 /** A store is better only if it was so in every round. */
@@ -38,25 +47,22 @@ export function publishedTable(run: Run, isShown: (row: Row) => boolean): string
   );
 }
 
-/** For the README: the production rows as a table, then each other row as a win, a tie or a loss. */
+/** For the README: a few rows as times better than etcd, then by name every row that Synod does not win. */
 export function headline(run: Run): string {
   const [main = run] = pairsOf(run);
   const { results, systems } = main;
-  const ratio = (result: RowResult): string => ratioText(overEtcd(result).median);
-  const production = results.filter(({ row }) => isProduction(row)).map((result) => [result.row.title, ratio(result), betterOne(result)]);
+  const figures = results.flatMap(({ row, figures }) => {
+    const title = HEADLINE_ROWS.get(row.name);
+    return title === undefined ? [] : [[title, ratioText(spread(ratiosOf(row, figures)).median)]];
+  });
   const list = (title: string, better: string): string[] => {
-    const found = results.filter((result) => !isProduction(result.row) && betterOne(result) === better);
-    return found.length === 0
-      ? []
-      : [wrap(`- **${title}:** ${found.map((result) => `${result.row.title} (${ratio(result)})`).join("; ")}.`, "  ")];
+    const found = results.filter((result) => betterOne(result) === better);
+    return found.length === 0 ? [] : [wrap(`- **${title}:** ${found.map(({ row }) => row.title).join("; ")}.`, "  ")];
   };
-  const setUp = `Three servers of Synod on ${majorOf(main)} against three of ${systems.slice(1).map(fullName)}, on ${MACHINE.cores} cores.`;
-  const mix = "First as Kubernetes uses a store, with mutual TLS, objects of 2 KB, guarded updates, reads and watchers:";
   return [
-    wrap(`${setUp} Each figure is Synod's over etcd's. ${mix}`, ""),
-    tableOf(["", "Synod over etcd", "better in every round"], production),
-    "Then one thing at a time, with clients in plain text:",
-    [...list("Synod is better", "Synod"), ...list("No clear difference", "neither"), ...list("etcd is better", "etcd")].join("\n"),
+    wrap(`Three servers of Synod on ${majorOf(main)} against three of ${systems.slice(1).map(fullName)}, on ${MACHINE.cores} cores:`, ""),
+    tableOf(["", "times better than etcd"], figures),
+    [...list("etcd is better", "etcd"), ...list("No clear difference", "neither")].join("\n"),
   ].join("\n\n");
 }
 

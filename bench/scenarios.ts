@@ -20,19 +20,29 @@ function figure(output: string, title: string): number {
   return Number(found);
 }
 
-const cpuRatio = ({ synod, etcd }: Played): string => ratioText(figure(synod, "CPU time") / figure(etcd, "CPU time"));
+const cpuRatio = ({ synod, etcd }: Played): number => figure(synod, "CPU time") / figure(etcd, "CPU time");
 
 export function scenarioTable(all: readonly Played[]): string {
   const lines = all.map((played) => {
     const both = (title: string): string => `${figure(played.synod, title)} / ${figure(played.etcd, title)}`;
     const links = `[Synod](../bench/results/${played.files[0]}), [etcd](../bench/results/${played.files[1]})`;
-    return [played.name, both("CPU time"), `**${cpuRatio(played)}**`, ...["duration", "resident memory", "disk"].map(both), links];
+    return [
+      played.name,
+      both("CPU time"),
+      `**${ratioText(cpuRatio(played))}**`,
+      ...["duration", "resident memory", "disk"].map(both),
+      links,
+    ];
   });
   return tableOf(HEADS, lines);
 }
 
-/** For the README. */
+/** For the README: which store takes less CPU time in which scenario. */
 export function scenarioSentence(all: readonly Played[]): string {
-  const ratios = all.map((played) => `${cpuRatio(played)} under ${played.name}`).join(" and ");
-  return `In short runs with real programs, which mostly wait and restart servers, Synod's CPU time over etcd's is\n${ratios}.`;
+  const winnerOf = (played: Played): string => (cpuRatio(played) < 1 ? "Synod" : "etcd");
+  const sentences = [...new Set(all.map(winnerOf))].map((store) => {
+    const names = all.filter((played) => winnerOf(played) === store).map(({ name }) => name);
+    return `${store} takes less CPU time in short runs under ${names.join(" and ")}, which mostly wait and restart servers.`;
+  });
+  return sentences.join("\n");
 }

@@ -110,7 +110,7 @@ test("the manual has the first runtime in full, and the ratio of the second", ()
   assert.doesNotMatch(text, /small writes/);
 });
 
-test("the headline begins with production, and names each other row as a win, a tie or a loss", () => {
+test("the headline has five figures in which more is better, and names each loss and tie", () => {
   const run = runOfThree();
   const tie = {
     row: rowNamed("keep-alive 16x16"),
@@ -126,11 +126,14 @@ test("the headline begins with production, and names each other row as a win, a 
     text.split("\n").every((line) => line.length <= 120),
     text,
   );
-  const [production = "", wins = "", ties = "", losses = ""] = text.replaceAll("\n  ", " ").split("\n- ");
-  assert.ok(production.includes("| 600 calls a second: CPU time for a call | 2.0x | etcd |"), text);
-  assert.match(wins, /^\*\*Synod is better.*small writes, 256 at once \(2\.0x\)/);
-  assert.equal(ties, "**No clear difference:** rate of lease renewals (1.05x).");
-  assert.match(losses, /^\*\*etcd is better.*CPU time of an idle server \(2\.0x\); memory of an empty server/);
+  const [figures = "", losses = "", ties = ""] = text.replaceAll("\n  ", " ").split("\n- ");
+  assert.deepEqual(text.match(/[\d.]+(?=x)/g)?.map(Number), [0.5, 2, 2, 0.5, 0.5]);
+  assert.ok(figures.includes("| rate of small writes, 256 at once | 2.0x |"), text);
+  assert.equal(ties, "**No clear difference:** rate of lease renewals.");
+  assert.match(
+    losses,
+    /^\*\*etcd is better.*600 calls a second: CPU time for a call;.*CPU time of an idle server; memory of an empty server/,
+  );
   assert.doesNotMatch(text, /\dx\d/);
 });
 

@@ -9,7 +9,8 @@ const played: Played = { name: "Patroni", synod: outputOf(12.5, 97), etcd: outpu
 
 test("Synod's CPU time is set over that of etcd", () => {
   assert.match(scenarioTable([played]), /\| Patroni \| 12\.5 \/ 5 \| \*\*2\.5x\*\* \| 140 \/ 140 \| 97 \/ 60 \| 64 \/ 64 \|/);
-  assert.match(scenarioSentence([played]), /2\.5x under Patroni\.$/);
+  const won = { ...played, name: "Kubernetes", synod: outputOf(4, 97) };
+  assert.match(scenarioSentence([played, won]), /^etcd takes less CPU time .* under Patroni, .*\nSynod takes less .* under Kubernetes, /);
 });
 
 test("an output without its figures is no result", () => {
