@@ -36,8 +36,10 @@ type Builds = Array<"old" | "new">;
 
 /** A cluster whose servers run the build that `builds` names at their start. */
 function withBuilds(release: Release, builds: Builds, body: (cluster: Cluster) => Promise<void>): Promise<void> {
+  const large = ["--max-txn-ops", "1024"];
+  const ofRelease = release.level < OURS.level ? [] : large;
   const commandOf = ([node = "", ours = "", ...args]: readonly string[], index: number) =>
-    builds[index] === "old" ? [node, release.program ?? "", ...args] : [node, ours, ...args, "--max-txn-ops", "1024"];
+    builds[index] === "old" ? [node, release.program ?? "", ...args, ...ofRelease] : [node, ours, ...args, ...large];
   return withCluster({ size: builds.length, settings: SETTINGS, commandOf }, body);
 }
 
