@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Running } from "../ctl/user.js";
 import { askHttp } from "../support/http-ask.js";
-import { freePorts, PATIENT_ENV, ROOT, runProgram, spawnProgram } from "../support/processes.js";
+import { freePorts, ROOT, runProgram, spawnProgram } from "../support/processes.js";
+import { serverTimeouts } from "../support/timeouts.js";
 import { until } from "../support/wait.js";
 
 const PAGE = readFileSync(join(ROOT, "docs", "PAXOS-STORE.md"), "utf8");
@@ -24,7 +25,7 @@ async function shell(t: TestContext) {
   const [port = 0] = await freePorts(10);
   const cwd = mkdtempSync(join(tmpdir(), "synod-paxos-store-"));
   symlinkSync(join(ROOT, "bin"), join(cwd, "bin"));
-  const env = { HOME: cwd, SYNOD_LOG_FORMAT: "pretty", SYNOD_DIAL_TIMEOUT: "30s", SYNOD_COMMAND_TIMEOUT: "30s", ...PATIENT_ENV };
+  const env = { HOME: cwd, SYNOD_LOG_FORMAT: "pretty", ...serverTimeouts(5) };
   const words = (line: string): string[] => [
     "-c",
     `exec ${line.replace(/:([89])00(\d)/g, (_, first: string, last: string) => `:${port + (first === "9" ? 5 : 0) + Number(last)}`)}`,
