@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
+import { sized } from "../../src/base/testing/run-settings.js";
 import { StorageFailure } from "../../src/storage/storage-failure.js";
 import { Tally } from "../engine/tally.js";
 import type { DiskFault } from "../scenario/faults.js";
@@ -12,6 +13,7 @@ import { type Life, StorageRun } from "./testing/storage-run.js";
 
 const window = { at: 0, forMs: 1000, server: 0 } as const;
 const LIVES = 6;
+const SEEDS = sized({ short: 24, full: 80 });
 
 const HARMLESS: readonly DiskFault[] = [
   { ...window, kind: "stall" },
@@ -74,20 +76,20 @@ async function liveAll(seed: number, faults: readonly DiskFault[]): Promise<Stor
 
 test("lives with faults that damage nothing", async () => {
   const tally = new Tally();
-  for (let seed = 1; seed <= 80; seed++) {
+  for (let seed = 1; seed <= SEEDS; seed++) {
     const world = await liveAll(seed, HARMLESS);
     assert.equal(world.disk.damaged, false);
     tally.addAll(world.tally);
   }
   for (const name of ["disk lost sector", "disk torn", "disk lost name", "disk stall", "disk full", "disk failed sync"]) {
-    assert.ok(tally.of(name) > 10, `${name}: ${JSON.stringify([...tally.counts])}`);
+    assert.ok(tally.of(name) > SEEDS / 8, `${name}: ${JSON.stringify([...tally.counts])}`);
   }
 });
 
 test("lives with damage as well", async () => {
   const tally = new Tally();
-  for (let seed = 1; seed <= 80; seed++) {
+  for (let seed = 1; seed <= SEEDS; seed++) {
     tally.addAll((await liveAll(seed, [...HARMLESS, ...DAMAGING])).tally);
   }
-  assert.ok(tally.of("disk rot") > 10 && tally.of("disk misdirect") > 10, JSON.stringify([...tally.counts]));
+  assert.ok(tally.of("disk rot") > SEEDS / 8 && tally.of("disk misdirect") > SEEDS / 8, JSON.stringify([...tally.counts]));
 });

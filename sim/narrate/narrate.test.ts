@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextInt, seedPrng } from "../../src/base/prng.js";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { utf8Encode } from "../../src/base/utf8.js";
 import { NO_SESSION, sessionId } from "../../src/kv/model.js";
 import { BatchBuilder } from "../../src/kv/operations/batch.js";
@@ -115,7 +116,7 @@ test("the last lines are kept, every line goes to the sink, and what comes again
   assert.deepEqual(times, ["0.000", "2.000", "4.000", "8.000", "16.000", "32.000", "300.000", "302.000"]);
 });
 
-test("a run is told the same way twice, without its pulse", async () => {
+test("a run is told the same way twice, without its pulse", { skip: ONLY_IN_FULL }, async () => {
   const scenario = drawScenario(3, { minutes: 0.1, servers: 3 });
   const tell = async (everything: boolean): Promise<readonly string[]> => {
     const lines: string[] = [];

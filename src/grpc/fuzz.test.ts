@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { concatBytes } from "../base/bytes.js";
 import { fc } from "../base/testing/fast-check.js";
 import { type Mutation, mutate } from "../base/testing/mutation.js";
+import { sized } from "../base/testing/run-settings.js";
 import { encodeFrame, encodeSettings, FLAG, FRAME, SETTING } from "../http2/frames.js";
 import { ClientConnection } from "./client-connection.js";
 import { DEFAULT_LIMITS } from "./limits.js";
@@ -130,7 +131,7 @@ test("mutated sessions, in any cut, never throw at the server, and end with noth
       connection.session.output.take();
       assert.deepEqual([connection.openCalls, connection.busy, connection.held], [0, false, 0]);
     }),
-    { numRuns: 3000 },
+    { numRuns: sized({ short: 750, full: 3000 }) },
   );
 });
 
@@ -148,7 +149,7 @@ test("random frames never throw at the server", () => {
       connection.session.output.take();
       assert.deepEqual([connection.openCalls, connection.busy, connection.held], [0, false, 0]);
     }),
-    { numRuns: 3000 },
+    { numRuns: sized({ short: 750, full: 3000 }) },
   );
 });
 
@@ -176,7 +177,7 @@ test("a server's mutated answers never throw at the client, and every call ends"
       port.runDeferred();
       assert.equal(client.openCalls, 0);
     }),
-    { numRuns: 1500 },
+    { numRuns: sized({ short: 400, full: 1500 }) },
   );
   await Promise.all(runs);
 });

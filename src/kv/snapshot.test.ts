@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES } from "../base/bytes.js";
 import { nextInt, seedPrng } from "../base/prng.js";
+import { sized } from "../base/testing/run-settings.js";
 import type { KvStore } from "./kv-store.js";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.js";
 import type { LeaseId } from "./model.js";
@@ -29,7 +30,7 @@ function churn(store: KvStore, seed: number, count: number): void {
 }
 
 test("a view shows its moment while everything changes, in equal bytes however it is sliced", () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (let seed = 1; seed <= sized({ short: 3, full: 10 }); seed++) {
     const store = Store.empty();
     churn(store, seed, 200);
     run(store, { kind: "setQuota", bytes: 1e9 });
@@ -126,7 +127,7 @@ test("the empty store", () => {
 
 test("cut, damaged and mixed-up snapshots are refused", () => {
   const store = Store.empty();
-  churn(store, 5, 80);
+  churn(store, 5, sized({ short: 30, full: 80 }));
   const [chunk] = chunksOf(store.openReadView()) as [Uint8Array];
   for (let cut = 0; cut < chunk.length; cut += 3) {
     assert.throws(() => restoreFrom([chunk.slice(0, cut)]), SnapshotFailure, `cut at ${cut}`);

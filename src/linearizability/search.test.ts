@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextInt, type Prng, seedPrng } from "../base/prng.js";
+import { sized } from "../base/testing/run-settings.js";
 import { checkHistory } from "./check.js";
 import { cutAt, findContradiction, forget } from "./contradiction.js";
 import { HashedSet, Memo } from "./memo.js";
@@ -97,20 +98,22 @@ function* smallHistories(count: number): Generator<{ readonly seed: number; read
   }
 }
 
+const HISTORIES = sized({ short: 3000, full: 12_000 });
+
 test("agrees with every order tried one by one", () => {
   const seen = { good: 0, bad: 0 };
-  for (const { seed, good, history } of smallHistories(12_000)) {
+  for (const { seed, good, history } of smallHistories(HISTORIES)) {
     const expected = isLinearizable(history);
     assert.ok(expected || !good, `seed ${seed}: the register's own history`);
     assert.equal(searchKey(history, DEFAULT_LIMITS).verdict, expected ? "linearizable" : "not-linearizable", `seed ${seed}`);
     seen[expected ? "good" : "bad"]++;
   }
-  assert.ok(seen.good > 2000 && seen.bad > 2000, JSON.stringify(seen));
+  assert.ok(seen.good > HISTORIES / 6 && seen.bad > HISTORIES / 6, JSON.stringify(seen));
 });
 
 test("a prefix, and what is left when operations are removed, are good where the whole is", () => {
   let removed = 0;
-  for (const { seed, history } of smallHistories(6000)) {
+  for (const { seed, history } of smallHistories(HISTORIES / 2)) {
     if (!isLinearizable(history)) {
       continue;
     }
@@ -124,7 +127,7 @@ test("a prefix, and what is left when operations are removed, are good where the
     removed += sorted.length - left.length;
     assert.ok(isLinearizable(left), `seed ${seed}: forgetting ${from} to ${end}`);
   }
-  assert.ok(removed > 2000, `${removed} removed`);
+  assert.ok(removed > HISTORIES / 6, `${removed} removed`);
 });
 
 test("a contradiction is part of the history, bad, and small", () => {

@@ -26,7 +26,7 @@ import type { WriteNumber } from "./requests/write.js";
 import { randomOf } from "./testing/random-of.js";
 
 const SERVERS = 3;
-const SEEDS = sized({ short: 20, full: 200 });
+const SEEDS = sized({ short: 10, full: 200 });
 const STEPS = 2500;
 const QUIET_STEPS = 3000;
 const CLIENTS = 2;

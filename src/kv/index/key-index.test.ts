@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compareBytes } from "../../base/bytes.js";
 import { nextInt, type Prng, seedPrng } from "../../base/prng.js";
+import { sized } from "../../base/testing/run-settings.js";
 import { FIRST_KEY, OPEN_END } from "../model.js";
 import { Mvcc } from "../versions/mvcc.js";
 import { NO_ROW } from "../versions/versions.js";
@@ -73,7 +74,7 @@ function checkWalks(prng: Prng, mvcc: Mvcc, sorted: readonly Uint8Array[]): void
 
 const makers = { numbered, longPrefix, zeros, binary };
 for (const [name, make] of Object.entries(makers)) {
-  for (const count of [1, 2, 127, 128, 129, 300, 5000]) {
+  for (const count of [1, 2, 127, 128, 129, 300, sized({ short: 1000, full: 5000 })]) {
     test(`${name}, ${count} keys: ascending, descending and shuffled in, shuffled out`, () => {
       const prng = seedPrng(count);
       const sorted = distinct(make, count);

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ByteWriter, MalformedBytes } from "../../base/bytes.js";
 import { nextInt, seedPrng } from "../../base/prng.js";
+import { sized } from "../../base/testing/run-settings.js";
 import { ballot } from "../terms/ballot.js";
 import { BATCH_PAYLOAD_MAX, commandsBatch } from "../terms/batch.js";
 import { type Configuration, genesisConfiguration, MEMBERS_MAX } from "../terms/configuration.js";
@@ -46,7 +47,7 @@ test("every kind has its own number", () => {
 for (const kind of KINDS) {
   test(`${kind} comes back as it was sent`, () => {
     const prng = seedPrng(MESSAGE_KIND[kind]);
-    for (let i = 0; i < 200; i++) {
+    for (let i = 0; i < sized({ short: 50, full: 200 }); i++) {
       const sent = { header: randomHeader(prng), message: randomMessage(prng, kind) };
       assert.deepEqual(decodeEnvelope(encodeEnvelope(sent.header, sent.message)), sent);
     }
@@ -54,7 +55,7 @@ for (const kind of KINDS) {
 
   test(`${kind} cut at any length, or longer by a byte, is malformed`, () => {
     const prng = seedPrng(100 + MESSAGE_KIND[kind]);
-    for (let i = 0; i < 10; i++) {
+    for (let i = 0; i < sized({ short: 3, full: 10 }); i++) {
       const bytes = encodeEnvelope(randomHeader(prng), randomMessage(prng, kind));
       for (let length = 0; length < bytes.length; length++) {
         assert.throws(() => decodeEnvelope(bytes.subarray(0, length)), MalformedBytes);
@@ -65,7 +66,7 @@ for (const kind of KINDS) {
 
   test(`${kind} with any bytes changed is read or malformed, nothing else`, () => {
     const prng = seedPrng(200 + MESSAGE_KIND[kind]);
-    for (let i = 0; i < 400; i++) {
+    for (let i = 0; i < sized({ short: 100, full: 400 }); i++) {
       const bytes = encodeEnvelope(randomHeader(prng), randomMessage(prng, kind)).slice();
       for (let changes = nextInt(prng, 1, 5); changes > 0; changes--) {
         bytes[nextInt(prng, 0, bytes.length)] = nextInt(prng, 0, 3) === 0 ? 0xff : nextInt(prng, 0, 256);
@@ -77,7 +78,7 @@ for (const kind of KINDS) {
 
 test("bytes at random are read or malformed, nothing else", () => {
   const prng = seedPrng(1);
-  for (let i = 0; i < 20_000; i++) {
+  for (let i = 0; i < sized({ short: 4000, full: 20_000 }); i++) {
     const bytes = Uint8Array.from({ length: nextInt(prng, 0, 80) }, () => nextInt(prng, 0, 256));
     bytes[0] = nextInt(prng, 0, KINDS.length + 2);
     decodesOrMalformed(bytes, `input ${i}`);

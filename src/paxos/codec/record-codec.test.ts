@@ -7,11 +7,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
 import { nextInt, seedPrng } from "../../base/prng.js";
+import { sized } from "../../base/testing/run-settings.js";
 import type { WalRecord } from "../terms/record.js";
 import { RECORD_KINDS, randomRecord } from "../testing/random-record.js";
 import { EARLIER_KIND, RECORD_KIND, readRecord, writeRecord } from "./record-codec.js";
 
-const ROUNDS = 60;
+const ROUNDS = sized({ short: 12, full: 60 });
 
 function encode(records: readonly WalRecord[]): Uint8Array {
   const writer = new ByteWriter();

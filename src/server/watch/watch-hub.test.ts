@@ -8,7 +8,7 @@ import { Model } from "../../../sim/model/model.js";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { compareBytes } from "../../base/bytes.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { sized } from "../../base/testing/run-settings.js";
+import { ONLY_IN_FULL, sized } from "../../base/testing/run-settings.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { type HistoryEvent, isOpenEnd, OPEN_END, prefixEnd, type Revision } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
@@ -318,7 +318,7 @@ test("only events that a watcher was given are counted", () => {
   equal(world.hub.counts().events, 4, "all three, and the last one");
 });
 
-test("one connection cannot have all watchers, and there is room for the next", () => {
+test("one connection cannot have all watchers, and there is room for the next", { skip: ONLY_IN_FULL }, () => {
   const world = new World();
   const interest = { ...ofKey(""), key: new Uint8Array(1024 * 1024) };
   const begin = (owner: object): number => {

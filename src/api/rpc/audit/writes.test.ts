@@ -9,6 +9,7 @@ import { TestCluster } from "../../../../sim/testing/test-cluster.js";
 import { NodeClock } from "../../../adapters/node-clock.js";
 import { EMPTY_BYTES } from "../../../base/bytes.js";
 import { nextInt, seedPrng } from "../../../base/prng.js";
+import { sized } from "../../../base/testing/run-settings.js";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
 import { FIRST_KEY, leaseId, OPEN_END, type Operation, type SessionId } from "../../../kv/model.js";
 import type { Command } from "../../../kv/operations/command.js";
@@ -18,7 +19,7 @@ import type { WriteNumber } from "../../../server/requests/write.js";
 import { Audit } from "./audit.js";
 import { auditExpiries, audited, LEASE_KEYS_MAX } from "./writes.js";
 
-const SEEDS = 4;
+const SEEDS = sized({ short: 2, full: 4 });
 const CALLS = 250;
 const SERVERS = [0, 1, 2];
 

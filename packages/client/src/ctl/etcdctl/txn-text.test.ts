@@ -2,6 +2,7 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../../../src/base/testing/fast-check.js";
+import { ONLY_IN_FULL } from "../../../../../src/base/testing/run-settings.js";
 import { quote, textOf } from "../output/text.js";
 import { readTxn } from "./txn-text.js";
 
@@ -31,7 +32,7 @@ test("property: any bytes survive", async () => {
   );
 });
 
-test("a long word is read, and an error quotes only the start of its line", async () => {
+test("a long word is read, and an error quotes only the start of its line", { skip: ONLY_IN_FULL }, async () => {
   const long = "0".repeat(12_000_000);
   equal((await wordsOf("a", `"${long}"`)).join() === `a,${long},a,${long}`, true);
   await rejects(wordsOf("a", `"${long}`), { message: /^line 1, 'value\(a\) = "0{68}\.\.\.': expected a comparison$/ });
