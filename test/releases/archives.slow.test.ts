@@ -12,10 +12,9 @@ import { FORMAT } from "../../src/archive/format.js";
 import { resolvePoint } from "../../src/archive/point.js";
 import { openArchive } from "../../src/archive/reader.js";
 import { readState } from "../../src/archive/state.js";
-import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { startServer } from "../../src/embedded/index.js";
 import { freePorts, synod } from "../support/processes.js";
-import { LAST_RELEASE, RELEASES } from "../support/release.js";
+import { RELEASES } from "../support/release.js";
 import { type ArchiveSample, archiveSamplePath, bytesOf, checkUsers, pairsAt, textOf, unpackFile } from "./sample.js";
 
 const OF_FORMATS = Array.from({ length: FORMAT }, (_, at) => `format-${at + 1}`);
@@ -23,7 +22,7 @@ const OF_FORMATS = Array.from({ length: FORMAT }, (_, at) => `format-${at + 1}`)
 const OF_RELEASES = RELEASES.slice(RELEASES.indexOf("dc01e650"));
 
 for (const sample of [...OF_FORMATS, ...OF_RELEASES]) {
-  describe(`an archive of ${sample}`, { skip: sample !== LAST_RELEASE && ONLY_IN_FULL }, () => {
+  describe(`an archive of ${sample}`, () => {
     const cwd = mkdtempSync(join(tmpdir(), "synod-test-"));
     after(() => rmSync(cwd, { recursive: true, force: true }));
     const { states, leases } = unpackFile<ArchiveSample>(archiveSamplePath(sample), cwd);
