@@ -19,7 +19,7 @@ const WITH_SERVERS = /^(test\/(?!house\/|package\/|releases\/surface\/)|src\/(cl
 const isSlow = (file) => file.endsWith(".slow.test.ts");
 
 /** The source of a built file, relative to the checkout. */
-export function sourceOf(path) {
+function sourceOf(path) {
   return relative(join(ROOT, "dist"), path)
     .replace(/^console-logic/, "console")
     .replace(/\.js$/, ".ts");

@@ -21,7 +21,7 @@ const POLITE = ["--user", "polite:polite"];
 /** A name that would clear a terminal. */
 const GREEDY = "greedy\u001b[2J";
 
-const flagsFor = (servers: Servers, ...words: readonly string[]): readonly string[] => [...words, ...["--endpoints", servers.endpoint(0)]];
+const flagsFor = (servers: Servers, ...words: readonly string[]): readonly string[] => [...words, "--endpoints", servers.endpoint(0)];
 
 /** Runs `synod top`. `until` reads its samples up to one that is wanted. */
 function startTop(servers: Servers, ...words: readonly string[]) {
