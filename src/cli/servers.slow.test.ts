@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -20,6 +20,7 @@ after(async () => {
     run.child.kill("SIGKILL");
   }
   await synod(["down", "--wipe", "--data-dir", join(folder, "up")]).exit;
+  rmSync(folder, { recursive: true, force: true });
 });
 
 /** One run of the command, its output so far, and waits for what it prints. */

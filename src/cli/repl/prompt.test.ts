@@ -1,17 +1,20 @@
 /** Tests the prompt over plain streams with a scripted store, and the history file: its order, its permissions and its failures. */
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
-import { test } from "node:test";
+import { after, test } from "node:test";
 import { HISTORY_MAX, historyPath, loadHistory, saveHistory } from "./history.js";
 import { Interpreter, type ReplCommand } from "./interpreter.js";
 import { Prompt } from "./prompt.js";
 import { openStore } from "./store.js";
 
+const scratch = mkdtempSync(join(tmpdir(), "synod-prompt-"));
+after(() => rmSync(scratch, { recursive: true, force: true }));
+
 function folder(): string {
-  return mkdtempSync(join(tmpdir(), "synod-prompt-"));
+  return mkdtempSync(join(scratch, "case-"));
 }
 
 type Gate = { readonly command: ReplCommand; readonly open: () => void };

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import { after, test } from "node:test";
 import { CliError, type Flags } from "#client";
 import { resolveServerConfig } from "../../settings/server-config.js";
 import { fromText } from "../../settings/sources/sources.js";
@@ -29,8 +29,11 @@ import {
 } from "./state.js";
 import { traceLine } from "./trace.js";
 
+const scratch = mkdtempSync(join(tmpdir(), "synod-up-"));
+after(() => rmSync(scratch, { recursive: true, force: true }));
+
 function folder(): string {
-  return mkdtempSync(join(tmpdir(), "synod-up-"));
+  return mkdtempSync(join(scratch, "case-"));
 }
 
 const SAVED: ClusterFile = { format: 1, servers: 3, host: "127.0.0.1", port: 8000, paxosPort: 9000 };
