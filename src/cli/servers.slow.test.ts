@@ -4,15 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { freePort } from "../../packages/client/src/testing/fake-server.js";
+import { temporaryFolder } from "../base/testing/temporary-folder.js";
 
 const LAUNCHER = fileURLToPath(new URL("../../../bin/synod", import.meta.url));
-const folder = mkdtempSync(join(tmpdir(), "synod-servers-"));
+const folder = temporaryFolder();
 const started: Running[] = [];
 
 after(async () => {
@@ -20,7 +20,6 @@ after(async () => {
     run.child.kill("SIGKILL");
   }
   await synod(["down", "--wipe", "--data-dir", join(folder, "up")]).exit;
-  rmSync(folder, { recursive: true, force: true });
 });
 
 /** One run of the command, its output so far, and waits for what it prints. */

@@ -1,21 +1,14 @@
 /** Tests the prompt over plain streams with a scripted store, and the history file: its order, its permissions and its failures. */
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
-import { after, test } from "node:test";
+import { test } from "node:test";
+import { temporaryFolder } from "../../base/testing/temporary-folder.js";
 import { HISTORY_MAX, historyPath, loadHistory, saveHistory } from "./history.js";
 import { Interpreter, type ReplCommand } from "./interpreter.js";
 import { Prompt } from "./prompt.js";
 import { openStore } from "./store.js";
-
-const scratch = mkdtempSync(join(tmpdir(), "synod-prompt-"));
-after(() => rmSync(scratch, { recursive: true, force: true }));
-
-function folder(): string {
-  return mkdtempSync(join(scratch, "case-"));
-}
 
 type Gate = { readonly command: ReplCommand; readonly open: () => void };
 
@@ -36,7 +29,7 @@ function promptOver(more: readonly ReplCommand[]) {
   const input = new PassThrough();
   const output = new PassThrough();
   const interpreter = new Interpreter(openStore({ endpoints: ["127.0.0.1:1"] }), more);
-  const prompt = new Prompt(interpreter, { prompt: "> ", history: join(folder(), "h"), input, output });
+  const prompt = new Prompt(interpreter, { prompt: "> ", history: join(temporaryFolder(), "h"), input, output });
   return { input, prompt, said: () => String(output.read() ?? "") };
 }
 
@@ -69,7 +62,7 @@ test("a notice is not overwritten by a typed line that takes several rows", asyn
   const input = new PassThrough();
   const output = Object.assign(new PassThrough(), { isTTY: true, columns: 10 });
   const interpreter = new Interpreter(openStore({ endpoints: ["127.0.0.1:1"] }));
-  const prompt = new Prompt(interpreter, { prompt: "> ", history: join(folder(), "h"), input, output });
+  const prompt = new Prompt(interpreter, { prompt: "> ", history: join(temporaryFolder(), "h"), input, output });
   input.write("x".repeat(25));
   await new Promise((resolve) => setImmediate(resolve));
   output.read();
@@ -80,7 +73,7 @@ test("a notice is not overwritten by a typed line that takes several rows", asyn
 });
 
 test("the history is kept in order, bounded, and readable only by its owner", () => {
-  const path = join(folder(), "history");
+  const path = join(temporaryFolder(), "history");
   assert.deepEqual(loadHistory(path), []);
   saveHistory(path, ["newest", "older", "oldest"]);
   assert.equal(readFileSync(path, "utf8"), "oldest\nolder\nnewest\n");
@@ -92,7 +85,7 @@ test("the history is kept in order, bounded, and readable only by its owner", ()
 });
 
 test("a history that cannot be read or written is not an error", () => {
-  const home = folder();
+  const home = temporaryFolder();
   chmodSync(home, 0o500);
   saveHistory(join(home, "no", "such", "folder"), ["x"]);
   saveHistory(home, ["x"]);

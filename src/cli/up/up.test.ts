@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { CliError, type Flags } from "#client";
+import { temporaryFolder } from "../../base/testing/temporary-folder.js";
 import { resolveServerConfig } from "../../settings/server-config.js";
 import { fromText } from "../../settings/sources/sources.js";
 import { resolve } from "../../settings/sources/testing/resolve.js";
@@ -28,13 +28,6 @@ import {
   writeUpFile,
 } from "./state.js";
 import { traceLine } from "./trace.js";
-
-const scratch = mkdtempSync(join(tmpdir(), "synod-up-"));
-after(() => rmSync(scratch, { recursive: true, force: true }));
-
-function folder(): string {
-  return mkdtempSync(join(scratch, "case-"));
-}
 
 const SAVED: ClusterFile = { format: 1, servers: 3, host: "127.0.0.1", port: 8000, paxosPort: 9000 };
 
@@ -86,7 +79,7 @@ test("the plan: the quorum shrinks, unless --etcd, --quorum or an earlier start 
     [{}, { etcd: true }, { quorum: "majority" }, { etcd: true, quorum: "shrinking" }].map((flags) => quorumOf(flags)),
     ["shrinking", "majority", "majority", "shrinking"],
   );
-  const dataDir = folder();
+  const dataDir = temporaryFolder();
   writeClusterFile(dataDir, clusterFileOf(planUp(undefined, { quorum: "majority" }, undefined)));
   const saved = readClusterFile(dataDir);
   rmSync(dataDir, { recursive: true });
@@ -160,7 +153,7 @@ test("a process counts as ours only while it is the very one", async () => {
 });
 
 test("one up per data directory: refused while one runs or its servers do, taken over when all are gone", async () => {
-  const dir = folder();
+  const dir = temporaryFolder();
   lockUp(dir, "D");
   assert.throws(() => lockUp(dir, "D"), new RegExp(`a cluster is already running in D \\(process ${process.pid}\\)`));
   const child = spawn(process.execPath, ["-e", "setInterval(() => {}, 1000)"]);
@@ -177,21 +170,21 @@ test("one up per data directory: refused while one runs or its servers do, taken
 });
 
 test("wipe removes what up made and nothing else", () => {
-  const dir = folder();
+  const dir = temporaryFolder();
   writeClusterFile(dir, { ...SAVED, servers: 2 });
   mkdirSync(join(dir, "1", "data"), { recursive: true });
   mkdirSync(join(dir, "2"));
   writeFileSync(join(dir, "notes.txt"), "mine");
   assert.deepEqual(wipe(dir, { ...SAVED, servers: 2 }), [join(dir, "1"), join(dir, "2")]);
   assert.deepEqual(readdirSync(dir), ["notes.txt"]);
-  const empty = folder();
+  const empty = temporaryFolder();
   writeClusterFile(empty, SAVED);
   wipe(empty, SAVED);
   assert.ok(!existsSync(empty));
 });
 
 test("a new cluster is made where nothing is, or where up was: what is somebody else's stays", () => {
-  const dir = folder();
+  const dir = temporaryFolder();
   refuseForeign(dir, "D");
   refuseForeign(join(dir, "new"), "D");
   writeFileSync(join(dir, "up.json"), "{}");
@@ -224,7 +217,7 @@ test("a server that ended by itself starts again, but not with data that would e
 });
 
 test("a damaged cluster file is refused, not taken for none", () => {
-  const dir = folder();
+  const dir = temporaryFolder();
   assert.equal(readClusterFile(dir), undefined);
   writeClusterFile(dir, SAVED);
   assert.deepEqual(readClusterFile(dir), SAVED);

@@ -1,9 +1,9 @@
 /** Resolves a server's configuration from a test's text, flags and variables. The working directory is made up. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Environment, Flags } from "#client";
+import { temporaryFolder } from "../../../base/testing/temporary-folder.js";
 import { toCliError } from "../../../cli/failures.js";
 import { resolveServerConfig } from "../../server-config.js";
 import { readEtcdFile } from "../etcd/yaml.js";
@@ -29,11 +29,8 @@ export function refusal(input: Input): string {
 export const THREE =
   "my_addr:'127.0.0.1:8000' my_paxos:'127.0.0.1:9000' replica:'127.0.0.1:9000' replica:'127.0.0.1:9001' replica:'127.0.0.1:9002'";
 
-const scratch = mkdtempSync(join(tmpdir(), "synod-config-"));
-process.once("exit", () => rmSync(scratch, { recursive: true, force: true }));
-
 export function temporaryFile(name: string, text: string | Uint8Array): string {
-  const path = join(mkdtempSync(join(scratch, "case-")), name);
+  const path = join(temporaryFolder(), name);
   writeFileSync(path, text);
   return path;
 }
