@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
-import { type Bucket, openBucket } from "../../src/archive/bucket.js";
+import { type Bucket, openBucket } from "../../src/archive/bucket/open.js";
 import { Garage, LACKS_GARAGE } from "../support/garage.js";
 import { eachOf } from "../support/wait.js";
 

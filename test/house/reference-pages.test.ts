@@ -1,7 +1,7 @@
 /** The tables of docs/METRICS.md and docs/LOG-CODES.md are made from the program. To write them anew, run this file with `--rewrite`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { metricsText } from "../../src/archive/run-metrics.js";
+import { metricsText } from "../../src/archive/record/metrics.js";
 import { LOG_CODES } from "../../src/base/log-codes.js";
 import { startServer } from "../../src/embedded/index.js";
 import { askHttp } from "../support/http-ask.js";

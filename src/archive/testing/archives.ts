@@ -5,12 +5,12 @@ import { encodeFields } from "../../etcd-file/fields.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { leaseId, NO_LEASE, type Pair, revision } from "../../kv/model.js";
 import { Store } from "../../kv/store.js";
-import type { Bucket } from "../bucket.js";
-import type { Encrypt } from "../encryption.js";
-import { snapshotOf } from "../extract.js";
-import { encodeObject, type Header } from "../format.js";
-import { encodePart, FIRST_DIGEST, frameEvents, type Mark, nextDigest } from "../format-log.js";
-import { type Extent, HEAD, manifestName, partName, pieceName, timelineName } from "../format-names.js";
+import type { Bucket } from "../bucket/open.js";
+import type { Encrypt } from "../format/encryption.js";
+import { type Extent, HEAD, manifestName, partName, pieceName, timelineName } from "../format/names.js";
+import { encodeObject, type Header } from "../format/object.js";
+import { encodePart, FIRST_DIGEST, frameEvents, type Mark, nextDigest } from "../format/part.js";
+import { snapshotOf } from "../read/extract.js";
 
 const START_MS = Date.UTC(2026, 2, 1);
 const REVISION_LAST = 60;

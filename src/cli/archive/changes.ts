@@ -13,9 +13,9 @@ import {
   textFlag,
   textOf,
 } from "#client";
-import { type Change, changesOf } from "../../archive/changes.js";
-import { isoTime, timelinesNamed } from "../../archive/point.js";
-import { BrokenLog } from "../../archive/replay.js";
+import { type Change, changesOf } from "../../archive/read/changes.js";
+import { isoTime, timelinesNamed } from "../../archive/read/point.js";
+import { BrokenLog } from "../../archive/read/replay.js";
 import { formatDuration } from "../../base/quantities.js";
 import { openFor } from "./open.js";
 import { timeFlag } from "./options.js";

@@ -1,9 +1,9 @@
 /** `synod archive extract`. */
 import { resolve } from "node:path";
 import { clearProgress, EXIT, type Flags, interruption, note, pipeFor, progressLine, show, textFlag } from "#client";
-import { checkNewFile, snapshotOf, writeNewFile } from "../../archive/extract.js";
-import { describePoint, isoTime } from "../../archive/point.js";
-import { haveUsersChanged, readState } from "../../archive/state.js";
+import { checkNewFile, snapshotOf, writeNewFile } from "../../archive/read/extract.js";
+import { describePoint, isoTime } from "../../archive/read/point.js";
+import { haveUsersChanged, readState } from "../../archive/read/state.js";
 import { counted } from "../commands/file-work.js";
 import { openFor, pointFor } from "./open.js";
 

@@ -1,7 +1,7 @@
 /** `synod archive list`. Monitoring reads its exit status. */
 import { CliError, EXIT, type Flags, renderTable, show, textFlag } from "#client";
-import { newestTimeline, type Span, type Timeline } from "../../archive/catalog.js";
-import { isoTime } from "../../archive/point.js";
+import { newestTimeline, type Span, type Timeline } from "../../archive/format/catalog.js";
+import { isoTime } from "../../archive/read/point.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import { openFor, warnOfStrays } from "./open.js";
 import { durationFlag } from "./options.js";

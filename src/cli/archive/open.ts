@@ -1,9 +1,9 @@
 /** Opens an archive for a command that reads it, as its flags say. */
 import { clearProgress, type Flags, progressLine, textFlag, warn } from "#client";
-import { openBucket } from "../../archive/bucket.js";
-import { decryptWith } from "../../archive/encryption.js";
-import { isoTime, NO_HEAD, type Point, resolvePoint } from "../../archive/point.js";
-import { type ArchiveReader, openArchive } from "../../archive/reader.js";
+import { openBucket } from "../../archive/bucket/open.js";
+import { decryptWith } from "../../archive/format/encryption.js";
+import { isoTime, NO_HEAD, type Point, resolvePoint } from "../../archive/read/point.js";
+import { type ArchiveReader, openArchive } from "../../archive/read/reader.js";
 import { machineMemoryBytes } from "../../grpc/machine-memory.js";
 import { pageBytesFor, storeBytesWithin } from "../../server/memory.js";
 import { counted } from "../commands/file-work.js";

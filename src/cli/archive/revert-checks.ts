@@ -1,6 +1,6 @@
 /** Refuses a revert that is probably not what its user means. Each check throws a `CliError` with status 128. */
 import { badArgument, type Flags, isSet } from "#client";
-import type { Point } from "../../archive/point.js";
+import type { Point } from "../../archive/read/point.js";
 import { formatDuration } from "../../base/quantities.js";
 import { pointFlag } from "./options.js";
 

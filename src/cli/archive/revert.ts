@@ -16,11 +16,11 @@ import {
   progressLine,
   textFlag,
 } from "#client";
-import { describePoint } from "../../archive/point.js";
-import { Deletions } from "../../archive/revert-deletions.js";
-import { type Plan, planRevert, type Step } from "../../archive/revert-plan.js";
-import { type Outcome, RevertWriter, type WriterOptions } from "../../archive/revert-writer.js";
-import { readState } from "../../archive/state.js";
+import { describePoint } from "../../archive/read/point.js";
+import { readState } from "../../archive/read/state.js";
+import { Deletions } from "../../archive/revert/deletions.js";
+import { type Plan, planRevert, type Step } from "../../archive/revert/plan.js";
+import { type Outcome, RevertWriter, type WriterOptions } from "../../archive/revert/writer.js";
 import { clientOptions } from "../client-options.js";
 import { confirm } from "../confirm.js";
 import { openFor, pointFor } from "./open.js";

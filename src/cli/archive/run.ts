@@ -1,8 +1,8 @@
 /** `synod archive run`. */
 import { badArgument, Caller, clearProgress, EXIT, type Flags, interruption, note, progressLine, textFlag } from "#client";
-import { openBucket } from "../../archive/bucket.js";
-import { Archiver } from "../../archive/run.js";
-import { serveMetrics } from "../../archive/run-metrics.js";
+import { openBucket } from "../../archive/bucket/open.js";
+import { Archiver } from "../../archive/record/archiver.js";
+import { serveMetrics } from "../../archive/record/metrics.js";
 import { clientOptions } from "../client-options.js";
 import { durationFlag } from "./options.js";
 

@@ -1,8 +1,8 @@
 /** `synod archive verify`. */
 import { CliError, clearProgress, EXIT, type Flags, show, textFlag } from "#client";
-import { timelinesNamed } from "../../archive/point.js";
-import { Damage } from "../../archive/reader.js";
-import { verifyArchive } from "../../archive/verify.js";
+import { timelinesNamed } from "../../archive/read/point.js";
+import { Damage } from "../../archive/read/reader.js";
+import { verifyArchive } from "../../archive/read/verify.js";
 import { formatBytes } from "../../base/quantities.js";
 import { counted } from "../commands/file-work.js";
 import { openFor, warnOfStrays } from "./open.js";

@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import { badArgument, reasonOf } from "#client";
-import { splitAddress } from "../base/address.js";
-import type { RunStatus } from "./run-recording.js";
+import { splitAddress } from "../../base/address.js";
+import type { RunStatus } from "./recording.js";
 
 /** Serves /metrics at `address`, which is HOST:PORT, or :PORT for all interfaces. The caller closes the server. */
 export async function serveMetrics(address: string, status: Readonly<RunStatus>): Promise<Server> {

@@ -1,10 +1,10 @@
 /** Gathers the revisions of a timeline into parts, and writes those in order. What it has taken stays until it is written. */
 import { createHash } from "node:crypto";
-import type { LeaseId } from "../kv/model.js";
-import type { Header, Link, PartHeader } from "./format.js";
-import { encodePart, frameEvents, type Mark, nextDigest } from "./format-log.js";
-import { partName } from "./format-names.js";
-import type { Change, Reading } from "./run-source.js";
+import type { LeaseId } from "../../kv/model.js";
+import { partName } from "../format/names.js";
+import type { Header, Link, PartHeader } from "../format/object.js";
+import { encodePart, frameEvents, type Mark, nextDigest } from "../format/part.js";
+import type { Change, Reading } from "./source.js";
 
 /** Pieces and parts are about this large before compression. Several copies of each are in memory while it is written. */
 export const OBJECT_BYTES = 8 * 2 ** 20;

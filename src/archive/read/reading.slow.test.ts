@@ -4,19 +4,19 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { Decrypter, generateIdentity, identityToRecipient } from "age-encryption";
 import { CliError } from "#client";
-import { importOf } from "../etcd-file/testing/files.js";
-import type { Pair } from "../kv/model.js";
-import { readCatalog } from "./catalog.js";
+import { importOf } from "../../etcd-file/testing/files.js";
+import type { Pair } from "../../kv/model.js";
+import { readCatalog } from "../format/catalog.js";
+import { type Decrypt, type Encrypt, encryptTo } from "../format/encryption.js";
+import { HEAD } from "../format/names.js";
+import { findStart } from "../record/start.js";
+import { MemoryBucket, msAt, Story, ttlOf } from "../testing/archives.js";
 import { type Change, changesOf } from "./changes.js";
-import { type Decrypt, type Encrypt, encryptTo } from "./encryption.js";
 import { snapshotOf } from "./extract.js";
-import { HEAD } from "./format-names.js";
 import { describePoint, resolvePoint, type Wanted } from "./point.js";
 import { openArchive } from "./reader.js";
 import { BrokenLog } from "./replay.js";
-import { findStart } from "./run-start.js";
 import { haveUsersChanged, readState } from "./state.js";
-import { MemoryBucket, msAt, Story, ttlOf } from "./testing/archives.js";
 import { verifyArchive } from "./verify.js";
 
 async function newKey(): Promise<{ readonly encrypt: Encrypt; readonly decrypt: Decrypt }> {

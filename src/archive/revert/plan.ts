@@ -1,7 +1,7 @@
 /** Compares the keys of a running cluster with an earlier state, and lists the writes that bring that state back. It writes nothing. */
 import { type Caller, hasCode, type KeyValue, readPages, type Span, textOf } from "#client";
-import type { KvStore } from "../kv/kv-store.js";
-import type { Pair } from "../kv/model.js";
+import type { KvStore } from "../../kv/kv-store.js";
+import type { Pair } from "../../kv/model.js";
 
 /** The state to go back to. */
 export type Earlier = Pick<KvStore, "walkKeys" | "get">;

@@ -1,6 +1,6 @@
 /** Sums up each revision of the log, so that a person can find the one that did harm. */
-import type { Pair } from "../kv/model.js";
-import type { Timeline } from "./catalog.js";
+import type { Pair } from "../../kv/model.js";
+import type { Timeline } from "../format/catalog.js";
 import type { ArchiveReader, OpenPart } from "./reader.js";
 import { BrokenLog, replay } from "./replay.js";
 import { hasPrefix } from "./state.js";

@@ -5,16 +5,16 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Caller, CliError, EXIT, hasCode, Lease, messageOf, StoreError } from "#client";
-import type { LeaseId } from "../kv/model.js";
-import { readCatalog } from "./catalog.js";
-import { type Encrypt, encryptTo } from "./encryption.js";
-import { encodeObject } from "./format.js";
-import { Refused } from "./refused.js";
+import type { LeaseId } from "../../kv/model.js";
+import { Refused } from "../bucket/failure.js";
+import { readCatalog } from "../format/catalog.js";
+import { type Encrypt, encryptTo } from "../format/encryption.js";
+import { encodeObject } from "../format/object.js";
+import { type Put, saltOf } from "./log-writer.js";
+import { Diverged, Recording, type RecordingOptions, type RunStatus } from "./recording.js";
 import { Retention } from "./retention.js";
-import { type Put, saltOf } from "./run-log.js";
-import { Diverged, Recording, type RecordingOptions, type RunStatus } from "./run-recording.js";
-import { Compacted, Source } from "./run-source.js";
-import { type Findings, findStart, type StartOptions } from "./run-start.js";
+import { Compacted, Source } from "./source.js";
+import { type Findings, findStart, type StartOptions } from "./start.js";
 
 const PAUSE_MS = 500;
 /** A refusal may be a token or a key that is being renewed. It ends the archiver when it has come this often within `RECENT_MS`. */

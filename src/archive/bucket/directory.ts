@@ -3,9 +3,9 @@ import { randomUUID } from "node:crypto";
 import { readdir, readFile, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { CliError, EXIT, reasonOf } from "#client";
-import { NodeFileSystem } from "../adapters/node-file-system.js";
-import type { Bucket, StoredObject } from "./bucket-contract.js";
-import { Refused } from "./refused.js";
+import { NodeFileSystem } from "../../adapters/node-file-system.js";
+import type { Bucket, StoredObject } from "./bucket.js";
+import { Refused } from "./failure.js";
 
 /** A file is written under such a name at the top of the directory, and then moved to its place. */
 const UNFINISHED = /^\.synod-[\da-f-]{36}$/;

@@ -1,8 +1,8 @@
 /** Writes the steps of a revert in batches, each key guarded by the revision that the plan saw. It must never undo a write that came later. */
 import { setTimeout as pause } from "node:timers/promises";
 import { batchesOf, bytesOf, type Caller, hasCode, isPassing, KV, writtenAt } from "#client";
-import type { Deletions } from "./revert-deletions.js";
-import { type Earlier, isSame, type Step } from "./revert-plan.js";
+import type { Deletions } from "./deletions.js";
+import { type Earlier, isSame, type Step } from "./plan.js";
 
 /** A batch is repeated for this long while the servers are away: enough for an election or a restart. */
 const RETRY_MS_MAX = 30_000;

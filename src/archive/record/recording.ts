@@ -4,17 +4,17 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { hasCode, StoreError } from "#client";
-import { formatBytes } from "../base/quantities.js";
-import type { Bucket } from "./bucket.js";
-import { type Base, type Catalog, readCatalog } from "./catalog.js";
-import type { Link } from "./format.js";
-import { frameEvents, nextDigest } from "./format-log.js";
-import { HEAD, manifestName } from "./format-names.js";
+import { formatBytes } from "../../base/quantities.js";
+import type { Bucket } from "../bucket/open.js";
+import { type Base, type Catalog, readCatalog } from "../format/catalog.js";
+import { HEAD, manifestName } from "../format/names.js";
+import type { Link } from "../format/object.js";
+import { frameEvents, nextDigest } from "../format/part.js";
+import { copySnapshot } from "./base-copy.js";
+import { type LogOptions, LogWriter } from "./log-writer.js";
 import type { Retention } from "./retention.js";
-import { copySnapshot } from "./run-base.js";
-import { type LogOptions, LogWriter } from "./run-log.js";
-import { Compacted, type Reading, type Source, type Users } from "./run-source.js";
-import { readIfWhole, type Start } from "./run-start.js";
+import { Compacted, type Reading, type Source, type Users } from "./source.js";
+import { readIfWhole, type Start } from "./start.js";
 
 const READ_EVERY_MS = 1000;
 /** A watch that is behind and does not move for this long is given up. */

@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import { promisify } from "node:util";
 import { gunzip, gzip } from "node:zlib";
-import { MalformedBytes } from "../base/bytes.js";
+import { MalformedBytes } from "../../base/bytes.js";
 import type { Decrypt, Encrypt } from "./encryption.js";
 
 /** A reader refuses a later format. Fields may be added to a header without a new one. */

@@ -1,9 +1,9 @@
 /** What an archive holds, judged by its head and the names of its objects. Whether they are whole shows only when they are read. */
 import { CliError, EXIT } from "#client";
-import { MalformedBytes } from "../base/bytes.js";
-import type { Bucket, StoredObject } from "./bucket.js";
-import { checkObject, type HeadHeader, NewerFormat } from "./format.js";
-import { type Extent, HEAD, manifestName, parseName, parseTimeline, pieceName } from "./format-names.js";
+import { MalformedBytes } from "../../base/bytes.js";
+import type { Bucket, StoredObject } from "../bucket/open.js";
+import { type Extent, HEAD, manifestName, parseName, parseTimeline, pieceName } from "./names.js";
+import { checkObject, type HeadHeader, NewerFormat } from "./object.js";
 
 export const NEWER_RELEASE = "the release of Synod that wrote the archive, or a later one";
 

@@ -1,8 +1,8 @@
 /** Finds the revision and the timeline that a user means. In doubt it refuses. */
 import { badArgument, CliError, EXIT } from "#client";
-import { formatDuration } from "../base/quantities.js";
-import { newestTimeline, type Part, type Span, type Timeline } from "./catalog.js";
-import type { Mark, Marks } from "./format-log.js";
+import { formatDuration } from "../../base/quantities.js";
+import { newestTimeline, type Part, type Span, type Timeline } from "../format/catalog.js";
+import type { Mark, Marks } from "../format/part.js";
 import { type ArchiveReader, Damage, orDamage } from "./reader.js";
 import { hashOfKeys, type Place, readState } from "./state.js";
 

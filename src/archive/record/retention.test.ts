@@ -4,12 +4,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { openBucket } from "./bucket.js";
-import { readCatalog } from "./catalog.js";
-import { encodeObject, type Header } from "./format.js";
-import { manifestName, partName, pieceName, timelineName } from "./format-names.js";
+import { openBucket } from "../bucket/open.js";
+import { readCatalog } from "../format/catalog.js";
+import { manifestName, partName, pieceName, timelineName } from "../format/names.js";
+import { encodeObject, type Header } from "../format/object.js";
+import { MemoryBucket } from "../testing/archives.js";
 import { Retention } from "./retention.js";
-import { MemoryBucket } from "./testing/archives.js";
 
 const HOUR_MS = 3_600_000;
 const NOW = 110;

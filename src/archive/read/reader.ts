@@ -1,12 +1,12 @@
 /** Gets the objects of an archive, and checks and decrypts them. It must never hand out a byte that no checksum has vouched for. */
 import { badArgument, CliError, EXIT } from "#client";
-import { MalformedBytes } from "../base/bytes.js";
-import type { Bucket } from "./bucket.js";
-import { type Base, type Catalog, NEWER_RELEASE, type Part, readCatalog, type Timeline } from "./catalog.js";
-import type { Decrypt } from "./encryption.js";
-import { type Checked, checkObject, type Header, NewerFormat, type PartHeader, unpack } from "./format.js";
-import { decodePart, type PartContent } from "./format-log.js";
-import { pieceName } from "./format-names.js";
+import { MalformedBytes } from "../../base/bytes.js";
+import type { Bucket } from "../bucket/open.js";
+import { type Base, type Catalog, NEWER_RELEASE, type Part, readCatalog, type Timeline } from "../format/catalog.js";
+import type { Decrypt } from "../format/encryption.js";
+import { pieceName } from "../format/names.js";
+import { type Checked, checkObject, type Header, NewerFormat, type PartHeader, unpack } from "../format/object.js";
+import { decodePart, type PartContent } from "../format/part.js";
 
 /** Parts that are asked for at once. A day has thousands, and S3 takes tens of milliseconds for each. */
 const READ_AHEAD = 8;

@@ -3,14 +3,14 @@
  * A cluster that was restored may have the same id and the same revisions, so only its events can tell.
  */
 import { badArgument, CliError, EXIT } from "#client";
-import { MalformedBytes } from "../base/bytes.js";
-import type { Bucket } from "./bucket.js";
-import { type Catalog, NEWER_RELEASE, type Timeline } from "./catalog.js";
-import { type Checked, checkObject, type Header, type Link, NewerFormat } from "./format.js";
-import { FIRST_DIGEST } from "./format-log.js";
-import { pieceName, timelineName } from "./format-names.js";
-import { digestOf, saltOf } from "./run-log.js";
-import type { Reading } from "./run-source.js";
+import { MalformedBytes } from "../../base/bytes.js";
+import type { Bucket } from "../bucket/open.js";
+import { type Catalog, NEWER_RELEASE, type Timeline } from "../format/catalog.js";
+import { pieceName, timelineName } from "../format/names.js";
+import { type Checked, checkObject, type Header, type Link, NewerFormat } from "../format/object.js";
+import { FIRST_DIGEST } from "../format/part.js";
+import { digestOf, saltOf } from "./log-writer.js";
+import type { Reading } from "./source.js";
 
 /** A new timeline begins this many revisions early, so that there is something to compare even if the cluster then stays idle. */
 const LEAD_REVISIONS = 16;

@@ -3,9 +3,9 @@ import { createHash, randomBytes } from "node:crypto";
 import { access, constants, link, lstat, rename, rm, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { badArgument, CliError, EXIT, reasonOf } from "#client";
-import { NodeFileSystem } from "../adapters/node-file-system.js";
-import { exportStore } from "../etcd-file/export.js";
-import type { KvStore } from "../kv/kv-store.js";
+import { NodeFileSystem } from "../../adapters/node-file-system.js";
+import { exportStore } from "../../etcd-file/export.js";
+import type { KvStore } from "../../kv/kv-store.js";
 
 /** A snapshot holds every value, secrets included. */
 const OWNER_ONLY = 0o600;

@@ -10,8 +10,8 @@ import { isDeepStrictEqual } from "node:util";
 import { AwsV4Signer } from "aws4fetch";
 import { CliError, EXIT, reasonOf } from "#client";
 import { type AwsSettings, REGION, readAwsSettings } from "./aws-settings.js";
-import type { BucketOptions } from "./bucket-contract.js";
-import { Refused } from "./refused.js";
+import type { BucketOptions } from "./bucket.js";
+import { Refused } from "./failure.js";
 
 export type Answer = { readonly status: number; readonly headers: IncomingHttpHeaders; readonly body: Buffer };
 export type Call = {

@@ -13,8 +13,8 @@ import {
   readStream,
   StoreError,
 } from "#client";
-import type { LeaseId } from "../kv/model.js";
-import { pairOf } from "./format-log.js";
+import type { LeaseId } from "../../kv/model.js";
+import { pairOf } from "../format/part.js";
 
 /** Its events stay encoded. With `fragment`, a server splits what would be too large for one message. */
 const WATCH = method(

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { inspect } from "node:util";
 import { readAwsSettings } from "./aws-settings.js";
-import { openBucket } from "./bucket.js";
+import { openBucket } from "./open.js";
 import { urlOf } from "./s3-client.js";
 
 const HOME = mkdtempSync(join(tmpdir(), "synod-aws-"));

@@ -1,7 +1,7 @@
 /** Reads a stretch of a timeline's log. It must never skip a revision, nor mix two histories. */
-import type { Pair } from "../kv/model.js";
-import type { Timeline } from "./catalog.js";
-import { frameEvents, nextDigest, pairOf } from "./format-log.js";
+import type { Pair } from "../../kv/model.js";
+import type { Timeline } from "../format/catalog.js";
+import { frameEvents, nextDigest, pairOf } from "../format/part.js";
 import { type ArchiveReader, Damage, type OpenPart, orDamage } from "./reader.js";
 
 /** The revisions above `from`, up to `last`. */

@@ -1,11 +1,11 @@
 /** Copies a snapshot into the archive piece by piece, so that it is never whole in memory, nor in the clear on a disk. */
 import { createHash } from "node:crypto";
 import { CliError, EXIT, StoreError } from "#client";
-import { isBolt } from "../etcd-file/bolt-reader.js";
-import type { ManifestHeader } from "./format.js";
-import { type Extent, pieceName } from "./format-names.js";
-import { OBJECT_BYTES, type Put } from "./run-log.js";
-import type { Source } from "./run-source.js";
+import { isBolt } from "../../etcd-file/bolt-reader.js";
+import { type Extent, pieceName } from "../format/names.js";
+import type { ManifestHeader } from "../format/object.js";
+import { OBJECT_BYTES, type Put } from "./log-writer.js";
+import type { Source } from "./source.js";
 
 /** A base that lacks only its manifest. `bytes` is what it takes in the bucket. */
 export type Copied = { readonly extent: Extent; readonly header: ManifestHeader; readonly bytes: number };

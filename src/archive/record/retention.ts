@@ -2,11 +2,11 @@
  * Deletes what is not needed to restore any time after a cutoff. It takes only names that an archiver writes, and lets go of a base only
  * for a later one that it has read back whole.
  */
-import { MalformedBytes } from "../base/bytes.js";
-import type { Bucket } from "./bucket.js";
-import type { Base, Catalog, Timeline } from "./catalog.js";
-import { checkObject } from "./format.js";
-import { pieceName } from "./format-names.js";
+import { MalformedBytes } from "../../base/bytes.js";
+import type { Bucket } from "../bucket/open.js";
+import type { Base, Catalog, Timeline } from "../format/catalog.js";
+import { pieceName } from "../format/names.js";
+import { checkObject } from "../format/object.js";
 
 /** A base that has had no manifest for this long has lost its archiver. */
 const ABANDONED_MS = 6 * 3_600_000;

@@ -1,6 +1,6 @@
 /** Finds all that is wrong with an archive, before the day of the restore. */
-import { EMPTY_BYTES } from "../base/bytes.js";
-import type { Base, Timeline } from "./catalog.js";
+import { EMPTY_BYTES } from "../../base/bytes.js";
+import type { Base, Timeline } from "../format/catalog.js";
 import { type ArchiveReader, Damage, orDamage } from "./reader.js";
 import { BrokenLog, replay } from "./replay.js";
 import { hashOfKeys, stateFrom } from "./state.js";

@@ -1,6 +1,6 @@
 /** A bucket in S3 or a service like it. It needs PutObject, GetObject, ListObjectsV2 and DeleteObject, and no conditional write. */
 import { badArgument } from "#client";
-import type { Bucket, BucketOptions, StoredObject } from "./bucket-contract.js";
+import type { Bucket, BucketOptions, StoredObject } from "./bucket.js";
 import { elementsOf, S3Client, textOf } from "./s3-client.js";
 
 export class S3Bucket implements Bucket {
