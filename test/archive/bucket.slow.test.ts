@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
+import { listAll } from "../../src/archive/bucket/bucket.js";
 import { type Bucket, openBucket } from "../../src/archive/bucket/open.js";
 import { Garage, LACKS_GARAGE } from "../support/garage.js";
 import { eachOf } from "../support/wait.js";
@@ -15,17 +16,17 @@ const scratch = mkdtempSync(join(tmpdir(), "synod-bucket-"));
 after(() => rmSync(scratch, { recursive: true }));
 const SMALL = Buffer.from("small");
 const LARGE = randomBytes(32 * 2 ** 20);
-const namesIn = async (bucket: Bucket, prefix = ""): Promise<readonly string[]> => (await bucket.list(prefix)).map(({ name }) => name);
+const namesIn = async (bucket: Bucket, prefix = ""): Promise<readonly string[]> => (await listAll(bucket, prefix)).map(({ name }) => name);
 
 function contract(open: (path: string) => Promise<Bucket>): void {
   test("an object comes back as it was put, and is replaced whole", async () => {
     const bucket = await open("bytes");
-    assert.deepEqual(await bucket.list(""), []);
+    assert.deepEqual(await listAll(bucket, ""), []);
     assert.equal(await bucket.get("a/b"), undefined);
     for (const bytes of [LARGE, LARGE.subarray(7, 5000), Buffer.alloc(0)]) {
       await bucket.put("a/b", bytes);
       assert.ok(bytes.equals((await bucket.get("a/b")) ?? SMALL));
-      assert.deepEqual(await bucket.list(""), [{ name: "a/b", size: bytes.length }]);
+      assert.deepEqual(await listAll(bucket, ""), [{ name: "a/b", size: bytes.length }]);
     }
   });
 
@@ -78,7 +79,7 @@ describe("a directory", () => {
 
   test("a file in its place is an error, not an empty archive", async () => {
     writeFileSync(join(scratch, "file"), "");
-    await assert.rejects((await openBucket(join(scratch, "file"))).list(""), { message: /ENOTDIR/, hint: /directory/ });
+    await assert.rejects(listAll(await openBucket(join(scratch, "file")), ""), { message: /ENOTDIR/, hint: /directory/ });
   });
 });
 
@@ -94,12 +95,12 @@ describe("S3", { skip: LACKS_GARAGE }, () => {
   test("a list goes on over pages", async () => {
     const bucket = await open("pages");
     const names = Array.from({ length: 1001 }, (_, at) => `a+${1000 + at}`);
-    await eachOf(names, 4, (name) => bucket.put(name, SMALL));
+    await eachOf(names, 4, async (name) => void (await bucket.put(name, SMALL)));
     assert.deepEqual(await namesIn(bucket), names);
   });
 
   test("the region is learned from the service", async () => {
-    assert.deepEqual(await (await open("region", { AWS_REGION: "" })).list(""), []);
+    assert.deepEqual(await listAll(await open("region", { AWS_REGION: "" }), ""), []);
   });
 
   test("a missing bucket is no missing object", async () => {
@@ -114,7 +115,7 @@ describe("S3", { skip: LACKS_GARAGE }, () => {
     const env = { AWS_ACCESS_KEY_ID: "", AWS_SECRET_ACCESS_KEY: "", AWS_SHARED_CREDENTIALS_FILE: file, AWS_PROFILE: "backup" };
     write("GKformer", "former-secret");
     const [reader, writer] = [await open("keys", env), await open("keys", env)];
-    await assert.rejects(reader.list(""), (error) => /AccessDenied/.test(inspect(error)) && !inspect(error).includes("former"));
+    await assert.rejects(listAll(reader, ""), (error) => /AccessDenied/.test(inspect(error)) && !inspect(error).includes("former"));
     write(garage.env.AWS_ACCESS_KEY_ID, garage.env.AWS_SECRET_ACCESS_KEY);
     await writer.put("a", LARGE);
     assert.deepEqual(await namesIn(reader), ["a"]);

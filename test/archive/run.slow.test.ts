@@ -168,11 +168,17 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     const real = await openBucket(stage.url);
     const deleted: string[] = [];
     const bucketWith = (put: Bucket["put"]): Bucket => ({
-      ...{ url: real.url, put, get: (name) => real.get(name), list: (prefix) => real.list(prefix) },
+      ...{
+        url: real.url,
+        put,
+        get: (name) => real.get(name),
+        pages: (prefix, after) => real.pages(prefix, after),
+        folders: () => real.folders(),
+      },
       delete: (name) => real.delete(name).then(() => void deleted.push(name)),
     });
     const failing = bucketWith((name, bytes) =>
-      real.put(name, bytes).then(() => (name.includes("/base/") ? Promise.reject(FULL) : undefined)),
+      real.put(name, bytes).then((receipt) => (name.includes("/base/") ? Promise.reject(FULL) : receipt)),
     );
     await stage.recordUntil(() => deleted.length >= 2, { bucket: failing });
     const { baseMs } = await stage.recordUntil((status) => status.baseMs > 0);

@@ -2,10 +2,10 @@
 import { randomUUID } from "node:crypto";
 import { readdir, readFile, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { CliError, EXIT, reasonOf } from "#client";
+import { reasonOf } from "#client";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
-import type { Bucket, StoredObject } from "./bucket.js";
-import { Refused } from "./failure.js";
+import type { Bucket, Receipt, StoredObject } from "./bucket.js";
+import { BucketFailure } from "./failure.js";
 
 /** A file is written under such a name at the top of the directory, and then moved to its place. */
 const UNFINISHED = /^\.synod-[\da-f-]{36}$/;
@@ -28,7 +28,7 @@ export class DirectoryBucket implements Bucket {
     this.url = resolve(path);
   }
 
-  put(name: string, bytes: Uint8Array): Promise<void> {
+  put(name: string, bytes: Uint8Array): Promise<Receipt> {
     return this.attempt("write", name, async (path) => {
       await this.files.makeDirectory(this.url);
       await this.removeAbandoned();
@@ -41,6 +41,7 @@ export class DirectoryBucket implements Bucket {
         await rm(unfinished, { force: true });
       }
       await this.files.syncDirectory(dirname(path));
+      return { isVersioned: false };
     });
   }
 
@@ -48,7 +49,7 @@ export class DirectoryBucket implements Bucket {
     return this.attempt("read", name, (path) => readFile(path).catch(ifMissing));
   }
 
-  async list(prefix: string): Promise<readonly StoredObject[]> {
+  async *pages(prefix: string, after = ""): AsyncGenerator<readonly StoredObject[]> {
     const found: StoredObject[] = [];
     const folders = [prefix.slice(0, prefix.lastIndexOf("/") + 1)];
     for (const folder of folders) {
@@ -60,13 +61,20 @@ export class DirectoryBucket implements Bucket {
           const facts = await stat(join(this.url, name)).catch(ifMissing);
           if (facts?.isDirectory()) {
             folders.push(`${name}/`);
-          } else if (facts?.isFile()) {
+          } else if (facts?.isFile() && name > after) {
             found.push({ name, size: facts.size });
           }
         }
       });
     }
-    return found.sort((a, b) => (a.name < b.name ? -1 : 1));
+    yield found.sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  folders(): Promise<readonly string[]> {
+    return this.attempt("list", "", async (path) => {
+      const entries = (await readdir(path, { withFileTypes: true }).catch(ifMissing)) ?? [];
+      return entries.flatMap((entry) => (entry.isFile() || entry.name.startsWith(".") ? [] : entry.name)).sort();
+    });
   }
 
   /** The removal is synced, so that objects vanish in the order in which they were deleted. */
@@ -94,8 +102,8 @@ export class DirectoryBucket implements Bucket {
     try {
       return await work(path);
     } catch (cause) {
-      const Failure = REFUSALS.includes(reasonOf(cause)) ? Refused : CliError;
-      throw new Failure(`cannot ${verb} ${path}: ${reasonOf(cause)}`, { exitCode: EXIT.io, hint: REMEDIES[reasonOf(cause)], cause });
+      const kind = REFUSALS.includes(reasonOf(cause)) ? "refused" : "unavailable";
+      throw new BucketFailure(kind, `cannot ${verb} ${path}: ${reasonOf(cause)}`, { hint: REMEDIES[reasonOf(cause)], cause });
     }
   }
 }

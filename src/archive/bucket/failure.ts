@@ -1,4 +1,15 @@
-import { CliError } from "#client";
+import { CliError, EXIT } from "#client";
 
-/** A failure of a bucket that waiting does not mend, such as missing rights or a wrong name. */
-export class Refused extends CliError {}
+/** A call to a bucket has failed. Waiting may mend `unavailable`, but not `refused`, such as missing rights or a wrong name. */
+export class BucketFailure extends CliError {
+  readonly kind: "refused" | "unavailable";
+
+  constructor(
+    kind: BucketFailure["kind"],
+    message: string,
+    details: { readonly hint?: string | undefined; readonly cause?: unknown } = {},
+  ) {
+    super(message, { ...details, exitCode: EXIT.io });
+    this.kind = kind;
+  }
+}

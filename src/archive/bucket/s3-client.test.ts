@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { inspect } from "node:util";
 import { readAwsSettings } from "./aws-settings.js";
+import { listAll } from "./bucket.js";
 import { openBucket } from "./open.js";
 import { urlOf } from "./s3-client.js";
 
@@ -100,7 +101,7 @@ test("a list that is cut short is not taken for the whole", async (t) => {
     t,
     [page("cut", ""), page("no token", end(true)), page("&#x41;&#66;&amp;lt;", end(false))].map((body) => [200, body]),
   );
-  assert.deepEqual(await bucket.list(""), [{ name: "AB&lt;", size: 1 }]);
+  assert.deepEqual(await listAll(bucket, ""), [{ name: "AB&lt;", size: 1 }]);
 });
 
 test("a refusal is final, and shows no credential; only S3's own 404 means that there is no object", async (t) => {

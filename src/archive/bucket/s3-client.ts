@@ -8,10 +8,10 @@ import { request as https } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { AwsV4Signer } from "aws4fetch";
-import { CliError, EXIT, reasonOf } from "#client";
+import { CliError, reasonOf } from "#client";
 import { type AwsSettings, REGION, readAwsSettings } from "./aws-settings.js";
 import type { BucketOptions } from "./bucket.js";
-import { Refused } from "./failure.js";
+import { BucketFailure } from "./failure.js";
 
 export type Answer = { readonly status: number; readonly headers: IncomingHttpHeaders; readonly body: Buffer };
 export type Call = {
@@ -75,10 +75,10 @@ export class S3Client {
       signal?.throwIfAborted();
       this.renewSettings(outcome);
       if (attempt === ATTEMPTS || (!outcome.isPassing && isDeepStrictEqual(settings, this.settings))) {
-        throw new (outcome.isPassing ? CliError : Refused)(
+        throw new BucketFailure(
+          outcome.isPassing ? "unavailable" : "refused",
           `cannot ${call.what} at ${url.origin}: ${withoutCredentials(outcome.text, settings)}`,
           {
-            exitCode: EXIT.io,
             hint: REMEDIES.find(([code]) => code.test(outcome.code))?.[1],
           },
         );

@@ -1,6 +1,6 @@
 /** A bucket in S3 or a service like it. It needs PutObject, GetObject, ListObjectsV2 and DeleteObject, and no conditional write. */
 import { badArgument } from "#client";
-import type { Bucket, BucketOptions, StoredObject } from "./bucket.js";
+import type { Bucket, BucketOptions, Receipt, StoredObject } from "./bucket.js";
 import { elementsOf, S3Client, textOf } from "./s3-client.js";
 
 export class S3Bucket implements Bucket {
@@ -26,9 +26,16 @@ export class S3Bucket implements Bucket {
     this.client = new S3Client(bucket, options);
   }
 
-  async put(name: string, body: Uint8Array): Promise<void> {
+  async put(name: string, body: Uint8Array): Promise<Receipt> {
     const what = `write ${this.url}/${name}`;
-    await this.client.call({ what, method: "PUT", key: this.root + name, body, isSound: ({ headers }) => headers.etag !== undefined });
+    const answer = await this.client.call({
+      what,
+      method: "PUT",
+      key: this.root + name,
+      body,
+      isSound: ({ headers }) => headers.etag !== undefined,
+    });
+    return { isVersioned: (answer.headers["x-amz-version-id"] ?? "null") !== "null" };
   }
 
   async get(name: string): Promise<Uint8Array | undefined> {
@@ -36,20 +43,37 @@ export class S3Bucket implements Bucket {
     return status === 404 ? undefined : body;
   }
 
-  async list(prefix: string): Promise<readonly StoredObject[]> {
-    const found: StoredObject[] = [];
+  async *pages(prefix: string, after?: string): AsyncGenerator<readonly StoredObject[]> {
+    for await (const page of this.listing({
+      prefix: this.root + prefix,
+      ...(after !== undefined && { "start-after": this.root + after }),
+    })) {
+      const found = elementsOf(page, "Contents").map((entry) => ({
+        name: (textOf(entry, "Key") ?? "").slice(this.root.length),
+        size: Number(textOf(entry, "Size")),
+      }));
+      // Web consoles make an empty object for each folder.
+      yield found.filter(({ name }) => !/(^|\/)$/.test(name)).sort((a, b) => (a.name < b.name ? -1 : 1));
+    }
+  }
+
+  async folders(): Promise<readonly string[]> {
+    const found: string[] = [];
+    for await (const page of this.listing({ prefix: this.root, delimiter: "/" })) {
+      found.push(...elementsOf(page, "CommonPrefixes").map((entry) => (textOf(entry, "Prefix") ?? "").slice(this.root.length, -1)));
+    }
+    return found.sort();
+  }
+
+  private async *listing(wanted: Readonly<Record<string, string>>): AsyncGenerator<string> {
     let token: string | undefined;
     do {
-      const query = { "list-type": "2", prefix: this.root + prefix, ...(token === undefined ? {} : { "continuation-token": token }) };
+      const query = { "list-type": "2", ...wanted, ...(token === undefined ? {} : { "continuation-token": token }) };
       const isSound = ({ body }: { body: Buffer }): boolean => isWholePage(body.toString(), token);
       const page = (await this.client.call({ what: `list ${this.url}`, method: "GET", key: "", query, isSound })).body.toString();
-      for (const entry of elementsOf(page, "Contents")) {
-        found.push({ name: (textOf(entry, "Key") ?? "").slice(this.root.length), size: Number(textOf(entry, "Size")) });
-      }
+      yield page;
       token = textOf(page, "IsTruncated") === "true" ? textOf(page, "NextContinuationToken") : undefined;
     } while (token !== undefined);
-    // Web consoles make an empty object for each folder, and not every service sorts.
-    return found.filter(({ name }) => !/(^|\/)$/.test(name)).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   async delete(name: string): Promise<void> {

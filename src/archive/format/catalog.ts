@@ -1,6 +1,7 @@
 /** What an archive holds, judged by its head and the names of its objects. Whether they are whole shows only when they are read. */
 import { CliError, EXIT } from "#client";
 import { MalformedBytes } from "../../base/bytes.js";
+import { listAll } from "../bucket/bucket.js";
 import type { Bucket, StoredObject } from "../bucket/open.js";
 import { type Extent, HEAD, manifestName, parseName, parseTimeline, pieceName } from "./names.js";
 import { checkObject, type HeadHeader, NewerFormat } from "./object.js";
@@ -58,7 +59,7 @@ type Found = { readonly parts: Part[]; readonly bases: Map<string, Base> };
 export async function readCatalog(bucket: Bucket): Promise<Catalog> {
   // The head first, because it speaks of objects that were written before it.
   const head = await readHead(bucket);
-  return catalogOf(await bucket.list(""), head);
+  return catalogOf(await listAll(bucket, ""), head);
 }
 
 async function readHead(bucket: Bucket): Promise<HeadHeader | undefined> {

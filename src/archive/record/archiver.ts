@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Caller, CliError, EXIT, hasCode, Lease, messageOf, StoreError } from "#client";
 import type { LeaseId } from "../../kv/model.js";
-import { Refused } from "../bucket/failure.js";
+import { BucketFailure } from "../bucket/failure.js";
 import { readCatalog } from "../format/catalog.js";
 import { type Encrypt, encryptTo } from "../format/encryption.js";
 import { encodeObject } from "../format/object.js";
@@ -149,7 +149,8 @@ export class Archiver {
     if (performance.now() - this.recent.sinceMs > RECENT_MS) {
       this.recent = { sinceMs: performance.now(), counts: new Map() };
     }
-    const isRefusal = error instanceof Refused || hasCode(error, "permission-denied", "unauthenticated", "unsupported");
+    const isRefusal =
+      (error instanceof BucketFailure && error.kind === "refused") || hasCode(error, "permission-denied", "unauthenticated", "unsupported");
     // Names and durations differ from one attempt to the next.
     const kind = error.message.replace(/\S*\d\S*/g, "");
     const count = (this.recent.counts.get(kind) ?? 0) + 1;

@@ -4,11 +4,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { listAll } from "../bucket/bucket.js";
 import { openBucket } from "../bucket/open.js";
 import { readCatalog } from "../format/catalog.js";
 import { manifestName, partName, pieceName, timelineName } from "../format/names.js";
 import { encodeObject, type Header } from "../format/object.js";
-import { MemoryBucket } from "../testing/archives.js";
+import { MemoryBucket } from "../testing/memory-bucket.js";
 import { Retention } from "./retention.js";
 
 const HOUR_MS = 3_600_000;
@@ -55,7 +56,7 @@ for (const [title, lines] of Object.entries(CASES)) {
     await new Retention(bucket, (NOW - 100) * HOUR_MS, () => {}).apply(await readCatalog(bucket), NOW * HOUR_MS, () => false);
     const kept = lines.filter((line) => !line.startsWith("-")).flatMap(objectsOf);
     assert.deepEqual(
-      (await bucket.list("")).map(({ name }) => name),
+      (await listAll(bucket, "")).map(({ name }) => name),
       [...kept.map(([name]) => name), "notes"].sort(),
     );
   });

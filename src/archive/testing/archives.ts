@@ -20,21 +20,6 @@ const SALT = "salt";
 export const msAt = (seconds: number): number => START_MS + seconds * 1000;
 export const ttlOf = (lease: bigint): number => 1000 + Number(lease);
 
-/** Its objects can be changed without a disk. */
-export class MemoryBucket implements Bucket {
-  readonly url = "memory";
-  readonly objects: Map<string, Uint8Array>;
-
-  constructor(objects: Iterable<readonly [string, Uint8Array]> = []) {
-    this.objects = new Map(objects);
-  }
-
-  put = async (name: string, bytes: Uint8Array) => void this.objects.set(name, bytes);
-  get = async (name: string) => this.objects.get(name);
-  delete = async (name: string) => void this.objects.delete(name);
-  list = async () => [...this.objects].map(([name, { length }]) => ({ name, size: length })).sort((a, b) => (a.name < b.name ? -1 : 1));
-}
-
 export type StoryOptions = {
   readonly number?: number;
   readonly clusterId?: string;
