@@ -152,7 +152,7 @@ export const SETTING_TABLE = {
   adminFrom: choice(
     ["loopback", "certificate", "anywhere"],
     "loopback",
-    "while users are off: who may change members, move the leader and save snapshots by etcd's API; certificate: also verified clients",
+    "while users are off: who may change members, move the leader and save snapshots by etcd's API; certificate: also verified clients, and snapshots without users for all",
   ),
   auditLog: text("path", "/var/log/synod/audit.log", "file for the audit log: logins, refusals, changes of users and members"),
   auditWrites: choice(["true", "false"], "false", "whether audit_log also gets a line for each write of keys"),

@@ -1,6 +1,6 @@
 /** Questions of probes, tools and clients about the cluster, answered by whole servers in virtual time; and the streams of health and reflection. */
 
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { EventEmitter, on } from "node:events";
 import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
@@ -17,7 +17,8 @@ import { ServerReflectionRequestSchema, ServerReflectionResponseSchema } from ".
 import * as wire from "../../gen/etcd/rpc_pb.js";
 import { connect } from "../../grpc/client.js";
 import { GrpcServer } from "../../grpc/server.js";
-import type { Handlers } from "../../grpc/terms/service.js";
+import { callerOf } from "../../grpc/terms/caller.js";
+import type { Handlers, ServerStream } from "../../grpc/terms/service.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Address, address } from "../../paxos/terms/ids.js";
 import type { ServerConfig } from "../../server/config.js";
@@ -35,7 +36,7 @@ import { callUnary } from "./testing/store-backend.js";
 
 /** Any number, with its highest bit set. */
 const MEMBER = 2n ** 63n + 7n;
-const config = { maxRequestBytes: 1024, requestTimeoutMs: 1000 };
+const config = { maxRequestBytes: 1024, requestTimeoutMs: 1000, adminFrom: "loopback" } as const;
 
 async function statusOf(cluster: TestCluster, i: number): Promise<wire.StatusResponse> {
   const { unary } = handlersOf(maintenanceService({ server: cluster.server(i), config }));
@@ -172,7 +173,7 @@ test("a member that has none of the data yet gives no snapshot", async (t) => {
   await cluster.until(() => server.identity !== null);
   cluster.kill(1);
   cluster.kill(2);
-  const gate = new Gate({ server, ...usersOf(server) }, { ...config, adminFrom: "loopback" });
+  const gate = new Gate({ server, ...usersOf(server) }, config);
   const services = gate.handlersOf(snapshotService({ server, config, backups: new BackupStreams(server) }));
   const { call, next } = await open(t, services, "/etcdserverpb.Maintenance/Snapshot");
   call.send(new Uint8Array(0));
@@ -209,6 +210,32 @@ test("a snapshot has Synod's format at level 9, so that a rollback can restore i
     const { blob } = fromBinary(wire.SnapshotResponseSchema, (await answer) as Uint8Array);
     equal(Buffer.from(blob).toString("hex", at, at + 4), mark);
   }
+});
+
+test("at level 9 a snapshot holds the secrets of sessions, so etcd's flags do not open it to other hosts", async () => {
+  const cluster = new TestCluster(1);
+  await cluster.start(0);
+  const server = cluster.server(0);
+  await cluster.until(() => server.coordinator !== null);
+  const status = { ...server.replicaStatus(), level: 9 };
+  const atLevel = { identity: server.identity, store: server.store, replicaStatus: () => status, nowMicros: () => server.nowMicros() };
+  const options = { server: atLevel, config: { ...config, adminFrom: "certificate" as const }, backups: new BackupStreams(server) };
+  let ending = "";
+  const stream = {
+    caller: callerOf({ remoteAddress: "10.0.0.7", remotePort: 1 }),
+    metadata: [],
+    deadlineMs: () => Number.POSITIVE_INFINITY,
+    onMessage: (take: (message: Uint8Array) => void) => take(new Uint8Array(0)),
+    onHalfClose: () => {},
+    onCancel: () => {},
+    onDrain: () => {},
+    end: (code: number, text: string) => {
+      ending = `${code} ${text}`;
+    },
+  };
+  handlersOf(snapshotService(options)).streaming.get("/etcdserverpb.Maintenance/Snapshot")?.(stream as unknown as ServerStream);
+  await cluster.until(() => ending !== "");
+  match(ending, /^7 .*secrets of its sessions.*--secret-file/);
 });
 
 test("health: of the process without a service, of what it can do with one", async (t) => {

@@ -14,7 +14,7 @@ import { type Caller, callerOf } from "../../grpc/terms/caller.js";
 import { pathOf } from "../../grpc/terms/path.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { declaredCalls } from "../testing/table.js";
-import { type AdminFrom, type Admission, barAt } from "./access.js";
+import { type AdminFrom, type Admission, barAt, refusalOfSecrets } from "./access.js";
 
 const nobody = callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 });
 const CALLERS: ReadonlyArray<readonly [letter: string, caller: Caller]> = [
@@ -85,9 +85,9 @@ test("of etcd's calls a web page without a token may make those that change noth
   );
 });
 
-test("etcd's calls that change members, copy all data or move the coordinator answer on loopback only", () => {
+test("etcd's calls that change members or move the coordinator answer on loopback only", () => {
   const changes = ["Add", "Remove", "Update", "Promote"].map((change) => `Cluster/Member${change}`);
-  for (const call of [...changes, "Maintenance/Snapshot", "Maintenance/MoveLeader"]) {
+  for (const call of [...changes, "Maintenance/MoveLeader"]) {
     assert.equal(bar(`/etcdserverpb.${call}`, nobody), undefined);
     for (const [, caller] of CALLERS) {
       assert.equal(bar(`/etcdserverpb.${call}`, { ...caller, isLoopback: false })?.status, GRPC_STATUS.PERMISSION_DENIED, call);
@@ -107,6 +107,22 @@ test("admin_from opens those calls to other hosts, never to pages without a toke
     return CALLERS.flatMap(([letter], i) => (refusals[i] === undefined ? letter : [])).join("");
   };
   assert.deepEqual([allowed("loopback"), allowed("certificate"), allowed("anywhere")], ["", "c", "ncst"]);
+});
+
+test("from another host, the secret suffices for a snapshot; etcd's flags open one without secrets to every client", () => {
+  const allowed = (adminFrom: AdminFrom, holdsSecrets: boolean): string =>
+    CALLERS.flatMap(([letter, near]) => {
+      const caller = { ...near, isLoopback: false };
+      const atGate = barAt("anybody", client, { adminFrom })("/etcdserverpb.Maintenance/Snapshot", caller);
+      const refusal = atGate ?? (holdsSecrets ? refusalOfSecrets("hashes", caller, adminFrom) : undefined);
+      assert.match(refusal?.message ?? "--secret-file", letter === "p" ? /synod console/ : /--secret-file/);
+      return refusal === undefined ? letter : [];
+    }).join("");
+  const settings = ["loopback", "certificate", "anywhere"] as const;
+  assert.deepEqual(
+    settings.map((adminFrom) => `${allowed(adminFrom, false)} ${allowed(adminFrom, true)}`),
+    ["st st", "ncst cst", "ncst ncst"],
+  );
 });
 
 test("a call without a rule is closed, also to the holder of the secret", () => {

@@ -15,11 +15,15 @@ import type { ServerConfig } from "../../server/config.js";
  * | `inspector` | everybody                                    | root                                |
  * | `root`      | a client                                     | root                                |
  * | `admin`     | a client on loopback, or see `admin_from`    | root                                |
+ * | `copier`    | as `admin` or `operator`, or see below       | root                                |
  * | `operator`  | knows the secret, or has the console's token | root                                |
  * | `owner`     | knows the secret, or has the console's token | the same                            |
  * | `server`    | knows the secret, or has a peer certificate  | the same                            |
+ *
+ * With `admin_from: certificate`, the default with etcd's flags, `copier` admits every client: each may read all keys anyway. A copy that
+ * holds more than keys is for fewer, so its handler asks `refusalOfSecrets` too.
  */
-export type Rule = "everybody" | "reader" | "writer" | "inspector" | "root" | "admin" | "operator" | "owner" | "server";
+export type Rule = "everybody" | "reader" | "writer" | "inspector" | "root" | "admin" | "copier" | "operator" | "owner" | "server";
 
 /**
  * The minimum that a port requires of every caller, before any rule.
@@ -47,12 +51,16 @@ export function rightOf(rule: Rule): typeof checkUser {
 const NEEDS_SECRET =
   "This call needs the secret of the cluster: run it as the user of a server, or copy that user's secret file (`synod config show` names it) and give it with --secret-file. Nothing was changed.";
 
-const NEEDS_CERTIFICATE =
-  "From other hosts this call needs a verified client certificate, or the role root. Run it on the server's machine, with an endpoint at 127.0.0.1, or set admin_from (SYNOD_ADMIN_FROM) to anywhere. Nothing was changed.";
+const WITH_SECRET = "With the secret (--secret-file), `synod member` and `synod handover` work from any host. Nothing was changed.";
+
+const NEEDS_CERTIFICATE = `From other hosts this call needs a verified client certificate, or the role root. Run it on the server's machine, with an endpoint at 127.0.0.1, or set admin_from (SYNOD_ADMIN_FROM) to anywhere. ${WITH_SECRET}`;
+
+const TO_COPY =
+  "give the cluster's secret to `synod` with --secret-file, run it on the server's machine with an endpoint at 127.0.0.1, or enable users and call as root.";
 
 const REASONS: Readonly<Partial<Record<Rule, string>>> = {
-  admin:
-    "This call is answered on loopback only: run it on the server's machine, with an endpoint at 127.0.0.1. To allow it from other hosts, enable users and call as root, or set admin_from (SYNOD_ADMIN_FROM) to certificate or anywhere. With the secret, `synod member`, `synod backup` and `synod handover` work from any host. Nothing was changed.",
+  admin: `This call is answered on loopback only: run it on the server's machine, with an endpoint at 127.0.0.1. To allow it from other hosts, enable users and call as root, or set admin_from (SYNOD_ADMIN_FROM) to certificate or anywhere. ${WITH_SECRET}`,
+  copier: `Snapshots are not open to other hosts (admin_from): ${TO_COPY}`,
   operator: NEEDS_SECRET,
   owner: NEEDS_SECRET,
   server: "This call is for servers of the cluster, which prove that they belong to it. To change the coordinator, use `synod handover`.",
@@ -62,8 +70,16 @@ const REASONS: Readonly<Partial<Record<Rule, string>>> = {
 const PAGE_REASON =
   "This page may only read: it has no token, or its token has expired. Open the address that `synod console` prints. Nothing was changed.";
 
-function isAllowed(rule: Rule, { proof, token, isPage, isLoopback }: Caller, adminFrom: AdminFrom): boolean {
-  const isClient = isPage !== true || token !== undefined;
+function isAdmin({ proof, isLoopback }: Caller, adminFrom: AdminFrom): boolean {
+  return isLoopback || adminFrom === "anywhere" || (adminFrom === "certificate" && proof?.kind === "certificate");
+}
+
+function isOperator({ proof, token }: Caller): boolean {
+  return proof?.kind === "secret" || token !== undefined;
+}
+
+function isAllowed(rule: Rule, caller: Caller, adminFrom: AdminFrom): boolean {
+  const isClient = caller.isPage !== true || caller.token !== undefined;
   switch (rule) {
     case "everybody":
     case "reader":
@@ -73,12 +89,14 @@ function isAllowed(rule: Rule, { proof, token, isPage, isLoopback }: Caller, adm
     case "root":
       return isClient;
     case "admin":
-      return isClient && (isLoopback || adminFrom === "anywhere" || (adminFrom === "certificate" && proof?.kind === "certificate"));
+      return isClient && isAdmin(caller, adminFrom);
+    case "copier":
+      return isClient && (adminFrom === "certificate" || isAdmin(caller, adminFrom) || isOperator(caller));
     case "operator":
     case "owner":
-      return proof?.kind === "secret" || token !== undefined;
+      return isOperator(caller);
     case "server":
-      return proof !== null;
+      return caller.proof !== null;
   }
 }
 
@@ -90,8 +108,15 @@ export function refusalWithoutUsers(rule: Rule, caller: Caller, adminFrom: Admin
   const flaw = caller.flaw === undefined ? "" : `Your certificate ${caller.flaw}. `;
   const reason = rule === "admin" && adminFrom === "certificate" ? NEEDS_CERTIFICATE : REASONS[rule];
   const message = caller.isPage === true && caller.token === undefined ? PAGE_REASON : `${flaw}${reason}`;
-  const lacksProof = caller.proof === null && rule !== "admin";
+  const lacksProof = caller.proof === null && rule !== "admin" && rule !== "copier";
   return { status: lacksProof ? GRPC_STATUS.UNAUTHENTICATED : GRPC_STATUS.PERMISSION_DENIED, message };
+}
+
+/** Why a `copier` may not have a copy with `secrets`, which no read would show, while users are off. */
+export function refusalOfSecrets(secrets: string, caller: Caller, adminFrom: AdminFrom): Barred | undefined {
+  return isAdmin(caller, adminFrom) || isOperator(caller)
+    ? undefined
+    : { status: GRPC_STATUS.PERMISSION_DENIED, message: `A snapshot of this cluster holds ${secrets}: ${TO_COPY}` };
 }
 
 export type BarOptions = {

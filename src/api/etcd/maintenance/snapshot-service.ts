@@ -12,12 +12,14 @@ import type { HistoryImage } from "../../../kv/kv-store.js";
 import { SNAPSHOT_CHUNK_BYTES } from "../../../kv/limits.js";
 import type { Revision } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
-import { deadlines } from "../../rpc/calls.js";
+import { type AdminFrom, refusalOfSecrets } from "../../rpc/access.js";
+import { deadlines, type Failure } from "../../rpc/calls.js";
 import { ofStoreError } from "../../rpc/etcd-errors.js";
 import { type CallOptions, serverStream } from "../../rpc/handlers.js";
 import { type BackupSource, type BackupStreams, chunksOf, type Messages, type OpenBackup } from "../../rpc/long/backup-streams.js";
 import { encode } from "../../rpc/messages.js";
 import { type Rpc, streaming } from "../../rpc/rpc.js";
+import type { Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { ETCD_VERSION } from "./maintenance-service.js";
 
@@ -30,7 +32,11 @@ type SnapshotBackend = Pick<Server, "identity" | "replicaStatus" | "store">;
 
 /** A server without a coordinator sends its own state, as etcd's do: operators take snapshots to rescue a cluster that lost its quorum. */
 export function snapshotService(
-  options: CallOptions & { readonly server: SnapshotBackend; readonly backups: BackupStreams },
+  options: CallOptions & {
+    readonly server: SnapshotBackend;
+    readonly config: { readonly adminFrom: AdminFrom };
+    readonly backups: BackupStreams;
+  },
 ): readonly Rpc[] {
   const { server, config, backups } = options;
   const deadlineOf = deadlines(server, config.requestTimeoutMs);
@@ -43,14 +49,33 @@ export function snapshotService(
   };
   const snapshot = serverStream((_message, stream, who) => {
     backups.begin(stream, {
-      who,
+      who: { check: () => refusalOf(who, server, config.adminFrom), record: who.record.bind(who) },
       deadline: deadlineOf(stream, 0),
       mayBeStale: server.replicaStatus().coordinator === null,
       open,
       ofFailure: ofStoreError,
     });
   });
-  return [streaming(Maintenance.method.snapshot, { access: "admin", needs: "data", http: "/v3/maintenance/snapshot" }, snapshot)];
+  return [streaming(Maintenance.method.snapshot, { access: "copier", needs: "data", http: "/v3/maintenance/snapshot" }, snapshot)];
+}
+
+/** Judges by the state that is about to be copied: a user may have been added since the call passed the gate. */
+function refusalOf(who: Who, server: SnapshotBackend, adminFrom: AdminFrom): Failure | undefined {
+  const secrets = server.store.auth.isEnabled ? undefined : secretsIn(server);
+  const refusal = secrets === undefined ? undefined : refusalOfSecrets(secrets, who.caller, adminFrom);
+  if (refusal === undefined) {
+    return who.check();
+  }
+  who.record(refusal.message);
+  return { status: refusal.status, text: refusal.message, trailers: [] };
+}
+
+/** What a snapshot holds that no other call shows. */
+function secretsIn(server: SnapshotBackend): string | undefined {
+  if (!rulesOf(server.replicaStatus().level).hasEtcdSnapshots) {
+    return "the secrets of its sessions, until `synod upgrade finish`";
+  }
+  return server.store.auth.users.size > 0 ? "the password hashes of its users" : undefined;
 }
 
 /** `bytesLeft` is what follows of the file; undefined if that is not known yet. */
