@@ -51,6 +51,7 @@ function setEnvironment(isShort) {
   const { env } = process;
   env.TEST_SHORT = isShort ? "1" : "";
   env.TEST_DISK_TMPDIR = tmpdir();
+  env.AWS_EC2_METADATA_DISABLED = "true"; // no test may ask for the role of the machine that runs it
   // A sync of a server waits for all that others have written to its disk.
   if (env.TMPDIR === undefined && hasMemoryFolder()) {
     env.TMPDIR = MEMORY_FOLDER;

@@ -37,13 +37,16 @@ for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const) {
 /** The secret of all clusters of tests, as the text of its file: a test leaves none at home. */
 export const SECRET = "5ec7e7".padEnd(64, "0");
 
+/** Shuts out the user's AWS profiles, and the role of the machine that runs the tests. */
+export const NO_AWS = { AWS_EC2_METADATA_DISABLED: "true", AWS_CONFIG_FILE: "/no/config", AWS_SHARED_CREDENTIALS_FILE: "/no/credentials" };
+
 /** Settings from the user's environment or the test runner must not reach the command. */
 function environment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
-    ([name]) => !/^(SYNOD_|ETCDCTL_|NODE_TEST_CONTEXT$|NODE_OPTIONS$|FORCE_COLOR$)/.test(name),
+    ([name]) => !/^(SYNOD_|ETCDCTL_|AWS_|NODE_TEST_CONTEXT$|NODE_OPTIONS$|FORCE_COLOR$)/.test(name),
   );
   const usual = { NO_COLOR: "1", XDG_CONFIG_HOME: "/no/contexts", SYNOD_SECRET: SECRET, SYNOD_FOUNDING_WAIT_MS: "0" };
-  return { ...Object.fromEntries(kept), ...usual, ...commandTimeouts(), ...extra };
+  return { ...Object.fromEntries(kept), ...usual, ...NO_AWS, ...commandTimeouts(), ...extra };
 }
 
 function tracked<T extends ChildProcess>(child: T): T {
