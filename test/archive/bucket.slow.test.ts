@@ -18,6 +18,14 @@ const SMALL = Buffer.from("small");
 const LARGE = randomBytes(32 * 2 ** 20);
 const namesIn = async (bucket: Bucket, prefix = ""): Promise<readonly string[]> => (await listAll(bucket, prefix)).map(({ name }) => name);
 
+async function pagesOf(bucket: Bucket, prefix: string, after?: string): Promise<readonly (readonly string[])[]> {
+  const pages: string[][] = [];
+  for await (const page of bucket.pages(prefix, after)) {
+    pages.push(page.map(({ name }) => name));
+  }
+  return pages;
+}
+
 function contract(open: (path: string) => Promise<Bucket>): void {
   test("an object comes back as it was put, and is replaced whole", async () => {
     const bucket = await open("bytes");
@@ -38,6 +46,39 @@ function contract(open: (path: string) => Promise<Bucket>): void {
     assert.deepEqual(await namesIn(bucket, "a/"), ["a/1", "a/2/x"]);
     assert.deepEqual(await namesIn(bucket, "a/2"), ["a/2/x"]);
     assert.deepEqual(await namesIn(bucket, "c/"), []);
+  });
+
+  test("a list begins after any name, whether it exists or not", async () => {
+    const bucket = await open("after");
+    const names = ["a-", "a/1", "a/2/x", "a/2/y", "a0", "b"];
+    await Promise.all(names.map((name) => bucket.put(name, SMALL)));
+    for (const prefix of ["", "a/"]) {
+      for (const after of ["", "a", "a/", "a/1", "a/2", "a/2/x", "a/3", "b", "c"]) {
+        const expected = names.filter((name) => name.startsWith(prefix) && name > after);
+        assert.deepEqual((await pagesOf(bucket, prefix, after)).flat(), expected, `${prefix} after ${after}`);
+      }
+    }
+  });
+
+  test("a long list comes in pages, and none is empty", async () => {
+    const bucket = await open("pages");
+    const names = Array.from({ length: 1002 }, (_, at) => `a+/${1000 + at}`);
+    await eachOf(names, 4, async (name) => void (await bucket.put(name, SMALL)));
+    assert.deepEqual(await pagesOf(bucket, ""), [names.slice(0, 1000), names.slice(1000)]);
+    assert.deepEqual(await pagesOf(bucket, "a+/", names[0]), [names.slice(1, 1001), names.slice(1001)]);
+    assert.deepEqual(await pagesOf(bucket, "a+/", names.at(-1)), []);
+  });
+
+  test("the folders are those at the top that hold something", async () => {
+    const bucket = await open("folders");
+    assert.deepEqual(await bucket.folders(), []);
+    await Promise.all(["head", "b/c/1", "a-/1", "a/1", "a/2", "gone/x/1"].map((name) => bucket.put(name, SMALL)));
+    await bucket.delete("gone/x/1");
+    assert.deepEqual(await bucket.folders(), ["a", "a-", "b"]);
+  });
+
+  test("a bucket without versions says so", async () => {
+    assert.deepEqual(await (await open("receipt")).put("a", SMALL), { isVersioned: false });
   });
 
   test("names and paths may hold what URLs and XML escape", async () => {
@@ -91,13 +132,6 @@ describe("S3", { skip: LACKS_GARAGE }, () => {
   after(() => garage.stop());
   const open = (path: string, env = {}): Promise<Bucket> => openBucket(`${garage.url}/${path}`, { env: { ...garage.env, ...env } });
   contract(open);
-
-  test("a list goes on over pages", async () => {
-    const bucket = await open("pages");
-    const names = Array.from({ length: 1001 }, (_, at) => `a+${1000 + at}`);
-    await eachOf(names, 4, async (name) => void (await bucket.put(name, SMALL)));
-    assert.deepEqual(await namesIn(bucket), names);
-  });
 
   test("the region is learned from the service", async () => {
     assert.deepEqual(await listAll(await open("region", { AWS_REGION: "" }), ""), []);

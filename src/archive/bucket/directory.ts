@@ -5,12 +5,14 @@ import { dirname, join, resolve } from "node:path";
 import { reasonOf } from "#client";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import type { Bucket, Receipt, StoredObject } from "./bucket.js";
+import { forEachEntry, ifMissing, walkFiles } from "./directory-walk.js";
 import { BucketFailure } from "./failure.js";
 
 /** A file is written under such a name at the top of the directory, and then moved to its place. */
 const UNFINISHED = /^\.synod-[\da-f-]{36}$/;
 /** An unfinished file of this age was left by a process that was killed. */
 const ABANDONED_MS = 3_600_000;
+const PAGE_SIZE = 1000;
 const REFUSALS = ["EACCES", "EPERM", "ENOTDIR", "EEXIST", "EROFS"];
 const REMEDIES: Readonly<Record<string, string>> = {
   EACCES: "the same command as the user who owns the archive",
@@ -50,30 +52,25 @@ export class DirectoryBucket implements Bucket {
   }
 
   async *pages(prefix: string, after = ""): AsyncGenerator<readonly StoredObject[]> {
-    const found: StoredObject[] = [];
-    const folders = [prefix.slice(0, prefix.lastIndexOf("/") + 1)];
-    for (const folder of folders) {
-      await this.attempt("list", folder, async (path) => {
-        // At the top of a volume, lost+found is closed to all but root.
-        const entries = ((await readdir(path).catch(ifMissing)) ?? []).filter((entry) => !entry.startsWith(".") && entry !== "lost+found");
-        const names = entries.map((entry) => folder + entry).filter((name) => name.startsWith(prefix));
-        for (const name of names) {
-          const facts = await stat(join(this.url, name)).catch(ifMissing);
-          if (facts?.isDirectory()) {
-            folders.push(`${name}/`);
-          } else if (facts?.isFile() && name > after) {
-            found.push({ name, size: facts.size });
-          }
+    try {
+      let names: string[] = [];
+      for await (const name of walkFiles(this.url, { prefix, after })) {
+        if (names.push(name) === PAGE_SIZE) {
+          yield* this.pageOf(names);
+          names = [];
         }
-      });
+      }
+      yield* this.pageOf(names);
+    } catch (cause) {
+      throw failureOf("list", join(this.url, prefix), cause);
     }
-    yield found.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   folders(): Promise<readonly string[]> {
     return this.attempt("list", "", async (path) => {
-      const entries = (await readdir(path, { withFileTypes: true }).catch(ifMissing)) ?? [];
-      return entries.flatMap((entry) => (entry.isFile() || entry.name.startsWith(".") ? [] : entry.name)).sort();
+      const found: string[] = [];
+      await forEachEntry(path, (entry) => entry.endsWith("/") && found.push(entry.slice(0, -1)));
+      return found.sort();
     });
   }
 
@@ -86,6 +83,15 @@ export class DirectoryBucket implements Bucket {
         await rmdir(join(this.url, folder)).catch(() => "it holds more");
       }
     });
+  }
+
+  /** Leaves out a file that was deleted since its folder was read, and yields no empty page. */
+  private async *pageOf(names: readonly string[]): AsyncGenerator<readonly StoredObject[]> {
+    const found = await Promise.all(names.map((name) => stat(join(this.url, name)).then(({ size }) => ({ name, size }), ifMissing)));
+    const page = found.filter((object) => object !== undefined);
+    if (page.length > 0) {
+      yield page;
+    }
   }
 
   private async removeAbandoned(): Promise<void> {
@@ -102,15 +108,12 @@ export class DirectoryBucket implements Bucket {
     try {
       return await work(path);
     } catch (cause) {
-      const kind = REFUSALS.includes(reasonOf(cause)) ? "refused" : "unavailable";
-      throw new BucketFailure(kind, `cannot ${verb} ${path}: ${reasonOf(cause)}`, { hint: REMEDIES[reasonOf(cause)], cause });
+      throw failureOf(verb, path, cause);
     }
   }
 }
 
-function ifMissing(error: unknown): undefined {
-  if (reasonOf(error) !== "ENOENT") {
-    throw error;
-  }
-  return undefined;
+function failureOf(verb: string, path: string, cause: unknown): BucketFailure {
+  const kind = REFUSALS.includes(reasonOf(cause)) ? "refused" : "unavailable";
+  return new BucketFailure(kind, `cannot ${verb} ${path}: ${reasonOf(cause)}`, { hint: REMEDIES[reasonOf(cause)], cause });
 }

@@ -104,6 +104,18 @@ test("a list that is cut short is not taken for the whole", async (t) => {
   assert.deepEqual(await listAll(bucket, ""), [{ name: "AB&lt;", size: 1 }]);
 });
 
+test("names out of order are refused, within a page and across pages", async (t) => {
+  const [more, end] = ["<IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken>", "</ListBucketResult>"];
+  const listed = async (...bodies: readonly string[]) => {
+    const answers = bodies.map((body): Scripted => [200, body + end]);
+    return listAll((await scripted(t, answers)).bucket, "");
+  };
+  const refused = { kind: "refused", message: /does not list names in order/, hint: /general purpose bucket/ };
+  await assert.rejects(listed(page("b", more), page("a", "")), refused);
+  await assert.rejects(listed(page("b", "<Contents><Key>a</Key><Size>1</Size></Contents>")), refused);
+  assert.equal((await listed(page("\uffe5", more), page("😀", ""))).length, 2, "the order is that of UTF-8");
+});
+
 test("a refusal is final, and shows no credential; only S3's own 404 means that there is no object", async (t) => {
   const { bucket, asked } = await scripted(t, [refusal(400, "ExpiredToken", "hidden-id hidden-token"), [404, "Not Found"]]);
   await assert.rejects(bucket.get("a"), { message: /: ExpiredToken: \*\*\* \*\*\*$/, hint: /new credentials/ });

@@ -162,7 +162,7 @@ function failureOf(answer: Answer, { method, key, isSound = () => true }: Call):
   return {
     code,
     text: [code, textOf(xml, "Message") ?? []].flat().join(": "),
-    isPassing: status >= 500 || status === 408 || status === 429 || PASSING.includes(code),
+    isPassing: (status >= 500 && code !== "NotImplemented") || status === 408 || status === 429 || PASSING.includes(code),
     region: headers["x-amz-bucket-region"]?.toString() ?? (code === "AuthorizationHeaderMalformed" ? textOf(xml, "Region") : undefined),
   };
 }

@@ -1,6 +1,7 @@
 /** A bucket in S3 or a service like it. It needs PutObject, GetObject, ListObjectsV2 and DeleteObject, and no conditional write. */
 import { badArgument } from "#client";
 import type { Bucket, BucketOptions, Receipt, StoredObject } from "./bucket.js";
+import { BucketFailure } from "./failure.js";
 import { elementsOf, S3Client, textOf } from "./s3-client.js";
 
 export class S3Bucket implements Bucket {
@@ -8,6 +9,7 @@ export class S3Bucket implements Bucket {
   /** What all our keys begin with: nothing, or a path that ends with a slash. */
   private readonly root: string;
   private readonly client: S3Client;
+  private hasVersions: boolean | undefined;
 
   /** Throws a `CliError`. It does not quote a wrong `url`, which may hold a secret. */
   constructor(url: string, options: BucketOptions) {
@@ -35,7 +37,21 @@ export class S3Bucket implements Bucket {
       body,
       isSound: ({ headers }) => headers.etag !== undefined,
     });
-    return { isVersioned: (answer.headers["x-amz-version-id"] ?? "null") !== "null" };
+    return { isVersioned: (answer.headers["x-amz-version-id"] ?? "null") !== "null" && (await this.confirmVersions()) };
+  }
+
+  /** Garage names a version in each answer, but keeps none. If we may not ask, the version's name is all that we know. */
+  private async confirmVersions(): Promise<boolean> {
+    try {
+      this.hasVersions ??= await this.client
+        .call({ what: `ask for the versioning of ${this.url}`, method: "GET", key: "", query: { versioning: "" } })
+        .then(({ body }) => textOf(body.toString(), "Status") !== undefined);
+    } catch (error) {
+      if (error instanceof BucketFailure && error.kind === "refused") {
+        this.hasVersions = true;
+      } // else the object is written all the same, and the next write asks again
+    }
+    return this.hasVersions ?? false;
   }
 
   async get(name: string): Promise<Uint8Array | undefined> {
@@ -43,24 +59,38 @@ export class S3Bucket implements Bucket {
     return status === 404 ? undefined : body;
   }
 
-  async *pages(prefix: string, after?: string): AsyncGenerator<readonly StoredObject[]> {
-    for await (const page of this.listing({
-      prefix: this.root + prefix,
-      ...(after !== undefined && { "start-after": this.root + after }),
-    })) {
-      const found = elementsOf(page, "Contents").map((entry) => ({
-        name: (textOf(entry, "Key") ?? "").slice(this.root.length),
-        size: Number(textOf(entry, "Size")),
-      }));
-      // Web consoles make an empty object for each folder.
-      yield found.filter(({ name }) => !/(^|\/)$/.test(name)).sort((a, b) => (a.name < b.name ? -1 : 1));
+  async *pages(prefix: string, after = ""): AsyncGenerator<readonly StoredObject[]> {
+    let previous = Buffer.from(after);
+    // Garage may list nothing if it is to start before the prefix.
+    const start = after !== "" && after >= prefix && { "start-after": this.root + after };
+    for await (const xml of this.listing({ prefix: this.root + prefix, ...start })) {
+      const page: StoredObject[] = [];
+      for (const entry of elementsOf(xml, "Contents")) {
+        // S3 sorts by bytes. A name made from them is also a copy: a slice of `xml` would keep all of it in memory.
+        const bytes = Buffer.from((textOf(entry, "Key") ?? "").slice(this.root.length));
+        if (bytes.compare(previous) < 0) {
+          throw new BucketFailure("refused", `cannot list ${this.url}: the service does not list names in order`, {
+            hint: "a general purpose bucket, not a directory bucket; to read this archive, copy it to a directory",
+          });
+        }
+        const name = bytes.toString();
+        // Web consoles make an empty object for each folder.
+        if (!bytes.equals(previous) && !name.endsWith("/")) {
+          page.push({ name, size: Number(textOf(entry, "Size")) });
+        }
+        previous = bytes;
+      }
+      if (page.length > 0) {
+        yield page;
+      }
     }
   }
 
   async folders(): Promise<readonly string[]> {
     const found: string[] = [];
-    for await (const page of this.listing({ prefix: this.root, delimiter: "/" })) {
-      found.push(...elementsOf(page, "CommonPrefixes").map((entry) => (textOf(entry, "Prefix") ?? "").slice(this.root.length, -1)));
+    for await (const xml of this.listing({ prefix: this.root, delimiter: "/" })) {
+      const names = elementsOf(xml, "CommonPrefixes").map((entry) => (textOf(entry, "Prefix") ?? "").slice(this.root.length, -1));
+      found.push(...names.filter((name) => name !== "").map((name) => Buffer.from(name).toString()));
     }
     return found.sort();
   }
