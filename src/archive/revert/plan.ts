@@ -71,7 +71,7 @@ export function isSame(then: Pair | undefined, now: KeyValue | undefined): boole
   return then === undefined || now === undefined ? then === now : then.lease === now.lease && Buffer.compare(then.value, now.value) === 0;
 }
 
-function* keysOf(store: Earlier, { key, rangeEnd }: Required<Span>): Generator<Uint8Array, undefined> {
+export function* keysOf(store: Earlier, { key, rangeEnd }: Required<Span>): Generator<Uint8Array, undefined> {
   for (const walk = store.walkKeys(key, rangeEnd); walk.next(); ) {
     if (walk.state === "exists") {
       const copy = Buffer.from(walk.bytes.subarray(walk.keyFrom, walk.keyFrom + walk.keyLength));
@@ -82,7 +82,7 @@ function* keysOf(store: Earlier, { key, rangeEnd }: Required<Span>): Generator<U
 }
 
 /** Goes on at the newest revision after a compaction. The pages need not show one revision, as each key has a guard of its own. */
-async function* currentPairs(caller: Caller, span: Required<Span>): AsyncGenerator<readonly KeyValue[], void> {
+export async function* currentPairs(caller: Caller, span: Required<Span>): AsyncGenerator<readonly KeyValue[], void> {
   for (let { key } = span; ; ) {
     try {
       for await (const { pairs } of readPages(caller, { ...span, key }, {})) {

@@ -24,16 +24,28 @@ export function checkArguments(prefix: string, flags: Flags): void {
 
 /** etcd derives its id from its flags, so a cluster that was set up anew may have the old id. Its revision may still give it away. */
 export function checkCluster(point: Pick<Point, "clusterId" | "revision">, header: Header, named: string | undefined): void {
-  const id = header.clusterId.toString(16).padStart(16, "0");
+  const id = hexOf(header.clusterId);
   const problem =
     id !== point.clusterId
       ? `that state is of the cluster ${point.clusterId}, but this is the cluster ${id}`
       : `that state has revision ${point.revision}, but this cluster is only at ${header.revision}`;
   const isOwn = id === point.clusterId && point.revision <= header.revision;
-  const isNamed = named?.toLowerCase().padStart(16, "0") === id || named === String(header.clusterId);
-  if (!isOwn && !isNamed) {
-    throw badArgument(problem, `--new-cluster ${id}\nif this cluster was restored from that one, or is meant to get its keys`);
+  if (!isOwn && !isNamed(header.clusterId, named)) {
+    throw badArgument(problem, newClusterHint(header.clusterId));
   }
+}
+
+/** Whether --new-cluster names this id, in hex or decimal. */
+export function isNamed(clusterId: bigint, named: string | undefined): boolean {
+  return named?.toLowerCase().padStart(16, "0") === hexOf(clusterId) || named === String(clusterId);
+}
+
+export function newClusterHint(clusterId: bigint): string {
+  return `--new-cluster ${hexOf(clusterId)}\nif this cluster was restored from that one, or is meant to get its keys`;
+}
+
+function hexOf(clusterId: bigint): string {
+  return clusterId.toString(16).padStart(16, "0");
 }
 
 /** A time at which the archiver was down gives the state from before that, and the revert would undo the good writes in between. */

@@ -23,7 +23,7 @@ export const revert: Command = {
     "--only-deleted": "only restore deleted keys; overwrite and delete nothing",
     "--dry-run": "list every key of the plan, and change nothing",
     "--yes": "do not ask for confirmation",
-    "--new-cluster <id>": "the id of the running cluster, if the state is of another one, as after a restore",
+    "--new-cluster <id>": "the id of the running cluster, if the state is of another cluster or history, as after a restore",
     ...IDENTITY_FLAG,
   },
   connects: true,

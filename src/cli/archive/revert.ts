@@ -24,7 +24,8 @@ import { type Outcome, RevertWriter, type WriterOptions } from "../../archive/re
 import { clientOptions } from "../client-options.js";
 import { confirm } from "../confirm.js";
 import { openFor, pointFor } from "./open.js";
-import { checkArguments, checkCluster, checkDoubt } from "./revert-checks.js";
+import { checkArguments, checkCluster, checkDoubt, isNamed } from "./revert-checks.js";
+import { checkHistory } from "./revert-history.js";
 
 /** The keys that a plan shows of each kind, unless it is a dry run. */
 const SAMPLE_KEYS = 5;
@@ -44,8 +45,13 @@ export async function runRevert(url: string, prefix: string, flags: Flags): Prom
   const archive = await openFor(url, flags);
   const point = await pointFor(archive, flags);
   checkDoubt(point);
-  checkCluster(point, await readHeader(), textFlag(flags, "newCluster"));
-  const earlier = await readState(archive, point, bytesOf(prefix));
+  const [header, named] = [await readHeader(), textFlag(flags, "newCluster")];
+  checkCluster(point, header, named);
+  const read = (revision: number) => readState(archive, { ...point, revision }, bytesOf(prefix));
+  const earlier = await read(point.revision);
+  const later = { revision: point.timeline.spans.find(({ last }) => last >= point.revision)?.last ?? point.revision, read };
+  const archived = { state: earlier, span, revision: point.revision };
+  const checked = isNamed(header.clusterId, named) ? [] : await checkHistory(caller, archived, later);
 
   const { revision } = await readHeader();
   using deletions = new Deletions(caller, span, revision);
@@ -55,6 +61,7 @@ export async function runRevert(url: string, prefix: string, flags: Flags): Prom
   const plan = await planRevert(caller, earlier, { span, onlyDeleted: isSet(flags, "onlyDeleted"), onRead }).finally(clearProgress);
   await print([
     describePoint(point),
+    ...checked,
     `To bring ${prefix === "" ? "all keys" : `the prefix '${printable(prefix)}'`} at ${caller.endpoint} back to it from revision ${revision}:`,
     ...planLines(plan, isSet(flags, "dryRun") ? Number.POSITIVE_INFINITY : SAMPLE_KEYS),
   ]);
