@@ -5,7 +5,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { batchesOf, bytesOf, Caller, KV, type Method, prefixSpan, readPages, StoreError, textOf } from "#client";
+import { batchesOf, bytesOf, Caller, KV, Lease, type Method, prefixSpan, readPages, StoreError, textOf } from "#client";
 import { openBucket } from "../../src/archive/bucket/open.js";
 import { readCatalog } from "../../src/archive/format/catalog.js";
 import { resolvePoint } from "../../src/archive/read/point.js";
@@ -28,6 +28,8 @@ const LARGE = {
   ...numbered("small/", 50, "v".repeat(1000)),
   "small/huge": "v".repeat(20_000),
 };
+/** The lease of each key in services/. */
+const SERVICES = { ended: 101n, ending: 102n, living: 103n };
 const LIMITS = { settings: { max_txn_ops: 20, max_request_bytes: 8192 }, etcdFlags: ["--max-txn-ops=20", "--max-request-bytes=8192"] };
 const ENV = { ETCDCTL_COMMAND_TIMEOUT: `${PATIENCE_MS}ms` };
 
@@ -93,7 +95,7 @@ class Site extends Caller {
     return run;
   }
 
-  /** Reverts in this process, and gives the keys in conflict. `around` takes the place of the first call of `method`. */
+  /** Reverts in this process, and gives the keys that were not reverted. `around` takes the place of the first call of `method`. */
   async race(prefix: string, method: object, around: Around, signal = new AbortController().signal): Promise<readonly string[]> {
     let pending: Around | undefined = around;
     const placed = <O>(called: object, send: () => Promise<O>): Promise<O> => {
@@ -113,7 +115,7 @@ class Site extends Caller {
         return placed(called, () => super.write(called, request));
       }
     })(this.endpoints, { timeoutMs: PATIENCE_MS });
-    const { steps } = await planRevert(caller, earlier, { span, onlyDeleted: false });
+    const { steps } = await planRevert(caller, earlier, { span, onlyDeleted: false, liveLeases: true });
     const outcomes: Array<readonly [key: string, outcome: string]> = [];
     await new RevertWriter(caller, { earlier, deletions, signal, onOutcome: ({ key }, outcome) => outcomes.push([key, outcome]) }).write(
       steps,
@@ -140,6 +142,10 @@ async function record(site: Site, servers: Servers): Promise<Recorded> {
   await archived(1, 0);
   await site.put({ ...LARGE, ...numbered("race/", 6), ...numbered("paged/", 300), "users/a": "1" });
   await site.put({ "mix/lock": "mine" }, lease);
+  for (const [name, id] of Object.entries(SERVICES)) {
+    await servers.ask(0, "lease/grant", { ID: String(id), TTL: 3600 });
+    await site.put({ [`services/${name}`]: name }, id);
+  }
   site.good = await site.revision();
   await archived(site.good, 0);
   const goodMs = Date.now();
@@ -165,19 +171,23 @@ async function plansAndAsks(site: Site, { goodMs, lease }: Recorded): Promise<vo
   ~ mix/changed
 1 key to delete, created since:
   - mix/new
-3 keys left alone, with a lease then or now:
+2 keys left alone, with a lease then or now:
   = mix/held
-  = mix/lock
   = mix/taken
+1 key left deleted, though the lease still lives:
+  = mix/lock
 `;
   const dry = await site.revert(0, "mix/", "--dry-run", "--at", new Date(goodMs).toISOString());
-  ok(dry.stdout.endsWith(`${plan}Dry run: 5 keys would change.\n`), dry.stdout);
+  ok(dry.stdout.endsWith(`${plan}Dry run: 5 keys would change. Left out 3 keys with a lease; --live-leases restores 1.\n`), dry.stdout);
   match(dry.stdout, new RegExp(`^Revision ${site.good}\\b.*\\d\\d:\\d\\d:\\d\\d[.\\d]*(Z| UTC)`));
   match((await site.revert(1, "mix/")).stderr, /nothing was written: confirmation needs a terminal\ntry: --yes/);
   match((await site.revert(128, "", "--yes")).stderr, /the prefix is missing or empty\ntry: .*--all/);
   equal(await site.revision(), before);
 
-  match((await site.revert(0, "mix/", "--only-deleted", "--yes")).stdout, /Reverted 3 of 3 keys\.\n$/);
+  match(
+    (await site.revert(0, "mix/", "--only-deleted", "--yes")).stdout,
+    /Reverted 3 of 3 keys\. Left out 1 key with a lease; --live-leases restores 1\.\n$/,
+  );
   const { mix0: _, ...held } = { ...MIX, "mix/taken": "held", "mix/held": "held" };
   deepEqual(await site.values("mix"), { ...held, "mix/changed": "wrong", "mix/new": "wrong" });
   for (const [answer, status] of [["no", 1] as const, ["yes", 0] as const]) {
@@ -188,6 +198,24 @@ async function plansAndAsks(site: Site, { goodMs, lease }: Recorded): Promise<vo
     equal(await terminal.status(), status, terminal.output);
   }
   deepEqual(await site.values("mix"), held);
+}
+
+async function restoresLiveLeases(site: Site): Promise<void> {
+  const revoke = (id: bigint) => site.writeOnce(Lease.revoke, { id });
+  const leases = async () => (await site.read(KV.range, prefixSpan(bytesOf("services/")))).kvs.map(({ lease }) => lease);
+  await site.delete("services/");
+  await revoke(SERVICES.ended);
+  const { stdout } = await site.revert(0, "services/", "--yes");
+  match(stdout, /\nNothing to change\. Left out 3 keys with a lease; --live-leases restores 2\.\n$/);
+  deepEqual(await leases(), []);
+  match((await site.revert(0, "services/", "--yes", "--live-leases")).stdout, /\nReverted 2 of 2 keys\. Left out 1 key with a lease\.\n$/);
+  deepEqual(await leases(), [SERVICES.ending, SERVICES.living]);
+
+  await site.delete("services/");
+  deepEqual(await site.race("services/", KV.txn, (send) => revoke(SERVICES.ending).then(send)), ["services/ending"]);
+  deepEqual(await site.values("services/"), { "services/living": "living" });
+  await revoke(SERVICES.living);
+  deepEqual(await leases(), []);
 }
 
 async function undoesManyBesideAWriter(site: Site, count: number, { manyRevision }: Recorded): Promise<void> {
@@ -281,6 +309,7 @@ for (const kind of KINDS) {
       await using site = new Site(servers, join(servers.cluster.folder, "archive"));
       const recorded = await record(site, servers);
       await t.test("it shows its plan, asks, and leaves leased keys alone", () => plansAndAsks(site, recorded));
+      await t.test("a deleted key comes back with its lease if asked, unless that ends first", () => restoresLiveLeases(site));
       await keepsUnseenWrites(site, t);
       await t.test("a large delete is undone after a compaction, beside a writer", () =>
         undoesManyBesideAWriter(site, MANY_KEYS[kind], recorded),

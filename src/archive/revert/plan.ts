@@ -1,7 +1,10 @@
 /** Compares the keys of a running cluster with an earlier state, and lists the writes that bring that state back. It writes nothing. */
-import { type Caller, hasCode, type KeyValue, readPages, type Span, textOf } from "#client";
+import { type Caller, hasCode, type KeyValue, Lease, readPages, type Span, textOf } from "#client";
 import type { KvStore } from "../../kv/kv-store.js";
 import type { Pair } from "../../kv/model.js";
+
+/** Calls at a time, when asking whether leases live. */
+const LEASE_CALLS_MAX = 32;
 
 /** The state to go back to. */
 export type Earlier = Pick<KvStore, "walkKeys" | "get">;
@@ -13,6 +16,8 @@ export type Step = {
   readonly key: string;
   /** The revision of the key's last write as the plan saw it; 0 if the key was absent. */
   readonly seenRevision: number;
+  /** The key's lease then, or else now; 0 for none. */
+  readonly lease: bigint;
 };
 
 export type Plan = {
@@ -20,28 +25,59 @@ export type Plan = {
   readonly steps: readonly Step[];
   /** Keys that differ, but had or have a lease. They belong to its holder: a restored lock would never be released. */
   readonly leased: readonly string[];
+  /** Deleted keys whose lease still lives. With `liveLeases` they are steps instead. */
+  readonly restorable: readonly string[];
 };
 
 export type PlanOptions = {
   readonly span: Required<Span>;
   readonly onlyDeleted: boolean;
+  /** Restores a deleted key with its lease, if that still lives. */
+  readonly liveLeases?: boolean;
   /** Gets the number of keys that were read so far. */
   readonly onRead?: (keys: number) => void;
 };
 
-export async function planRevert(caller: Caller, earlier: Earlier, { span, onlyDeleted, onRead }: PlanOptions): Promise<Plan> {
+export async function planRevert(caller: Caller, earlier: Earlier, options: PlanOptions): Promise<Plan> {
+  const differences = await findDifferences(caller, earlier, options);
+  const leases = differences.flatMap(({ kind, lease }) => (kind === "restore" && lease !== 0n ? [lease] : []));
+  const living = await livingOf(caller, [...new Set(leases)]);
   const steps: Step[] = [];
   const leased: string[] = [];
+  const restorable: string[] = [];
+  for (const step of differences) {
+    const isRestorable = step.kind === "restore" && living.has(step.lease);
+    if (step.lease === 0n || (isRestorable && options.liveLeases)) {
+      steps.push(step);
+    } else {
+      (isRestorable ? restorable : leased).push(step.key);
+    }
+  }
+  return { steps, leased, restorable };
+}
+
+async function livingOf(caller: Caller, leases: readonly bigint[]): Promise<ReadonlySet<bigint>> {
+  const living = new Set<bigint>();
+  const ask = async (id: bigint): Promise<void> => {
+    // A lease that has ended has the time -1.
+    if ((await caller.read(Lease.timeToLive, { id })).ttl >= 0) {
+      living.add(id);
+    }
+  };
+  for (let at = 0; at < leases.length; at += LEASE_CALLS_MAX) {
+    await Promise.all(leases.slice(at, at + LEASE_CALLS_MAX).map(ask));
+  }
+  return living;
+}
+
+async function findDifferences(caller: Caller, earlier: Earlier, { span, onlyDeleted, onRead }: PlanOptions): Promise<readonly Step[]> {
+  const steps: Step[] = [];
   const compare = (key: Uint8Array, then: Pair | undefined, now: KeyValue | undefined): void => {
     if (isSame(then, now) || (onlyDeleted && now !== undefined)) {
       return;
     }
-    if (then?.lease || now?.lease) {
-      leased.push(textOf(key));
-    } else {
-      const kind = now === undefined ? "restore" : then === undefined ? "delete" : "overwrite";
-      steps.push({ kind, key: textOf(key), seenRevision: now?.modRevision ?? 0 });
-    }
+    const kind = now === undefined ? "restore" : then === undefined ? "delete" : "overwrite";
+    steps.push({ kind, key: textOf(key), seenRevision: now?.modRevision ?? 0, lease: then?.lease || now?.lease || 0n });
   };
   const earlierKeys = keysOf(earlier, span);
   let next = earlierKeys.next().value;
@@ -63,7 +99,7 @@ export async function planRevert(caller: Caller, earlier: Earlier, { span, onlyD
     onRead?.(read);
   }
   passTo();
-  return { steps, leased };
+  return steps;
 }
 
 /** Whether a key is as it was; undefined means absent. */

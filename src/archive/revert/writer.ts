@@ -8,8 +8,14 @@ import { type Earlier, isSame, type Step } from "./plan.js";
 const RETRY_MS_MAX = 30_000;
 const RETRY_PAUSE_MS = 200;
 
-/** `conflict`: another client wrote the key after the plan. `too-large`: no request that the cluster accepts holds the pair and its guard. */
-export type Outcome = "reverted" | "conflict" | "too-large";
+export type Outcome =
+  | "reverted"
+  /** Another client wrote the key after the plan. */
+  | "conflict"
+  /** No request that the cluster accepts holds the pair and its guard. */
+  | "too-large"
+  /** The key's lease ended after the plan. */
+  | "lease-ended";
 
 export type WriterOptions = {
   readonly earlier: Earlier;
@@ -58,12 +64,12 @@ export class RevertWriter {
     if (first === undefined) {
       return [];
     }
-    const answer = await this.send(batch).catch((error: unknown) => (hasCode(error, "too-large") ? undefined : Promise.reject(error)));
-    if (answer === undefined && batch.length > 1) {
+    const answer = await this.send(batch).catch(refusalOf);
+    if (typeof answer === "string" && batch.length > 1) {
       return [batch.slice(batch.length >> 1), batch.slice(0, batch.length >> 1)];
     }
-    if (answer === undefined) {
-      onOutcome(first, "too-large");
+    if (typeof answer === "string") {
+      onOutcome(first, answer);
     } else if (answer.succeeded) {
       await this.settle(batch, answer.header.revision);
     } else {
@@ -111,8 +117,8 @@ export class RevertWriter {
     const keyed = batch.map((step) => ({ ...step, key: bytesOf(step.key) }));
     const request = {
       compare: keyed.map(({ key, seenRevision }) => writtenAt(key, seenRevision)),
-      success: keyed.map(({ kind, key }) =>
-        kind === "delete" ? { requestDeleteRange: { key } } : { requestPut: { key, value: this.options.earlier.get(key)?.value } },
+      success: keyed.map(({ kind, key, lease }) =>
+        kind === "delete" ? { requestDeleteRange: { key } } : { requestPut: { key, value: this.options.earlier.get(key)?.value, lease } },
       ),
       failure: keyed.map(({ key }) => ({ requestRange: { key } })),
     };
@@ -129,6 +135,17 @@ export class RevertWriter {
 }
 
 type Answer = ReturnType<typeof KV.txn.decode>;
+
+/** The errors that one step can cause for its whole batch. Others are thrown. */
+function refusalOf(error: unknown): Outcome {
+  if (hasCode(error, "too-large")) {
+    return "too-large";
+  }
+  if (hasCode(error, "lost")) {
+    return "lease-ended";
+  }
+  throw error;
+}
 
 function isRestore({ kind }: Step): boolean {
   return kind === "restore";

@@ -58,7 +58,8 @@ export async function runRevert(url: string, prefix: string, flags: Flags): Prom
   const { count } = await caller.read(KV.range, { ...span, countOnly: true });
   const progress = progressLine("Comparing");
   const onRead = (keys: number): void => progress(keys, count);
-  const plan = await planRevert(caller, earlier, { span, onlyDeleted: isSet(flags, "onlyDeleted"), onRead }).finally(clearProgress);
+  const options = { span, onlyDeleted: isSet(flags, "onlyDeleted"), liveLeases: isSet(flags, "liveLeases"), onRead };
+  const plan = await planRevert(caller, earlier, options).finally(clearProgress);
   await print([
     describePoint(point),
     ...checked,
@@ -67,15 +68,15 @@ export async function runRevert(url: string, prefix: string, flags: Flags): Prom
   ]);
   if (plan.steps.length === 0 || isSet(flags, "dryRun")) {
     const nothing = count + earlier.stats().keys === 0 ? "Nothing to change: there is no such key, then or now." : "Nothing to change.";
-    await print([plan.steps.length === 0 ? nothing : `Dry run: ${keyCount(plan.steps.length)} would change.`]);
+    await print([(plan.steps.length === 0 ? nothing : `Dry run: ${keyCount(plan.steps.length)} would change.`) + leftOut(plan)]);
     return EXIT.ok;
   }
   await confirm(flags, { word: "yes", purpose: `change ${keyCount(plan.steps.length)}`, otherwise: "nothing was written" });
-  await carryOut(caller, plan.steps, { earlier, deletions });
+  await carryOut(caller, plan, { earlier, deletions });
   return EXIT.ok;
 }
 
-function planLines({ steps, leased }: Plan, keysMax: number): readonly string[] {
+function planLines({ steps, leased, restorable }: Plan, keysMax: number): readonly string[] {
   const section = (keys: readonly string[], sign: string, title: string): readonly string[] => [
     ...(keys.length > 0 ? [`${keyCount(keys.length)} ${title}:`] : []),
     ...keys.slice(0, keysMax).map((key) => `  ${sign} ${printable(key)}`),
@@ -85,18 +86,27 @@ function planLines({ steps, leased }: Plan, keysMax: number): readonly string[] 
   return [
     ...KINDS.flatMap(([kind, sign, title]) => section(keysOf(kind), sign, title)),
     ...section(leased, "=", "left alone, with a lease then or now"),
+    ...section(restorable, "=", "left deleted, though the lease still lives"),
   ];
 }
 
-/** Reports what was done, also if the work ends early. Throws unless every key was reverted. */
-async function carryOut(caller: Caller, steps: readonly Step[], options: Pick<WriterOptions, "earlier" | "deletions">): Promise<void> {
-  const counts: Record<Outcome, number> = { reverted: 0, conflict: 0, "too-large": 0 };
+/** The end of the last line, which may be all that a hurried reader sees. */
+function leftOut({ leased, restorable }: Plan): string {
+  const count = leased.length + restorable.length;
+  const offer = restorable.length > 0 ? `; --live-leases restores ${restorable.length}` : "";
+  return count > 0 ? ` Left out ${keyCount(count)} with a lease${offer}.` : "";
+}
+
+/** Reports what was done, also if the work ends early. Throws unless every key was reverted, or has ended with its lease. */
+async function carryOut(caller: Caller, plan: Plan, options: Pick<WriterOptions, "earlier" | "deletions">): Promise<void> {
+  const { steps } = plan;
+  const counts: Record<Outcome, number> = { reverted: 0, conflict: 0, "too-large": 0, "lease-ended": 0 };
   const lines: string[] = [];
   const progress = progressLine("Writing");
   const onOutcome = ({ key }: Step, outcome: Outcome): void => {
     counts[outcome]++;
     if (outcome !== "reverted") {
-      lines.push(`${outcome === "conflict" ? "conflict" : "too large"}: ${printable(key)}`);
+      lines.push(`${outcome.replace("-", " ")}: ${printable(key)}`);
     }
     progress(counts.reverted + lines.length, steps.length);
   };
@@ -105,7 +115,7 @@ async function carryOut(caller: Caller, steps: readonly Step[], options: Pick<Wr
   } finally {
     clearProgress();
     const rest = counts.reverted + lines.length < steps.length ? " Run the command again for the rest." : "";
-    await print([...lines.sort(), `Reverted ${counts.reverted} of ${keyCount(steps.length)}.${rest}`]);
+    await print([...lines.sort(), `Reverted ${counts.reverted} of ${keyCount(steps.length)}.${leftOut(plan)}${rest}`]);
   }
   if (counts["too-large"] > 0) {
     throw new CliError(`the cluster's limits leave no room for ${keyCount(counts["too-large"])}`, {
