@@ -1,4 +1,4 @@
-# Prometheus' rules for `synod archive run`. The name of its job must end with "archiver".
+# Prometheus' rules for `synod archive run` and `verify`. The name of the archiver's job must end with "archiver".
 groups:
   - name: synod-archive
     rules:
@@ -18,3 +18,32 @@ groups:
         annotations:
           summary: '{{ or $labels.job "The archiver" }} does not run, so nothing is archived.'
           description: Read its log, and start it.
+  # Under systemd these read what synod-archive-verify.service leaves for the node exporter; in Kubernetes, kube-state-metrics.
+  - name: synod-archive-verify
+    rules:
+      - alert: SynodArchiveVerifyFailed
+        expr: >-
+          synod_archive_verify_failed == 1
+          or (
+            kube_cronjob_status_last_schedule_time{cronjob=~".*synod.*-verify"}
+            unless kube_cronjob_status_last_successful_time >= kube_cronjob_status_last_schedule_time
+            unless kube_cronjob_status_active > 0
+          )
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "`synod archive verify` failed at {{ or $labels.cronjob $labels.instance }}."
+          description: Its log names the objects that are damaged, or what kept it from reading them.
+      - alert: SynodArchiveNotVerified
+        expr: >-
+          time() - (
+            synod_archive_verify_success_timestamp_seconds
+            or kube_cronjob_status_last_successful_time{cronjob=~".*synod.*-verify"}
+            or kube_cronjob_created{cronjob=~".*synod.*-verify"}
+          ) > 50 * 3600
+          or absent(synod_archive_verify_failed or kube_cronjob_created{cronjob=~".*synod.*-verify"})
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: '`synod archive verify` has not succeeded lately at {{ or $labels.cronjob $labels.instance "any place that Prometheus sees" }}.'
+          description: See whether its timer or CronJob runs, and whether the node exporter or kube-state-metrics reports it.

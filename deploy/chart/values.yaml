@@ -54,11 +54,27 @@ archive:
   # For S3. Its keys become variables, such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_ENDPOINT_URL. They are also
   # files in /etc/synod/aws, where `credentials` and `config` stand for those in ~/.aws, and may change without a restart.
   existingSecret: ""
+  # For a role in place of keys: the annotations of a service account that the chart makes, such as
+  # { eks.amazonaws.com/role-arn: ... }, or the name of one that exists.
+  serviceAccountAnnotations: {}
+  existingServiceAccount: ""
+  # More variables, such as { AWS_REGION: eu-west-1, HTTPS_PROXY: "http://proxy:3128" }. They beat the Secret's.
+  env: {}
   existingClaim: ""
   # Of `synod archive run`, such as [--keep=30d, --recipient=age1...].
   flags: []
   # Empty: 100m of CPU and 512Mi of memory.
   resources: {}
+  # A CronJob that runs `synod archive verify`. It downloads the whole archive, and unpacks each base on its node's disk.
+  verify:
+    # As for cron. Empty: no job, and no alerts for it.
+    schedule: "17 3 * * *"
+    # A Secret with the private key of age as `key.txt`. Without it, only the checksums of an encrypted archive are verified.
+    identitySecret: ""
+    # Empty: those of a server, because it holds the data in memory too.
+    resources: {}
+    # An alert fires if no run has succeeded for this long.
+    alertAfterHours: 50
 
 # For the Prometheus operator.
 monitoring:

@@ -1,4 +1,4 @@
-/** Prometheus' own tool evaluates the alerts on series that are written here, one value a minute. */
+/** Prometheus' own tool evaluates the alerts on series that are written here, one value a minute unless a test says otherwise. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,9 +16,13 @@ const DAY_SECONDS = 86_400;
 const GONE = "SynodAllServersGone";
 const rules: ReadonlyArray<{ alert: string; expr: string }> = parse(readFileSync(ALERTS, "utf8")).groups[0].rules;
 
-async function judge(series: Record<string, string>, expectations: object): Promise<void> {
+async function judge(series: Record<string, string>, expectations: object, interval = "1m"): Promise<void> {
   const input_series = Object.entries(series).map(([name, values]) => ({ series: name, values }));
-  const input = JSON.stringify({ rule_files: [ALERTS, ARCHIVE_ALERTS], tests: [{ interval: "1m", input_series, ...expectations }] });
+  const input = JSON.stringify({
+    rule_files: [ALERTS, ARCHIVE_ALERTS],
+    evaluation_interval: interval,
+    tests: [{ interval, input_series, ...expectations }],
+  });
   await output(["sh", "-c", "cat | promtool test rules /dev/stdin"], { input }); // it cannot open a socket, which our stdin is
 }
 
@@ -86,6 +90,41 @@ test("an archiver may restart, but not fall behind, crash again and again, or va
     firing("55m", "SynodArchiverDown"),
   ];
   await judge(series, { promql_expr_test: [...quiet, ...troubles] });
+});
+
+/** The positions in the series at which an alert fires, and some at which it does not. */
+type Steps = Record<"quiet" | "firing", readonly number[]>;
+
+function judgeAlert(alert: string, series: Record<string, string>, { quiet, firing }: Steps, stepMinutes: number): Promise<void> {
+  const expr = `count(ALERTS{alertstate="firing",alertname="${alert}"})`;
+  const promql_expr_test = [
+    ...quiet.map((step) => ({ expr, eval_time: `${step * stepMinutes}m`, exp_samples: [] })),
+    ...firing.map((step) => ({ expr, eval_time: `${step * stepMinutes}m`, exp_samples: [{ labels: "{}", value: 1 }] })),
+  ];
+  return judge(series, { promql_expr_test }, `${stepMinutes}m`);
+}
+
+test("under systemd, a verify that fails or no longer runs is reported", { skip }, async () => {
+  const [failed, success] = ["synod_archive_verify_failed", "synod_archive_verify_success_timestamp_seconds"];
+  await judgeAlert("SynodArchiveVerifyFailed", { [failed]: "0 0 1 1 0" }, { quiet: [1, 4], firing: [3] }, 5);
+  const series = { [failed]: "0x55", [success]: `0x53 ${54 * 3600}x1` };
+  await judgeAlert("SynodArchiveNotVerified", series, { quiet: [2, 50, 54], firing: [52] }, 60);
+  await judgeAlert("SynodArchiveNotVerified", { [failed]: "0 0" }, { quiet: [1], firing: [3] }, 60);
+});
+
+test("in Kubernetes, a verify that fails or no longer runs is reported, and one that takes long is not", { skip }, async () => {
+  const cronJob = (values: Record<string, string>, name = "synod-db-verify") =>
+    Object.fromEntries(Object.entries(values).map(([metric, row]) => [`kube_cronjob_${metric}{cronjob="${name}"}`, row]));
+  // Three runs of 15 minutes. Only the second succeeds.
+  const runs = {
+    status_last_schedule_time: "_ 300x4 1800x4 3300x4",
+    status_active: "0 1 1 1 0 0 1 1 1 0 0 1 1 1 0 0",
+    status_last_successful_time: "_x9 2700x6",
+  };
+  await judgeAlert("SynodArchiveVerifyFailed", cronJob(runs), { quiet: [0, 3, 8, 10, 13], firing: [5, 15] }, 5);
+  await judgeAlert("SynodArchiveVerifyFailed", cronJob(runs, "other-verify"), { quiet: [5, 15], firing: [] }, 5);
+  const ages = { created: "0x106", status_last_successful_time: `_x54 ${54 * 3600}x52` };
+  await judgeAlert("SynodArchiveNotVerified", cronJob(ages), { quiet: [2, 50, 54, 104], firing: [52, 106] }, 60);
 });
 
 test("every condition holds for a server that has every trouble", { skip }, async () => {

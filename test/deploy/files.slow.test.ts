@@ -78,17 +78,55 @@ test("the chart's objects name each other", { skip: missing("helm") }, async () 
 });
 
 test("the archiver gets its credentials from a Secret, and is missed by its own release", { skip: missing("helm") }, async () => {
-  const { Deployment, PodMonitor, PrometheusRule, StatefulSet } = await render([...EVERYTHING, ...ARCHIVE]);
+  const { CronJob, Deployment, PodMonitor, PrometheusRule, StatefulSet } = await render([...EVERYTHING, ...ARCHIVE, "backup.schedule="]);
   const { metadata, spec } = Deployment.spec.template;
   assert.deepEqual(spec.containers[0].envFrom, [{ secretRef: { name: "aws" } }]);
   assert.deepEqual(PodMonitor.spec.selector.matchLabels, metadata.labels);
   assert.notDeepEqual(metadata.labels, StatefulSet.spec.selector.matchLabels);
   const { replacement: job } = PodMonitor.spec.podMetricsEndpoints[0].relabelings[0];
   const ownRules = readFileSync(ARCHIVE_ALERTS, "utf8").replace(/absent\(.*/, `absent(up{job="${job}",namespace="default"})`);
-  assert.deepEqual(PrometheusRule.spec.groups.slice(1), parse(ownRules).groups);
+  const ownJob = `cronjob="${CronJob.metadata.name}",namespace="default"`;
+  assert.deepEqual(PrometheusRule.spec.groups.slice(1), parse(ownRules.replaceAll(/cronjob=~"[^"]*"/g, ownJob)).groups);
   assert.equal((await render([...EVERYTHING, "archive=null"])).Deployment, undefined);
   await assert.rejects(render(["archive.url=/archive"]), /needs archive\.existingClaim/);
   await assert.rejects(render([...ARCHIVE, "archive.url=s3://id:key@b"]), /takes no credentials/);
+});
+
+test("the archiver and its verifier need no Secret, and share a role and variables", { skip: missing("helm") }, async () => {
+  const values =
+    "archive: { url: s3://b/p, serviceAccountAnnotations: { role: mine }, env: { HTTPS_PROXY: 'http://p:1', A: true, B: 2000000 } }";
+  const { CronJob, Deployment, ServiceAccount } = await render([], values);
+  assert.deepEqual(ServiceAccount.metadata.annotations, { role: "mine" });
+  for (const { spec } of [Deployment.spec.template, CronJob.spec.jobTemplate.spec.template]) {
+    const [{ env, envFrom }] = spec.containers;
+    const { SYNOD_ENDPOINTS: _, ...variables } = Object.fromEntries(env.map(Object.values));
+    assert.deepEqual([spec.serviceAccountName, envFrom], [ServiceAccount.metadata.name, undefined]);
+    assert.deepEqual(variables, { A: "true", B: "2000000", HTTPS_PROXY: "http://p:1", TMPDIR: "/tmp" });
+  }
+  const own = await render([...ARCHIVE, "archive.existingServiceAccount=own"]);
+  assert.deepEqual([own.ServiceAccount, own.Deployment.spec.template.spec.serviceAccountName], [undefined, "own"]);
+  assert.equal((await render(ARCHIVE)).Deployment.spec.template.spec.serviceAccountName, undefined);
+  await assert.rejects(render(["archive.existingServiceAccount=own"], values), /only one of/);
+});
+
+test("an archive is verified with a server's memory and beside its volume, unless that is turned off", {
+  skip: missing("helm"),
+}, async () => {
+  const directory = ["archive.url=/archive", "archive.existingClaim=mine", "monitoring.alerts=true"];
+  // `--reuse-values` leaves new values unset.
+  const { CronJob, Deployment, StatefulSet } = await render([...directory, "archive.verify=null"]);
+  const { metadata, spec } = CronJob.spec.jobTemplate.spec.template;
+  assert.equal(CronJob.spec.schedule, parse(readFileSync(join(CHART, "values.yaml"), "utf8")).archive.verify.schedule);
+  assert.deepEqual(spec.containers[0].resources, StatefulSet.spec.template.spec.containers[0].resources);
+  assert.deepEqual(spec.containers[0].volumeMounts.at(-1), { name: "archive", mountPath: "/archive", readOnly: true });
+  assert.equal(Deployment.spec.template.spec.containers[0].volumeMounts.at(-1).readOnly, false);
+  assert.deepEqual(spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].labelSelector, Deployment.spec.selector);
+  assert.equal(metadata.labels["app.kubernetes.io/component"], undefined, "no Service or monitor takes it for its own");
+  const weekly = await render([...directory, "archive.verify.schedule=@weekly", "archive.verify.alertAfterHours=200"]);
+  assert.equal(weekly.CronJob.spec.schedule, "@weekly");
+  assert.match(JSON.stringify(weekly.PrometheusRule), /> 200 \* 3600/);
+  const off = await render([...directory, "archive.verify.schedule="]);
+  assert.deepEqual([off.CronJob, off.PrometheusRule.spec.groups.at(-1).name], [undefined, "synod-archive"]);
 });
 
 test("servers keep off each other's nodes, beside the user's own affinity, unless they may share", { skip: missing("helm") }, async () => {
@@ -114,7 +152,7 @@ test("the compose file is valid, and its servers take their settings", { skip: m
   }
 });
 
-for (const name of ["synod.service", "synod-archive.service"]) {
+for (const name of ["synod.service", "synod-archive.service", "synod-archive-verify.service"]) {
   test(`systemd finds no fault in ${name}, and little exposure`, { skip: missing("systemd-analyze") }, async () => {
     const unit = join(DEPLOY, name);
     const { status, stdout, stderr } = await runProgram("systemd-analyze", ["verify", unit]);
@@ -122,3 +160,8 @@ for (const name of ["synod.service", "synod-archive.service"]) {
     await output(["systemd-analyze", "security", "--offline=true", `--threshold=${EXPOSURE_MAX}`, unit]);
   });
 }
+
+test("systemd finds no fault in the timer", { skip: missing("systemd-analyze") }, async () => {
+  const { status, stdout, stderr } = await runProgram("systemd-analyze", ["verify", join(DEPLOY, "synod-archive-verify.timer")]);
+  assert.deepEqual([status, stdout, stderr], [0, "", ""]);
+});

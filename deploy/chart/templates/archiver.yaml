@@ -6,8 +6,9 @@
 {{- $_ := required "a directory as archive.url needs archive.existingClaim" $archive.existingClaim }}
 {{- else if regexMatch "^s3://[^/]*[:@]|[?]" $archive.url }}
 {{- fail "archive.url takes no credentials or options: put them into archive.existingSecret" }}
-{{- else }}
-{{- $_ := required "S3 needs archive.existingSecret" $archive.existingSecret }}
+{{- end }}
+{{- if and $archive.serviceAccountAnnotations $archive.existingServiceAccount }}
+{{- fail "set only one of archive.serviceAccountAnnotations and archive.existingServiceAccount" }}
 {{- end }}
 {{- /* Not the Service: the archiver itself moves on from a server that is cut off. */}}
 {{- $endpoints := list }}
@@ -30,7 +31,7 @@ spec:
       labels: {{- include "synod.archiver" . | nindent 8 }}
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
-      {{- include "synod.pod" . | nindent 6 }}
+      {{- include "synod.archive.pod" . | nindent 6 }}
       containers:
         - name: archiver
           {{- include "synod.container" (dict "Values" (dict "image" .Values.image "resources" $resources)) | nindent 10 }}
@@ -46,9 +47,8 @@ spec:
             {{- end }}
           env:
             - { name: SYNOD_ENDPOINTS, value: {{ join "," $endpoints | quote }} }
+            {{- include "synod.archive.env" $archive | trim | nindent 12 }}
           {{- with $archive.existingSecret }}
-            - { name: AWS_SHARED_CREDENTIALS_FILE, value: /etc/synod/aws/credentials }
-            - { name: AWS_CONFIG_FILE, value: /etc/synod/aws/config }
           envFrom:
             - secretRef: { name: {{ quote . }} }
           {{- end }}
@@ -56,18 +56,17 @@ spec:
             - { name: metrics, containerPort: 2381 }
           volumeMounts:
             - { name: secret, mountPath: /etc/synod/secret, readOnly: true }
-            {{- if $archive.existingSecret }}
-            - { name: aws, mountPath: /etc/synod/aws, readOnly: true }
-            {{- end }}
-            {{- if hasPrefix "/" $archive.url }}
-            - { name: archive, mountPath: {{ quote $archive.url }} }
-            {{- end }}
+            {{- include "synod.archive.mounts" $archive | nindent 12 }}
       volumes:
         - { name: secret, secret: { secretName: {{ include "synod.secret" . | quote }}, defaultMode: 0440 } }
-        {{- with $archive.existingSecret }}
-        - { name: aws, secret: { secretName: {{ quote . }}, defaultMode: 0440 } }
-        {{- end }}
-        {{- if hasPrefix "/" $archive.url }}
-        - { name: archive, persistentVolumeClaim: { claimName: {{ quote $archive.existingClaim }} } }
-        {{- end }}
+        {{- include "synod.archive.volumes" $archive | nindent 8 }}
+{{- with $archive.serviceAccountAnnotations }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "synod.archive.account" $ }}
+  labels: {{- include "synod.labels" $ | nindent 4 }}
+  annotations: {{ toJson . }}
+{{- end }}
 {{- end }}

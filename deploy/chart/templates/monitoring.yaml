@@ -40,6 +40,11 @@ metadata:
 {{- $rules := .Files.Get "alerts.yaml" }}
 {{- if (.Values.archive).url }}
 {{- $rules = print $rules (.Files.Get "archive-alerts.yaml" | splitList "groups:\n" | last) }}
+{{- if not (include "synod.archive.verifySchedule" .) }}
+{{- $rules = splitList "  - name: synod-archive-verify\n" $rules | first }}
+{{- end }}
+{{- $rules = replace `cronjob=~".*synod.*-verify"` (printf `cronjob="%s-verify",namespace="%s"` $name .Release.Namespace) $rules }}
+{{- $rules = replace "> 50 * 3600" (printf "> %v * 3600" ((.Values.archive.verify).alertAfterHours | default 50)) $rules }}
 {{- end }}
 {{- if .Values.monitoring.serviceMonitor }}
 {{- /* The pods of another release must not hide that these are gone. */}}
