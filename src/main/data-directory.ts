@@ -10,8 +10,14 @@ import { codeOf, failureOfPlace, StorageFailure } from "../storage/storage-failu
 export const MEMBER = "member";
 /** Shows that a flat directory has had the file `member`, so that a script that deletes it to wipe the server is noticed. */
 const EXPECTED = "member.expected";
+/** The same for the guards `snap` and `wal` in the folder `member`. */
+const GUARDS_EXPECTED = "snap.expected";
+/** Names that appear only beside a store, and after it. */
+const SIGN_OF_FORMER_STORE = /^((member|snap)\.expected|ballast|force-new-cluster\.used|before-force-\d+)$/;
 const SIGN_OF_STORE = /^(synod-(format|unfinished)|wal-\d{8,}\.log|snapshot-\d{16}\.snap|forced\.(built|cleared))$/;
-const GUARD_TEXT = "This is a data directory of Synod. This file keeps etcd from starting on it with an empty store.\n";
+const GUARD_TEXT =
+  "This is a data directory of Synod. This file keeps etcd from starting on it with an empty store.\n" +
+  "It holds no data: those are in the files beside it.\n";
 
 type Layout = ServerConfig["dataLayout"];
 
@@ -63,10 +69,40 @@ export async function refuseMistaken(fileSystem: FileSystem, dataDir: string): P
   }
 }
 
+/** Throws if `store` has its guards without its data, as after a copy for etcd, or its data without its guards, as after a wipe for etcd. */
+export async function refusePartial(fileSystem: FileSystem, dataDir: string, store: string): Promise<void> {
+  const names = (await namesIn(fileSystem, store)) ?? [];
+  if (!holdsStore(names)) {
+    const remains = [...(await remainsIn(fileSystem, dataDir)), ...(await remainsIn(fileSystem, dataDir, `${MEMBER}/`))];
+    if (remains.length > 0) {
+      throw new StorageFailure("foreign", `this directory has only parts of a store that hold no data: ${remains.join(", ")}`, {
+        path: dataDir,
+        remedy:
+          "Nothing was changed. Synod keeps its data in the files synod-format, wal-*.log and snapshot-*.snap beside these. " +
+          "If this is a copy, copy the whole data directory, or restore a backup. To start without data, delete these parts.",
+      });
+    }
+  } else if (names.includes(GUARDS_EXPECTED) && !names.includes("snap") && !names.includes("wal")) {
+    throw new StorageFailure("foreign", "snap and wal were deleted, but Synod has its data beside them", {
+      path: store,
+      remedy: `To wipe this server, delete all of ${store}. To go on with its data, delete ${store}/${GUARDS_EXPECTED}.`,
+    });
+  }
+}
+
+/** What a store has left in `folder` of the directory. A folder `snap` is etcd's, and so is the `wal` beside it. */
+async function remainsIn(fileSystem: FileSystem, dataDir: string, folder = ""): Promise<readonly string[]> {
+  const inside = (name: string) => namesIn(fileSystem, `${dataDir}/${folder}${name}`);
+  const [names, member, snap, wal] = [await inside("."), await inside(MEMBER), await inside("snap"), await inside("wal")];
+  const guards = [member === null && MEMBER, snap === null && "snap", folder !== "" && !snap && wal?.length === 0 && "wal"];
+  return (names ?? []).filter((name) => guards.includes(name) || SIGN_OF_FORMER_STORE.test(name)).map((name) => folder + name);
+}
+
 /** Guards a store in `member`. k3s and RKE2 take the folder `wal` as the sign that a server has started before. */
 export async function guardMember(fileSystem: FileSystem, store: string): Promise<void> {
   await makeGuard(fileSystem, store, "snap");
   await fileSystem.makeDirectory(`${store}/wal`);
+  await makeGuard(fileSystem, store, GUARDS_EXPECTED);
 }
 
 /** Guards the store of `dataDir`, which must exist already: older releases take the files of a flat one only beside their own. */

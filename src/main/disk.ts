@@ -9,7 +9,7 @@ import { EarlyReplay, type EarlyReplayOptions } from "../server/lifecycle/early-
 import { BLOCK_BYTES } from "../storage/limits.js";
 import { openStorage, type Storage } from "../storage/storage.js";
 import { failureOf, type StorageFailure } from "../storage/storage-failure.js";
-import { findStore, guard, refuseMistaken } from "./data-directory.js";
+import { findStore, guard, refuseMistaken, refusePartial } from "./data-directory.js";
 import { takeEtcdData } from "./etcd-data.js";
 import { finishForcing, forceNewCluster, markUsed, USED_FILE } from "./force-new-cluster.js";
 
@@ -22,6 +22,8 @@ export type Disk = {
   readonly replay: EarlyReplay;
   /** The Paxos address of the server that wrote it; null if it holds no data yet. */
   readonly owner: string | null;
+  /** Whether the store is in the folder `member`. */
+  readonly isInMember?: boolean;
   /** Sets the listener for a failure of the disk, and calls it at once if the disk has failed already. */
   onFailure(listener: (failure: StorageFailure) => void): void;
 };
@@ -34,13 +36,14 @@ export async function openDisk(config: ServerConfig, fileSystem: FileSystem, onP
     const store = await findStore(fileSystem, dataDir, dataLayout);
     const notes = await takeEtcdData(config, fileSystem, store);
     await finishForcing(fileSystem, store);
+    await refusePartial(fileSystem, dataDir, store);
     const disk = await openAsForced({ ...config, dataDir: store }, fileSystem, onProgress);
     // A full disk must not prevent the start.
     const unguarded = await guard(fileSystem, dataDir, store, dataLayout).then(
       () => [],
       (error: Error) => [`etcd could start on ${dataDir} with an empty store: ${error.message}.`],
     );
-    return withWarnings(disk, [...notes, ...unguarded]);
+    return withWarnings({ ...disk, isInMember: store !== dataDir }, [...notes, ...unguarded]);
   } catch (error) {
     throw failureOf(error, dataDir, "open the data directory");
   }
