@@ -57,6 +57,8 @@ export type ServicesOptions = {
   /** Hands calls of synod.Trial to `synod up`; null where it did not start this server. */
   readonly trial: TrialCall | null;
   readonly proofs?: Proofs;
+  /** Whether the store is in the folder `member` of the data directory. */
+  readonly isInMember?: boolean | undefined;
 };
 
 /**
@@ -111,7 +113,17 @@ const PEER_FIRST_BYTES_MS = 120_000;
 export type ClientServices = GrpcServices & { readonly counts: CallCounts; readonly rpcs: readonly Rpc[] };
 
 /** The calls on my_addr. */
-export function clientRpcs({ server, config, random, users, memoryBytes, call, trial, proofs }: ServicesOptions): readonly Rpc[] {
+export function clientRpcs({
+  server,
+  config,
+  random,
+  users,
+  memoryBytes,
+  call,
+  trial,
+  proofs,
+  isInMember,
+}: ServicesOptions): readonly Rpc[] {
   const { get, put, del, compareAndSet } = keyValueHandlers(server, config);
   const { method } = KeyValueStore;
   const backups = new BackupStreams(server);
@@ -122,7 +134,7 @@ export function clientRpcs({ server, config, random, users, memoryBytes, call, t
     raw(method.deletePair, { access: "writer", needs: "caught-up" }, del),
     raw(method.compareAndSet, { access: "writer", needs: "caught-up" }, compareAndSet),
     ...sessionService(server, { random, requestTimeoutMs: config.requestTimeoutMs }),
-    ...statusService(() => server.status(), { memoryBytes, isBreakable: trial !== null, proofs }),
+    ...statusService(() => server.status(), { memoryBytes, isBreakable: trial !== null, isInMember, proofs }),
     ...memberService({ server, call, self: addressOf(config.paxosAddress), waitMsMax: config.requestTimeoutMs }),
     ...backupService(server, backups, config.requestTimeoutMs),
     ...recordingService(server),

@@ -215,7 +215,7 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
 }
 
 function portsOf(
-  { config, credentials, log, supervisor }: Parts,
+  { disk, config, credentials, log, supervisor }: Parts,
   server: Server,
   network: GrpcPeerNetwork,
   users: Users & UserParts,
@@ -228,6 +228,7 @@ function portsOf(
     memoryBytes: () => process.memoryUsage.rss(),
     call: peerCaller(credentials),
     trial: supervisor?.call ?? null,
+    isInMember: disk.isInMember,
     proofs: {
       secretFingerprints: () => credentials.secrets.map(({ fingerprint }) => fingerprint),
       tokenKey: users.jwt?.fingerprint ?? "simple tokens",

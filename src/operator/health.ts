@@ -1,7 +1,7 @@
 /** Summarises the rows of `synod status` as one sentence plus notes. It must never ask a server. */
 import type { StatusResponse } from "../gen/admin_pb.js";
 import { runs, type ServerRow } from "./gather.js";
-import { upgradeLine } from "./levels.js";
+import { rollbackLines, upgradeLine } from "./levels.js";
 import { configurationLine, describeMember, isAble, isQuorumIn, memberNote, membersOf, newestOf, promotesByItself } from "./members.js";
 
 /**
@@ -36,7 +36,7 @@ export function judge(rows: readonly ServerRow[]): Health {
   }
   const coordinator = workingView(rows);
   const view = coordinator ?? newest(answers);
-  const members = [...memberLines(view), ...[upgradeLine(answers)].filter((line) => line !== null)];
+  const members = [...memberLines(view), ...[upgradeLine(answers)].filter((line) => line !== null), ...rollbackLines(answers)];
   const clusters = clustersOf(rows).size;
   if (clusters > 1) {
     const state = coordinator === undefined ? "blocked" : "degraded";

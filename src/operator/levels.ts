@@ -1,7 +1,10 @@
 /** Describes how far an upgrade has come, in the same words for command line and web page. It must never ask a server. */
-import { LEVEL_MIN } from "../base/levels.js";
+import { LEVEL_MIN, rulesOf } from "../base/levels.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
 import { membersOf } from "./members.js";
+
+/** The newest level of the releases that know only flat data directories. */
+const FLAT_LEVEL_LAST = 10;
 
 /** The cluster's level. A server of the first releases reports none. */
 export function levelIn({ level }: StatusResponse): number {
@@ -26,4 +29,12 @@ export function upgradeLine(answers: readonly StatusResponse[]): string | null {
   const next =
     ids.length === 0 ? "run" : `start ${ids.length === 1 ? "server" : "servers"} ${ids.join(", ")} with ${view.version}, then run`;
   return `level ${level}, and the upgrade can be rolled back; to reach level ${view.levelMax}, ${next} synod upgrade finish`;
+}
+
+/** While the cluster can go back to a release without the layout `member`: the servers that need another directory for that. */
+export function rollbackLines(answers: readonly StatusResponse[]): readonly string[] {
+  const level = Math.max(...answers.map(levelIn));
+  return answers
+    .filter(({ storeInMember }) => storeInMember && level <= FLAT_LEVEL_LAST)
+    .map(({ replicaId, dataDir }) => `to roll server ${replicaId} back to ${rulesOf(level).release}, give it --data-dir ${dataDir}/member`);
 }

@@ -12,8 +12,13 @@ import type { ServerStatus } from "../../server/status.js";
 import { cold, type Rpc } from "../rpc/rpc.js";
 import type { Who } from "../rpc/who.js";
 
-/** Facts about the process around the server. `memoryBytes`: resident memory; `isBreakable`: see StatusResponse. */
-export type ProcessFacts = { readonly memoryBytes: () => number; readonly isBreakable: boolean; readonly proofs?: Proofs | undefined };
+/** Facts about the process around the server. `memoryBytes`: resident memory; `isBreakable`, `isInMember`: see StatusResponse. */
+export type ProcessFacts = {
+  readonly memoryBytes: () => number;
+  readonly isBreakable: boolean;
+  readonly isInMember?: boolean | undefined;
+  readonly proofs?: Proofs | undefined;
+};
 
 /** How this server checks its callers, so that `synod status` can compare that with the others. See StatusResponse. */
 export type Proofs = {
@@ -34,7 +39,7 @@ function countsAsRoot(who: Who): boolean {
   return who.identity.proof === "secret" || (who.id !== NOBODY && who.lack(checkRoot) === undefined);
 }
 
-function responseOf(status: ServerStatus, { memoryBytes, isBreakable, proofs }: ProcessFacts, isRoot: boolean): StatusResponse {
+function responseOf(status: ServerStatus, { memoryBytes, isBreakable, isInMember, proofs }: ProcessFacts, isRoot: boolean): StatusResponse {
   const { replica, store } = status;
   const founded = replica.role !== "founding";
   return create(StatusResponseSchema, {
@@ -61,6 +66,7 @@ function responseOf(status: ServerStatus, { memoryBytes, isBreakable, proofs }: 
     memoryBytes: BigInt(memoryBytes()),
     uptimeMs: BigInt(status.uptimeMs),
     dataDir: status.dataDir,
+    storeInMember: isInMember === true,
     blocked: status.blocked ?? "",
     warnings: [...status.warnings, ...(proofs?.warnings(isRoot) ?? [])],
     secretFingerprints: [...(proofs?.secretFingerprints() ?? [])],
