@@ -33,6 +33,7 @@ const PROGRAMS = {
   release: {
     "": ["scripts/release.js", "with a version, such as 1.2.3: set it and pack both packages"],
     samples: ["dist/test/releases/make-samples.js", "record the data that a commit writes"],
+    torn: ["dist/test/releases/make-torn-sample.js", "record files of 0.2.0 with a wrong state hash"],
     archive: ["dist/test/releases/make-archive-sample.js", "record the archive that a commit writes"],
     surface: ["dist/test/releases/surface/main.js", "record the names that must keep working"],
   },

@@ -77,6 +77,7 @@ import { openHistoryImage } from "./snapshot/history-image.js";
 import { HistoryLoad } from "./snapshot/history-load.js";
 import { type RestoredState, SnapshotRestore } from "./snapshot/snapshot-restore.js";
 import { SnapshotView } from "./snapshot/snapshot-view.js";
+import type { Mend } from "./snapshot/torn-sessions.js";
 import { HistoryWalk } from "./versions/history.js";
 import { IndexWalk, versionsOf } from "./versions/key-walk.js";
 import { Mvcc } from "./versions/mvcc.js";
@@ -146,6 +147,11 @@ export class Store implements KvStore {
   /** A store from the chunks of a read view. */
   static restore(limits: SessionLimits = SESSION_LIMITS): Restore {
     return new SnapshotRestore(limits, (state) => new Store(state));
+  }
+
+  /** The same from a snapshot that may have torn sessions. If it has, its state hash is not checked. */
+  static rescue(mend: Mend): Restore {
+    return new SnapshotRestore(SESSION_LIMITS, (state) => new Store(state), mend);
   }
 
   /** A store from the history of another system. */

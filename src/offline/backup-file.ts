@@ -9,6 +9,7 @@ import { isBolt } from "../etcd-file/bolt-reader.js";
 import { EtcdFileRefused } from "../etcd-file/records.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
+import { TornSessions } from "../kv/snapshot/torn-sessions.js";
 import { atLevel, type Configuration, genesisConfiguration, levelOf } from "../paxos/terms/configuration.js";
 import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO, slot } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
@@ -35,7 +36,7 @@ import { type OpenOptions, openEtcdSnapshot } from "./etcd-snapshot.js";
 import { copySnapshot, draw64, type Tools } from "./forced-recovery.js";
 import { recordsOfNewLife } from "./new-life.js";
 import { type RevisionSkip, revisionSkip, skipRevisions } from "./revision-skip.js";
-import { chunksOfStore, stateOf } from "./state.js";
+import { chunksOfStore, stateOf, TORN } from "./state.js";
 
 /** The parts of a backup, as a server sends them. */
 export type BackupParts =
@@ -45,7 +46,7 @@ export type BackupParts =
   | { readonly kind: "file"; readonly bytes: Uint8Array }
   | { readonly kind: "fileEnd"; readonly index: number; readonly sha256: Uint8Array };
 
-/** A backup that was saved. One of a newer format came as a finished file, and only its checksum was verified. */
+/** A backup that was saved. One of a newer format came as a finished file, and only its checksum was checked. */
 export type Saved = { readonly index: number; readonly bytes: number; readonly isNewer?: boolean };
 
 export type OpenedBackup = {
@@ -59,6 +60,8 @@ export type OpenedBackup = {
   readonly meta: SnapshotMeta | null;
   /** The size of the file. */
   readonly bytes: number;
+  /** False if it loads, but has no checksum or state hash that confirms its content. A warning says why. */
+  readonly isVerified: boolean;
   readonly warnings: readonly string[];
 };
 
@@ -220,15 +223,29 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
     try {
       const bytes = await file.size();
       if (await isBolt((position, length) => file.read(position, length))) {
-        const { store, warnings } = await openEtcdSnapshot(file, options);
-        return { kind: "etcd", store, hash: store.stateHash(), level: importLevel(store), meta: null, bytes, warnings };
+        const { store, isVerified, warnings } = await openEtcdSnapshot(file, options);
+        return { kind: "etcd", store, hash: store.stateHash(), level: importLevel(store), meta: null, bytes, isVerified, warnings };
       }
       const meta = await readMeta(file, path);
-      const store = await stateOf(counted(chunksOf(fileSystem, path), (read) => options.onProgress?.(read, meta.bytes)));
-      if (store.stateHash() !== meta.stateHash || store.appliedSlot !== meta.index) {
+      const torn = new TornSessions();
+      const store = await stateOf(
+        counted(chunksOf(fileSystem, path), (read) => options.onProgress?.(read, meta.bytes)),
+        torn,
+      );
+      const [hash, isVerified] = [store.stateHash(), torn.count === 0];
+      if ((isVerified && hash !== meta.stateHash) || store.appliedSlot !== meta.index) {
         throw new SnapshotFailure("the state is not the one that the footer describes");
       }
-      return { kind: "synod", store, hash: meta.stateHash, level: levelOf(meta.configuration), meta, bytes, warnings: [] };
+      return {
+        kind: "synod",
+        store,
+        hash,
+        level: levelOf(meta.configuration),
+        meta,
+        bytes,
+        isVerified,
+        warnings: isVerified ? [] : [TORN],
+      };
     } finally {
       await file.close();
     }

@@ -33,7 +33,7 @@ export type OpenOptions = {
 export async function openEtcdSnapshot(
   file: File,
   options: OpenOptions,
-): Promise<{ readonly store: KvStore; readonly warnings: string[] }> {
+): Promise<{ readonly store: KvStore; readonly isVerified: boolean; readonly warnings: string[] }> {
   const { onProgress = () => {}, memoryBytesMax = Number.POSITIVE_INFINITY } = options;
   const size = await file.size();
   const bolt = await BoltReader.open((position, length) => file.read(position, length), size);
@@ -60,7 +60,11 @@ export async function openEtcdSnapshot(
   }
   onProgress(checked + size, checked + size);
   const { store } = imported;
-  return { store, warnings: [...warnings, ...imported.warnings, ...sizeWarnings(store.liveBytes, memoryBytesMax)] };
+  return {
+    store,
+    isVerified: warnings.length === 0,
+    warnings: [...warnings, ...imported.warnings, ...sizeWarnings(store.liveBytes, memoryBytesMax)],
+  };
 }
 
 /** The hash and the size that etcd's `snapshot status` shows. */

@@ -4,12 +4,15 @@
  */
 
 import { LEVEL_MIN } from "../base/levels.js";
+import type { KvStore } from "../kv/kv-store.js";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
+import { TornSessions } from "../kv/snapshot/torn-sessions.js";
 import { Store } from "../kv/store.js";
 import { configurationBatch, NOOP_BATCH } from "../paxos/terms/batch.js";
 import { MEMBERS_MAX } from "../paxos/terms/configuration.js";
-import { type Address, type ClusterId, type Lineage, type ReplicaId, SLOT_ZERO } from "../paxos/terms/ids.js";
+import { type Address, type ClusterId, type Lineage, type ReplicaId, SLOT_ZERO, slot } from "../paxos/terms/ids.js";
 import type { SnapshotMeta } from "../paxos/terms/message.js";
+import { heldValue } from "../paxos/terms/record.js";
 import type { Clock } from "../ports/clock.js";
 import type { FileSystem } from "../ports/file.js";
 import type { Random } from "../ports/random.js";
@@ -21,7 +24,7 @@ import { type ReadDirectory, readDirectory } from "../storage/directory/read-dir
 import { type Merged, mergeSurvivors } from "./merge.js";
 import { onlyVoter, recordsOfNewLife } from "./new-life.js";
 import { type RevisionSkip, revisionSkip, skipRevisions } from "./revision-skip.js";
-import { stateOf, stopsServers } from "./state.js";
+import { chunksOfStore, stateOf, stopsServers, TORN } from "./state.js";
 
 /** The ports needed to create a data directory. */
 export type Tools = { readonly fileSystem: FileSystem; readonly clock: Clock; readonly random: Random; readonly segmentBytes?: number };
@@ -88,15 +91,17 @@ async function plan(options: RecoveryOptions, read: readonly ReadDirectory[]): P
     await source?.verify(merged.base.snapshot);
   }
   const own = merged.survivor.durable;
-  const skip = await revisionSkip(options.clock.wallMillis(), () => revisionOf(merged, source));
+  const { revision, isTorn } = await rehearse(merged, source);
+  const skip = await revisionSkip(options.clock.wallMillis(), async () => revision);
+  const mended = isTorn ? [`${source?.directory}: ${TORN}`] : [];
   return {
     merged,
     skip,
     clusterId: own.clusterId,
     lineage: own.lineage,
     replica: merged.configuration.nextReplicaId,
-    warnings: [...read.flatMap(({ warnings }) => warnings), ...differing, ...dropped],
-    carryOut: () => carryOut(options, { merged, skip }, source),
+    warnings: [...read.flatMap(({ warnings }) => warnings), ...differing, ...dropped, ...mended],
+    carryOut: () => carryOut(options, { merged, skip, isTorn }, source),
   };
 }
 
@@ -111,18 +116,37 @@ function withoutUnreadable(merged: Merged): { readonly merged: Merged; readonly 
   return { merged: { ...merged, entries }, dropped };
 }
 
-/** The revision after everything that is kept. */
-async function revisionOf({ base, baseConfiguration, entries }: Merged, source: ReadDirectory | undefined): Promise<number> {
+type Rehearsal = { readonly revision: number; readonly isTorn: boolean };
+
+/** Loads and replays everything that is kept, as the new server will. */
+async function rehearse({ base, baseConfiguration, entries }: Merged, source: ReadDirectory | undefined): Promise<Rehearsal> {
   try {
-    const store = base === null || source === undefined ? Store.empty() : await stateOf(source.chunks(base.snapshot));
+    const { store, torn } =
+      base === null || source === undefined ? { store: Store.empty(), torn: undefined } : await loadMended(source, base.snapshot);
     takeOrigin(store, { trimmedConfiguration: baseConfiguration });
-    applyEntries(store, entries, levelsOf(baseConfiguration, entries));
-    return store.revision;
+    applyEntries(store, entries, levelsOf(baseConfiguration, entries), torn);
+    return { revision: store.revision, isTorn: torn !== undefined && torn.count > 0 };
   } catch (error) {
     throw error instanceof SnapshotFailure
       ? new RecoveryRefused(`${source?.directory}: its snapshot cannot be loaded (${error.message}). Leave it out.`, { cause: error })
       : error;
   }
+}
+
+/** The state of a snapshot. Torn sessions are rewound by the log that the directory has kept behind it. */
+async function loadMended(
+  source: ReadDirectory,
+  snapshot: SnapshotMeta,
+): Promise<{ readonly store: KvStore; readonly torn: TornSessions }> {
+  const { durable } = source;
+  const past = Array.from({ length: snapshot.index - durable.trimmed }, (_, i) => heldValue(durable, slot(durable.trimmed + 1 + i)));
+  const torn = new TornSessions(past.flatMap((batch) => (batch?.kind === "commands" ? [batch.payload] : [])));
+  return { store: await stateOf(source.chunks(snapshot), torn), torn };
+}
+
+async function copyMended(disk: NewDisk, base: SnapshotMeta, source: ReadDirectory): Promise<SnapshotMeta> {
+  const { store } = await loadMended(source, base);
+  return await copySnapshot(disk, { ...base, stateHash: store.stateHash() }, chunksOfStore(store));
 }
 
 /** Tells the operator which directory's state differed from the majority's, and whether it is used anyway. */
@@ -143,7 +167,7 @@ function refuseOneTooMany({ configuration: { roster } }: Merged, address: Addres
 
 function carryOut(
   options: RecoveryOptions,
-  { merged, skip }: Pick<Recovery, "merged" | "skip">,
+  { merged, skip, isTorn }: Pick<Recovery, "merged" | "skip"> & Pick<Rehearsal, "isTorn">,
   source: ReadDirectory | undefined,
 ): Promise<void> {
   const { clusterId, lineage } = merged.survivor.durable;
@@ -151,7 +175,10 @@ function carryOut(
     const base = merged.base?.snapshot ?? null;
     const before = options.isAlone === true ? { ...merged.configuration, roster: [] } : merged.configuration;
     const configuration = onlyVoter(before, options.address, disk.diskId);
-    const snapshot = base === null || source === undefined ? null : await copySnapshot(disk, base, source.chunks(base));
+    const snapshot =
+      base === null || source === undefined
+        ? null
+        : await (isTorn ? copyMended(disk, base, source) : copySnapshot(disk, base, source.chunks(base)));
     return recordsOfNewLife({
       clusterId,
       lineage: { number: lineage.number + 1, random: draw64(options.random) },

@@ -2,14 +2,20 @@
 import { MalformedBytes } from "../base/bytes.js";
 import { rulesOf } from "../base/levels.js";
 import type { KvStore } from "../kv/kv-store.js";
+import type { TornSessions } from "../kv/snapshot/torn-sessions.js";
 import { Store } from "../kv/store.js";
 import type { Batch } from "../paxos/terms/batch.js";
 import { loadChunks } from "../server/lifecycle/load-store.js";
 import { readForward } from "../server/requests/forwards.js";
 
-/** The state that the chunks of a snapshot hold. Throws a SnapshotFailure if they are not one. */
-export function stateOf(chunks: AsyncIterable<Uint8Array>): Promise<KvStore> {
-  return loadChunks(chunks, Store.restore());
+/** What the operator is told of a snapshot with torn sessions. */
+export const TORN =
+  "The state hash cannot be checked, because a release up to 0.2.0 wrote a client's session too late, and cannot load this state. " +
+  "All checksums and counts hold. Keys, leases and users are kept, and that session ends.";
+
+/** The state that the chunks of a snapshot hold. Throws a SnapshotFailure if they are not one. Only `torn` lets torn sessions pass. */
+export function stateOf(chunks: AsyncIterable<Uint8Array>, torn?: TornSessions): Promise<KvStore> {
+  return loadChunks(chunks, torn === undefined ? Store.restore() : Store.rescue(torn.mend));
 }
 
 /** The chunks of a snapshot of `store`. Each is valid until the next. */

@@ -10,6 +10,9 @@ import { ROOT } from "../support/processes.js";
 const FOLDER = join(ROOT, "test/releases/samples");
 const SUFFIX = ".json.br";
 
+/** What 0.2.0 wrote with a wrong state hash: the directory stopped/, and an earlier backup. Its record is a `Written`. */
+export const TORN_SAMPLE = join(ROOT, `test/releases/torn-sessions${SUFFIX}`);
+
 /** Small files and an early snapshot, so that a few writes leave a snapshot and a log above it. */
 export const SMALL = { segmentBytes: 256 * 1024, batchMaxBytes: 32 * 1024, maxRequestBytes: 32 * 1024 };
 /** The keys that were being written when servers were killed. Each one's value is the key itself. */

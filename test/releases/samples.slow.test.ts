@@ -3,12 +3,13 @@
  * its files. Reads every revision, lease and session back, then writes, restarts, and reads again.
  */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Caller } from "../../packages/client/src/calls/caller.js";
 import { KV, Lease } from "../../packages/client/src/wire/etcd.js";
+import { temporaryFolder } from "../../src/base/testing/temporary-folder.js";
 import { methodOf } from "../../src/client/admin-client.js";
 import { startServer } from "../../src/embedded/index.js";
 import type { ServerOptions } from "../../src/embedded/types.js";
@@ -25,8 +26,10 @@ import {
   SESSION_WRITE,
   SMALL,
   sampledCommits,
+  TORN_SAMPLE,
   textOf,
   unpack,
+  unpackFile,
   type Written,
 } from "./sample.js";
 
@@ -158,6 +161,43 @@ for (const commit of sampledCommits()) {
     }
   });
 }
+
+test("what 0.2.0 wrote with a wrong state hash is rescued", async (t) => {
+  const folder = temporaryFolder();
+  const at = (name: string): string => join(folder, name);
+  const written = withoutHistory(unpackFile<Written>(TORN_SAMPLE, folder));
+  const { address } = written;
+  await t.test("a start names the way, and a recovery has every write once", async () => {
+    const start = await synod([
+      "server",
+      `my_addr:'127.0.0.1:${port}' my_paxos:'${address}' replica:'${address}' data_dir:'${at("stopped")}'`,
+    ]);
+    assert.equal(start.status, 74, start.stderr);
+    assert.match(start.stderr, /No key is lost.*synod recover/s);
+    const { status, stdout, stderr } = await synod(["recover", "--from", at("stopped"), "--to", at("new"), "--address", address, "--yes"]);
+    assert.equal(status, 0, stderr);
+    assert.match(stdout, /state hash cannot be checked/);
+    await checkDirectory(at("new"), written);
+  });
+  await t.test("the backup is not called whole, and both restores take it", async () => {
+    const { status, stdout, stderr } = await synod(["backup", "--verify", at("backup")]);
+    assert.equal(status, 0, stderr);
+    assert.doesNotMatch(stdout, /whole/);
+    assert.match(stderr, /^warning: The state hash cannot be checked/m);
+    const revision = Number(/revision (\d+),/.exec(stdout)?.[1]);
+    const then = { ...written, writes: written.writes.filter((write) => write.revision <= revision) };
+    await command("restore", at("backup"), "--to", at("restored"), "--address", address);
+    await checkDirectory(at("restored"), then);
+    await command("snapshot", "restore", at("backup"), "--data-dir", at("founder"), "--initial-advertise-peer-urls", `http://${address}`);
+    await checkDirectory(at("founder/member"), then);
+  });
+  await t.test("a damaged copy of it is refused", async () => {
+    const bytes = readFileSync(at("backup"));
+    bytes.write("y", bytes.lastIndexOf("xxxx"));
+    writeFileSync(at("damaged"), bytes);
+    assert.equal((await synod(["restore", at("damaged"), "--to", at("never"), "--address", address])).status, 74);
+  });
+});
 
 test("each release has a sample, and each format up to the newest of them", () => {
   assert.deepEqual(

@@ -61,3 +61,9 @@ export const EVENTS_PER_RECORD = 4096;
 export class SnapshotFailure extends Error {
   override readonly name = "SnapshotFailure";
 }
+
+/** The snapshot comes from a newer version. */
+export class SnapshotNewer extends SnapshotFailure {}
+
+/** All counts hold, but the state hash cannot: the snapshot has torn sessions (`torn-sessions.ts`). A restore with `Mend` loads it. */
+export class SnapshotTorn extends SnapshotFailure {}

@@ -1,14 +1,15 @@
 /**
  * Rebuilds a state from the chunks of a read view, in slices. The result is used only if all counts and the recomputed state hash match the
- * header. Anything else throws SnapshotFailure, and the caller drops the attempt.
+ * header. Anything else throws SnapshotFailure, and the caller drops the attempt. Only torn sessions excuse the hash, if the caller mends them.
  */
-import { assert } from "../../base/assert.js";
+import { assert, present } from "../../base/assert.js";
 import { ByteReader, ByteWriter, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { AuthTable } from "../auth/auth-table.js";
 import { readItem } from "../auth/codec.js";
 import { type Caller, NOBODY } from "../auth/model.js";
 import { LEAF_KEYS_MAX } from "../index/index-leaves.js";
 import type { KvStore, Restore } from "../kv-store.js";
+import { LEASE_OVERHEAD_BYTES } from "../limits.js";
 import { leaseId, sessionId } from "../model.js";
 import { readSecret } from "../operations/command.js";
 import { Quota } from "../operations/quota.js";
@@ -28,10 +29,13 @@ import {
   SNAPSHOT_MAGIC,
   SNAPSHOT_VERSION,
   SnapshotFailure,
+  SnapshotNewer,
+  SnapshotTorn,
   USERS_VERSION,
   VERSION_FLAG,
   VERSION_FLAGS_KNOWN,
 } from "./snapshot-format.js";
+import type { Mend } from "./torn-sessions.js";
 
 type Header = {
   readonly version: number;
@@ -71,7 +75,7 @@ function readHeader(reader: ByteReader): Header {
   }
   const version = reader.varint();
   if (version < 1 || version > SNAPSHOT_VERSION) {
-    throw new SnapshotFailure(
+    throw new (version < 1 ? SnapshotFailure : SnapshotNewer)(
       `the snapshot has format ${version}, this program reads up to format ${SNAPSHOT_VERSION}; a newer program is needed`,
     );
   }
@@ -98,6 +102,16 @@ function readHeader(reader: ByteReader): Header {
   };
 }
 
+/** The bytes of data and history in a snapshot, as the quota counts them. Throws like a restore. */
+export function storeBytesOf(firstChunk: Uint8Array): number {
+  const reader = new ByteReader(firstChunk);
+  if (reader.u8() !== CHUNK_KIND.records || reader.u8() !== RECORD_TAG.header) {
+    throw new SnapshotFailure("the snapshot does not begin with its header");
+  }
+  const { versionBytes, leases } = readHeader(reader);
+  return versionBytes + leases * LEASE_OVERHEAD_BYTES;
+}
+
 function expectEqual(what: string, found: number | string, expected: number | string): void {
   if (found !== expected) {
     throw new SnapshotFailure(`the snapshot is damaged: ${what} ${found}, its header says ${expected}`);
@@ -109,7 +123,9 @@ export class SnapshotRestore implements Restore {
   private readonly sessions: SessionTable;
   private readonly auth = new AuthTable();
   private readonly makeStore: (state: RestoredState) => KvStore;
+  private readonly mend: Mend | undefined;
   private header: Header | undefined;
+  private tornSessions = 0;
   private hasSecrets = false;
   /** The records being read. */
   private chunk: Uint8Array = NO_BYTES;
@@ -125,8 +141,9 @@ export class SnapshotRestore implements Restore {
   /** A byte for each version: 1 for a tombstone or an older version. It spares most events a visit to their row, far away in memory. */
   private readonly historic = new ByteWriter();
 
-  constructor(limits: SessionLimits, makeStore: (state: RestoredState) => KvStore) {
+  constructor(limits: SessionLimits, makeStore: (state: RestoredState) => KvStore, mend?: Mend) {
     this.sessions = new SessionTable(limits);
+    this.mend = mend;
     this.makeStore = makeStore;
   }
 
@@ -195,7 +212,11 @@ export class SnapshotRestore implements Restore {
     quota.wantedBytes = header.wantedBytes;
     quota.alarms = header.alarms;
     const store = this.makeStore({ mvcc, sessions, slot: header.slot, quota, auth: this.auth });
-    expectEqual("state hash", store.stateHash(), header.stateHash);
+    if (this.tornSessions === 0) {
+      expectEqual("state hash", store.stateHash(), header.stateHash);
+    } else if (this.mend === undefined) {
+      throw new SnapshotTorn("a release up to 0.2.0 wrote a client's session into the snapshot too late, so its state hash is wrong");
+    }
     return store;
   }
 
@@ -249,6 +270,7 @@ export class SnapshotRestore implements Restore {
   }
 
   private readSession(reader: ByteReader): number {
+    const beginsChunk = reader.position === 1;
     const id = sessionId(reader.varint());
     const secret = this.hasSecrets ? readSecret(reader) : EMPTY_BYTES;
     const session = new Session(id, secret, this.auth.isUnused ? NOBODY : (reader.u32() as Caller)); // users come before sessions
@@ -270,7 +292,10 @@ export class SnapshotRestore implements Restore {
     if (this.sessions.has(session.id)) {
       throw new MalformedBytes(`session ${session.id} twice`);
     }
-    this.sessions.restore(session);
+    const { slot, version } = present(this.header, "the header comes first");
+    const isTorn = session.lastSlot > slot && beginsChunk && version < BEATS_VERSION;
+    this.tornSessions += isTorn ? 1 : 0;
+    this.sessions.restore((isTorn && this.mend?.(session, slot)) || session);
     return 1 + kept / 5;
   }
 

@@ -6,6 +6,7 @@ import { present } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import type { KvStore } from "../../kv/kv-store.js";
+import type { ReplySink } from "../../kv/operations/reply.js";
 import { type Batch, batchBytes, configurationAfter } from "../../paxos/terms/batch.js";
 import { type Configuration, levelOf } from "../../paxos/terms/configuration.js";
 import { type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
@@ -17,6 +18,8 @@ import { takeOrigin } from "./origin.js";
 /** The most that is read or applied at once, unless one batch is larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 const PIECE_SLOTS = 4096;
+
+const NO_SINK: ReplySink = { onReply: () => {} };
 
 type Log = Pick<Storage, "durable" | "wal">;
 
@@ -82,12 +85,12 @@ export function levelsOf(base: Configuration, entries: readonly Batch[]): readon
 }
 
 /** Applies the values of the next slots as a server does. One that cannot be read is cut short, or throws MalformedBytes, by its level. */
-export function applyEntries(store: KvStore, entries: readonly Batch[], levels: readonly number[] = []): void {
+export function applyEntries(store: KvStore, entries: readonly Batch[], levels: readonly number[] = [], sink = NO_SINK): void {
   for (const [i, { kind, payload }] of entries.entries()) {
     const slot = store.appliedSlot + 1;
     const level = levels[i] ?? LEVEL_MIN;
     try {
-      kind === "commands" ? store.applyBatch(slot, payload, { onReply: () => {} }, level) : store.skipSlot(slot);
+      kind === "commands" ? store.applyBatch(slot, payload, sink, level) : store.skipSlot(slot);
     } catch (error) {
       if (!(error instanceof MalformedBytes && rulesOf(level).skipsUnreadable)) {
         throw error;

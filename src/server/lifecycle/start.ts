@@ -2,11 +2,13 @@
 import { onlyRoot } from "../../kv/auth/listing.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import type { SessionLimits } from "../../kv/sessions/session-table.js";
+import { SnapshotFailure, SnapshotNewer, SnapshotTorn } from "../../kv/snapshot/snapshot-format.js";
 import { Store } from "../../kv/store.js";
 import { fingerprintOf } from "../../paxos/membership/restored.js";
 import { isSecondStore } from "../../paxos/safety/quarantine.js";
 import { durableDecided } from "../../paxos/terms/record.js";
 import type { Storage } from "../../storage/storage.js";
+import { REMEDY_CORRUPT, StorageFailure } from "../../storage/storage-failure.js";
 import type { ServerConfig } from "../config.js";
 import { loadingText, replayText } from "../knowledge.js";
 import type { Logger } from "../logger.js";
@@ -16,6 +18,10 @@ import { checkDirectory, withFounders } from "./directory-checks.js";
 import type { EarlyReplay } from "./early-replay.js";
 import { loadStore } from "./load-store.js";
 import { replayStored } from "./replay.js";
+
+const REMEDY_TORN =
+  "No key is lost. If the other servers serve without this one (see `synod status`), set its data directory aside and start it with an " +
+  "empty one. If they cannot, or there are no others, stop all and run `synod recover` on their directories, this one included.";
 
 export type StartOptions = Omit<ServerOptions, "storage" | "durable" | "store" | "restore"> & {
   readonly storage: Storage;
@@ -54,10 +60,22 @@ export async function loadServer({
 async function loadState({ storage, sessions, config }: StartOptions, onProgress: StartOptions["onProgress"]): Promise<KvStore> {
   const { durable, snapshots } = storage;
   onProgress?.(() => loadingText(durable.snapshot?.index ?? 0));
-  const store = durable.snapshot === null ? Store.empty(sessions) : await loadStore(snapshots, durable.snapshot, Store.restore(sessions));
+  const store =
+    durable.snapshot === null
+      ? Store.empty(sessions)
+      : await loadStore(snapshots, durable.snapshot, Store.restore(sessions)).catch((error) => refuseSnapshot(error, config.dataDir));
   onProgress?.(() => replayText(store.appliedSlot, durableDecided(durable)));
   await replayStored(store, storage, config.dataDir);
   return store;
+}
+
+/** A server does not mend torn sessions: their replies are lost, so its state would differ from that of the others at the same slot. */
+function refuseSnapshot(cause: unknown, path: string): never {
+  if (cause instanceof SnapshotNewer) {
+    throw new StorageFailure("newer-format", cause.message, { path, remedy: "Start the version of Synod that wrote it.", cause });
+  }
+  const remedy = cause instanceof SnapshotTorn ? REMEDY_TORN : REMEDY_CORRUPT;
+  throw cause instanceof SnapshotFailure ? new StorageFailure("corrupt", cause.message, { path, remedy, cause }) : cause;
 }
 
 /** Logs the state that the server starts with, and any warnings. */
