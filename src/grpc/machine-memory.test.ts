@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir, totalmem } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { machineMemoryBytes } from "./machine-memory.js";
+import { freeMemoryBytes, machineMemoryBytes } from "./machine-memory.js";
 
 const V1_UNLIMITED = "9223372036854771712";
 const V1 = "5:cpu,cpuacct:/other\n4:memory:/a/b\n0::/other";
@@ -36,5 +36,11 @@ for (const [name, [own, files, limit]] of Object.entries(CASES)) {
       write(`sys/fs/cgroup/${path}`, content);
     }
     equal(machineMemoryBytes(root), limit);
+    if (limit < totalmem()) {
+      for (const path of Object.keys(files)) {
+        write(`sys/fs/cgroup/${dirname(path)}/memory.stat`, "file 500\nanon 300\ntotal_cache 500\ntotal_rss 300");
+      }
+      equal(freeMemoryBytes(root), limit - 300);
+    }
   });
 }

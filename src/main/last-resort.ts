@@ -1,14 +1,16 @@
 /**
  * Connects backup, restore and forced recovery to this machine's files and randomness, for the command line. It must never start a server.
  */
+
 import { NodeClock } from "../adapters/node-clock.js";
 import { NodeFileSystem } from "../adapters/node-file-system.js";
 import { NodeRandom } from "../adapters/node-random.js";
 import { ByteReader } from "../base/bytes.js";
 import { hash64, lowWord } from "../base/hash64.js";
 import type { BackupPart } from "../gen/admin_pb.js";
-import { machineMemoryBytes } from "../grpc/machine-memory.js";
+import { freeMemoryBytes, machineMemoryBytes } from "../grpc/machine-memory.js";
 import { LEASE_OVERHEAD_BYTES, VERSION_OVERHEAD_BYTES } from "../kv/limits.js";
+import { type Checked, type CheckOptions, checkSaved, NEWER } from "../offline/backup-check.js";
 import {
   aboutBackup,
   BackupBroken,
@@ -86,18 +88,24 @@ export type BackupFacts = {
   readonly stateHash: string;
   /** Paxos addresses of the members at that time. */
   readonly members: readonly string[];
+  readonly isVerified: boolean;
   readonly warnings: readonly string[];
 };
 
-/** Writes the parts that a server sends to a new file, or to a pipe. Rejects with a StorageFailure or BackupBroken. */
+/** Writes the parts that a server sends to a new file, and loads that; or to a pipe. Rejects with a StorageFailure or BackupBroken. */
 export async function saveBackup(
   to: string | ((bytes: Uint8Array) => Promise<void>),
   parts: AsyncIterable<BackupPart>,
-  watching: Watching = {},
-): Promise<Saved> {
-  return await (typeof to === "string"
-    ? withTools(watching, ({ fileSystem }) => writeBackup(fileSystem, to, understood(parts)))
-    : streamBackup(to, understood(parts)));
+  watching: Watching & Partial<CheckOptions> = {},
+): Promise<Saved & Checked> {
+  if (typeof to !== "string") {
+    const saved = await streamBackup(to, understood(parts));
+    return { ...saved, depth: "checksums", warnings: saved.isNewer === true ? [NEWER] : [] };
+  }
+  return await withTools(watching, async ({ fileSystem }) => {
+    const saved = await writeBackup(fileSystem, to, understood(parts));
+    return { ...saved, ...(await checkSaved(fileSystem, to, saved, { memoryBytesFree: freeMemoryBytes(), ...watching })) };
+  });
 }
 
 async function* understood(parts: AsyncIterable<BackupPart>): AsyncIterable<BackupParts> {
@@ -188,11 +196,21 @@ function guardNew(dataDir: string, store: string): Promise<void> {
   return guard(new NodeFileSystem(), dataDir, store).catch((error) => Promise.reject(failureOf(error, dataDir, "make the data directory")));
 }
 
-function factsOf({ kind, store, hash, meta, bytes, warnings }: OpenedBackup): BackupFacts {
+function factsOf({ kind, store, hash, meta, bytes, isVerified, warnings }: OpenedBackup): BackupFacts {
   const { revision, keys, liveBytes, historyBytes, sessions } = store.stats();
   const members = meta?.configuration.roster.map(({ address }) => String(address)) ?? [];
   const leases = store.leases.size;
   const pairBytes = liveBytes - keys * VERSION_OVERHEAD_BYTES - leases * LEASE_OVERHEAD_BYTES;
   const counts = { keys, pairBytes, historyBytes, sessions, leases, users: store.auth.users.size };
-  return { kind, slot: store.appliedSlot, revision, ...counts, bytes: meta?.bytes ?? bytes, stateHash: hash, members, warnings };
+  return {
+    kind,
+    slot: store.appliedSlot,
+    revision,
+    ...counts,
+    bytes: meta?.bytes ?? bytes,
+    stateHash: hash,
+    members,
+    isVerified,
+    warnings,
+  };
 }

@@ -24,6 +24,7 @@ import { takeOrigin } from "../server/lifecycle/origin.js";
 import { applyEntries } from "../server/lifecycle/replay.js";
 import { hashChunk } from "../storage/snapshots/snapshot-file.js";
 import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.js";
+import { checkSaved } from "./backup-check.js";
 import { type BackupParts, openBackup, restoreBackup, writeBackup } from "./backup-file.js";
 import { restoreFounder } from "./restored-founder.js";
 
@@ -267,4 +268,28 @@ test("a restore on every member ends all tokens, also without a bump", async () 
   await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(used, atLevel(CONFIGURATION, 10))));
   const { store } = await restoreFounder({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS, founders: [ADDRESS], bump: 0 });
   assert.deepEqual([used.auth.tokens.size, store.auth.tokens.size], [1, 0]);
+});
+
+test("a saved backup is verified only by loading it; one that does not load loses its name", async () => {
+  const save = async (parts: readonly BackupParts[], memoryBytesFree: number) => {
+    const { fileSystem } = tools(newDisk());
+    const saved = await writeBackup(fileSystem, FILE, streamOf(parts));
+    const outcome = await checkSaved(fileSystem, FILE, saved, { memoryBytesFree }).then(
+      ({ depth, warnings }) => [depth, ...warnings].join(": "),
+      String,
+    );
+    return `${await fileSystem.list("/backups")}: ${outcome}`;
+  };
+  /** The parts of a server that changes one byte of its state before it takes the checksums. */
+  const changed = (text: string, offset: number): readonly BackupParts[] => {
+    const [head, chunk] = partsOf(store(3));
+    assert.ok(head !== undefined && chunk?.kind === "chunk");
+    const { bytes } = chunk;
+    bytes[Buffer.from(bytes).indexOf(text) + offset] = 100;
+    return [head, chunk, { kind: "end", chunks: 1, bytes: bytes.length, hash: chainHash(ZERO_HASH, hashChunk(bytes)) }];
+  };
+  assert.equal(await save(partsOf(store(3)), 2 ** 30), "b: verified");
+  assert.match(await save(partsOf(store(3)), 2 ** 20), /^b: checksums: The backup was not loaded: .* half of the free memory/);
+  assert.match(await save(changed("synod-kv", 8), 2 ** 30), /^b: checksums: The backup has a newer format/);
+  assert.match(await save(changed("key 2", 20), 2 ** 30), /^b.damaged: StorageFailure: .* cannot be loaded: .* state hash .*\[corrupt\]/);
 });

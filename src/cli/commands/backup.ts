@@ -8,7 +8,12 @@ import { operatorOptions } from "../client-options.js";
 import { counted, inputPath, reading, told, warn } from "./file-work.js";
 import { target } from "./recover.js";
 
-const NEWER = "The backup has a newer format, and only its checksum was verified. To restore it, use the version of the servers.";
+/** Scripts look for the word "verified", so only one of these has it. */
+const CHECKED = {
+  checksums: "read back; only its checksums were checked",
+  loaded: "read back and loaded; its state hash could not be checked",
+  verified: "read back and verified",
+} as const;
 
 /** Resolves to the exit status. */
 export async function runBackup(file: string, flags: Flags): Promise<number> {
@@ -29,7 +34,7 @@ export async function runBackup(file: string, flags: Flags): Promise<number> {
 async function verify(path: string): Promise<void> {
   const { inspectBackup } = await import("../../main/last-resort.js");
   const facts = await told(inspectBackup(path, reading()));
-  process.stdout.write(`${path}: whole.\n${factLines(facts)}`);
+  process.stdout.write(`${path}: ${verdict(facts)}.\n${factLines(facts)}`);
   warn(facts.warnings);
 }
 
@@ -37,9 +42,9 @@ async function saveToFile(client: AdminClient, path: string): Promise<void> {
   const { saveBackup } = await import("../../main/last-resort.js");
   const signal = interruption();
   const watching = { catchSignals: () => signal, onWritten: progressLine("Saving"), onRead: progressLine("Verifying") };
-  const { index: slot, bytes, isNewer } = await told(saveBackup(path, client.backup({ signal }), watching));
-  process.stdout.write(`${path}: the state of slot ${slot}, ${bytes} bytes, read back and verified.\n`);
-  warn(isNewer ? [NEWER] : []);
+  const { index: slot, bytes, depth, warnings } = await told(saveBackup(path, client.backup({ signal }), watching));
+  process.stdout.write(`${path}: the state of slot ${slot}, ${bytes} bytes, ${CHECKED[depth]}.\n`);
+  warn(warnings);
 }
 
 async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
@@ -51,9 +56,9 @@ async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
     onWritten(written);
     return pipe.write(piece);
   };
-  const { index: slot, bytes, isNewer } = await told(saveBackup(write, client.backup()));
+  const { index: slot, bytes, warnings } = await told(saveBackup(write, client.backup()));
   process.stderr.write(`${pipe.name}: the state of slot ${slot}, ${bytes} bytes.\n`);
-  warn(isNewer ? [NEWER] : []);
+  warn(warnings);
 }
 
 /** Resolves to the exit status. */
@@ -63,7 +68,7 @@ export async function runRestore(file: string, flags: Flags): Promise<number> {
   const { restore } = await import("../../main/last-resort.js");
   const made = await told(restore(path, to, address, { ...reading(), onWritten: progressLine("Writing"), catchSignals: interruption }));
   process.stdout.write(
-    asTyped(`${path}: whole.
+    asTyped(`${path}: ${verdict(made)}.
 ${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId}. Revisions go on at ${made.revision + made.skip.by}. Now:
   1. Start it, with a my_addr of your choice, and itself alone as replica:
      synod server "my_addr:'${clientAddressBeside(address, 0)}' my_paxos:'${address}' data_dir:'${to}' replica:'${address}'"
@@ -74,6 +79,10 @@ ${factLines(made)}Made ${to}: the only voter of the new cluster ${made.clusterId
   );
   warn([...made.warnings, made.skip.warning]);
   return EXIT.ok;
+}
+
+function verdict({ isVerified }: BackupFacts): string {
+  return isVerified ? "whole" : "it loads, but not all of it can be checked";
 }
 
 function factLines(facts: BackupFacts): string {
