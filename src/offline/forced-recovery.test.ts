@@ -9,6 +9,7 @@ import { TestDisk } from "../../sim/testing/test-disk.js";
 import { BatchCursor } from "../kv/operations/batch.js";
 import { decodeCommand } from "../kv/operations/command.js";
 import { Store } from "../kv/store.js";
+import { chunksOf } from "../kv/testing/kit.js";
 import { ballot } from "../paxos/terms/ballot.js";
 import { commandsBatch } from "../paxos/terms/batch.js";
 import { genesisConfiguration, MEMBERS_MAX } from "../paxos/terms/configuration.js";
@@ -20,14 +21,12 @@ import type { StorageFailure } from "../storage/storage-failure.js";
 import {
   accept,
   CONFIGURATION,
-  chunksAt,
   commit,
   IDENTITY,
   openWorld,
   SMALL_SEGMENT,
   seededRandom,
   snapshotBase,
-  takeSnapshot,
 } from "../storage/testing/storage-world.js";
 import { prepareRecovery, type RecoveryOptions } from "./forced-recovery.js";
 import { recoveryReport } from "./recovery-report.js";
@@ -35,6 +34,10 @@ import { REVISIONS_SKIPPED, skipRevisions } from "./revision-skip.js";
 
 const SNAPSHOT_AT = 4;
 const BYTES = 3000;
+
+const idle = Store.empty();
+idle.skipSlot(SNAPSHOT_AT);
+const [CHUNK = assert.fail()] = chunksOf(idle.openReadView());
 
 const bytesOf = (at: number): Uint8Array => new Uint8Array(BYTES).fill(at);
 const identity = (replica: number): WalRecord => ({ ...IDENTITY, replica: replicaId(replica) }) as WalRecord;
@@ -47,7 +50,9 @@ async function survivors(): Promise<TestDisk> {
   for (let at = 1; at <= 5; at++) {
     await commit(first.storage, [accept(at, 1, bytesOf(at)), { kind: "decided", slot: slot(at - 1) }]);
   }
-  await commit(first.storage, [{ kind: "snapshot", meta: await takeSnapshot(first.storage.snapshots, SNAPSHOT_AT) }]);
+  const writer = await first.storage.snapshots.create(snapshotBase(SNAPSHOT_AT));
+  await writer.push(CHUNK);
+  await commit(first.storage, [{ kind: "snapshot", meta: await writer.finish() }]);
   const { chain, configuration } = snapshotBase(SNAPSHOT_AT);
   await commit(first.storage, [{ kind: "trim", slot: slot(SNAPSHOT_AT), chain, configuration }]);
   await first.storage.close();
@@ -116,7 +121,7 @@ test("two directories become one, and neither is written to", async () => {
   for await (const chunk of storage.snapshots.chunks(slot(SNAPSHOT_AT))) {
     chunks.push(chunk);
   }
-  assert.deepEqual(chunks, chunksAt(SNAPSHOT_AT));
+  assert.deepEqual(chunks, [CHUNK]);
   for (let at = 5; at <= 28; at++) {
     assert.equal(durable.learned.get(slot(at))?.digest, commandsBatch(bytesOf(at)).digest, `slot ${at}`);
   }
