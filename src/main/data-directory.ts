@@ -11,7 +11,7 @@ export const MEMBER = "member";
 /** Shows that a flat directory has had the file `member`, so that a script that deletes it to wipe the server is noticed. */
 const EXPECTED = "member.expected";
 /** The same for the guards `snap` and `wal` in the folder `member`. */
-const GUARDS_EXPECTED = "snap.expected";
+export const GUARDS_EXPECTED = "snap.expected";
 /** Names that appear only beside a store, and after it. */
 const SIGN_OF_FORMER_STORE = /^((member|snap)\.expected|ballast|force-new-cluster\.used|before-force-\d+)$/;
 const SIGN_OF_STORE = /^(synod-(format|unfinished)|wal-\d{8,}\.log|snapshot-\d{16}\.snap|forced\.(built|cleared))$/;

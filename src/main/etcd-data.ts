@@ -10,7 +10,7 @@ import { address } from "../paxos/terms/ids.js";
 import type { FileSystem } from "../ports/file.js";
 import type { ServerConfig } from "../server/config.js";
 import { StorageFailure } from "../storage/storage-failure.js";
-import { guardMember, holdsStore, MEMBER, namesIn } from "./data-directory.js";
+import { GUARDS_EXPECTED, guardMember, holdsStore, MEMBER, namesIn } from "./data-directory.js";
 import { BUILT, OLD, replaceFiles } from "./force-new-cluster.js";
 
 const ETCD_FILE = /^db$|\.(snap|db|wal|tmp)$/;
@@ -37,10 +37,11 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
   }
   if (holdsStore(names)) {
     const etcds = store === member ? `${MEMBER}/snap and ${MEMBER}/wal` : `${MEMBER}/`;
+    const mark = names.includes(GUARDS_EXPECTED) ? `, and delete ${MEMBER}/${GUARDS_EXPECTED}` : "";
     throw new StorageFailure("foreign", `this directory holds the data of Synod, and also the data of etcd, in ${etcds}`, {
       path: dataDir,
       remedy:
-        `Nothing was changed. To go on with Synod's data, move ${etcds} away: what etcd has written is not in it. ` +
+        `Nothing was changed. To go on with Synod's data, move ${etcds} away${mark}: what etcd has written is not in it. ` +
         "To go on with etcd's, make a new directory from a snapshot of etcd with `synod snapshot restore`.",
     });
   }

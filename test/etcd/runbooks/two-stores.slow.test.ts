@@ -61,8 +61,11 @@ test("a restored directory is refused once etcd has run on it, and so are the fi
     assert.equal(await cityOf(host, `$REAL/${START} --data-dir ran`), "Paris");
     assert.match(await host.refused(`${START} --data-dir ran`), /holds the data of etcd.*synod snapshot restore/s);
     await host.run("rm -r d/member/snap d/member/wal; $REAL/etcdutl snapshot restore s.db --data-dir r; mv r/member/* d/member/");
-    assert.match(await host.refused(START), /data of Synod, and also the data of etcd.*move member\/snap and member\/wal away/s);
-    await host.run("mv d/member/snap d/member/wal r/");
+    assert.match(
+      await host.refused(START),
+      /data of Synod, and also the data of etcd.*move member\/snap and member\/wal away, and delete member\/snap.expected/s,
+    );
+    await host.run("mv d/member/snap d/member/wal r/; rm d/member/snap.expected");
     assert.equal(await cityOf(host), "Rome");
   }),
 );
