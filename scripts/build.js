@@ -25,6 +25,7 @@ const FOR_BROWSERS = {
 const MODULES = { index: "src/embedded/index.ts", client: "src/client/index.ts" };
 const CLIENT = "packages/client/src/index.ts";
 const LOADER = "packages/client/src/ctl/loader.ts";
+const LIBRARIES = "src/archive/bucket/libraries.ts";
 const CLIENT_DIST = "packages/client/dist";
 
 /**
@@ -84,9 +85,20 @@ const ONLY_USED_CLIENT = {
   },
 };
 
+/** The libraries for S3 are a bundle of their own, as esbuild makes it: they mix both kinds of module, which `toCommonJs` cannot convert. */
+const LIBRARIES_APART = {
+  name: "libraries-apart",
+  setup(plugin) {
+    plugin.onResolve({ filter: /^\.\/libraries\.js$/ }, ({ resolveDir }) =>
+      resolveDir === join(root, dirname(LIBRARIES)) ? { path: "./s3-libraries.cjs", external: true } : undefined,
+    );
+  },
+};
+
 /** Makes dist/synod: the program behind `bin/synod`, and the two modules. */
 export async function buildCommand() {
-  await buildPackage("dist/synod", "src/cli/main.ts", { "bcrypt-worker": "src/adapters/bcrypt-worker.ts", ...MODULES });
+  const modules = { "bcrypt-worker": "src/adapters/bcrypt-worker.ts", ...MODULES };
+  await buildPackage("dist/synod", "src/cli/main.ts", modules, { "s3-libraries": LIBRARIES });
 }
 
 /** Makes packages/client/dist: the program behind `synodctl`, and the library. */
@@ -96,12 +108,15 @@ export async function buildClient() {
 }
 
 /** The modules are ES modules. The program is CommonJS, because Node 20 can cache the compiled code of nothing else. */
-async function buildPackage(outdir, program, modules) {
+async function buildPackage(outdir, program, modules, apart = {}) {
+  const commonJs = { ...COMMON, outdir, outExtension: { ".js": ".cjs" }, format: "cjs", metafile: true };
   rmSync(join(root, outdir), { recursive: true, force: true, maxRetries: 3 }); // a running command may write its cache there
   const inputs = await Promise.all([
     bundle({ entryPoints: modules, outdir }, (code) => code),
     bundle({ entryPoints: { main: program }, outdir, outExtension: { ".js": ".cjs" } }, toCommonJs),
-    build({ ...COMMON, entryPoints: { loader: LOADER }, outdir, outExtension: { ".js": ".cjs" }, format: "cjs", metafile: true }),
+    build({ ...commonJs, entryPoints: { loader: LOADER } }),
+    // The loader has no `import()`.
+    build({ ...commonJs, entryPoints: apart, bundle: true, supported: { "dynamic-import": false }, mainFields: ["module", "main"] }),
   ]);
   writeFileSync(
     join(root, outdir, "LICENSES.txt"),
@@ -118,7 +133,7 @@ async function bundle(options, convert) {
     splitting: true,
     metafile: true,
     alias: { yaml: "./node_modules/yaml/browser/index.js" }, // its ES module: the build for Node calls `require`
-    plugins: [FEW_FILES_AT_START, ONLY_USED_BUILTINS, ONLY_USED_CLIENT],
+    plugins: [LIBRARIES_APART, FEW_FILES_AT_START, ONLY_USED_BUILTINS, ONLY_USED_CLIENT],
   });
   for (const name of Object.keys(result.metafile.outputs)) {
     rewrite(name, (code) => convert(restoreConstants(code)));
@@ -245,6 +260,9 @@ function licencesOf({ inputs }) {
       // A package without such a file has its notices at the top of its sources.
       const noticesOf = (path) => (path.startsWith(folder) && /^\/\/ Copyright.*\n(?:\/\/.*\n)*/.exec(read(path))) || [];
       const texts = file === undefined ? [...new Set(files.flatMap(noticesOf))] : [read(folder, file)];
+      if (texts.length === 0 && license === "Apache-2.0") {
+        texts.push(read("LICENSE")); // ours is the same text, and names no holder
+      }
       if (texts.length === 0) {
         throw new Error(`${name} is bundled, but has no licence text`);
       }

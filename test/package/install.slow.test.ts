@@ -116,7 +116,7 @@ function checkContents(project: string, { files }: Packed): void {
   const bundled = new Set([...code.matchAll(/^\/\/ .*node_modules\/((?:@[^/]+\/)?[^/]+)/gm)].map(([, name]) => name));
   assert.ok(bundled.has("@bufbuild/protobuf"));
   for (const name of bundled) {
-    assert.match(read("dist/synod/LICENSES.txt"), new RegExp(`^${name} \\d.*\\n\\n[^]{0,200}Copyright`, "m"));
+    assert.match(read("dist/synod/LICENSES.txt"), new RegExp(`^${name} \\d.*\\n\\n[^]{0,200}(Copyright|Apache License\\s+Version 2)`, "m"));
   }
 }
 

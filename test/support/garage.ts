@@ -32,6 +32,8 @@ export class Garage {
       AWS_SESSION_TOKEN: "",
       AWS_PROFILE: "default",
       AWS_CA_BUNDLE: "",
+      AWS_EC2_METADATA_DISABLED: "true",
+      no_proxy: "*",
       AWS_CONFIG_FILE: join(this.directory, "none"),
       AWS_SHARED_CREDENTIALS_FILE: join(this.directory, "none"),
     };

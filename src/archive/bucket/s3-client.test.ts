@@ -15,8 +15,19 @@ import { urlOf } from "./s3-client.js";
 
 const HOME = mkdtempSync(join(tmpdir(), "synod-aws-"));
 after(() => rmSync(HOME, { recursive: true }));
-const KEYS = { HOME, AWS_ACCESS_KEY_ID: "hidden-id", AWS_SECRET_ACCESS_KEY: "hidden-key\n", AWS_SESSION_TOKEN: "hidden-token" };
-const FILES = { HOME, AWS_CONFIG_FILE: "~/config", AWS_SHARED_CREDENTIALS_FILE: join(HOME, "credentials") };
+const KEYS = {
+  HOME,
+  AWS_EC2_METADATA_DISABLED: "true",
+  AWS_ACCESS_KEY_ID: "hidden-id",
+  AWS_SECRET_ACCESS_KEY: "hidden-key\n",
+  AWS_SESSION_TOKEN: "hidden-token",
+};
+const FILES = {
+  HOME,
+  AWS_EC2_METADATA_DISABLED: "true",
+  AWS_CONFIG_FILE: "~/config",
+  AWS_SHARED_CREDENTIALS_FILE: join(HOME, "credentials"),
+};
 writeFileSync(
   join(HOME, "credentials"),
   "\ufeff[default]\r\naws_access_key_id=id\r\naws_secret_access_key=key\r\n[a b]\r\nAWS_ACCESS_KEY_ID = other ; old\r\naws_secret_access_key = a=#b\r\n",
@@ -48,7 +59,10 @@ async function scripted(t: TestContext, answers: readonly Scripted[], signal = n
 }
 
 test("variables beat the profile, and keys come from one place only", () => {
-  const keysOf = (env: Record<string, string>) => Object.values(readAwsSettings({ ...FILES, ...env })).slice(0, 4);
+  const keysOf = (env: Record<string, string>) => {
+    const { credentials, region } = readAwsSettings({ ...FILES, ...env });
+    return [...Object.values(credentials).slice(1), region];
+  };
   assert.deepEqual(keysOf({}), ["id", "key", "", "eu-west-1"]);
   assert.deepEqual(keysOf({ AWS_PROFILE: "a b", AWS_SESSION_TOKEN: "stray" }), ["other", "a=#b", "", "us-east-1"]);
   assert.deepEqual(keysOf({ ...KEYS, AWS_DEFAULT_REGION: "auto" }), ["hidden-id", "hidden-key", "hidden-token", "auto"]);
@@ -79,7 +93,15 @@ test("a wrong address or setting is refused, and not quoted", async () => {
     "s3://b/../c",
     "",
   ];
-  const settings = [{ AWS_ENDPOINT_URL: "http://id:hidden@host" }, { AWS_ENDPOINT_URL: "host:9000" }, { AWS_SESSION_TOKEN: "hidden\nx" }];
+  const settings = [
+    { AWS_ENDPOINT_URL: "http://id:hidden@host" },
+    { AWS_ENDPOINT_URL: "host:9000" },
+    { AWS_SESSION_TOKEN: "hidden\nx" },
+    { HTTPS_PROXY: "socks5://id:hidden@host" },
+    { SYNOD_S3_SSE: "hidden" },
+    { SYNOD_S3_SSE: "AES256", SYNOD_S3_SSE_KMS_KEY_ID: "hidden" },
+    { AWS_ACCESS_KEY_ID: "", AWS_SECRET_ACCESS_KEY: "", AWS_WEB_IDENTITY_TOKEN_FILE: "hidden" },
+  ];
   for (const [url, env] of [...urls.map((url) => [url, {}] as const), ...settings.map((env) => ["s3://b", env] as const)]) {
     await assert.rejects(
       openBucket(url, { env: { ...KEYS, ...env } }),
@@ -121,6 +143,20 @@ test("a refusal is final, and shows no credential; only S3's own 404 means that 
   await assert.rejects(bucket.get("a"), { message: /: ExpiredToken: \*\*\* \*\*\*$/, hint: /new credentials/ });
   await assert.rejects(bucket.get("a"), /HTTP 404/);
   assert.equal(asked.length, 2);
+});
+
+test("a lock, a limit of versions and a missing feature are refusals, and are asked once", async (t) => {
+  for (const [status, code, hint] of [
+    [403, "RetentionPolicyNotMet", /--keep/],
+    [409, "ObjectLockedByBucketPolicy", /--keep/],
+    [400, "MaxVersionsExceeded", /lifecycle rule/],
+    [501, "NotImplemented", undefined],
+  ] as const) {
+    const { bucket, asked } = await scripted(t, [refusal(status, code)]);
+    await assert.rejects(bucket.put("a", Buffer.from("a")), { kind: "refused", hint });
+    await assert.rejects(bucket.delete("a"), { kind: "refused", hint });
+    assert.equal(asked.length, 2);
+  }
 });
 
 test("a signal ends a call", async (t) => {

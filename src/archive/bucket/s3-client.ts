@@ -1,19 +1,16 @@
-/**
- * Signs a request to S3, sends it, repeats it while that may help, and words its failure. It uses `node:http`, not `fetch`, which copies
- * each body and cannot tell a slow upload from a dead one. No message may hold a credential.
- */
+/** Signs a request to S3, sends it, repeats it while that may help, and words its failure. No message may hold a credential. */
 import { createHash } from "node:crypto";
-import { request as http, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
-import { request as https } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { AwsV4Signer } from "aws4fetch";
 import { CliError, reasonOf } from "#client";
-import { type AwsSettings, REGION, readAwsSettings } from "./aws-settings.js";
+import { AwsRole } from "./aws-role.js";
+import { type AwsSettings, type Keys, REGION, readAwsSettings } from "./aws-settings.js";
 import type { BucketOptions } from "./bucket.js";
+import { type Answer, exchange, type Request } from "./exchange.js";
 import { BucketFailure } from "./failure.js";
+import { PROXY_LOGIN_HINT, proxyFor } from "./proxy.js";
 
-export type Answer = { readonly status: number; readonly headers: IncomingHttpHeaders; readonly body: Buffer };
 export type Call = {
   /** Completes "cannot". */
   readonly what: string;
@@ -29,10 +26,10 @@ type Failure = { readonly code: string; readonly text: string; readonly isPassin
 /** The pauses between them double from `PAUSE_MS`, and add up to 3 s at most. */
 const ATTEMPTS = 5;
 const PAUSE_MS = 200;
-/** A request fails when no byte has moved for this long. */
-const IDLE_MS = 30_000;
 /** Besides all with status 408, 429 or 5xx. */
 const PASSING = ["RequestTimeout", "OperationAborted", "ConditionalRequestConflict", "IncompleteBody", "BadDigest"];
+/** With these S3 says that it does not know the keys, or no longer. */
+const OF_KEYS = /Token|^(InvalidAccessKeyId|SignatureDoesNotMatch)$/;
 const REMEDIES: ReadonlyArray<readonly [code: RegExp, remedy: string]> = [
   [/^NoSuchBucket$/, "creating the bucket, or another AWS_ENDPOINT_URL"],
   [/^(InvalidAccessKeyId|SignatureDoesNotMatch)$/, "checking AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_ENDPOINT_URL"],
@@ -41,6 +38,9 @@ const REMEDIES: ReadonlyArray<readonly [code: RegExp, remedy: string]> = [
   [/^RequestTimeTooSkewed$/, "setting this machine's clock"],
   [/Redirect$|^AuthorizationHeaderMalformed$/, "AWS_REGION with the bucket's region"],
   [/^InvalidObjectState$/, "restoring the object from its cold storage class"],
+  [/^(RetentionPolicyNotMet|ObjectLockedByBucketPolicy)$/, "a --keep that is longer than the bucket's retention"],
+  [/^MaxVersionsExceeded$/, "removing the object's old versions, and a lifecycle rule that expires them"],
+  [/^kms[.:]/i, "checking SYNOD_S3_SSE_KMS_KEY_ID, and the rights kms:GenerateDataKey and kms:Decrypt"],
   [/CERT|SIGNATURE/, "AWS_CA_BUNDLE with the file of the endpoint's authority"],
   [/^(E[A-Z_]+|HTTP \d+)$/, "checking that S3 runs at this address, which AWS_ENDPOINT_URL and AWS_REGION choose"],
 ];
@@ -49,6 +49,7 @@ const ENTITIES: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">",
 export class S3Client {
   private readonly bucket: string;
   private readonly options: BucketOptions;
+  private readonly role: AwsRole;
   private settings: AwsSettings;
   /** The bucket's region, once S3 has named it. */
   private region: string | undefined;
@@ -56,7 +57,9 @@ export class S3Client {
   constructor(bucket: string, options: BucketOptions) {
     this.bucket = bucket;
     this.options = options;
+    this.role = new AwsRole(options.signal);
     this.settings = readAwsSettings(options.env ?? process.env);
+    proxyFor(urlOf(bucket, { key: "" }, this.settings), this.settings.proxies); // refuses a wrong one now
   }
 
   /** Gives a success, or the 404 of a key that does not exist. */
@@ -64,23 +67,25 @@ export class S3Client {
     const { signal } = this.options;
     for (let attempt = 1; ; attempt++) {
       const { settings } = this;
-      const url = urlOf(this.bucket, call, settings);
-      const outcome = await send(url, call, settings, signal).then(
-        (answer) => failureOf(answer, call) ?? answer,
-        (error): Failure => ({ code: reasonOf(error), text: reasonOf(error), isPassing: true }),
-      );
+      const keys = await this.keys();
+      const outcome = await sign(urlOf(this.bucket, call, settings), call, settings, keys)
+        .then((request) => exchange({ ...request, signal }, settings))
+        .then(
+          (answer) => failureOf(answer, call) ?? answer,
+          (error): Failure => ({ code: reasonOf(error), text: reasonOf(error), isPassing: true }),
+        );
       if ("status" in outcome) {
         return outcome;
       }
       signal?.throwIfAborted();
-      this.renewSettings(outcome);
-      if (attempt === ATTEMPTS || (!outcome.isPassing && isDeepStrictEqual(settings, this.settings))) {
+      this.renewSettings(outcome, attempt);
+      if (attempt === ATTEMPTS || (!outcome.isPassing && isDeepStrictEqual([settings, keys], [this.settings, await this.keys()]))) {
+        const url = urlOf(this.bucket, call, settings);
+        const proxy = proxyFor(url, settings.proxies)?.origin;
         throw new BucketFailure(
           outcome.isPassing ? "unavailable" : "refused",
-          `cannot ${call.what} at ${url.origin}: ${withoutCredentials(outcome.text, settings)}`,
-          {
-            hint: REMEDIES.find(([code]) => code.test(outcome.code))?.[1],
-          },
+          `cannot ${call.what} at ${url.origin}${proxy ? ` through the proxy ${proxy}` : ""}: ${withoutCredentials(outcome.text, keys)}`,
+          { hint: hintOf(outcome, call, settings, proxy !== undefined) },
         );
       }
       if (outcome.isPassing) {
@@ -89,11 +94,23 @@ export class S3Client {
     }
   }
 
+  private async keys(): Promise<Keys> {
+    const { credentials } = this.settings;
+    return credentials.kind === "keys" ? credentials : await this.role.keys(credentials, this.settings);
+  }
+
   /** After any failure, since old keys do not always show as a 403: an expired token is a 400, and a refused upload may just break off. */
-  private renewSettings({ region }: Failure): void {
+  private renewSettings({ code, region }: Failure, attempt: number): void {
     this.region = region !== undefined && REGION.test(region) ? region : this.region;
+    if (attempt === 1 && (OF_KEYS.test(code) || this.role.hasExpired)) {
+      this.role.forget();
+    }
     try {
-      this.settings = readAwsSettings(this.options.env ?? process.env);
+      const read = readAwsSettings(this.options.env ?? process.env);
+      // A file that is empty for a moment must not make us take the role of the pod or machine.
+      if (["keys", "profile", this.settings.credentials.kind].includes(read.credentials.kind)) {
+        this.settings = read;
+      }
     } catch (error) {
       if (!(error instanceof CliError)) {
         throw error; // else a file is being rewritten, and the old keys are the best that we have
@@ -101,6 +118,26 @@ export class S3Client {
     }
     this.settings = { ...this.settings, region: this.region ?? this.settings.region };
   }
+}
+
+function hintOf({ code }: Failure, { method }: Call, { encryption }: AwsSettings, hasProxy: boolean): string | undefined {
+  if (hasProxy && /^HTTP 40[17]$/.test(code)) {
+    return PROXY_LOGIN_HINT;
+  }
+  const remedies = REMEDIES.flatMap(([pattern, remedy]) => (pattern.test(code) ? remedy : [])).slice(0, 1);
+  const isEncrypting = Object.keys(encryption).length > 0;
+  // A policy that demands encryption refuses a write just as missing rights do.
+  if (method === "PUT" && (code === "AccessDenied" || (isEncrypting && /^(NotImplemented|InvalidArgument|InvalidRequest)$/.test(code)))) {
+    remedies.push(
+      isEncrypting
+        ? "checking that the bucket takes SYNOD_S3_SSE and SYNOD_S3_SSE_KMS_KEY_ID as they are set"
+        : "if the bucket's policy demands encryption: SYNOD_S3_SSE=AES256, or SYNOD_S3_SSE_KMS_KEY_ID",
+    );
+  }
+  if (hasProxy && /^(E[A-Z_]+|HTTP \d+)$/.test(code)) {
+    remedies.push("checking the proxy, or NO_PROXY with the host of S3");
+  }
+  return remedies.join("\n") || undefined;
 }
 
 /** By default the bucket is part of the host's name only at AWS, and only if the certificate covers that name. */
@@ -123,30 +160,15 @@ function encode(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 
-async function send(url: URL, { method, body }: Call, settings: AwsSettings, signal: AbortSignal | undefined): Promise<Answer> {
+async function sign(url: URL, { method, body }: Call, { region, encryption }: AwsSettings, keys: Keys): Promise<Request> {
   const hash = (name: string) => createHash(name).update(body ?? "");
-  const hashes = {
+  const headers = {
     "x-amz-content-sha256": hash("sha256").digest("hex"),
-    ...(body === undefined ? {} : { "content-md5": hash("md5").digest("base64") }), // a bucket with Object Lock demands it
+    // A bucket with Object Lock demands the MD5. S3 refuses a read that names an encryption.
+    ...(body === undefined ? {} : { "content-md5": hash("md5").digest("base64"), ...encryption }),
   };
-  const signed = await new AwsV4Signer({ ...settings, service: "s3", method, url: url.href, headers: hashes }).sign();
-  const options = { method, headers: Object.fromEntries(signed.headers), timeout: IDLE_MS, signal, ca: settings.authorities };
-  const request = (url.protocol === "http:" ? http : https)(url, options);
-  try {
-    return await new Promise((resolve, reject) => {
-      const read = async (response: IncomingMessage): Promise<Answer> => ({
-        status: response.statusCode ?? 0,
-        headers: response.headers,
-        body: Buffer.concat(await response.toArray()),
-      });
-      request.on("response", (response) => read(response).then(resolve, reject));
-      request.on("timeout", () => reject("ETIMEDOUT"));
-      request.on("error", reject);
-      request.end(body);
-    });
-  } finally {
-    request.destroy(); // ends what is still under way; a finished request has given its connection back
-  }
+  const signed = await new AwsV4Signer({ ...keys, region, service: "s3", method, url: url.href, headers }).sign();
+  return { url, method, headers: Object.fromEntries(signed.headers), body };
 }
 
 function failureOf(answer: Answer, { method, key, isSound = () => true }: Call): Failure | undefined {
@@ -168,7 +190,7 @@ function failureOf(answer: Answer, { method, key, isSound = () => true }: Call):
 }
 
 /** Services quote what they refuse. */
-function withoutCredentials(text: string, { sessionToken, secretAccessKey, accessKeyId }: AwsSettings): string {
+function withoutCredentials(text: string, { sessionToken, secretAccessKey, accessKeyId }: Keys): string {
   return [sessionToken, secretAccessKey, accessKeyId].reduce(
     (rest, secret) => (secret === "" ? rest : rest.replaceAll(secret, "***")),
     text,

@@ -1,0 +1,71 @@
+/**
+ * One HTTP request and its whole answer, through a proxy if the settings name one. It uses `node:http`, not `fetch`, which copies each
+ * body and cannot tell a slow upload from a dead one.
+ */
+import { type ClientRequest, request as http, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
+import { request as https, type RequestOptions } from "node:https";
+import { isIP } from "node:net";
+import { checkServerIdentity } from "node:tls";
+import type { AwsSettings } from "./aws-settings.js";
+import { hostOf, proxyFor } from "./proxy.js";
+
+export type Answer = { readonly status: number; readonly headers: IncomingHttpHeaders; readonly body: Buffer };
+export type Request = {
+  readonly url: URL;
+  readonly method: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: Uint8Array | string | undefined;
+  readonly signal?: AbortSignal | undefined;
+};
+type Route = Pick<AwsSettings, "authorities" | "proxies">;
+
+/** A request fails when no byte has moved for this long. */
+const IDLE_MS = 30_000;
+
+export async function exchange(wanted: Request, route: Route): Promise<Answer> {
+  const ended = new AbortController();
+  const request = await open(wanted, route, ended.signal);
+  let unanswered: NodeJS.Timeout | undefined;
+  try {
+    return await new Promise((resolve, reject) => {
+      const read = async (response: IncomingMessage): Promise<Answer> => ({
+        status: response.statusCode ?? 0,
+        headers: response.headers,
+        body: Buffer.concat(await response.toArray()),
+      });
+      // While it waits for a tunnel, a request has no socket, and notices neither its timeout nor its signal.
+      unanswered = setTimeout(() => reject("ETIMEDOUT"), IDLE_MS);
+      wanted.signal?.addEventListener("abort", () => reject(wanted.signal?.reason), { signal: ended.signal });
+      request.on("socket", () => clearTimeout(unanswered));
+      request.on("response", (response) => read(response).then(resolve, reject));
+      request.on("timeout", () => reject("ETIMEDOUT"));
+      request.on("error", reject);
+      request.end(wanted.body);
+    });
+  } finally {
+    clearTimeout(unanswered);
+    request.destroy(); // ends what is still under way; a finished request has given its connection back
+    ended.abort();
+  }
+}
+
+async function open({ url, method, headers, signal }: Request, route: Route, ended: AbortSignal): Promise<ClientRequest> {
+  const options: RequestOptions = { method, headers, timeout: IDLE_MS, signal, ca: route.authorities };
+  const proxy = proxyFor(url, route.proxies);
+  if (proxy === undefined) {
+    return (url.protocol === "http:" ? http : https)(url, options);
+  }
+  if (url.protocol === "http:") {
+    const to = new URL(proxy.origin);
+    return (to.protocol === "http:" ? http : https)(to, {
+      ...options,
+      path: url.href,
+      headers: { ...headers, host: url.host, ...proxy.headers },
+      servername: isIP(hostOf(to)) === 0 ? to.hostname : "", // else it is taken from the header
+    });
+  }
+  const { HttpsProxyAgent } = await import("./libraries.js");
+  const agent = new HttpsProxyAgent(proxy.origin, { headers: proxy.headers, ca: route.authorities, signal: ended });
+  // In a tunnel to an IP address, Node would compare the certificate with the proxy's name.
+  return https(url, { ...options, agent, checkServerIdentity: (_, certificate) => checkServerIdentity(hostOf(url), certificate) });
+}
