@@ -1,4 +1,4 @@
-/** Both kinds of bucket keep the same contract: a directory, and S3 as a real Garage serves it. Then what is particular to each. */
+/** Both kinds of bucket keep the same contract: a directory, and S3 as a real Garage and MinIO serve it. Then what is particular to each. */
 import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
@@ -9,7 +9,9 @@ import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
 import { listAll } from "../../src/archive/bucket/bucket.js";
 import { type Bucket, openBucket } from "../../src/archive/bucket/open.js";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { Garage, LACKS_GARAGE } from "../support/garage.js";
+import { KMS_KEY, LACKS_MINIO, Minio } from "../support/minio.js";
 import { eachOf } from "../support/wait.js";
 
 const scratch = mkdtempSync(join(tmpdir(), "synod-bucket-"));
@@ -162,5 +164,53 @@ describe("S3", { skip: LACKS_GARAGE }, () => {
     await assert.rejects(bucket.get("a"), { message: `cannot read s3://archive/down/a at ${garage.env.AWS_ENDPOINT_URL}: ECONNREFUSED` });
     await garage.restart();
     assert.deepEqual(await bucket.get("a"), SMALL);
+  });
+});
+
+describe("MinIO", { skip: ONLY_IN_FULL || LACKS_MINIO }, () => {
+  let minio: Minio;
+  before(async () => {
+    minio = await Minio.start();
+    await minio.createBucket("plain");
+  });
+  after(() => minio.stop());
+  contract((path) => openBucket(`s3://plain/${path}`, { env: minio.env }));
+
+  for (const kind of ["versioned", "locked"] as const) {
+    test(`a ${kind} bucket says so, also to keys that may not ask, and a delete hides the object`, async () => {
+      const url = await minio.createBucket(kind, kind);
+      for (const env of [minio.env, await minio.envWithin()]) {
+        const bucket = await openBucket(url, { env });
+        assert.deepEqual([await bucket.put("a/b", SMALL), await bucket.put("a/b", SMALL)], [{ isVersioned: true }, { isVersioned: true }]);
+        await bucket.delete("a/b");
+        assert.deepEqual([await bucket.get("a/b"), await namesIn(bucket)], [undefined, []]);
+      }
+    });
+  }
+
+  test("a policy that demands encryption refuses a write with a hint, and takes it with the setting", async () => {
+    const env = await minio.envWithin({ Action: "s3:PutObject", Condition: { Null: { "s3:x-amz-server-side-encryption": "true" } } });
+    const open = (settings: Record<string, string>): Promise<Bucket> => openBucket("s3://plain/sse", { env: { ...env, ...settings } });
+    await assert.rejects((await open({})).put("a", SMALL), { kind: "refused", message: /AccessDenied/, hint: /SYNOD_S3_SSE=AES256/ });
+    for (const [settings, algorithm, key] of [
+      [{ SYNOD_S3_SSE: "AES256" }, "AES256", null],
+      [{ SYNOD_S3_SSE_KMS_KEY_ID: KMS_KEY }, "aws:kms", `arn:aws:kms:${KMS_KEY}`],
+    ] as const) {
+      const bucket = await open(settings);
+      await bucket.put("a", SMALL);
+      assert.deepEqual([await bucket.get("a"), await listAll(bucket, "")], [SMALL, [{ name: "a", size: SMALL.length }]]);
+      const { headers } = await minio.ask("HEAD", "plain/sse/a");
+      assert.deepEqual(
+        ["", "-aws-kms-key-id"].map((end) => headers.get(`x-amz-server-side-encryption${end}`)),
+        [algorithm, key],
+      );
+    }
+    await assert.rejects((await open({ SYNOD_S3_SSE_KMS_KEY_ID: "other" })).put("a", SMALL), { kind: "refused", hint: /KMS_KEY_ID/ });
+  });
+
+  test("a large write that is not allowed is refused, not taken for an outage", async () => {
+    const bucket = await openBucket("s3://plain", { env: await minio.envWithin({ Action: ["s3:PutObject", "s3:DeleteObject"] }) });
+    await assert.rejects(bucket.put("large", LARGE), { kind: "refused", message: /AccessDenied/ });
+    await assert.rejects(bucket.delete("large"), { kind: "refused", message: /AccessDenied/ });
   });
 });
