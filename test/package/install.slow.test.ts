@@ -103,7 +103,7 @@ function checkContents(project: string, { files }: Packed): void {
   }
   const code = paths.flatMap((path) => (/\.c?js$/.test(path) ? read(path) : [])).join("");
   assert.equal(NOT_THE_PRODUCT.exec(code)?.[0], undefined);
-  for (const [cited] of code.matchAll(/\bdocs\/[A-Z-]+\.md/g)) {
+  for (const [cited] of code.matchAll(/(?<![\w-])docs\/[A-Z-]+\.md/g)) {
     assert.ok(paths.includes(cited), `${cited} is cited, and not shipped`);
   }
   for (const page of paths.filter((path) => path.endsWith(".md"))) {
