@@ -10,6 +10,7 @@ import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Pair } from "../model
 import { Quota } from "../operations/quota.js";
 import { SESSION_LIMITS, SessionTable } from "../sessions/session-table.js";
 import { Mvcc } from "../versions/mvcc.js";
+import { Reclaimer } from "../versions/reclaim.js";
 import { NO_BYTES, NO_ROW, type Row } from "../versions/versions.js";
 import type { RestoredState } from "./snapshot-restore.js";
 
@@ -21,6 +22,7 @@ export type Loaded = { readonly store: KvStore; readonly orphans: number };
 
 export class HistoryLoad {
   private readonly mvcc = new Mvcc();
+  private readonly reclaimer = new Reclaimer(this.mvcc);
   private readonly makeStore: (state: RestoredState) => KvStore;
   private namesLease = false;
 
@@ -92,12 +94,28 @@ export class HistoryLoad {
     mvcc.record(row);
   }
 
+  /** Between two revisions: frees the versions that were replaced or deleted. `revision` is that of the last one added. */
+  forgetHistory(revision: number): void {
+    const { mvcc } = this;
+    mvcc.visibleRevision = revision;
+    mvcc.compact(revision);
+    this.reclaimer.step(Number.POSITIVE_INFINITY);
+  }
+
+  leasesOfKeys(): ReadonlySet<LeaseId> {
+    const used = new Set<LeaseId>();
+    for (const row of this.newestRows()) {
+      used.add(this.mvcc.versions.leaseOf(row) as LeaseId);
+    }
+    return used;
+  }
+
   finish({ revision, compactedRevision }: { readonly revision: number; readonly compactedRevision: number }): Loaded {
     const { mvcc } = this;
     mvcc.draftPair(NO_BYTES, 0, 0, 0);
     mvcc.versions.slab.expectGrowth(false);
     mvcc.visibleRevision = revision;
-    if (compactedRevision > 0) {
+    if (compactedRevision > mvcc.compactedRevision) {
       mvcc.compact(compactedRevision);
     }
     const orphans = this.namesLease ? this.freeOrphans() : 0;
