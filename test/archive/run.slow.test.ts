@@ -4,14 +4,18 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { Caller, CliError, EXIT } from "#client";
+import { Caller } from "#client";
+import { NodeClock } from "../../src/adapters/node-clock.js";
+import { NodeRandom } from "../../src/adapters/node-random.js";
+import { BucketFailure } from "../../src/archive/bucket/failure.js";
 import { type Bucket, openBucket } from "../../src/archive/bucket/open.js";
 import { readCatalog } from "../../src/archive/format/catalog.js";
 import { HEAD, manifestName, pieceName } from "../../src/archive/format/names.js";
 import { encodeObject, type Header } from "../../src/archive/format/object.js";
 import { Archiver, type RunOptions } from "../../src/archive/record/archiver.js";
+import { etcdCluster } from "../../src/archive/record/etcd-cluster.js";
 import { serveMetrics } from "../../src/archive/record/metrics.js";
-import { KV } from "../../src/gen/etcd/rpc_pb.js";
+import { Auth, KV } from "../../src/gen/etcd/rpc_pb.js";
 import { ApiClient } from "../support/api-client.js";
 import { ArchiverProcess } from "../support/archiver.js";
 import { etcdWithAllChecks } from "../support/etcd.js";
@@ -25,7 +29,7 @@ const etcd = etcdWithAllChecks();
 /** The cases in which the kind of server plays no part. */
 const SAME_ON_ETCD = /^(two archivers|retention|a wrong clock)/;
 const HOUR_MS = 3_600_000;
-const FULL = new CliError("the disk is full", { exitCode: EXIT.io });
+const FULL = new BucketFailure("unavailable", "the disk is full");
 let files = 0;
 
 async function stageFor(servers: Servers, t: TestContext) {
@@ -55,7 +59,8 @@ async function stageFor(servers: Servers, t: TestContext) {
     async recordUntil(isDone: (status: Archiver["status"]) => boolean, changes: Partial<RunOptions> = {}) {
       const [caller, ending, quiet] = [new Caller([servers.endpoint(0)], { timeoutMs: 60_000 }), new AbortController(), () => {}];
       const inside = new Archiver({
-        ...{ caller, bucket: await openBucket(url), recipients: [], stop: ending.signal, note: quiet, warn: quiet, onProgress: quiet },
+        ...{ cluster: etcdCluster(caller), clock: new NodeClock(), random: new NodeRandom() },
+        ...{ bucket: await openBucket(url), recipients: [], stop: ending.signal, note: quiet, warn: quiet, onProgress: quiet },
         ...{ everyMs: 20, baseEveryMs: HOUR_MS, keepMs: HOUR_MS, ...changes },
       });
       const running = inside.run().catch(() => "a stop may leave work undone");
@@ -135,8 +140,8 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     try {
       await until("parts of both in the last timeline", async () => {
         await stage.put("twice");
-        const { parts = [], bases = [] } = (await stage.timelines()).at(-1) ?? {};
-        return (bases.length > 0 && new Set(parts.map(({ writer }) => writer)).size === 2) || null;
+        const { log, bases = [] } = (await stage.timelines()).at(-1) ?? {};
+        return (bases.length > 0 && new Set(log?.runs.flatMap(({ eras }) => eras.map(({ writer }) => writer))).size === 2) || null;
       });
       await Promise.all(both.map((archiver) => archiver.caughtUp()));
     } finally {
@@ -149,7 +154,8 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     const { archiver, url, put } = stage;
     await put("old");
     await stage.record();
-    const [{ name, bases, parts } = assert.fail()] = await stage.timelines();
+    const [{ name, bases, log } = assert.fail()] = await stage.timelines();
+    const first = [pieceName(bases[0] ?? assert.fail(), 1), (await log.firstOf(() => true))?.name];
     const notes = join(url, name, "log", "notes");
     writeFileSync(notes, "mine");
     await put("newer");
@@ -157,7 +163,7 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     archiver.start("--base-every=300ms", "--keep=1ms");
     await until("the first objects to go", async () => {
       const names = readdirSync(url, { recursive: true, encoding: "utf8" });
-      return [bases[0]?.objects[0], parts[0]?.name].some((old) => names.includes(old as string)) ? null : true;
+      return first.some((old) => names.includes(old as string)) ? null : true;
     });
     await archiver.end("SIGKILL");
     assert.deepEqual((await stage.extract()).lines, await stage.live());
@@ -232,8 +238,13 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
       if (life === "second" && !ids.has(header.cluster_id)) {
         await stage.refused(128, /is the archive of cluster.*\ntry: --new-cluster/);
       }
+      const word = [`--new-cluster=${header.cluster_id}`];
+      if (life !== "first" && ids.has(header.cluster_id)) {
+        await stage.refused(128, /but another history: the cluster has other writes.*\ntry: --end-timeline 00000/, ...word);
+        word.push(`--end-timeline=${(await stage.timelines()).at(-1)?.name}`);
+      }
       ids.add(header.cluster_id);
-      await stage.record(`--new-cluster=${header.cluster_id}`);
+      await stage.record(...word);
       lives.push(await stage.live());
     }
     assert.ok(servers.kind === "Synod" || ids.size === 1, "etcd keeps its id, which is the hard case");
@@ -243,9 +254,69 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     assert.deepEqual((await stage.extract()).lines, lives.at(-1));
   },
 
-  async "it needs root, saves users, and refuses to stop encrypting"(stage, servers) {
+  async "a wiped cluster takes no archive over without the operator's word, and extract then says so"(stage, servers) {
+    await stage.put("real data");
+    await stage.record();
+    const real = await stage.live();
+    await servers.kill(0);
+    rmSync(servers.cluster.server(0).dataDir, { recursive: true });
+    servers.restart(0);
+    await until("a read", stage.live);
+    const { status, stderr } = await synod(["archive", "run", ...stage.args]);
+    assert.equal(status, 128, stderr);
+    assert.match(stderr, servers.kind === "etcd" ? /another history: the cluster went back from revision \d+ to 1/ : /is the archive of/);
+    assert.deepEqual((await stage.extract()).lines, real);
+    await stage.record(...(/try: (--.*)/.exec(stderr)?.[1]?.split(" ") ?? []));
+    const { stdout } = await synod(["archive", "extract", stage.url, `${stage.url}.db`]);
+    assert.match(stdout, /Timeline 000002-\S+ began because a cluster with .* took over the archive/);
+  },
+
+  async "a damaged base is reported by list, and replaced at the next start"(stage) {
+    const { archiver, url } = stage;
+    await stage.put("kept");
+    for (const damage of [() => Buffer.alloc(0), (bytes: Buffer) => Buffer.from(bytes).reverse()]) {
+      await stage.record();
+      const piece = join(url, pieceName((await stage.timelines())[0]?.bases.at(-1) ?? assert.fail(), 1));
+      writeFileSync(piece, damage(readFileSync(piece)));
+      assert.equal((await synod(["archive", "list", url])).status, 6);
+      archiver.log = "";
+      archiver.start();
+      await until("a new base", () => /is damaged, so a new one.*Saved a base/s.test(archiver.log) || null);
+      assert.equal(await archiver.metric("damaged_bases_total"), 1);
+      await archiver.end("SIGKILL");
+      assert.deepEqual((await stage.extract()).lines, await stage.live());
+    }
+  },
+
+  async "users are saved at a stop, and a kill or a lock-out leaves none older than the keys in silence"(stage, servers) {
+    const { archiver, url, client } = stage;
+    const extract = (...flags: string[]) => synod(["archive", "extract", url, `${url}.${files++}.db`, ...flags]);
+    await archiver.start().caughtUp();
+    await client.call(Auth.method.roleAdd, { name: "late" });
+    await stage.put("after the role");
+    await archiver.caughtUp();
+    assert.match((await extract()).stderr, /Users and roles are as of .*, and older than the keys/);
+    assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
+    assert.equal((await extract()).stderr, "");
+    assert.deepEqual(
+      (await stage.extract()).users.roles.map(({ name }) => name),
+      ["late"],
+    );
+    await archiver.start().caughtUp();
     await servers.addUser("reader", "secret", "");
     await servers.enableUsers();
+    await until("the archiver's end", () =>
+      archiver.metric("revision").then(
+        () => null,
+        () => true,
+      ),
+    );
+    const refused = await extract();
+    assert.match(refused.stderr, /authentication was on .*\ntry: --allow-no-auth/);
+    assert.deepEqual([refused.status, (await extract("--allow-no-auth")).status], [6, 0]);
+  },
+
+  async "it needs root, saves users, and refuses to stop encrypting"(stage, servers) {
     await stage.refused(4, /permission denied/, "--user=reader:secret");
     const [identity, keyFile] = [await generateIdentity(), `${stage.url}.key`];
     writeFileSync(keyFile, identity);

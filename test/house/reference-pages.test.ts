@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { metricsText } from "../../src/archive/record/metrics.js";
+import { newStatus } from "../../src/archive/record/status.js";
 import { LOG_CODES } from "../../src/base/log-codes.js";
 import { startServer } from "../../src/embedded/index.js";
 import { askHttp } from "../support/http-ask.js";
@@ -35,7 +36,7 @@ test("the page on metrics has those that a server and an archiver serve", { skip
   const tables = {
     synod: served.filter(isOwn),
     etcd: served.filter((row) => !isOwn(row)),
-    archiver: rowsOf(metricsText({ completeMs: 0, revision: 0, baseMs: 0, writtenBytes: 0, failures: 0, timelines: 0 })),
+    archiver: rowsOf(metricsText({ ...newStatus(), timeline: 1 })),
   };
   for (const [name, rows] of Object.entries(tables)) {
     checkTable("METRICS", name, tableOf(["Metric", "Type", "Meaning"], rows));

@@ -1,22 +1,14 @@
-/** What an archive holds, judged by its head and the names of its objects. Whether they are whole shows only when they are read. */
+/** What an archive holds, judged by its head, its manifests and its listing. Whether objects are whole shows only when they are read. */
 import { CliError, EXIT } from "#client";
-import { MalformedBytes } from "../../base/bytes.js";
-import { listAll } from "../bucket/bucket.js";
-import type { Bucket, StoredObject } from "../bucket/open.js";
-import { type Extent, HEAD, manifestName, parseName, parseTimeline, pieceName } from "./names.js";
-import { checkObject, type HeadHeader, NewerFormat } from "./object.js";
+import type { Bucket } from "../bucket/bucket.js";
+import { type Base, BaseList, type Manifests, recordedMsOf } from "./bases.js";
+import { type Era, LogIndex, logPages, partsIn, type Run } from "./log-index.js";
+import { HEAD, isTimeline, parseName, parseTimeline, rivalName } from "./names.js";
+import { type HeadHeader, NewerFormat, readIfWhole } from "./object.js";
 
 export const NEWER_RELEASE = "the release of Synod that wrote the archive, or a later one";
 
-export type Part = Extent & { readonly name: string; readonly bytes: number };
-
-/** `objects` are those that exist. The manifest is the last, if there is one. */
-export type Base = Extent & { readonly manifest: string; readonly objects: readonly string[]; readonly bytes: number };
-
-/** Parts without a gap, which lead from revision `from` to `last`. They overlap where two archivers ran. */
-export type Run = { readonly from: number; readonly last: number; readonly parts: readonly Part[] };
-
-/** The revisions from `first` to `last` can be restored, and so can the times from `firstMs` to `lastMs`. */
+/** The revisions from `first` to `last` can be restored, and so can the times from `firstMs` to `lastMs`, unless a clock jumped. */
 export type Span = {
   readonly timeline: string;
   readonly first: number;
@@ -24,7 +16,8 @@ export type Span = {
   readonly firstMs: number;
   readonly lastMs: number;
   readonly bases: readonly Base[];
-  readonly parts: readonly Part[];
+  readonly eras: readonly Era[];
+  readonly bytes: number;
 };
 
 /** All lists ascend by revision. */
@@ -35,12 +28,10 @@ export type Timeline = {
   /** The highest revision that is known to have been archived. */
   readonly last: number;
   readonly bases: readonly Base[];
-  /** Bases without a manifest: one is being written, or its archiver was killed. */
   readonly unfinished: readonly Base[];
-  readonly parts: readonly Part[];
-  readonly runs: readonly Run[];
+  readonly log: LogIndex;
   readonly spans: readonly Span[];
-  /** A sentence for each object that is known to be missing. */
+  /** A sentence for each object that is known to be missing or damaged. */
   readonly losses: readonly string[];
 };
 
@@ -53,110 +44,140 @@ export type Catalog = {
   readonly foreign: readonly string[];
 };
 
-type Found = { readonly parts: Part[]; readonly bases: Map<string, Base> };
-
-/** Rejects with a `CliError` if the bucket fails, or if a later release wrote the head. */
+/** Lists the whole archive. Rejects with a `CliError` if the bucket fails, or if a later release wrote the head. */
 export async function readCatalog(bucket: Bucket): Promise<Catalog> {
   // The head first, because it speaks of objects that were written before it.
   const head = await readHead(bucket);
-  return catalogOf(await listAll(bucket, ""), head);
+  const found = new Map<string, { readonly bases: BaseList; readonly log: LogIndex }>();
+  const open = (name: string) => found.get(name) ?? { bases: new BaseList(), log: new LogIndex(bucket, name) };
+  const foreign: string[] = [];
+  for await (const page of bucket.pages("")) {
+    for (const { name, size } of page) {
+      const parsed = parseName(name);
+      if (parsed !== undefined) {
+        found.set(parsed.timeline, open(parsed.timeline));
+      } else if (name !== HEAD && name !== rivalName(name.split("/")[0] ?? "")) {
+        foreign.push(name);
+      }
+      if (parsed !== undefined && parsed.kind !== "part") {
+        open(parsed.timeline).bases.add(parsed, size);
+      }
+    }
+    const parts = partsIn(page);
+    for (const timeline of new Set(parts.map((part) => part.timeline))) {
+      open(timeline).log.add(parts.filter((part) => part.timeline === timeline));
+    }
+  }
+  const timelines: Timeline[] = [];
+  for (const name of withHead([...found.keys()], head)) {
+    const { bases, log } = open(name);
+    timelines.push(timelineOf(name, await bases.read(bucket), log, head));
+  }
+  return { head, timelines, foreign };
 }
 
-async function readHead(bucket: Bucket): Promise<HeadHeader | undefined> {
-  const bytes = await bucket.get(HEAD);
-  try {
-    return bytes && checkObject(HEAD, "head", bytes).header;
-  } catch (error) {
-    if (error instanceof MalformedBytes) {
-      return undefined;
+/** The names of all timelines, oldest first. */
+export async function listTimelines(bucket: Bucket, head?: HeadHeader): Promise<readonly string[]> {
+  return withHead((await bucket.folders()).filter(isTimeline), head);
+}
+
+export type TailOptions = { readonly head?: HeadHeader | undefined; readonly manifests?: Manifests; readonly isWhole?: boolean };
+
+/** All bases of a timeline, and its log from the newest of them on, unless `isWhole`. Only its last span counts, and not its losses. */
+export async function readTail(bucket: Bucket, name: string, { head, manifests, isWhole = false }: TailOptions = {}): Promise<Timeline> {
+  const list = new BaseList();
+  for await (const page of bucket.pages(`${name}/base/`)) {
+    for (const object of page) {
+      const parsed = parseName(object.name);
+      if (parsed !== undefined) {
+        list.add(parsed, object.size);
+      }
     }
+  }
+  const bases = await list.read(bucket, manifests);
+  const from = isWhole ? undefined : bases.findLast(({ header }) => header !== undefined)?.header?.partBefore;
+  const log = new LogIndex(bucket, name);
+  for await (const page of logPages(bucket, name, from)) {
+    log.add(partsIn(page));
+  }
+  return timelineOf(name, bases, log, head);
+}
+
+/** Rejects with a `CliError` if a later release wrote it. */
+export async function readHead(bucket: Bucket): Promise<HeadHeader | undefined> {
+  try {
+    return (await readIfWhole(bucket, HEAD, "head"))?.header;
+  } catch (error) {
     throw error instanceof NewerFormat
       ? new CliError(`${bucket.url} cannot be read: ${error.message}`, { exitCode: EXIT.io, hint: NEWER_RELEASE })
       : error;
   }
 }
 
-/** `objects` are sorted by name. */
-export function catalogOf(objects: readonly StoredObject[], head?: HeadHeader): Catalog {
-  const timelines = new Map<string, Found>(head === undefined ? [] : [[head.timeline, { parts: [], bases: new Map() }]]);
-  const foreign: string[] = [];
-  for (const { name, size } of objects.filter((object) => object.name !== HEAD)) {
-    const parsed = parseName(name);
-    if (parsed === undefined) {
-      foreign.push(name);
-      continue;
-    }
-    const { timeline, first, last, timeMs, writer } = parsed;
-    const extent = { timeline, first, last, timeMs, writer };
-    const found: Found = timelines.get(timeline) ?? { parts: [], bases: new Map() };
-    timelines.set(timeline, found);
-    if (parsed.kind === "part") {
-      found.parts.push({ ...extent, name, bytes: size });
-    } else {
-      const manifest = manifestName(extent);
-      const { objects: names = [], bytes = 0 } = found.bases.get(manifest) ?? {};
-      found.bases.set(manifest, { ...extent, manifest, objects: [...names, name], bytes: bytes + size });
-    }
-  }
-  const sorted = [...timelines].sort(([a], [b]) => (a < b ? -1 : 1));
-  return { head, timelines: sorted.map(([name, found]) => timelineOf(name, found, head?.timeline === name ? head : undefined)), foreign };
+/** A head that cannot be replaced outlives its timeline, which retention deletes once a later one has taken over. */
+function withHead(names: readonly string[], head: HeadHeader | undefined): readonly string[] {
+  const isExpired = head === undefined || (names[0] ?? "") > head.timeline;
+  return [...new Set([...names, ...(isExpired ? [] : [head.timeline])])].sort();
 }
 
-function timelineOf(name: string, found: Found, head: HeadHeader | undefined): Timeline {
-  const { parts } = found;
-  const all = [...found.bases.values()].sort((a, b) => a.last - b.last || a.timeMs - b.timeMs);
-  const bases = all.filter((base) => base.objects.includes(base.manifest));
-  const runs = runsOf(parts);
-  const spans = spansOf(bases.filter(hasPieces), runs, head);
-  const last = Math.max(runs.at(-1)?.last ?? 0, spans.at(-1)?.last ?? 0, head?.revision ?? 0);
-  const losses = bases.filter((base) => !hasPieces(base)).map((base) => `a piece of ${base.manifest} is missing`);
+function timelineOf(name: string, all: readonly Base[], log: LogIndex, anyHead: HeadHeader | undefined): Timeline {
+  const head = anyHead?.timeline === name ? anyHead : undefined;
+  const bases = all.filter(({ isFinished }) => isFinished);
+  const spans = spansOf(
+    bases.filter(({ flaw }) => flaw === undefined),
+    log.runs,
+    head,
+  );
+  const last = Math.max(log.lastPart?.last ?? 0, spans.at(-1)?.last ?? 0, head?.revision ?? 0);
+  const losses = bases.flatMap(({ flaw }) => flaw ?? []);
   if (head !== undefined && !bases.some((base) => base.last >= head.baseRevision)) {
     losses.push(`the base of ${name} at revision ${head.baseRevision} is missing`);
   }
   // What lies before the first base is no loss: retention is deleting it.
   let reached = bases.length === 0 ? last : Math.min(...bases.map((base) => base.first));
-  for (const run of [...runs, { from: last, last }]) {
+  for (const run of [...log.runs, { from: last, last }]) {
     if (run.from > reached) {
       losses.push(`the log of ${name} lacks ${run.from > reached + 1 ? `revisions ${reached + 1} to` : "revision"} ${run.from}`);
     }
     reached = Math.max(reached, run.last);
   }
-  return { name, ...parseTimeline(name), last, bases, unfinished: all.filter((base) => !bases.includes(base)), parts, runs, spans, losses };
-}
-
-/** Only the manifest tells whether the last piece is there. */
-function hasPieces(base: Base): boolean {
-  return base.objects.length > 1 && base.objects.slice(0, -1).every((name, at) => name === pieceName(base, at + 1));
-}
-
-function runsOf(parts: readonly Part[]): readonly Run[] {
-  const runs: { from: number; last: number; parts: Part[] }[] = [];
-  for (const part of parts) {
-    const run = runs.at(-1);
-    if (run === undefined || part.first > run.last + 1) {
-      runs.push({ from: part.first - 1, last: part.last, parts: [part] });
-    } else {
-      run.last = Math.max(run.last, part.last);
-      run.parts.push(part);
-    }
-  }
-  return runs;
+  return { name, ...parseTimeline(name), last, bases, unfinished: all.filter(({ isFinished }) => !isFinished), log, spans, losses };
 }
 
 function spansOf(bases: readonly Base[], runs: readonly Run[], head: HeadHeader | undefined): readonly Span[] {
-  const spans = new Map<number, Span>();
+  const groups = new Map<number, { readonly run: Run | undefined; readonly bases: [Base, ...Base[]] }>();
   for (const base of bases) {
     const run = runs.find(({ from, last }) => from <= base.first && base.first <= last);
     const last = run?.last ?? base.first;
-    const parts = run?.parts.filter((part) => part.last >= base.first) ?? [];
-    const headMs = head !== undefined && head.revision <= last && head.revision >= base.last ? head.completeMs : 0;
-    const lastMs = parts.reduce((latest, part) => Math.max(latest, part.timeMs), Math.max(base.timeMs, headMs));
-    const span = spans.get(last) ?? { timeline: base.timeline, first: base.last, last, firstMs: base.timeMs, lastMs, bases: [], parts };
-    if (last >= base.last) {
-      spans.set(last, { ...span, lastMs: Math.max(span.lastMs, lastMs), bases: [...span.bases, base] });
+    if (last >= base.last && groups.get(last)?.bases.push(base) === undefined) {
+      groups.set(last, { run, bases: [base] });
     }
   }
-  return [...spans.values()];
+  return [...groups].map(([last, group]) => {
+    const [{ timeline, last: first, timeMs: firstMs }] = group.bases;
+    let eras = group.run?.eras ?? [];
+    for (const base of group.bases) {
+      eras = withSight(eras, base.writer, base.last, base.timeMs);
+    }
+    if (head !== undefined && first <= head.revision && head.revision <= last) {
+      const writer = head.writer ?? eras.findLast((era) => era.last >= head.revision)?.writer ?? "";
+      eras = withSight(eras, writer, head.revision, head.completeMs);
+    }
+    const lastMs = eras.reduce((latest, era) => (era.last === last ? Math.max(latest, era.lastMs) : latest), 0);
+    const bytes = group.bases.reduce((sum, base) => sum + base.bytes, group.run?.bytes ?? 0);
+    return { timeline, first, last, firstMs, lastMs, bases: group.bases, eras: eras.filter((era) => era.last >= first), bytes };
+  });
+}
+
+/** Adds that `writer` saw `revision` at a time, which may lie before or after its parts. */
+function withSight(eras: readonly Era[], writer: string, revision: number, timeMs: number): readonly Era[] {
+  const at = eras.findLastIndex((one) => one.writer === writer && one.from <= revision);
+  const era = eras[at];
+  if (era === undefined) {
+    return [...eras, { writer, from: revision, last: revision, firstMs: timeMs, lastMs: timeMs }];
+  }
+  const last = Math.max(era.last, revision);
+  return eras.with(at, { ...era, last, firstMs: Math.min(era.firstMs, timeMs), lastMs: Math.max(era.lastMs, timeMs) });
 }
 
 /**
@@ -165,6 +186,8 @@ function spansOf(bases: readonly Base[], runs: readonly Run[], head: HeadHeader 
  */
 export function newestTimeline({ head, timelines }: Catalog): Timeline | undefined {
   const highest = timelines.findLast(({ name, bases }) => bases.length > 0 || name === head?.timeline);
-  const wentOn = head !== undefined && head.completeMs > (highest?.spans.at(-1)?.lastMs ?? Number.POSITIVE_INFINITY);
-  return wentOn ? timelines.find(({ name }) => name === head.timeline) : highest;
+  const span = highest?.spans.at(-1);
+  const isLater = (base: Base): boolean => recordedMsOf(base) > (head?.totals?.recordedMs ?? Number.POSITIVE_INFINITY);
+  const wentOn = head !== undefined && span !== undefined && head.completeMs > span.lastMs && !span.bases.some(isLater);
+  return (wentOn ? timelines.find(({ name }) => name === head.timeline) : undefined) ?? highest;
 }

@@ -5,9 +5,11 @@
  *     TIMELINE/base/FIRST-LAST-TIME-WRITER/000001      a piece of a snapshot in etcd's format
  *     TIMELINE/base/FIRST-LAST-TIME-WRITER/manifest    written last: without it the base does not count
  *     TIMELINE/log/FIRST-LAST-TIME-WRITER              a part of the log: whole revisions
+ *     TIMELINE/rival                                   empty; a cluster with the same id and another history was refused
  *
  * A timeline is one history of one cluster, named NUMBER-CLUSTER-WRITER. Its number is one more than the highest that its archiver saw,
- * so no clock orders timelines. WRITER is drawn by each run of an archiver, so two of them never write the same name.
+ * so no clock orders timelines. WRITER is drawn by each run of an archiver, so two of them never write the same name. It is drawn anew when
+ * the clock jumps, so the times of one writer ascend.
  */
 
 export const HEAD = "head";
@@ -35,6 +37,14 @@ export function timelineName(number: number, clusterId: string, writer: string):
   return `${padded(number, 6)}-${clusterId}-${writer}`;
 }
 
+export function isTimeline(name: string): boolean {
+  return /^\d{6}-[\da-f]{16}-[\da-f]{8}$/.test(name);
+}
+
+export function rivalName(timeline: string): string {
+  return `${timeline}/rival`;
+}
+
 export function parseTimeline(timeline: string): { readonly number: number; readonly clusterId: string } {
   const [number, clusterId = ""] = timeline.split("-");
   return { number: Number(number), clusterId };
@@ -53,7 +63,7 @@ export function manifestName(base: Extent): string {
   return `${base.timeline}/base/${stemOf(base)}/manifest`;
 }
 
-/** Undefined for `HEAD`, and for a name that no archiver writes. */
+/** Undefined for `HEAD` and a rival, and for a name that no archiver writes. */
 export function parseName(name: string): ParsedName | undefined {
   const [, timeline, folder, first, last, time = "", writer = "", leaf] = NAME.exec(name) ?? [];
   const timeMs = Date.parse(time.replace(/(....)(..)(..)T(..)(..)/, "$1-$2-$3T$4:$5:"));

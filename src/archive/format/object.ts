@@ -8,16 +8,33 @@ import { createHash } from "node:crypto";
 import { promisify } from "node:util";
 import { gunzip, gzip } from "node:zlib";
 import { MalformedBytes } from "../../base/bytes.js";
+import type { Bucket } from "../bucket/bucket.js";
 import type { Decrypt, Encrypt } from "./encryption.js";
 
 /** A reader refuses a later format. Fields may be added to a header without a new one. */
 export const FORMAT = 1;
 
 const CHECKSUM_BYTES = 32;
+/** No object is shorter: its line has its name. */
+export const OBJECT_BYTES_MIN = 128;
 const NEWLINE = 0x0a;
 
 /** The digest of a timeline's history up to a revision: see `nextDigest`. */
 export type Link = readonly [revision: number, digest: string];
+
+/** Why a timeline began: see `CAUSES`. */
+export type Cause = "empty" | "gap" | "damage" | "recipients" | "users" | "other-cluster" | "other-history";
+
+/** At some moment between the two times the cluster had this revision, and this version of its users: see `usersVersion`. */
+export type UsersMark = readonly [revision: number, askedMs: number, answeredMs: number, version: number];
+
+/** Counts that an archiver takes over from the last part. Objects of 0.3.0 have none. */
+export type Totals = {
+  /** The size of the timeline's log, unpacked. */
+  readonly logBytes: number;
+  /** A clock that runs only while an archiver does, and never jumps. It begins at the time of day. */
+  readonly recordedMs: number;
+};
 
 export type PartHeader = {
   readonly kind: "part";
@@ -28,6 +45,12 @@ export type PartHeader = {
   readonly anchors: readonly Link[];
   /** Tells whether a timeline was written for the same recipients, without naming them. */
   readonly saltDigest: string;
+  readonly cause?: Cause | undefined;
+  readonly totals?: Totals;
+  /** The first and the last sight of each version, oldest first. They may lie before and after the part's revisions. */
+  readonly users?: readonly UsersMark[];
+  /** The archiver saw its clock jump by this much just before this part. */
+  readonly clockStepMs?: number;
 };
 
 /** The bodies of a base's pieces add up to the file that `etcdctl snapshot save` writes. */
@@ -38,7 +61,12 @@ export type ManifestHeader = {
   readonly kind: "manifest";
   /** The checksum of each piece, in order. */
   readonly pieces: readonly string[];
+  /** The size of each piece in the bucket. */
+  readonly pieceBytes?: readonly number[];
   readonly fileBytes: number;
+  /** A part that was stored before the snapshot. An archiver that resumes lists the log from there. */
+  readonly partBefore?: string | undefined;
+  readonly totals?: Totals;
   /** The revision of users and roles just before the snapshot. */
   readonly authRevision: number;
   /** Whether authentication was on then, which etcd does not count as a revision. */
@@ -58,6 +86,9 @@ export type HeadHeader = {
   readonly revision: number;
   /** Every later revision was written after this time. */
   readonly completeMs: number;
+  /** Whose clock that is. */
+  readonly writer?: string;
+  readonly totals?: Totals;
 };
 
 export type Header = PartHeader | PieceHeader | ManifestHeader | HeadHeader;
@@ -68,6 +99,8 @@ export type Checked<H extends Header = Header> = {
   readonly isEncrypted: boolean;
   readonly body: Uint8Array;
   readonly checksum: string;
+  /** Its size in the bucket. */
+  readonly bytes: number;
 };
 
 /** The object is whole, but a later release wrote it. */
@@ -75,14 +108,33 @@ export class NewerFormat extends Error {
   override readonly name = "NewerFormat";
 }
 
+/** `compress` gives gzip. */
+export type Packing = { readonly compress?: (content: Uint8Array) => Promise<Uint8Array>; readonly encrypt?: Encrypt | undefined };
+
+/** The version of the users of etcd 3.4, which does not tell it. */
+export const UNKNOWN_USERS = 0;
+
+/** It only rises: turning authentication on is the one change that etcd does not count in `authRevision`. */
+export function usersVersion(authRevision: number, hasAuth = false): number {
+  return 2 * authRevision + Number(hasAuth);
+}
+
+export function hasAuth(version: number): boolean {
+  return version % 2 === 1;
+}
+
+/** The fastest level: the archiver must keep up with the cluster. */
+function gzipFast(content: Uint8Array): Promise<Uint8Array> {
+  return promisify(gzip)(content, { level: 1, chunkSize: 256 * 1024 });
+}
+
 export async function encodeObject(
   name: string,
   header: Header,
   content?: Uint8Array,
-  encrypt?: Encrypt,
+  { compress = gzipFast, encrypt }: Packing = {},
 ): Promise<{ readonly bytes: Uint8Array; readonly checksum: string }> {
-  // The fastest level: the archiver must keep up with the cluster.
-  const zipped = content === undefined ? new Uint8Array() : await promisify(gzip)(content, { level: 1, chunkSize: 256 * 1024 });
+  const zipped = content === undefined ? new Uint8Array() : await compress(content);
   const isEncrypted = content !== undefined && encrypt !== undefined;
   const body = isEncrypted ? await encrypt(zipped) : zipped;
   const line = Buffer.from(`${JSON.stringify({ format: FORMAT, name, isEncrypted, ...header })}\n`);
@@ -106,12 +158,26 @@ export function checkObject<K extends Header["kind"]>(name: string, kind: K, byt
   if (header.name !== name || header.kind !== kind) {
     throw new MalformedBytes(`it was written as ${header.name}`);
   }
-  return { header, isEncrypted: header.isEncrypted, body, checksum: checksum.toString("hex") };
+  return { header, isEncrypted: header.isEncrypted, body, checksum: checksum.toString("hex"), bytes: bytes.length };
+}
+
+/** Undefined if the object is missing or damaged. Rejects with NewerFormat. */
+export async function readIfWhole<K extends Header["kind"]>(bucket: Bucket, name: string, kind: K) {
+  try {
+    return checkObject(name, kind, (await bucket.get(name)) ?? new Uint8Array());
+  } catch (error) {
+    if (error instanceof MalformedBytes) {
+      return undefined;
+    }
+    throw error;
+  }
 }
 
 /** The content of a part or a piece. `decrypt` is called only if the object is encrypted. */
 export async function unpack({ isEncrypted, body }: Checked, decrypt: Decrypt): Promise<Uint8Array> {
-  return promisify(gunzip)(isEncrypted ? await decrypt(body) : body, { chunkSize: 256 * 1024 }).catch(() => {
+  // Most parts are small, and a day has thousands.
+  const chunkSize = Math.min(256 * 1024, 8 * body.length + 1024);
+  return promisify(gunzip)(isEncrypted ? await decrypt(body) : body, { chunkSize }).catch(() => {
     throw new MalformedBytes("its body is not gzipped");
   });
 }

@@ -21,8 +21,9 @@ export type Change = {
 /** Yields the revisions that may have been written between the two times, a part at a time, and each place where the log is broken. */
 export async function* changesOf(archive: ArchiveReader, timeline: Timeline, filter: ChangeFilter) {
   // One part early, for the time that the next revision came after.
-  const early = timeline.parts.findLast(({ first, last, timeMs }) => timeMs < filter.sinceMs && first <= last);
-  let from = (early?.first ?? timeline.parts[0]?.first ?? Number.POSITIVE_INFINITY) - 1;
+  const since = (await timeline.log.firstOf(({ lastMs }) => lastMs >= filter.sinceMs))?.first ?? timeline.last + 1;
+  const early = await timeline.log.firstOf(({ first, last }) => first < since && last >= since - 1 && first <= last);
+  let from = (early?.first ?? since) - 1;
   const onProgress = archive.progress("Reading the log");
   const start = from;
   const clock = { afterMs: undefined as number | undefined };
@@ -41,7 +42,10 @@ export async function* changesOf(archive: ArchiveReader, timeline: Timeline, fil
       if (!(error instanceof BrokenLog)) {
         throw error;
       }
-      const next = timeline.parts.find(({ first }) => first > from + 1);
+      const next = await timeline.log.firstOf(
+        ({ last }) => last > from + 1,
+        ({ first }) => first > from + 1,
+      );
       from = next === undefined ? timeline.last : next.first - 1;
       yield error;
     }

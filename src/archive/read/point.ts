@@ -1,15 +1,16 @@
 /** Finds the revision and the timeline that a user means. In doubt it refuses. */
 import { badArgument, CliError, EXIT } from "#client";
 import { formatDuration } from "../../base/quantities.js";
-import { newestTimeline, type Part, type Span, type Timeline } from "../format/catalog.js";
-import type { Mark, Marks } from "../format/part.js";
-import { type ArchiveReader, Damage, orDamage } from "./reader.js";
+import { newestTimeline, type Span, type Timeline } from "../format/catalog.js";
+import { CAUSES } from "../format/causes.js";
+import type { Cause, UsersMark } from "../format/object.js";
+import type { Mark } from "../format/part.js";
+import { type AtTime, covers, revisionAt } from "./clock.js";
+import { type ArchiveReader, Damage, type OpenPart, orDamage } from "./reader.js";
 import { hashOfKeys, type Place, readState } from "./state.js";
 
 /** An archiver leaves a trace this often, even of an idle cluster. */
 const ALIVE_MS = 11 * 60_000;
-/** Times that contradict each other by less than this are put down to the clocks of two machines. */
-const SKEW_MS_MAX = 60_000;
 export const NO_HEAD = "The archive's head is missing or damaged, so it is not known whether its newest objects are all there.";
 const SEE_LIST = "synod archive list shows what can be restored";
 
@@ -25,6 +26,10 @@ export type Point = Place & {
   readonly completeMs: number | undefined;
   /** The time that was asked for. */
   readonly askedMs: number | undefined;
+  /** Why the timeline began, if the archive tells. */
+  readonly cause: Cause | undefined;
+  /** What the parts around it tell of users. */
+  readonly users: readonly UsersMark[];
 };
 
 export function isoTime(ms: number): string {
@@ -38,33 +43,38 @@ export async function resolvePoint(archive: ArchiveReader, wanted: Wanted): Prom
   const place =
     timeMs !== undefined
       ? await placeAt(archive, timelines, timeMs)
-      : revision !== undefined
-        ? await placeOf(archive, timelines, revision)
-        : newestPlace(archive, timelines);
-  for (const loss of place.timeline.losses) {
+      : await withParts(archive, revision !== undefined ? await placeOf(archive, timelines, revision) : newestPlace(archive, timelines));
+  const { timeline, parts } = place;
+  for (const loss of timeline.losses) {
     archive.warn(`The archive is incomplete: ${loss}.`);
   }
-  const point = { ...place, clusterId: place.timeline.clusterId, askedMs: timeMs, ...(await timesOf(archive, place, timeMs)) };
-  if (timeMs !== undefined && (await isOutOfOrder(archive, point))) {
-    throw new CliError(`the archiver's clock was wrong, so it is not known which revision the cluster had at ${isoTime(timeMs)}`, {
-      exitCode: EXIT.io,
-      hint: "--rev in place of --at\nsynod archive changes, without --since and --until, shows the revisions",
-    });
-  }
-  return point;
+  const reads = place.reads.filter(([at, ms]) => at <= place.revision && ms > 0);
+  return {
+    ...{ timeline, revision: place.revision, clusterId: timeline.clusterId, askedMs: timeMs },
+    writtenMs: await arrivalOf(archive, place),
+    completeMs: reads.length === 0 ? undefined : reads.reduce((latest, [, ms]) => Math.max(latest, ms), 0),
+    cause: parts.find(({ header }) => header.cause !== undefined)?.header.cause,
+    users: parts.flatMap(({ header }) => header.users ?? []),
+  };
 }
 
-/** Two sentences: the revision, and how well its time is known. */
-export function describePoint({ revision, clusterId, writtenMs, completeMs, askedMs }: Point): string {
-  const what = `Revision ${revision} of cluster ${clusterId}, written by ${isoTime(writtenMs)}.`;
+/** The revision, how well its time is known, and why its timeline began, unless that is the first. A sentence on each line. */
+export function describePoint({ revision, clusterId, writtenMs, completeMs, askedMs, timeline, cause }: Point): string {
+  const lines = [`Revision ${revision} of cluster ${clusterId}, written by ${isoTime(writtenMs)}.`];
   if (askedMs === undefined) {
-    return completeMs === undefined ? what : `${what}\nIt has every write made before ${isoTime(completeMs)}.`;
+    lines.push(...(completeMs === undefined ? [] : [`It has every write made before ${isoTime(completeMs)}.`]));
+  } else if (completeMs !== undefined && completeMs >= askedMs) {
+    lines.push(`It is exactly the state at ${isoTime(askedMs)}.`);
+  } else {
+    const doubt = completeMs === undefined ? "earlier ones" : `those of the ${formatDuration(askedMs - completeMs)} before`;
+    lines.push(`It has no write made after ${isoTime(askedMs)}, and may lack ${doubt}.`);
   }
-  if (completeMs !== undefined && completeMs >= askedMs) {
-    return `${what}\nIt is exactly the state at ${isoTime(askedMs)}.`;
-  }
-  const doubt = completeMs === undefined ? "earlier ones" : `those of the ${formatDuration(askedMs - completeMs)} before`;
-  return `${what}\nIt has no write made after ${isoTime(askedMs)}, and may lack ${doubt}.`;
+  return [...lines, ...(timeline.number > 1 ? [describeCause(timeline, cause)] : [])].join("\n");
+}
+
+export function describeCause({ name }: Timeline, cause: Cause | undefined): string {
+  const why = cause && CAUSES[cause];
+  return `Timeline ${name} began ${why ? `because ${why}` : "after a gap or a restore; it may have another history than the one before"}.`;
 }
 
 /** All timelines, or those that `name` stands for. */
@@ -100,7 +110,7 @@ function newestPlace(archive: ArchiveReader, timelines: readonly Timeline[]): Pl
 
 /** After a cluster was restored, its revisions may be used again for other writes. */
 async function placeOf(archive: ArchiveReader, timelines: readonly Timeline[], revision: number): Promise<Place> {
-  const firstOf = ({ bases, parts }: Timeline): number => Math.min(bases[0]?.last ?? Number.POSITIVE_INFINITY, parts[0]?.first ?? 2 ** 53);
+  const firstOf = ({ bases, log }: Timeline): number => Math.min(bases[0]?.last ?? Number.POSITIVE_INFINITY, log.first ?? 2 ** 53);
   const holders = timelines.filter((one) => firstOf(one) <= revision && revision <= one.last);
   const restoring = holders.filter(({ spans }) => spans.some(({ first, last }) => first <= revision && revision <= last));
   const timeline = restoring.at(-1);
@@ -119,7 +129,14 @@ async function placeOf(archive: ArchiveReader, timelines: readonly Timeline[], r
   if (rewound.length > 0) {
     throw ambiguous(`the cluster went back, and may have used revision ${revision} again; only its first use is archived`, [timeline]);
   }
-  if (rivals.length > 1 && (rivals.length > restoring.length || !(await haveSameKeys(archive, rivals, revision)))) {
+  if (
+    rivals.length > 1 &&
+    (rivals.length > restoring.length ||
+      !(await haveSameKeys(
+        archive,
+        rivals.map((one) => ({ timeline: one, revision })),
+      )))
+  ) {
     throw ambiguous(`revision ${revision} is in ${rivals.length} timelines, and not known to be the same in them`, rivals);
   }
   if (later.length > 0) {
@@ -128,78 +145,77 @@ async function placeOf(archive: ArchiveReader, timelines: readonly Timeline[], r
   return { timeline, revision };
 }
 
-async function haveSameKeys(archive: ArchiveReader, timelines: readonly Timeline[], revision: number): Promise<boolean> {
+async function haveSameKeys(archive: ArchiveReader, places: readonly Place[]): Promise<boolean> {
   const hashes = new Set<string>();
-  for (const timeline of timelines) {
-    hashes.add(hashOfKeys(await readState(archive, { timeline, revision })));
+  for (const place of places) {
+    hashes.add(hashOfKeys(await readState(archive, place)));
   }
   return hashes.size === 1;
 }
 
-async function placeAt(archive: ArchiveReader, timelines: readonly Timeline[], timeMs: number): Promise<Place> {
-  const spanIn = ({ spans }: Timeline) => spans.findLast(({ firstMs, lastMs }) => firstMs <= timeMs && timeMs <= lastMs);
-  const holders = timelines.filter((one) => spanIn(one) !== undefined);
-  const timeline = holders.at(-1);
-  const span = timeline && spanIn(timeline);
-  if (timeline === undefined || span === undefined) {
+async function placeAt(archive: ArchiveReader, timelines: readonly Timeline[], timeMs: number): Promise<Place & AtTime> {
+  const all = timelines.flatMap((timeline) => timeline.spans.map((span) => ({ timeline, span })));
+  const recorded = all.filter(({ span }) => span.eras.some((era) => covers(era, timeMs)));
+  const holders = recorded.length > 0 ? recorded : all.filter(({ span }) => covers(span, timeMs));
+  const places: (Place & AtTime)[] = [];
+  for (const { timeline, span } of holders) {
+    const found = await revisionAt(archive, timeline, span, timeMs);
+    if (found === undefined || places.at(-1)?.timeline === timeline) {
+      throw new CliError(`the archiver's clock was wrong, so it is not known which revision the cluster had at ${isoTime(timeMs)}`, {
+        exitCode: EXIT.io,
+        hint: "--rev in place of --at\nsynod archive changes, without --since and --until, shows the revisions",
+      });
+    }
+    if (found.damage !== undefined) {
+      // The state before it may need that part too, and then names an earlier revision.
+      await readState(archive, { timeline, revision: found.revision });
+      throw archive.refusal(found.damage, timeline, found.revision);
+    }
+    // The log begins before the first base.
+    places.push(...(found.revision >= span.first ? [{ ...found, timeline }] : []));
+  }
+  const place = places.at(-1);
+  if (place === undefined) {
     throw outside(archive, timelines, isoTime(timeMs), ({ lastMs }) => lastMs < timeMs);
   }
-  checkOneCluster(holders, `at ${isoTime(timeMs)}`);
-  const named = [...span.bases, ...span.parts].filter((one) => one.timeMs <= timeMs);
-  const floor = named.reduce((highest, { last }) => Math.max(highest, last), span.first);
-  const next = await marksOf(archive, holding(span.parts, floor + 1));
-  if (next instanceof Damage) {
-    // The state before it may need that part too, and then names an earlier revision.
-    await readState(archive, { timeline, revision: floor });
-    throw archive.refusal(next, timeline, floor);
+  const rivals = places.map(({ timeline }) => timeline);
+  checkOneCluster(rivals, `at ${isoTime(timeMs)}`);
+  if (places.length > 1 && !(await haveSameKeys(archive, places))) {
+    throw ambiguous(`${places.length} timelines were recorded at ${isoTime(timeMs)}, and their keys differ`, rivals);
   }
-  return { timeline, revision: next.arrivals.reduce((highest, [at, ms]) => (ms <= timeMs ? Math.max(highest, at) : highest), floor) };
+  return place;
 }
 
-async function timesOf(archive: ArchiveReader, { timeline, revision }: Place, askedMs: number | undefined) {
+/** Adds the parts that hold the revision and the next, and the last one of the idle cluster between. One that is damaged tells nothing. */
+async function withParts(archive: ArchiveReader, place: Place): Promise<Place & AtTime> {
+  const { timeline, revision } = place;
   const { head } = archive.catalog;
-  const idle = timeline.parts.filter(({ first, last }) => last === revision && first > last);
-  const nearIdle = askedMs === undefined ? undefined : idle.find(({ timeMs }) => timeMs >= askedMs);
-  const marks: Marks[] = [];
-  for (const part of new Set([...holding(timeline.parts, revision), ...holding(timeline.parts, revision + 1), nearIdle ?? idle.at(-1)])) {
-    // If the state needs a part that is damaged, reading the state will say so.
-    const found = part && (await orDamage(archive.part(part)));
-    marks.push(...(found === undefined || found instanceof Damage ? [] : [found]));
+  const names = [
+    await timeline.log.lastOf(
+      ({ first, last }) => first <= revision + 1 && revision <= last,
+      (part) => part.first > part.last,
+    ),
+  ];
+  for await (const part of timeline.log.parts(({ first, last }) => first <= revision + 1 && revision <= last)) {
+    names.push(part.first <= part.last ? part : undefined);
   }
-  const named = [...timeline.bases, ...timeline.parts].map(({ last, timeMs }): Mark => [last, timeMs]);
-  const arrivals = [...named, ...marks.flatMap((one) => one.arrivals)].filter(([at]) => at >= revision);
+  const opened = await Promise.all(names.map((part) => part && orDamage(archive.part(part))));
+  const parts = opened.filter((part): part is OpenPart => part !== undefined && !(part instanceof Damage));
   const ofHead: readonly Mark[] = head?.timeline === timeline.name ? [[head.revision, head.completeMs]] : [];
-  const reads = [...ofHead, ...marks.flatMap((one) => one.reads)].filter(([at, ms]) => at <= revision && ms > 0);
-  return {
-    writtenMs: arrivals.reduce((earliest, [, ms]) => Math.min(earliest, ms), Number.POSITIVE_INFINITY),
-    completeMs: reads.length === 0 ? undefined : reads.reduce((latest, [, ms]) => Math.max(latest, ms), 0),
-  };
+  // A clock that was ahead has read the cluster at times that had not come when the next revision arrived, or have not come yet.
+  const arrivals = parts.flatMap((part) => part.arrivals).filter(([at]) => at > revision);
+  const limitMs = arrivals.reduce((earliest, [, ms]) => Math.min(earliest, ms), archive.options.nowMs ?? Number.POSITIVE_INFINITY);
+  return { ...place, parts, reads: [...ofHead, ...parts.flatMap((part) => part.reads)].filter(([, ms]) => ms <= limitMs) };
 }
 
-/**
- * Whether the cluster was read at one revision long after a later one had arrived. A late part alone shows nothing: a second archiver may
- * have lagged. Its reads are true however late it writes them.
- */
-async function isOutOfOrder(archive: ArchiveReader, { timeline, revision, writtenMs, completeMs = 0 }: Point): Promise<boolean> {
-  const isLate = (ms: number): boolean => ms > writtenMs + SKEW_MS_MAX;
-  for (const part of timeline.parts.filter(({ last, timeMs }) => last < revision && isLate(timeMs))) {
-    const found = await orDamage(archive.part(part));
-    if (!(found instanceof Damage) && found.reads.some(([, ms]) => isLate(ms))) {
-      return true;
-    }
-  }
-  return timeline.parts.some(({ last, timeMs }) => last > revision && completeMs > timeMs + SKEW_MS_MAX);
-}
-
-function holding(parts: readonly Part[], revision: number): readonly Part[] {
-  return parts.filter(({ first, last }) => first <= revision && revision <= last);
-}
-
-/** `Damage` if all of `parts` have some. */
-async function marksOf(archive: ArchiveReader, parts: readonly Part[]): Promise<Pick<Marks, "arrivals"> | Damage> {
-  const read = await Promise.all(parts.map((part) => orDamage(archive.part(part))));
-  const whole = read.flatMap((one) => (one instanceof Damage ? [] : [one]));
-  return whole.length === 0 && read[0] instanceof Damage ? read[0] : { arrivals: whole.flatMap((one) => one.arrivals) };
+/** The first time at which the archiver is known to have had the revision. */
+async function arrivalOf(archive: ArchiveReader, { timeline, revision, parts }: Place & AtTime): Promise<number> {
+  const holder = await timeline.log.firstOf(({ last }) => last >= revision);
+  const opened = holder && (parts.find(({ name }) => name === holder.name) ?? (await orDamage(archive.part(holder))));
+  const own = opened instanceof Damage ? undefined : opened?.arrivals.find(([at]) => at >= revision)?.[1];
+  const base = timeline.bases.find(({ last }) => last >= revision);
+  const times = [own ?? holder?.timeMs, base?.last === revision || holder === undefined ? base?.timeMs : undefined];
+  return Math.min(...times.filter((ms) => ms !== undefined));
 }
 
 function checkOneCluster(timelines: readonly Timeline[], when: string): void {

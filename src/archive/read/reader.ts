@@ -2,14 +2,17 @@
 import { badArgument, CliError, EXIT } from "#client";
 import { MalformedBytes } from "../../base/bytes.js";
 import type { Bucket } from "../bucket/open.js";
-import { type Base, type Catalog, NEWER_RELEASE, type Part, readCatalog, type Timeline } from "../format/catalog.js";
+import type { Base } from "../format/bases.js";
+import { type Catalog, NEWER_RELEASE, readCatalog, type Timeline } from "../format/catalog.js";
 import type { Decrypt } from "../format/encryption.js";
+import type { Part } from "../format/log-index.js";
 import { pieceName } from "../format/names.js";
 import { type Checked, checkObject, type Header, NewerFormat, type PartHeader, unpack } from "../format/object.js";
 import { decodePart, type PartContent } from "../format/part.js";
 
 /** Parts that are asked for at once. A day has thousands, and S3 takes tens of milliseconds for each. */
 const READ_AHEAD = 8;
+const READ_AHEAD_BYTES = 16 * 2 ** 20;
 const WITHOUT_KEY = "without a key, synod archive list shows the timelines, and synod archive verify checks the checksums";
 
 export type ReaderOptions = {
@@ -18,6 +21,8 @@ export type ReaderOptions = {
   readonly warn?: (sentence: string) => void;
   /** Gives the function that a step of long work calls as it advances. Without `all`, `done` counts bytes. */
   readonly progress?: (label: string) => (done: number, all?: number) => void;
+  /** The time of day. No read after it is believed. */
+  readonly nowMs?: number;
   /** The most memory that a state may take. */
   readonly memoryBytesMax?: number;
 };
@@ -107,16 +112,19 @@ export class ArchiveReader {
   }
 
   /** Checks `parts` in order, some ahead of the caller. Needs no key. */
-  async *checkParts(parts: readonly Part[]): AsyncGenerator<readonly [Part, Checked<PartHeader> | Damage]> {
-    const ask = (part: Part) => {
+  async *checkParts(parts: AsyncIterable<Part>): AsyncGenerator<readonly [Part, Checked<PartHeader> | Damage]> {
+    const asked: (readonly [Part, Promise<Checked<PartHeader> | Damage>])[] = [];
+    const isFarAhead = (): boolean => asked.length > READ_AHEAD || asked.reduce((sum, [{ bytes }]) => sum + bytes, 0) > READ_AHEAD_BYTES;
+    for await (const part of parts) {
       const answer = orDamage(this.check(part.name, "part"));
       answer.catch(() => "thrown when its turn comes");
-      return answer;
-    };
-    const asked = parts.slice(0, READ_AHEAD).map(ask);
-    for (const [at, part] of parts.entries()) {
-      asked.push(...parts.slice(at + READ_AHEAD, at + READ_AHEAD + 1).map(ask));
-      yield [part, await (asked.shift() as ReturnType<typeof ask>)];
+      asked.push([part, answer]);
+      for (const [due, checked] of asked.splice(0, Number(isFarAhead()))) {
+        yield [due, await checked];
+      }
+    }
+    for (const [part, checked] of asked) {
+      yield [part, await checked];
     }
   }
 
@@ -133,7 +141,7 @@ export class ArchiveReader {
     }
   }
 
-  /** The error for a state that cannot be restored. Nothing is known against the revisions of `timeline` up to `goodLast`. */
+  /** The error for a state that cannot be restored. No damage was found in `timeline` up to `goodLast`. */
   refusal(damage: Damage, timeline: Timeline, goodLast: number): CliError {
     const { timelines } = this.catalog;
     const own = timeline.spans.findLast(({ first }) => first <= goodLast);

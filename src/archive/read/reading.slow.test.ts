@@ -6,7 +6,7 @@ import { Decrypter, generateIdentity, identityToRecipient } from "age-encryption
 import { CliError } from "#client";
 import { importOf } from "../../etcd-file/testing/files.js";
 import type { Pair } from "../../kv/model.js";
-import { readCatalog } from "../format/catalog.js";
+import { readTail } from "../format/catalog.js";
 import { type Decrypt, type Encrypt, encryptTo } from "../format/encryption.js";
 import { HEAD } from "../format/names.js";
 import { findStart } from "../record/start.js";
@@ -17,7 +17,8 @@ import { snapshotOf } from "./extract.js";
 import { describePoint, resolvePoint, type Wanted } from "./point.js";
 import { openArchive } from "./reader.js";
 import { BrokenLog } from "./replay.js";
-import { haveUsersChanged, readState } from "./state.js";
+import { readKeys, readState } from "./state.js";
+import { chooseUsers } from "./users.js";
 import { verifyArchive } from "./verify.js";
 
 async function newKey(): Promise<{ readonly encrypt: Encrypt; readonly decrypt: Decrypt }> {
@@ -138,12 +139,20 @@ test("a time is refused where the archiver's clock was wrong, but not where a se
 });
 
 test("an archiver without a recipient is refused while any part or base shows that the archive is encrypted", async () => {
-  const { bucket, parts } = await usual((await newKey()).encrypt);
-  const cluster = { clusterId: "00000000000000c1", revision: 35, askedMs: 0 };
-  const options = { bucket, recipients: [], oldest: 0, ended: new Map(), writer: "0000000b" };
+  const { bucket, story, parts } = await usual((await newKey()).encrypt);
+  const cluster = {
+    clusterId: "00000000000000c1",
+    revision: 35,
+    asked: { timeMs: 0, steadyMs: 0, writer: "0000000b" },
+    users: [35, 0, 0, 2],
+  } as const;
+  const options = { bucket, recipients: [], oldest: 0, diverged: new Map() };
   for (const name of parts.toReversed()) {
     await bucket.put(name, new Uint8Array());
-    await assert.rejects(findStart(await readCatalog(bucket), cluster, options), /is encrypted, and no recipient/);
+    await assert.rejects(
+      findStart({ names: [story.timeline], newest: await readTail(bucket, story.timeline) }, cluster, options),
+      /is encrypted, and no recipient/,
+    );
   }
 });
 
@@ -186,19 +195,47 @@ for (const isEncrypted of [false, true]) {
 
 test("an older base serves for a damaged one, with a warning", async () => {
   const { bucket, story, bases } = await usual();
-  await bucket.delete(bases[1].replace("manifest", "000002"));
-  assert.match((await restore(bucket, story, {})).warnings, /000002 is missing. The base at revision 5 serves instead/);
+  const piece = bases[1].replace("manifest", "000002");
+  await bucket.put(piece, flipped(bucket.objects.get(piece) as Uint8Array));
+  assert.match((await restore(bucket, story, {})).warnings, /000002 is damaged.* The base at revision 5 serves instead/);
+  await bucket.delete(piece);
+  assert.match((await restore(bucket, story, {})).warnings, /incomplete: .*000002 is missing/);
   await bucket.delete(bases[1]);
   assert.match((await restore(bucket, story, {})).warnings, /the base of .* at revision 22 is missing/);
 });
 
-test("a change of users between two bases is noticed", async () => {
+test("without marks in the log, as from 0.3.0, users come from the next base that has changes, or are called unknown", async () => {
   const { bucket, story } = await usual();
   await story.base(30, 30, { authRevision: 7, hasAuth: false });
-  await story.base(33, 33, { authRevision: 7, hasAuth: true });
+  await story.base(33, 33, { authRevision: 8, hasAuth: false });
   const archive = await openArchive(bucket);
-  const haveChanged = async (revision: number) => haveUsersChanged(archive, await resolvePoint(archive, { revision }));
-  assert.deepEqual(await Promise.all([21, 22, 29, 30, 33].map(haveChanged)), [false, true, true, true, false]);
+  const usersAt = async (revision: number) => {
+    const point = await resolvePoint(archive, { revision });
+    const { match, users } = await chooseUsers(archive, point, await readKeys(archive, point));
+    return `${match} ${users.revision}`;
+  };
+  const expected = ["newer 7", "same 7", "newer 8", "same 8", "unknown 8"];
+  assert.deepEqual(await Promise.all([29, 30, 31, 33, 35].map(usersAt)), expected);
+  assert.equal(await usersAt(15), "same 1");
+});
+
+test("list and extract know of a piece that is cut short", async () => {
+  const { bucket, story, bases } = await usual();
+  await bucket.put(bases[1].replace("manifest", "000002"), new Uint8Array());
+  assert.match(String((await openArchive(bucket)).catalog.timelines[0]?.losses), /000002 is damaged: it has 0 bytes$/);
+  await restore(bucket, story, {});
+});
+
+test("a small step back of the clock refuses only the times that it showed twice", async () => {
+  const bucket = new MemoryBucket();
+  const story = new Story(bucket);
+  await story.base(5);
+  await story.part(6, 20);
+  await new Story(bucket, { laterSeconds: -4 }).part(21, 22, "0000000b");
+  await new Story(bucket, { laterSeconds: -4 }).part(23, 40, "0000000b");
+  const at = async (seconds: number) => (await restore(bucket, story, { timeMs: msAt(seconds) })).revision;
+  await assert.rejects(at(18.7), /clock was wrong/);
+  assert.deepEqual([await at(15.7), await at(22.7)], [15, 26]);
 });
 
 test("without a head, the newest revision comes with a warning", async () => {
@@ -276,7 +313,7 @@ test("a missing key, a wrong key, a newer format and an empty bucket each have t
     message: /the key does not open it/,
     hint: /^--identity.*archive list/s,
   });
-  const makeNewer = (name: string): Promise<void> => {
+  const makeNewer = (name: string) => {
     const text = Buffer.from(bucket.objects.get(name) as Uint8Array).toString("latin1", 0, (bucket.objects.get(name)?.length ?? 0) - 32);
     const bytes = Buffer.from(text.replace(/"format":\d+/, '"format":99'), "latin1");
     return bucket.put(name, Buffer.concat([bytes, createHash("sha256").update(bytes).digest()]));

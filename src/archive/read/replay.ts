@@ -23,7 +23,7 @@ export class BrokenLog extends Damage {
  * is damaged. Throws BrokenLog, after which nothing above its `goodLast` may be used.
  */
 export async function* replay(archive: ArchiveReader, { timeline, from, last }: Stretch) {
-  const parts = timeline.parts.filter((part) => Math.max(part.first, from + 1) <= Math.min(part.last, last));
+  const parts = timeline.log.parts((part) => Math.max(part.first, from + 1) <= Math.min(part.last, last));
   const damaged: { readonly last: number; readonly damage: Damage }[] = [];
   let reached = from;
   let leading: OpenPart | undefined;

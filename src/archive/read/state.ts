@@ -6,16 +6,24 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CliError, EXIT, reasonOf } from "#client";
 import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
+import { formatBytes } from "../../base/quantities.js";
 import { BoltReader } from "../../etcd-file/bolt-reader.js";
 import { type Load, readDatabase } from "../../etcd-file/import.js";
 import { EtcdFileRefused, writeVersion } from "../../etcd-file/records.js";
+import type { UserListing } from "../../kv/auth/model.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import { EMPTY_REVISION, type LeaseId, NO_LEASE, type Pair } from "../../kv/model.js";
 import { Store } from "../../kv/store.js";
-import type { Base, Timeline } from "../format/catalog.js";
+import type { Base } from "../format/bases.js";
+import type { Timeline } from "../format/catalog.js";
 import { UNKNOWN_TTL_SECONDS } from "../format/part.js";
-import { type ArchiveReader, blaming, Damage, orDamage } from "./reader.js";
+import { type ArchiveReader, blaming, Damage } from "./reader.js";
 import { BrokenLog, replay } from "./replay.js";
+
+/** Earlier versions are freed whenever this much was added. Each takes `VERSION_BYTES` beside its key and value. */
+const HISTORY_BYTES_MAX = 4 * 2 ** 20;
+const VERSION_BYTES = 64;
+const ENDED_LEASES_MAX = 100_000;
 
 export type Place = { readonly timeline: Timeline; readonly revision: number };
 
@@ -23,11 +31,27 @@ export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
   return prefix.every((byte, at) => key[at] === byte);
 }
 
-/**
- * The keys under `prefix` and their leases, without history. Other keys take no memory. Users, and leases without keys, are as of the
- * base. Rejects with a `CliError` that names the last good revision.
- */
+export type Keys = {
+  /** It has no users yet. Leases without keys are as of the base. */
+  readonly store: KvStore;
+  readonly base: Base;
+  /** The revision and the users of the base's file. */
+  readonly baseRevision: number;
+  readonly users: UserListing;
+  /** The leases whose time to live the archiver did not learn. */
+  readonly guessedLeases: number;
+};
+
+/** The store of `readKeys`. */
 export async function readState(archive: ArchiveReader, place: Place, prefix: Uint8Array = EMPTY_BYTES): Promise<KvStore> {
+  return (await readKeys(archive, place, prefix)).store;
+}
+
+/**
+ * The keys under `prefix` and their leases. Other keys and earlier versions take no memory. Rejects with a `CliError` that names the last
+ * good revision.
+ */
+export async function readKeys(archive: ArchiveReader, place: Place, prefix: Uint8Array = EMPTY_BYTES): Promise<Keys> {
   const { timeline, revision } = place;
   const span = timeline.spans.find(({ first, last }) => first <= revision && revision <= last);
   const bases = span?.bases.filter((base) => base.last <= revision) ?? [];
@@ -35,11 +59,11 @@ export async function readState(archive: ArchiveReader, place: Place, prefix: Ui
   let goodLast = (span?.first ?? revision) - 1;
   for (const base of bases.toReversed()) {
     try {
-      const store = await stateFrom(archive, base, place, prefix);
+      const keys = await stateFrom(archive, base, place, prefix);
       for (const { message } of damaged) {
-        archive.warn(`${message}. The base at revision ${base.last} serves instead, and users and roles are as of that.`);
+        archive.warn(`${message}. The base at revision ${base.last} serves instead.`);
       }
-      return store;
+      return keys;
     } catch (error) {
       if (!(error instanceof Damage)) {
         throw error;
@@ -57,10 +81,23 @@ export async function readState(archive: ArchiveReader, place: Place, prefix: Ui
 }
 
 /** Rejects with `Damage` if the base cannot be used. That is a BrokenLog if the log is at fault. */
-export async function stateFrom(archive: ArchiveReader, base: Base, { timeline, revision }: Place, prefix: Uint8Array): Promise<KvStore> {
+export async function stateFrom(archive: ArchiveReader, base: Base, { timeline, revision }: Place, prefix: Uint8Array): Promise<Keys> {
   const load = Store.load();
   const baseTtls = new Map<LeaseId, number>();
-  const addVersion = (pair: Pair): void => (hasPrefix(pair.key, prefix) ? load.addVersion(pair) : undefined);
+  let ttls = new Map<LeaseId, number | undefined>();
+  const last = { revision: 0, addedBytes: 0 };
+  let pruneAt = ENDED_LEASES_MAX;
+  const addVersion = (pair: Pair): void => {
+    if (pair.modRevision > last.revision && last.addedBytes > HISTORY_BYTES_MAX) {
+      load.forgetHistory(last.revision);
+      last.addedBytes = 0;
+    }
+    if (hasPrefix(pair.key, prefix)) {
+      load.addVersion(pair);
+      last.revision = pair.modRevision;
+      last.addedBytes += pair.key.length + pair.value.length + VERSION_BYTES;
+    }
+  };
   const { revision: from, users } = await readBase(archive, base, {
     addLease: (id, ttlSeconds) => void baseTtls.set(id, ttlSeconds),
     addVersion,
@@ -68,33 +105,45 @@ export async function stateFrom(archive: ArchiveReader, base: Base, { timeline, 
       return load.memoryBytes;
     },
   });
-  const ttls = new Map(baseTtls);
   const onProgress = archive.progress("Replaying the log");
   for await (const { part, pairs } of replay(archive, { timeline, from, last: revision })) {
     for (const pair of pairs) {
       addVersion(pair);
       if (pair.lease !== NO_LEASE) {
-        ttls.set(pair.lease, part.leases.get(pair.lease) ?? ttls.get(pair.lease) ?? UNKNOWN_TTL_SECONDS);
+        ttls.set(pair.lease, part.leases.get(pair.lease) ?? ttls.get(pair.lease) ?? baseTtls.get(pair.lease));
       }
     }
+    // Most leases of the log have ended, of which it has no record.
+    if (ttls.size > pruneAt) {
+      const used = load.leasesOfKeys();
+      ttls = new Map([...ttls].filter(([id]) => used.has(id)));
+      pruneAt = 2 * ttls.size + ENDED_LEASES_MAX;
+    }
+    checkMemory(archive, load.memoryBytes);
     onProgress(part.last - from, revision - from);
   }
-  // Most leases of the log have ended, of which it has no record.
-  load.addLeasesOfKeys(ttls);
+  const known = new Map([...baseTtls, ...[...ttls].map(([id, ttl]) => [id, ttl ?? UNKNOWN_TTL_SECONDS] as const)]);
+  load.addLeasesOfKeys(known);
   for (const [id, ttlSeconds] of baseTtls) {
     load.addLease(id, ttlSeconds);
   }
   const { store } = load.finish({ revision, compactedRevision: revision === EMPTY_REVISION ? 0 : revision });
-  store.loadUsers(users);
-  return store;
+  const guessedLeases = [...ttls].filter(([id, ttl]) => ttl === undefined && store.leases.get(id) !== undefined).length;
+  return { store, base, baseRevision: from, users, guessedLeases };
 }
 
-/** Whether users or roles changed between the base before a revision and the one after it. The log does not say when. */
-export async function haveUsersChanged(archive: ArchiveReader, { timeline: { bases }, revision }: Place): Promise<boolean> {
-  const around = [bases.findLast(({ last }) => last <= revision), bases.find(({ last }) => last > revision)];
-  const manifests = await Promise.all(around.map((base) => base && orDamage(archive.check(base.manifest, "manifest"))));
-  const headers = manifests.flatMap((one) => (one === undefined || one instanceof Damage ? [] : one.header));
-  return new Set(headers.map(({ authRevision, hasAuth = false }) => `${authRevision} ${hasAuth}`)).size > 1;
+/** Rejects with `Damage`. */
+export async function usersOf(archive: ArchiveReader, base: Base): Promise<UserListing> {
+  return (await readBase(archive, base, { addLease: () => {}, addVersion: () => {}, memoryBytes: 0 })).users;
+}
+
+function checkMemory({ options: { memoryBytesMax } }: ArchiveReader, memoryBytes: number): void {
+  if (memoryBytesMax !== undefined && memoryBytes > memoryBytesMax) {
+    throw new CliError(`the keys need more than the ${formatBytes(memoryBytesMax)} of memory that a store can have here`, {
+      exitCode: EXIT.io,
+      hint: "a machine with more memory",
+    });
+  }
 }
 
 /** The pages of a base are read in any order, so it is unpacked into a file first. */

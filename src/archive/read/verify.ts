@@ -1,6 +1,7 @@
 /** Finds all that is wrong with an archive, before the day of the restore. */
 import { EMPTY_BYTES } from "../../base/bytes.js";
-import type { Base, Timeline } from "../format/catalog.js";
+import type { Base } from "../format/bases.js";
+import type { Timeline } from "../format/catalog.js";
 import { type ArchiveReader, Damage, orDamage } from "./reader.js";
 import { BrokenLog, replay } from "./replay.js";
 import { hashOfKeys, stateFrom } from "./state.js";
@@ -23,7 +24,7 @@ type Report = (damage: Damage, goodLast: number) => void;
 /** Rejects with a `CliError` if the bucket fails, or if a key was given that does not fit. */
 export async function verifyArchive(archive: ArchiveReader, timelines: readonly Timeline[]): Promise<Verdict> {
   const verdict: Verdict = { problems: new Set(), worst: undefined, objects: 0, bytes: 0, rebuilt: 0, isLocked: false };
-  const all = timelines.flatMap(({ bases, parts }) => [...bases, ...parts]).reduce((sum, { bytes }) => sum + bytes, 0);
+  const all = timelines.flatMap(({ bases, log }) => [...bases, ...log.runs]).reduce((sum, { bytes }) => sum + bytes, 0);
   const onProgress = archive.progress("Verifying checksums");
   const count = (objects: number, bytes: number): void => {
     verdict.objects += objects;
@@ -52,7 +53,7 @@ export async function verifyArchive(archive: ArchiveReader, timelines: readonly 
 /** Checksums, names, and the digests where parts meet. Resolves to whether the timeline is encrypted. */
 async function checkObjects(archive: ArchiveReader, timeline: Timeline, report: Report, count: (objects: number, bytes: number) => void) {
   let isEncrypted = false;
-  for (const base of timeline.bases) {
+  for (const base of timeline.bases.filter(({ flaw }) => flaw === undefined)) {
     const checkPieces = async (): Promise<void> => {
       for await (const { piece } of archive.pieces(base)) {
         isEncrypted ||= piece.isEncrypted;
@@ -62,11 +63,15 @@ async function checkObjects(archive: ArchiveReader, timeline: Timeline, report: 
     if (damage !== undefined) {
       report(damage, base === timeline.bases[0] ? base.last - 1 : timeline.last);
     }
-    count(base.objects.length, base.bytes);
+    count(base.pieces.size + 1, base.bytes);
   }
   const links = new Map<number, { readonly digest: string; readonly name: string }>();
-  for await (const [{ name, first, last, bytes }, checked] of archive.checkParts(timeline.parts)) {
+  for await (const [{ name, first, last, bytes }, checked] of archive.checkParts(timeline.log.parts())) {
     count(1, bytes);
+    // No later part meets these.
+    for (const revision of [...links.keys()].filter((one) => one < first - 1)) {
+      links.delete(revision);
+    }
     if (checked instanceof Damage) {
       report(checked, first <= last ? first - 1 : timeline.last);
       continue;
@@ -93,7 +98,8 @@ async function checkContents(archive: ArchiveReader, timeline: Timeline, report:
       report(error, error instanceof BrokenLog ? error.goodLast : goodLast);
       return undefined;
     });
-  const hashFrom = async (base: Base, revision: number) => hashOfKeys(await stateFrom(archive, base, { timeline, revision }, EMPTY_BYTES));
+  const hashFrom = async (base: Base, revision: number) =>
+    hashOfKeys((await stateFrom(archive, base, { timeline, revision }, EMPTY_BYTES)).store);
   let rebuilt = 0;
   for (const { bases, last } of timeline.spans) {
     let before: Base | undefined;

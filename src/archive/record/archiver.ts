@@ -1,20 +1,25 @@
 /**
  * The archiver: one recording after another, until it is stopped. It remembers nothing that matters, since each recording finds its start
- * in the bucket. So a lost server, a crash and a second archiver are all the same case.
+ * in the bucket. So a lost server, a crash and a second archiver are all the same case. It sees the world only through its options.
  */
-import { randomBytes } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
-import { type Caller, CliError, EXIT, hasCode, Lease, messageOf, StoreError } from "#client";
+import { badArgument, CliError, EXIT, hasCode, messageOf, StoreError } from "#client";
 import type { LeaseId } from "../../kv/model.js";
+import type { Clock } from "../../ports/clock.js";
+import type { Random } from "../../ports/random.js";
 import { BucketFailure } from "../bucket/failure.js";
-import { readCatalog } from "../format/catalog.js";
-import { type Encrypt, encryptTo } from "../format/encryption.js";
-import { encodeObject } from "../format/object.js";
-import { type Put, saltOf } from "./log-writer.js";
-import { Diverged, Recording, type RecordingOptions, type RunStatus } from "./recording.js";
+import { listTimelines, NEWER_RELEASE, readHead, readTail } from "../format/catalog.js";
+import { rivalName } from "../format/names.js";
+import { NewerFormat, type Packing } from "../format/object.js";
+import { ArchiveClock } from "./clock.js";
+import { type Cluster, Compacted, type Source } from "./cluster.js";
+import { Diverged, UsersWentBack } from "./follower.js";
+import { saltOf } from "./log-writer.js";
+import { isRefusal, ObjectWriter } from "./object-writer.js";
+import { readCluster } from "./reading.js";
+import { Recording, type RecordingOptions } from "./recording.js";
 import { Retention } from "./retention.js";
-import { Compacted, Source } from "./source.js";
-import { type Findings, findStart, type StartOptions } from "./start.js";
+import { type Findings, findStart, OtherHistory, type Start, type StartOptions } from "./start.js";
+import { newStatus } from "./status.js";
 
 const PAUSE_MS = 500;
 /** A refusal may be a token or a key that is being renewed. It ends the archiver when it has come this often within `RECENT_MS`. */
@@ -25,36 +30,47 @@ const RECENT_MS = 300_000;
 const LEASE_MS = 30_000;
 /** While the rest of a recording cannot be written, retention runs at the first failure and then after this many. */
 const FAILURES_PER_RETENTION = 1000;
-const NO_FINDINGS: Findings = { oldest: 0, ended: new Map() };
+const NO_FINDINGS: Findings = { oldest: 0, diverged: new Map() };
+/** Several copies of an object are in memory while it is written. */
+const SIZES = { objectBytes: 8 * 2 ** 20, logBytesMin: 256 * 2 ** 20 };
 
 export type RunOptions = StartOptions &
-  Pick<RecordingOptions, "everyMs" | "baseEveryMs" | "stop" | "note" | "onProgress"> & {
-    readonly caller: Caller;
+  Packing &
+  Pick<RecordingOptions, "everyMs" | "baseEveryMs" | "stop" | "note" | "warn" | "onProgress"> & {
+    readonly cluster: Cluster;
+    readonly clock: Clock;
+    readonly random: Random;
     /** Infinity deletes nothing. */
     readonly keepMs: number;
-    readonly warn: (text: string) => void;
+    readonly sizes?: typeof SIZES;
   };
 
 export class Archiver {
-  readonly status: RunStatus = { completeMs: 0, revision: 0, baseMs: 0, writtenBytes: 0, failures: 0, timelines: 0 };
+  readonly status = newStatus();
   private readonly options: RunOptions;
-  private readonly writer = randomBytes(4).toString("hex");
-  private readonly retention: Retention;
-  private encrypt: Encrypt | undefined;
+  /** What all recordings share. */
+  private readonly shared: Omit<RecordingOptions, "timeline" | "salt">;
   private findings = NO_FINDINGS;
   /** The failures since `sinceMs`: how often each text came. */
   private recent = { sinceMs: 0, counts: new Map<string, number>() };
-  private isCurrent = false;
+  private lack: Recording["lack"] = "writes";
 
   constructor(options: RunOptions) {
+    const clock = new ArchiveClock(options.clock, options.random);
+    const common = { ...options, ...(options.sizes ?? SIZES), clock, status: this.status, manifests: new Map(), verdicts: new Map() };
     this.options = options;
-    this.retention = new Retention(options.bucket, options.keepMs, options.warn);
+    this.shared = {
+      ...common,
+      objects: new ObjectWriter(common),
+      retention: new Retention(common),
+      ttlOf: (lease) => this.ttlOf(lease),
+      reportOrThrow: (error) => this.reportOrThrow(error),
+    };
   }
 
   /** Resolves after a stop, once all that had arrived is written. Rejects on what no retry can mend, and if a stop leaves work undone. */
   async run(): Promise<void> {
-    const { recipients, stop } = this.options;
-    this.encrypt = recipients.length === 0 ? undefined : await encryptTo(recipients);
+    const { stop } = this.options;
     let failure: unknown;
     while (!stop.aborted) {
       try {
@@ -65,98 +81,116 @@ export class Archiver {
         await this.recover(error);
       }
     }
-    if (failure !== undefined || !this.isCurrent) {
+    if (failure === undefined && this.lack === "users") {
+      throw new CliError("stopped with every write, but the archive lacks the latest changes of users: there was no time for a base", {
+        exitCode: EXIT.unhealthy,
+        hint: "the same command again, until it has saved a base",
+      });
+    }
+    if (failure !== undefined || this.lack !== undefined) {
       const why = failure === undefined || failure === stop.reason ? "it had not caught up" : messageOf(failure);
       throw new CliError(`stopped, and the archive may lack the latest writes: ${why}`, { exitCode: EXIT.unhealthy, cause: failure });
     }
   }
 
   private async record(): Promise<void> {
-    const { options, writer, status, retention } = this;
-    const { bucket, caller, recipients } = options;
-    const source = await Source.find(caller, options.stop);
-    const look = async () => {
-      const catalog = await readCatalog(bucket);
-      const reading = await source.read();
-      return { catalog, reading, start: await findStart(catalog, reading, { ...options, ...this.findings, writer }) };
-    };
-    const first = await look();
-    // A listing is not of one moment, so another archiver's work can look like a loss.
-    const { catalog, reading, start } = first.start.reason === undefined ? first : await look();
-    status.completeMs ||= catalog.head?.completeMs ?? 0;
+    const { cluster, recipients, stop } = this.options;
+    const source = await cluster.find(stop);
+    const first = await this.look(source, false);
+    // A listing is not of one moment, and its tail may miss a part of another archiver, so that can look like a loss.
+    const start = first.cause === "damage" && first.continued === undefined ? await this.look(source, true) : first;
     const { timeline } = start;
-    const recording = new Recording(source, start, {
-      ...options,
-      ...{ timeline, writer, status, retention, salt: saltOf(timeline, recipients) },
-      put: this.put,
-      ttlOf: (lease) => this.ttlOf(lease),
-      tolerate: (error) => this.tolerate(error),
-    });
+    this.shared.clock.continueFrom(start.recordedMs);
+    const recording = new Recording(source, start, { ...this.shared, timeline, salt: saltOf(timeline, recipients) });
     try {
-      await recording.run(reading, catalog);
+      await recording.run();
     } catch (error) {
-      const { oldest, ended } = this.findings;
+      const { oldest, diverged } = this.findings;
       if (error instanceof Compacted) {
-        this.findings = { oldest: error.oldest, ended };
+        this.findings = { oldest: error.oldest, diverged };
       } else if (error instanceof Diverged) {
-        this.findings = { oldest, ended: new Map([[timeline, error.message]]) };
+        this.findings = { oldest, diverged: new Map([[timeline, error.message]]) };
+      } else if (error instanceof UsersWentBack) {
+        this.findings = { oldest, diverged, usersWentBack: timeline };
       } else {
-        caller.servers.avoid(source.endpoint);
+        source.avoid();
         throw error;
       }
     } finally {
       await this.storeRest(recording);
-      this.isCurrent = recording.isCurrent;
+      this.lack = recording.lack;
     }
+  }
+
+  /** The archive first, so that the cluster is never behind it only because it was read earlier. */
+  private async look(source: Source, isWhole: boolean): Promise<Start> {
+    const { bucket, clock, manifests } = this.shared;
+    const head = await readHead(bucket);
+    const names = await listTimelines(bucket, head);
+    const newest = names.length === 0 ? undefined : await readTail(bucket, names.at(-1) as string, { head, manifests, isWhole });
+    this.status.completeMs ||= newest?.spans.at(-1)?.lastMs ?? head?.completeMs ?? 0;
+    return await findStart({ names, newest }, await readCluster(source, clock), { ...this.options, ...this.findings });
   }
 
   /** The cluster may be gone for good, so what has arrived is never dropped. */
   private async storeRest(recording: Recording): Promise<void> {
+    const { stop, clock, retention } = this.shared;
     for (let failures = 0; ; failures++) {
-      const isLastChance = this.options.stop.aborted;
+      const isLastChance = stop.aborted;
       try {
         return await recording.store(true);
       } catch (error) {
         if (isLastChance) {
           throw error;
         }
-        this.tolerate(error);
+        this.reportOrThrow(error);
         if (failures % FAILURES_PER_RETENTION === 0) {
-          await this.makeRoom().catch((cause) => this.options.stop.aborted || this.tolerate(cause));
+          await retention.apply(stop).catch((cause) => stop.aborted || this.reportOrThrow(cause));
         }
-        await sleep(PAUSE_MS);
+        await clock.pause(PAUSE_MS);
       }
     }
   }
 
-  private async makeRoom(): Promise<void> {
-    const { bucket, stop } = this.options;
-    await this.retention.apply(await readCatalog(bucket), Date.now(), (base) => base.writer === this.writer, stop);
-  }
-
   private async recover(error: unknown): Promise<void> {
     this.findings = NO_FINDINGS;
+    if (error instanceof OtherHistory) {
+      throw await this.refuse(error);
+    }
     if (!this.options.stop.aborted) {
-      this.tolerate(error);
-      await sleep(PAUSE_MS);
+      this.reportOrThrow(error);
+      await this.shared.clock.pause(PAUSE_MS);
     }
   }
 
-  private tolerate(error: unknown): void {
-    if (!(error instanceof StoreError || (error instanceof CliError && error.exitCode === EXIT.io))) {
+  /** Leaves a note in the archive, because the difference may be compacted away before the next start. */
+  private async refuse({ timeline, message }: OtherHistory): Promise<CliError> {
+    const { bucket, warn } = this.options;
+    const note = async () => (await bucket.get(rivalName(timeline))) ?? (await bucket.put(rivalName(timeline), new Uint8Array()));
+    await note().catch((error) => warn(`${messageOf(error)}.`));
+    return badArgument(
+      `these servers have the id of the cluster in ${bucket.url}, but another history: the cluster ${message}`,
+      `--end-timeline ${timeline}\nif it was restored or set up anew on purpose; the old history then expires after --keep\notherwise use another URL`,
+    );
+  }
+
+  private reportOrThrow(error: unknown): void {
+    if (error instanceof NewerFormat) {
+      throw badArgument(`${this.options.bucket.url} cannot be continued: ${error.message}`, NEWER_RELEASE);
+    }
+    if (!(error instanceof StoreError || error instanceof BucketFailure)) {
       throw error;
     }
-    if (performance.now() - this.recent.sinceMs > RECENT_MS) {
-      this.recent = { sinceMs: performance.now(), counts: new Map() };
+    const nowMs = this.shared.clock.steadyMs();
+    if (nowMs - this.recent.sinceMs > RECENT_MS) {
+      this.recent = { sinceMs: nowMs, counts: new Map() };
     }
-    const isRefusal =
-      (error instanceof BucketFailure && error.kind === "refused") || hasCode(error, "permission-denied", "unauthenticated", "unsupported");
     // Names and durations differ from one attempt to the next.
     const kind = error.message.replace(/\S*\d\S*/g, "");
     const count = (this.recent.counts.get(kind) ?? 0) + 1;
     this.recent.counts.set(kind, count);
     this.status.failures++;
-    if (isRefusal && count >= REFUSALS_MAX) {
+    if ((isRefusal(error) || hasCode(error, "permission-denied", "unauthenticated", "unsupported")) && count >= REFUSALS_MAX) {
       throw error;
     }
     if (count === 1) {
@@ -164,20 +198,15 @@ export class Archiver {
     }
   }
 
-  private readonly put: Put = async (name, header, content) => {
-    const { bytes, checksum } = await encodeObject(name, header, content, this.encrypt);
-    await this.options.bucket.put(name, bytes);
-    this.status.writtenBytes += bytes.length;
-    return { checksum, bytes: bytes.length };
-  };
-
-  /** Any server may answer. */
-  private async ttlOf(id: LeaseId): Promise<number | undefined> {
-    const { caller, stop } = this.options;
-    for (const endsAt = performance.now() + LEASE_MS; ; await sleep(PAUSE_MS)) {
-      const answer = await caller.read(Lease.timeToLive, { id }).catch(() => undefined);
-      if (answer !== undefined || stop.aborted || performance.now() > endsAt) {
-        return answer?.grantedTtl || undefined;
+  private async ttlOf(lease: LeaseId): Promise<number | undefined> {
+    const { clock, stop } = this.shared;
+    for (const endsAtMs = clock.steadyMs() + LEASE_MS; ; await clock.pause(PAUSE_MS)) {
+      try {
+        return await this.options.cluster.ttlOf(lease);
+      } catch {
+        if (stop.aborted || clock.steadyMs() > endsAtMs) {
+          return undefined;
+        }
       }
     }
   }

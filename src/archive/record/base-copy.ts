@@ -2,53 +2,76 @@
 import { createHash } from "node:crypto";
 import { CliError, EXIT, StoreError } from "#client";
 import { isBolt } from "../../etcd-file/bolt-reader.js";
+import type { Bucket } from "../bucket/bucket.js";
 import { type Extent, pieceName } from "../format/names.js";
-import type { ManifestHeader } from "../format/object.js";
-import { OBJECT_BYTES, type Put } from "./log-writer.js";
-import type { Source } from "./source.js";
+import { hasAuth, type ManifestHeader, readIfWhole } from "../format/object.js";
+import type { ArchiveClock } from "./clock.js";
+import type { Source } from "./cluster.js";
+import type { ObjectWriter } from "./object-writer.js";
 
-/** A base that lacks only its manifest. `bytes` is what it takes in the bucket. */
-export type Copied = { readonly extent: Extent; readonly header: ManifestHeader; readonly bytes: number };
+/** A base that lacks only its manifest. */
+export type Copied = { readonly extent: Extent; readonly header: ManifestHeader & { readonly pieceBytes: readonly number[] } };
 
-type Options = Pick<Extent, "timeline" | "writer"> & { readonly put: Put; readonly onProgress: (fileBytes: number) => void };
+export type CopyOptions = {
+  readonly timeline: string;
+  readonly clock: ArchiveClock;
+  readonly objects: ObjectWriter;
+  readonly objectBytes: number;
+  /** Called before the first piece is written. */
+  readonly onBegin: (extent: Extent) => void;
+  readonly onProgress: (fileBytes: number) => void;
+};
 
-export async function copySnapshot(source: Source, { timeline, writer, put, onProgress }: Options): Promise<Copied> {
-  const users = await source.users();
+export async function copySnapshot(source: Source, options: CopyOptions): Promise<Copied> {
+  const { version } = await source.users();
   const before = await source.read();
-  const pieces: string[] = [];
-  const total = { fileBytes: 0, bytes: 0 };
+  const users = { authRevision: Math.floor(version / 2), hasAuth: hasAuth(version) };
+  const header = { kind: "manifest" as const, pieces: [] as string[], pieceBytes: [] as number[], fileBytes: 0, ...users };
   let extent: Extent | undefined;
   const write = async (name: string, content: Uint8Array): Promise<void> => {
-    const { checksum, bytes } = await put(name, { kind: "piece" }, content);
-    pieces.push(checksum);
-    total.bytes += bytes;
-    total.fileBytes += content.length;
-    onProgress(total.fileBytes);
+    const { checksum, bytes } = await options.objects.put(name, { kind: "piece" }, content);
+    header.pieces.push(checksum);
+    header.pieceBytes.push(bytes);
+    header.fileBytes += content.length;
+    options.onProgress(header.fileBytes);
   };
   // One piece is written while the next arrives.
   let writing = Promise.resolve();
   try {
-    for await (const { content, revision } of piecesOf(source)) {
+    for await (const { content, revision } of piecesOf(source, options.objectBytes)) {
       if (extent === undefined) {
         await checkFormat(content);
         // The snapshot was taken between the two reads.
         const [first, last] = revision > 0 ? [revision, revision] : [before.revision, (await source.read()).revision];
-        extent = { timeline, writer, first, last, timeMs: Date.now() };
+        const { writer, timeMs } = options.clock.now();
+        extent = { timeline: options.timeline, writer, first, last, timeMs };
+        options.onBegin(extent);
       }
       await writing;
-      writing = write(pieceName(extent, pieces.length + 1), content);
+      writing = write(pieceName(extent, header.pieces.length + 1), content);
       writing.catch(() => "it is awaited later");
     }
   } finally {
     await writing;
   }
-  return { extent: extent as Extent, header: { kind: "manifest", pieces, fileBytes: total.fileBytes, ...users }, bytes: total.bytes };
+  return { extent: extent as Extent, header };
+}
+
+/** Reads the pieces of a base from the bucket. False if one is missing, damaged, or not the one that `header` lists. */
+export async function readsBack(bucket: Bucket, base: Extent, header: ManifestHeader, signal: AbortSignal): Promise<boolean> {
+  for (const [at, checksum] of header.pieces.entries()) {
+    signal.throwIfAborted();
+    if ((await readIfWhole(bucket, pieceName(base, at + 1), "piece"))?.checksum !== checksum) {
+      return false;
+    }
+  }
+  return true;
 }
 
 /** At least one piece, each valid while the next is filled. The last comes only if the snapshot matches its checksum. */
-async function* piecesOf(source: Source): AsyncGenerator<{ readonly content: Uint8Array; readonly revision: number }> {
+async function* piecesOf(source: Source, pieceBytes: number): AsyncGenerator<{ readonly content: Uint8Array; readonly revision: number }> {
   const checksum = createHash("sha256");
-  let [room, spare] = [Buffer.allocUnsafe(OBJECT_BYTES), Buffer.allocUnsafe(OBJECT_BYTES)];
+  let [room, spare] = [Buffer.allocUnsafe(pieceBytes), Buffer.allocUnsafe(pieceBytes)];
   let filled = 0;
   let last = { header: { revision: 0 }, blob: new Uint8Array() as Uint8Array };
   for await (const response of source.snapshot()) {

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import { badArgument, reasonOf } from "#client";
 import { splitAddress } from "../../base/address.js";
-import type { RunStatus } from "./recording.js";
+import type { RunStatus } from "./status.js";
 
 /** Serves /metrics at `address`, which is HOST:PORT, or :PORT for all interfaces. The caller closes the server. */
 export async function serveMetrics(address: string, status: Readonly<RunStatus>): Promise<Server> {
@@ -24,7 +24,8 @@ export async function serveMetrics(address: string, status: Readonly<RunStatus>)
 }
 
 /** The page for one scrape. */
-export function metricsText({ completeMs, revision, baseMs, writtenBytes, failures, timelines }: Readonly<RunStatus>): string {
+export function metricsText(status: Readonly<RunStatus>): string {
+  const { completeMs, revision, baseMs, writtenBytes, failures, damagedBases, timelines, timeline } = status;
   // A time in the future comes from a wrong clock, and must not look like health.
   const lagMs = Math.abs(Date.now() - (completeMs || performance.timeOrigin));
   const metrics = [
@@ -34,7 +35,12 @@ export function metricsText({ completeMs, revision, baseMs, writtenBytes, failur
     ["synod_archive_written_bytes_total", writtenBytes, "Bytes written to the archive."],
     ["synod_archive_failures_total", failures, "Failed attempts, at the cluster or at the archive."],
     ["synod_archive_timelines_total", timelines, "Timelines begun. Each but an archive's first follows a gap or a restore."],
+    ["synod_archive_timeline", timeline, "The number of the timeline that is being written. Absent until it is known."],
+    ["synod_archive_damaged_bases_total", damagedBases, "Bases that did not read back whole. Each is replaced."],
   ] as const;
   const typeOf = (name: string): string => (name.endsWith("_total") ? "counter" : "gauge");
-  return metrics.map(([name, value, help]) => `# HELP ${name} ${help}\n# TYPE ${name} ${typeOf(name)}\n${name} ${value}\n`).join("");
+  return metrics
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value, help]) => `# HELP ${name} ${help}\n# TYPE ${name} ${typeOf(name)}\n${name} ${value}\n`)
+    .join("");
 }

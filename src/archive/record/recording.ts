@@ -1,319 +1,246 @@
-/**
- * One unbroken watch at one server, and all that rests on it: parts, bases and the head. Nothing is written before the watch has shown
- * that the cluster has the timeline's history, and a base counts only once the same watch has reached its revision.
- */
-import { setTimeout as sleep } from "node:timers/promises";
-import { hasCode, StoreError } from "#client";
-import { formatBytes } from "../../base/quantities.js";
-import type { Bucket } from "../bucket/open.js";
-import { type Base, type Catalog, readCatalog } from "../format/catalog.js";
-import { HEAD, manifestName } from "../format/names.js";
-import type { Link } from "../format/object.js";
-import { frameEvents, nextDigest } from "../format/part.js";
-import { copySnapshot } from "./base-copy.js";
+/** All that rests on one watch: runs the jobs that `nextStep` asks for, which write parts, bases and the head. */
+
+import type { Manifests } from "../format/bases.js";
+import { listTimelines, readTail } from "../format/catalog.js";
+import { CAUSES } from "../format/causes.js";
+import { parseTimeline } from "../format/names.js";
+import { BaseKeeper, type KeeperOptions } from "./base-keeper.js";
+import type { Source } from "./cluster.js";
+import { Follower } from "./follower.js";
 import { type LogOptions, LogWriter } from "./log-writer.js";
+import { readUsers } from "./reading.js";
 import type { Retention } from "./retention.js";
-import { Compacted, type Reading, type Source, type Users } from "./source.js";
-import { readIfWhole, type Start } from "./start.js";
+import { type BaseRules, type Job, nextStep, type RecordingState } from "./schedule.js";
+import type { Start } from "./start.js";
 
-const READ_EVERY_MS = 1000;
-/** A watch that is behind and does not move for this long is given up. */
-const STALL_MS = 30_000;
-/** This many reads in a row may time out while a base is copied, which would otherwise have to begin again. */
-const TIMEOUTS_MAX = 3;
-/** How often the archive is listed, and how soon a change of users gets a base. */
-const SURVEY_MS = 600_000;
-/** A base is due when the log since the last one outweighs both that and this. */
-const LOG_BYTES_MIN = 256 * 2 ** 20;
-const PAUSE_MS_MAX = 60_000;
-/** At a stop, the time that the watch gets to catch up. */
+const SURVEY_EVERY_MS = 600_000;
+/** The rest after a base, which doubles while bases fail. */
+const REST_MS = 1000;
+const REST_MS_MAX = 60_000;
+/** At a stop, the time that the watch gets to catch up, and that a base gets if users have changed. */
 const CATCH_UP_MS = 5000;
-const GLANCE_MS = 20;
+const LAST_BASE_MS = 15_000;
 
-/** For metrics. A time is 0 while it is not known. */
-export type RunStatus = {
-  /** The archive can restore all that was written before this time. */
-  completeMs: number;
-  revision: number;
-  baseMs: number;
-  writtenBytes: number;
-  failures: number;
-  timelines: number;
-};
-
-export type RecordingOptions = LogOptions & {
-  readonly bucket: Bucket;
-  readonly retention: Retention;
-  readonly status: RunStatus;
-  readonly everyMs: number;
-  readonly baseEveryMs: number;
-  readonly stop: AbortSignal;
-  readonly note: (text: string) => void;
-  readonly onProgress: (fileBytes: number) => void;
-  /** Reports a failure before the next attempt, or throws it if that would be of no use. */
-  readonly tolerate: (error: unknown) => void;
-};
-
-/** The cluster's history is not, or no longer, that of the timeline. */
-export class Diverged extends Error {
-  override readonly name = "Diverged";
-}
-
-type LastBase = Users & Pick<Base, "last" | "timeMs" | "bytes"> & { readonly logBytesBefore: number };
+export type RecordingOptions = Omit<LogOptions, "askUsers"> &
+  KeeperOptions &
+  BaseRules & {
+    readonly retention: Retention;
+    readonly manifests: Manifests;
+    readonly everyMs: number;
+    readonly stop: AbortSignal;
+    /** Reports a failure before the next attempt, or throws it if that would be of no use. */
+    readonly reportOrThrow: (error: unknown) => void;
+  };
 
 export class Recording {
   private readonly options: RecordingOptions;
   private readonly source: Source;
   private readonly start: Start;
   private readonly log: LogWriter;
-  /** The last revision that the watch has delivered. */
-  private position: number;
-  private base: LastBase | undefined;
-  private stopRevision = Number.POSITIVE_INFINITY;
-  private surveyedMs = Number.NEGATIVE_INFINITY;
-  private isCopying = false;
+  private readonly follower: Follower;
+  private readonly bases: BaseKeeper;
+  /** Aborts when the recording ends: with the failure of a job as its reason, if that is why. */
+  private readonly ending = new AbortController();
+  private wake = new AbortController();
+  private readonly running = new Map<Job, Promise<void>>();
+  private readonly notBeforeMs: Record<Job, number> = { flush: 0, base: 0, survey: 0 };
+  private baseRestMs: number;
   private isBucketUp = true;
+  private isAnnounced = false;
+  private isSuperseded = false;
+  private stopRevision = Number.POSITIVE_INFINITY;
 
   constructor(source: Source, start: Start, options: RecordingOptions) {
+    const { signal } = this.ending;
+    const askUsers = () => readUsers(source, options.clock, start.reading.clusterId).catch(() => undefined);
     this.options = options;
     this.source = source;
     this.start = start;
-    this.log = new LogWriter(options, start.links);
-    this.position = (start.links[0] as Link)[0];
+    this.baseRestMs = Math.min(REST_MS, options.everyMs);
+    this.log = new LogWriter({ ...options, askUsers }, start);
+    this.bases = new BaseKeeper(options, this.log, signal);
+    const hooks = { signal, isCopying: () => this.running.has("base"), onRead: () => this.wake.abort() };
+    this.follower = new Follower(source, start, this.log, { ...options, ...hooks });
   }
 
-  /** Whether it has stopped, with a base and all that was written before. */
-  get isCurrent(): boolean {
-    return this.base !== undefined && this.isVerified && this.log.stored.revision >= this.stopRevision;
+  /** What the archive may lack of all that the cluster had at the stop. */
+  get lack(): "writes" | "users" | undefined {
+    if (this.bases.current === undefined || !this.follower.isVerified || this.log.stored.revision < this.stopRevision) {
+      return "writes";
+    }
+    return this.hasNewUsers ? "users" : undefined;
   }
 
   /** Resolves at a stop, and when another archiver has begun a later timeline. However it ends, `store` must follow. */
-  async run(first: Reading, catalog: Catalog): Promise<void> {
-    await this.findBase(catalog, this.log.revision);
-    const tasks = [this.follow(), this.poll(first), this.keepStoring(), this.keepBases(first), this.awaitStop()];
+  async run(): Promise<void> {
+    const wake = (): void => this.wake.abort();
+    this.options.stop.addEventListener("abort", wake);
+    if (this.start.continued !== undefined) {
+      this.bases.choose(this.start.continued, this.log.revision);
+    }
+    const tasks = [this.follower.watch(), this.follower.poll(), this.work()];
     try {
       await Promise.race(tasks);
+    } catch (error) {
+      throw this.ending.signal.reason ?? error;
     } finally {
+      this.options.stop.removeEventListener("abort", wake);
+      this.ending.abort();
       this.source.close();
-      await Promise.allSettled(tasks);
+      wake();
+      await Promise.allSettled([...tasks, ...this.running.values()]);
     }
   }
 
   /** Writes what the watch has delivered, and then the head. After a failure it may be called again. */
   async store(isLast = false): Promise<void> {
-    const { timeline, put, status } = this.options;
+    const { timeline, objects, status } = this.options;
+    this.announce();
     await this.log.flush(isLast);
-    const { revision, completeMs } = this.log.stored;
-    if (this.base !== undefined && completeMs > 0) {
-      const { last: baseRevision, timeMs: baseMs } = this.base;
-      await put(HEAD, { kind: "head", timeline, baseRevision, revision, completeMs });
-      Object.assign(status, { revision, completeMs, baseMs });
+    const [base, { revision }, { complete, totals }] = [this.bases.current, this.log.stored, this.log];
+    if (base !== undefined && complete !== undefined) {
+      const { timeMs: completeMs, writer } = complete;
+      const hasHead = await objects.putHead({ kind: "head", timeline, baseRevision: base.last, revision, completeMs, writer, totals });
+      Object.assign(status, { revision, baseMs: base.timeMs, completeMs: hasHead ? completeMs : (this.log.stored.complete?.timeMs ?? 0) });
     }
   }
 
-  private get isVerified(): boolean {
-    return this.position === this.log.revision;
+  private get hasNewUsers(): boolean {
+    return this.follower.usersVersion > (this.bases.state?.usersVersion ?? Number.POSITIVE_INFINITY);
   }
 
-  private async follow(): Promise<never> {
-    const { log } = this;
-    let [, digest] = this.start.links[0] as Link;
-    const [end, expected] = this.start.links.at(-1) as Link;
-    for await (const change of this.source.changes(this.position + 1)) {
-      const { revision } = change;
-      if (revision !== this.position + 1) {
-        throw new Compacted(revision); // a jump, or a compaction that an old etcd does not report
-      }
-      if (revision <= end) {
-        digest = nextDigest(this.options.salt, digest, frameEvents(change.events));
-        if (revision === end && digest !== expected) {
-          throw new Diverged(`the cluster has other writes up to revision ${end} than the archive, so it was restored`);
-        }
-      }
-      this.position = revision;
-      if (revision > end && log.add(change)) {
-        const written = log.drain();
-        await (log.isFull ? written : void written.catch(() => "the next flush tries again, and reports it"));
-      }
-    }
-    throw new StoreError(`${this.source.endpoint} ended the watch`, { code: "unavailable" });
-  }
-
-  private async poll(first: Reading): Promise<never> {
-    let moved = { position: this.position, atMs: performance.now() };
-    for (let reading = first; ; reading = await this.read(first)) {
-      await this.until(() => this.isVerified || Date.now() - reading.askedMs > READ_EVERY_MS);
-      if (this.isVerified) {
-        this.log.note(reading);
-      }
-      if (this.position >= reading.revision || this.position > moved.position) {
-        moved = { position: this.position, atMs: performance.now() };
-      } else if (performance.now() - moved.atMs > STALL_MS) {
-        // An old etcd drops a deletion at the revision of a compaction without a word.
-        throw this.position + 1 === this.start.oldest
-          ? new Compacted(this.position + 2)
-          : new StoreError(`the watch at ${this.source.endpoint} hangs at revision ${this.position}`, { code: "timeout" });
-      }
-      await this.pause(Math.min(READ_EVERY_MS, this.options.everyMs));
-    }
-  }
-
-  private async read({ clusterId }: Reading): Promise<Reading> {
-    const { position } = this;
-    for (let timeouts = 0; ; timeouts++) {
-      try {
-        const reading = await this.source.read();
-        if (reading.clusterId !== clusterId || reading.revision < position) {
-          throw new StoreError(`${this.source.endpoint} now answers for another cluster`, { code: "unavailable" });
-        }
-        return reading;
-      } catch (error) {
-        if (!(this.isCopying && timeouts < TIMEOUTS_MAX && hasCode(error, "timeout"))) {
-          throw error;
-        }
-      }
-    }
-  }
-
-  private async keepStoring(): Promise<never> {
-    const { everyMs, note, timeline } = this.options;
-    const [end] = this.start.links.at(-1) as Link;
-    await this.until(() => this.log.hasMarks || this.log.revision > end);
-    if (this.start.reason === undefined) {
-      note(`Continuing timeline ${timeline} after revision ${end}, from ${this.source.endpoint}.`);
-    } else {
-      this.options.status.timelines++;
-      note(`Beginning timeline ${timeline} from ${this.source.endpoint}, because ${this.start.reason}.`);
-    }
-    for (;;) {
-      const dueMs = performance.now() + everyMs;
-      this.isBucketUp = await this.attempt(() => this.store());
-      await this.pause(dueMs - performance.now());
-    }
-  }
-
-  /**
-   * Bases and retention take turns, so that an unfinished base of this archiver is one that it has given up. Retention comes first and
-   * waits for no write, since the bucket may be full.
-   */
-  private async keepBases(first: Reading): Promise<void> {
-    const restMs = Math.min(READ_EVERY_MS, this.options.everyMs);
-    // Until it has caught up, the watch may still be refused for a compaction.
-    const isReady = (): boolean => this.position >= first.revision && this.isBucketUp;
-    let isSuperseded = false;
-    const survey = async (): Promise<void> => {
-      isSuperseded = this.isSurveyDue && (await this.survey());
+  private get state(): RecordingState {
+    return {
+      nowMs: this.options.clock.steadyMs(),
+      isStopping: this.options.stop.aborted,
+      hasBegun: this.log.hasBegun,
+      isCaughtUp: this.follower.position >= this.start.reading.revision,
+      isBucketUp: this.isBucketUp,
+      running: this.running,
+      notBeforeMs: this.notBeforeMs,
+      base: this.bases.state,
+      usersVersion: this.follower.usersVersion,
     };
-    await this.attempt(survey);
-    for (let pauseMs = restMs; !isSuperseded; await this.pause(pauseMs)) {
-      await this.until(() => isReady() || this.isSurveyDue);
-      const isDone = await this.attempt(async () => {
-        if (isReady() && (await this.isBaseDue())) {
-          this.surveyedMs = Number.NEGATIVE_INFINITY;
-          await this.takeBase();
-        }
+  }
+
+  /** It looks at the state after each read and each job, and when a flush is due. */
+  private async work(): Promise<void> {
+    while (!this.isSuperseded) {
+      this.ending.signal.throwIfAborted();
+      const { state } = this;
+      const step = nextStep(state, this.options);
+      if (step === "stop") {
+        return await this.finish();
+      }
+      if (step === undefined) {
+        const untilFlushMs = state.notBeforeMs.flush - state.nowMs;
+        this.wake = new AbortController();
+        await this.options.clock.pause(untilFlushMs > 0 ? Math.min(untilFlushMs, REST_MS) : REST_MS, this.wake.signal);
+      } else {
+        this.begin(step);
+      }
+    }
+  }
+
+  private begin(job: Job): void {
+    const work = job === "flush" ? this.flush() : job === "base" ? this.takeBase() : this.survey();
+    const done = work
+      .catch((error) => this.ending.abort(error))
+      .finally(() => {
+        this.running.delete(job);
+        this.wake.abort();
       });
-      await this.attempt(survey);
-      pauseMs = isDone ? restMs : Math.min(2 * pauseMs, PAUSE_MS_MAX);
-    }
+    this.running.set(job, done);
   }
 
-  private get isSurveyDue(): boolean {
-    return performance.now() - this.surveyedMs >= Math.min(SURVEY_MS, this.options.baseEveryMs);
+  private async flush(): Promise<void> {
+    this.notBeforeMs.flush = this.options.clock.steadyMs() + this.options.everyMs;
+    this.isBucketUp = await this.attempt(() => this.store());
   }
 
-  private async isBaseDue(): Promise<boolean> {
-    const { base } = this;
-    const ageMs = Math.abs(Date.now() - (base?.timeMs ?? 0));
-    if (base === undefined || ageMs >= this.options.baseEveryMs) {
-      return true;
-    }
-    if (this.log.stored.bytes - base.logBytesBefore > Math.max(base.bytes, LOG_BYTES_MIN)) {
-      return true;
-    }
-    const users = ageMs < SURVEY_MS ? base : await this.source.users();
-    return users.authRevision !== base.authRevision || users.hasAuth !== base.hasAuth;
-  }
-
+  /** A base counts only once the same watch has reached its revision. */
   private async takeBase(): Promise<void> {
-    const logBytesBefore = this.log.stored.bytes;
-    this.isCopying = true;
-    const { extent, header, bytes } = await copySnapshot(this.source, this.options).finally(() => {
-      this.isCopying = false;
-    });
-    await this.until(() => this.position >= extent.last);
-    const finish = async (): Promise<void> => {
-      await this.log.flush();
-      await this.options.put(manifestName(extent), header);
+    const { clock, everyMs } = this.options;
+    const persist = async (write: () => Promise<unknown>): Promise<void> => {
+      while (!(await this.attempt(write))) {
+        await clock.pause(REST_MS, this.ending.signal);
+      }
     };
-    while (!(await this.attempt(finish))) {
-      await this.pause(READ_EVERY_MS);
-    }
-    this.base = { hasAuth: false, ...header, ...extent, bytes, logBytesBefore };
-    this.options.note(`Saved a base at revision ${extent.last}: ${formatBytes(header.fileBytes)}, stored as ${formatBytes(bytes)}.`);
-    await this.store();
+    const storeLog = async (revision: number): Promise<void> => {
+      while (this.follower.position < revision) {
+        await this.follower.reach(revision, REST_MS_MAX);
+      }
+      await persist(() => this.log.flush());
+    };
+    const isSaved = await this.attempt(() => this.bases.take(this.source, { persist, storeLog }));
+    this.baseRestMs = isSaved ? Math.min(REST_MS, everyMs) : Math.min(2 * this.baseRestMs, REST_MS_MAX);
+    // The head tells of the new base, and retention clears away what it replaces or has left behind.
+    Object.assign(this.notBeforeMs, { flush: 0, survey: 0, base: clock.steadyMs() + this.baseRestMs });
   }
 
-  /** Looks at the archive, which others may have changed, and applies retention. True if a later timeline has taken over. */
-  private async survey(): Promise<boolean> {
-    const { bucket, retention, timeline, writer } = this.options;
-    const { revision } = this.log.stored;
-    this.surveyedMs = performance.now();
-    const catalog = await readCatalog(bucket);
-    const newest = catalog.timelines.at(-1);
-    if (newest !== undefined && newest.name > timeline && newest.bases.length > 0) {
-      return true;
-    }
-    await this.findBase(catalog, revision);
-    await retention.apply(catalog, Date.now(), (base) => base.writer === writer, this.source.signal);
-    return false;
-  }
-
-  /** Takes the newest base from which the log leads to `revision`. If objects were lost there is none, and so one is due. */
-  private async findBase({ timelines }: Catalog, revision: number): Promise<void> {
-    const span = timelines.find(({ name }) => name === this.options.timeline)?.spans.findLast(({ last }) => last >= revision);
-    // One that is dated in the future would be due, and would still come last after the next.
-    const base = span?.bases.findLast(({ timeMs }) => timeMs <= Date.now());
-    const header = base && (await readIfWhole(this.options.bucket, base.manifest, "manifest"))?.header;
-    if (span === undefined || base === undefined || header?.pieces.length !== base.objects.length - 1) {
-      this.base = undefined;
-      return;
-    }
-    const logBytes = span.parts.reduce((sum, { last, bytes }) => sum + (last > base.last ? bytes : 0), 0);
-    // Two archivers write the log twice, which brings a base sooner.
-    this.base = { hasAuth: false, ...header, ...base, logBytesBefore: this.log.stored.bytes - logBytes };
+  /** Others may have changed the archive. */
+  private async survey(): Promise<void> {
+    const { bucket, clock, manifests, retention, timeline, baseEveryMs } = this.options;
+    this.notBeforeMs.survey = clock.steadyMs() + Math.min(SURVEY_EVERY_MS, baseEveryMs);
+    await this.attempt(async () => {
+      const [base, { revision }] = [this.bases.current, this.log.stored];
+      const newest = (await listTimelines(bucket)).at(-1) ?? timeline;
+      this.isSuperseded = newest > timeline && (await readTail(bucket, newest, { manifests })).bases.length > 0;
+      const own = await readTail(bucket, timeline, { manifests });
+      // A listing may be older than the base that this archiver has taken.
+      if (this.bases.current === base && !this.running.has("base")) {
+        this.bases.choose(own, revision);
+      }
+      await this.bases.check();
+    });
+    await this.attempt(() => retention.apply(this.ending.signal));
   }
 
   /** At a stop, all that was acknowledged before it goes into the archive, if the cluster answers in time. */
-  private async awaitStop(): Promise<void> {
-    await this.until(() => this.options.stop.aborted, 10 * GLANCE_MS);
-    const reading = await this.source.read();
+  private async finish(): Promise<void> {
+    const { clock } = this.options;
+    const reading = await this.follower.read();
     this.stopRevision = reading.revision;
-    const endsAt = performance.now() + CATCH_UP_MS;
-    await this.until(() => this.position >= reading.revision || performance.now() > endsAt);
-    if (this.isVerified) {
-      this.log.note(reading);
+    await this.follower.reach(reading.revision, CATCH_UP_MS);
+    this.follower.note(reading);
+    const endsAtMs = clock.steadyMs() + LAST_BASE_MS;
+    // The log first, since the process may be killed before the base is done.
+    if (this.hasNewUsers && this.follower.isVerified && (await this.attempt(() => this.store()))) {
+      while (this.hasNewUsers && clock.steadyMs() < endsAtMs) {
+        this.ending.signal.throwIfAborted();
+        if (!this.running.has("base")) {
+          this.begin("base");
+        }
+        await clock.pause(REST_MS / 10, this.ending.signal);
+      }
     }
   }
 
-  private async attempt(work: () => Promise<void>): Promise<boolean> {
+  private announce(): void {
+    const { note, status, timeline } = this.options;
+    const { continued, cause = "empty", links } = this.start;
+    if (this.isAnnounced || !this.log.hasBegun) {
+      return;
+    }
+    this.isAnnounced = true;
+    status.timeline = parseTimeline(timeline).number;
+    status.timelines += continued === undefined ? 1 : 0;
+    note(
+      continued === undefined
+        ? `Beginning timeline ${timeline} from ${this.source.endpoint}, because ${CAUSES[cause]}.`
+        : `Continuing timeline ${timeline} after revision ${links.at(-1)?.[0]}, from ${this.source.endpoint}.`,
+    );
+  }
+
+  private async attempt(work: () => Promise<unknown>): Promise<boolean> {
+    this.ending.signal.throwIfAborted();
     try {
       await work();
       return true;
     } catch (error) {
-      this.source.signal.throwIfAborted();
-      this.options.tolerate(error);
+      this.ending.signal.throwIfAborted();
+      this.options.reportOrThrow(error);
       return false;
     }
-  }
-
-  private async until(isSo: () => boolean, everyMs = GLANCE_MS): Promise<void> {
-    while (!isSo()) {
-      await this.pause(everyMs);
-    }
-  }
-
-  private pause(ms: number): Promise<void> {
-    return sleep(Math.max(0, ms), undefined, { signal: this.source.signal });
   }
 }

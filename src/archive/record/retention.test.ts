@@ -4,9 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { listAll } from "../bucket/bucket.js";
+import { type Bucket, listAll } from "../bucket/bucket.js";
 import { openBucket } from "../bucket/open.js";
-import { readCatalog } from "../format/catalog.js";
 import { manifestName, partName, pieceName, timelineName } from "../format/names.js";
 import { encodeObject, type Header } from "../format/object.js";
 import { MemoryBucket } from "../testing/memory-bucket.js";
@@ -30,44 +29,61 @@ const CASES: Record<string, readonly string[]> = {
   "an unfinished base goes when nobody can still be writing it": ["base 1 5 5 10", "-unfinished 1 5 5 103", "unfinished 1 5 5 109"],
 };
 
-/** `line` is KIND TIMELINE FIRST LAST TIME. */
-function objectsOf(line: string): readonly (readonly [string, Header])[] {
+/** `line` is KIND TIMELINE FIRST LAST TIME. Resolves to the names. */
+async function write(bucket: Bucket, line: string): Promise<readonly string[]> {
   const [kind, ...numbers] = line.replace("-", "").split(" ");
   const [number = 0, first = 0, last = 0, hours = 0] = numbers.map(Number);
   const writer = "0".repeat(8);
   const extent = { timeline: timelineName(number, "c".repeat(16), writer), first, last, timeMs: hours * HOUR_MS, writer };
+  const put = async (name: string, header: Header): Promise<string> => {
+    const { bytes, checksum } = await encodeObject(name, header);
+    await bucket.put(name, bytes);
+    return checksum;
+  };
   if (kind === "part") {
-    return [[partName(extent), { kind, before: "", after: "", anchors: [], saltDigest: "" }]];
+    await put(partName(extent), { kind, before: "", after: "", anchors: [], saltDigest: "" });
+    return [partName(extent)];
   }
-  const piece = [pieceName(extent, 1), { kind: "piece" }] as const;
-  const pieces = kind === "damaged" ? ["", "lost"] : [""];
-  return kind === "unfinished" ? [piece] : [piece, [manifestName(extent), { kind: "manifest", pieces, fileBytes: 0, authRevision: 0 }]];
+  const checksum = await put(pieceName(extent, 1), { kind: "piece" });
+  if (kind === "unfinished") {
+    return [pieceName(extent, 1)];
+  }
+  await put(manifestName(extent), { kind: "manifest", pieces: [kind === "damaged" ? "other" : checksum], fileBytes: 0, authRevision: 0 });
+  return [pieceName(extent, 1), manifestName(extent)];
+}
+
+function apply(bucket: Bucket, { hours = NOW, recordedHours = NOW } = {}): Promise<void> {
+  const clock = { now: () => ({ timeMs: hours * HOUR_MS, steadyMs: 0, writer: "" }), recordedMs: () => recordedHours * HOUR_MS };
+  const options = { bucket, clock, keepMs: (NOW - 100) * HOUR_MS, manifests: new Map(), verdicts: new Map(), warn: () => {} };
+  return new Retention(options).apply(new AbortController().signal);
 }
 
 for (const [title, lines] of Object.entries(CASES)) {
   test(title, async (t) => {
     const folder = mkdtempSync(join(tmpdir(), "synod-retention-"));
     t.after(() => rmSync(folder, { recursive: true }));
-    const bucket = await openBucket(folder);
-    await bucket.put("notes", Buffer.from("not the archiver's"));
-    for (const [name, header] of lines.flatMap(objectsOf)) {
-      await bucket.put(name, (await encodeObject(name, header)).bytes);
+    for (const bucket of [await openBucket(folder), new MemoryBucket()]) {
+      await bucket.put("notes", Buffer.from("not the archiver's"));
+      const kept = ["notes"];
+      for (const line of lines) {
+        kept.push(...(await write(bucket, line)).filter(() => !line.startsWith("-")));
+      }
+      await apply(bucket);
+      assert.deepEqual(
+        (await listAll(bucket, "")).map(({ name }) => name),
+        kept.sort(),
+      );
     }
-    await new Retention(bucket, (NOW - 100) * HOUR_MS, () => {}).apply(await readCatalog(bucket), NOW * HOUR_MS, () => false);
-    const kept = lines.filter((line) => !line.startsWith("-")).flatMap(objectsOf);
-    assert.deepEqual(
-      (await listAll(bucket, "")).map(({ name }) => name),
-      [...kept.map(([name]) => name), "notes"].sort(),
-    );
   });
 }
 
-test("a clock that jumps ahead expires nothing", async () => {
+test("a base expires only by both clocks", async () => {
   const bucket = new MemoryBucket();
-  const hours = Math.floor(Date.now() / HOUR_MS);
-  for (const [name, header] of [`base 1 5 5 ${hours - 2}`, `base 1 5 5 ${hours - 1}`].flatMap(objectsOf)) {
-    await bucket.put(name, (await encodeObject(name, header)).bytes);
-  }
-  await new Retention(bucket, 24 * HOUR_MS, () => {}).apply(await readCatalog(bucket), (hours + 1000) * HOUR_MS, () => false);
+  await write(bucket, "base 1 5 5 105");
+  await write(bucket, "base 1 5 5 106");
+  await apply(bucket, { hours: 1000 });
+  await apply(bucket, { recordedHours: 1000 });
   assert.equal(bucket.objects.size, 4);
+  await apply(bucket, { hours: 1000, recordedHours: 1000 });
+  assert.equal(bucket.objects.size, 2);
 });

@@ -1,104 +1,156 @@
 /**
  * Deletes what is not needed to restore any time after a cutoff. It takes only names that an archiver writes, and lets go of a base only
- * for a later one that it has read back whole.
+ * for a later one that it has read back whole. It goes through the log page by page.
  */
-import { MalformedBytes } from "../../base/bytes.js";
-import type { Bucket } from "../bucket/open.js";
-import type { Base, Catalog, Timeline } from "../format/catalog.js";
-import { pieceName } from "../format/names.js";
-import { checkObject } from "../format/object.js";
+import type { Bucket } from "../bucket/bucket.js";
+import { BucketFailure } from "../bucket/failure.js";
+import { type Base, type Manifests, objectsOf, recordedMsOf } from "../format/bases.js";
+import { listTimelines, readTail, type Timeline } from "../format/catalog.js";
+import { logPages, type Part, partsIn } from "../format/log-index.js";
+import { rivalName } from "../format/names.js";
+import { readIfWhole } from "../format/object.js";
+import { readsBack } from "./base-copy.js";
+import type { BaseVerdicts } from "./base-keeper.js";
+import type { ArchiveClock } from "./clock.js";
+import { isRefusal } from "./object-writer.js";
 
 /** A base that has had no manifest for this long has lost its archiver. */
 const ABANDONED_MS = 6 * 3_600_000;
 
-export class Retention {
-  private readonly bucket: Bucket;
-  private readonly keepMs: number;
-  private readonly warn: (text: string) => void;
-  /** By manifest. */
-  private readonly verdicts = new Map<string, boolean>();
+export type RetentionOptions = {
+  readonly bucket: Bucket;
+  /** Infinity deletes nothing. */
+  readonly keepMs: number;
+  readonly clock: Pick<ArchiveClock, "now" | "recordedMs">;
+  readonly manifests: Manifests;
+  readonly verdicts: BaseVerdicts;
+  readonly warn: (text: string) => void;
+};
 
-  constructor(bucket: Bucket, keepMs: number, warn: (text: string) => void) {
-    this.bucket = bucket;
-    this.keepMs = keepMs;
-    this.warn = warn;
+type Names = AsyncIterable<string> | readonly string[];
+
+export class Retention {
+  private readonly options: RetentionOptions;
+  /** Whether an expired base can be restored, by its manifest. The verdict from the day when it was written is too old for that. */
+  private readonly isWhole = new Map<string, boolean>();
+
+  constructor(options: RetentionOptions) {
+    this.options = options;
   }
 
-  /** `isGivenUp` tells the unfinished bases that are known to stay so. An interruption leaves no hole in what can be restored. */
-  async apply(catalog: Catalog, clockMs: number, isGivenUp: (base: Base) => boolean, signal?: AbortSignal): Promise<void> {
-    if (this.keepMs === Number.POSITIVE_INFINITY) {
+  /** An interruption leaves no hole in what can be restored. */
+  async apply(signal: AbortSignal): Promise<void> {
+    const { bucket, clock, keepMs, manifests, verdicts } = this.options;
+    if (keepMs === Number.POSITIVE_INFINITY) {
       return;
     }
-    // A clock that jumps ahead must not expire the whole archive.
-    const nowMs = Math.min(clockMs, performance.timeOrigin + performance.now());
-    const cutoffMs = nowMs - this.keepMs;
-    const names: (readonly string[])[] = [];
+    const [nowMs, recordedMs] = [clock.now().timeMs, clock.recordedMs()];
+    // By both clocks: the time of day may be ahead, and the other misses the times at which no archiver ran.
+    const hasExpired = (base: Base): boolean => nowMs - base.timeMs >= keepMs && recordedMs - recordedMsOf(base) >= keepMs;
+    const isAbandoned = (base: Base): boolean => verdicts.get(base.manifest) === "given-up" || nowMs - base.timeMs > ABANDONED_MS;
+    const [expired, abandoned]: [Names[], Names[]] = [[], []];
     let isReplaced = false;
-    for (const timeline of catalog.timelines.toReversed()) {
-      const { bases, unfinished, parts } = timeline;
-      if (isReplaced && [...bases, ...unfinished, ...parts].every(({ timeMs }) => timeMs <= cutoffMs)) {
-        names.unshift([...namesOf([...bases, ...unfinished]), ...parts.map(({ name }) => name)]);
+    for (const name of (await listTimelines(bucket)).toReversed()) {
+      const timeline = await readTail(bucket, name, { manifests });
+      if (isReplaced && nowMs - lastMsOf(timeline) >= keepMs) {
+        expired.unshift([...timeline.bases, ...timeline.unfinished].flatMap(objectsOf), this.allParts(name), [rivalName(name)]);
         continue;
       }
-      const oldest = await this.oldestToKeep(timeline, cutoffMs, signal);
-      const abandoned = unfinished.filter((base) => isGivenUp(base) || nowMs - base.timeMs > ABANDONED_MS);
-      names.unshift(namesOf(abandoned), oldest === undefined ? [] : namesBefore(oldest, timeline));
+      const oldest = await this.newestWhole(timeline.bases.filter(hasExpired), signal);
+      expired.unshift(...(oldest === undefined ? [] : this.namesBefore(oldest, timeline)));
+      abandoned.push(timeline.unfinished.filter(isAbandoned).flatMap(objectsOf));
       isReplaced ||= oldest !== undefined;
     }
-    for (const name of names.flat()) {
-      signal?.throwIfAborted();
-      await this.bucket.delete(name);
+    // The young ones last, since a bucket with a lock refuses to delete them.
+    for (const names of [...expired, ...abandoned]) {
+      for await (const name of names) {
+        signal.throwIfAborted();
+        await this.delete(name);
+      }
     }
   }
 
-  /** The newest base from before the cutoff that can be restored. */
-  private async oldestToKeep({ spans, parts }: Timeline, cutoffMs: number, signal?: AbortSignal): Promise<Base | undefined> {
-    for (const base of spans.flatMap(({ bases }) => bases).toReversed()) {
-      if (base.timeMs <= cutoffMs) {
-        const needed = parts.filter(({ first, last }) => last > base.first && first <= base.last).map(({ name }) => name);
-        const isWhole = this.verdicts.get(base.manifest) ?? (await this.isWhole(base, needed, signal));
-        this.verdicts.set(base.manifest, isWhole);
-        if (isWhole) {
-          return base;
+  /** A refusal costs only space, so it must not end the recording. */
+  private async delete(name: string): Promise<void> {
+    const { bucket, manifests, verdicts } = this.options;
+    await bucket.delete(name).catch((cause) => {
+      throw isRefusal(cause) ? new BucketFailure("unavailable", `old objects stay: ${cause.message}`, { cause }) : cause;
+    });
+    for (const known of [manifests, verdicts, this.isWhole]) {
+      known.delete(name);
+    }
+  }
+
+  private async newestWhole(bases: readonly Base[], signal: AbortSignal): Promise<Base | undefined> {
+    for (const base of bases.toReversed()) {
+      if (!this.isWhole.has(base.manifest)) {
+        const { header, flaw } = base;
+        const hasPieces = header !== undefined && flaw === undefined && (await readsBack(this.options.bucket, base, header, signal));
+        const isWhole = hasPieces && (await this.logCompletes(base));
+        this.isWhole.set(base.manifest, isWhole);
+        if (!isWhole) {
+          this.options.warn(`The base at revision ${base.last} is damaged, so older objects are kept. Run synod archive verify.`);
         }
+      }
+      if (this.isWhole.get(base.manifest)) {
+        return base;
       }
     }
     return undefined;
   }
 
-  private async isWhole(base: Base, parts: readonly string[], signal?: AbortSignal): Promise<boolean> {
-    const read = async <K extends "manifest" | "piece" | "part">(name: string, kind: K) => {
-      signal?.throwIfAborted();
-      return checkObject(name, kind, (await this.bucket.get(name)) ?? new Uint8Array());
-    };
-    try {
-      for (const at of (await read(base.manifest, "manifest")).header.pieces.keys()) {
-        await read(pieceName(base, at + 1), "piece");
+  /** Whether whole parts lead from the first revision that the file of `base` may have to its last. */
+  private async logCompletes({ timeline, first, last, header }: Base): Promise<boolean> {
+    let reached = first;
+    for await (const part of reached < last ? this.parts(timeline, header?.partBefore) : []) {
+      if (part.first > reached + 1 || reached >= last) {
+        break;
       }
-      for (const name of parts) {
-        await read(name, "part");
+      if (part.last > reached && (await readIfWhole(this.options.bucket, part.name, "part")) !== undefined) {
+        reached = part.last;
       }
-      return true;
-    } catch (error) {
-      if (!(error instanceof MalformedBytes)) {
-        throw error;
+    }
+    return reached >= last;
+  }
+
+  private namesBefore(oldest: Base, { name, bases, unfinished }: Timeline): readonly Names[] {
+    const old = bases.slice(0, bases.indexOf(oldest));
+    const from = Math.min(...[...bases.slice(old.length), ...unfinished].map(({ first }) => first));
+    return [old.flatMap(objectsOf), this.partsBefore(name, from, oldest.timeMs)];
+  }
+
+  /** The last part stays in any case: an archiver resumes from it. */
+  private async *partsBefore(timeline: string, from: number, idleUntilMs: number): AsyncGenerator<string> {
+    let pending: string | undefined;
+    for await (const { name, first, last, timeMs } of this.parts(timeline)) {
+      if (pending !== undefined) {
+        yield pending;
       }
-      this.warn(`The base at revision ${base.last} is damaged, so older objects are kept. Run synod archive verify.`);
-      return false;
+      const isIdleAtFrom = last === from && first > last;
+      if (first > from && !(isIdleAtFrom && timeMs < idleUntilMs)) {
+        return;
+      }
+      pending = last < from || isIdleAtFrom ? name : undefined;
+    }
+  }
+
+  private async *allParts(timeline: string): AsyncGenerator<string> {
+    for await (const { name } of this.parts(timeline)) {
+      yield name;
+    }
+  }
+
+  private async *parts(timeline: string, from?: string): AsyncGenerator<Part> {
+    for await (const page of logPages(this.options.bucket, timeline, from)) {
+      yield* partsIn(page);
     }
   }
 }
 
-/** Each manifest goes first, so that half a base is never taken for a whole one. */
-function namesOf(bases: readonly Base[]): readonly string[] {
-  return bases.flatMap(({ objects }) => objects.toReversed());
-}
-
-/** The last part stays in any case: an archiver resumes from it. */
-function namesBefore(oldest: Base, { bases, unfinished, parts }: Timeline): readonly string[] {
-  const old = bases.filter((base) => base.last <= oldest.last && base.timeMs < oldest.timeMs);
-  const from = Math.min(...[...bases, ...unfinished].filter((base) => !old.includes(base)).map(({ first }) => first));
-  const isOld = ({ first, last, timeMs }: Timeline["parts"][number]) =>
-    last < from || (last === from && first > last && timeMs < oldest.timeMs);
-  return [...namesOf(old), ...parts.slice(0, -1).flatMap((part) => (isOld(part) ? [part.name] : []))];
+function lastMsOf({ bases, unfinished, log }: Timeline): number {
+  const times = [
+    ...[...bases, ...unfinished].map(({ timeMs }) => timeMs),
+    ...log.runs.flatMap(({ eras }) => eras.map(({ lastMs }) => lastMs)),
+  ];
+  return times.reduce((latest, timeMs) => Math.max(latest, timeMs), 0);
 }

@@ -1,28 +1,32 @@
 /**
  * Where a recording begins: at the end of the newest timeline if the cluster still has that history, and else in a new timeline.
- * A cluster that was restored may have the same id and the same revisions, so only its events can tell.
+ * A cluster that was wiped or restored may have the same id and the same revisions, so only its events can tell.
  */
-import { badArgument, CliError, EXIT } from "#client";
-import { MalformedBytes } from "../../base/bytes.js";
-import type { Bucket } from "../bucket/open.js";
-import { type Catalog, NEWER_RELEASE, type Timeline } from "../format/catalog.js";
-import { pieceName, timelineName } from "../format/names.js";
-import { type Checked, checkObject, type Header, type Link, NewerFormat } from "../format/object.js";
+import { badArgument } from "#client";
+import type { Bucket } from "../bucket/bucket.js";
+import { recordedMsOf } from "../format/bases.js";
+import { readTail, type Timeline } from "../format/catalog.js";
+import { pieceName, rivalName, timelineName } from "../format/names.js";
+import { type Cause, type PartHeader, readIfWhole } from "../format/object.js";
 import { FIRST_DIGEST } from "../format/part.js";
-import { digestOf, saltOf } from "./log-writer.js";
-import type { Reading } from "./source.js";
+import { digestOf, type LogEnd, saltOf } from "./log-writer.js";
+import type { Reading } from "./reading.js";
 
 /** A new timeline begins this many revisions early, so that there is something to compare even if the cluster then stays idle. */
 const LEAD_REVISIONS = 16;
 /** The revision of an empty cluster. It has no events. */
 const EMPTY = 1;
 
-export type Start = {
+/** The watch begins after the first of `links`, and must arrive at the last. */
+export type Start = LogEnd & {
   readonly timeline: string;
-  /** They ascend. The watch begins after the first, and must arrive at the last, where the timeline ends. */
-  readonly links: readonly Link[];
-  /** Why the timeline is new; undefined if it is not. */
-  readonly reason?: string;
+  /** Undefined if the timeline is new. */
+  readonly continued: Timeline | undefined;
+  readonly reading: Reading;
+  /** The latest that the timeline tells of. */
+  readonly usersVersion: number;
+  /** See `Totals`. */
+  readonly recordedMs: number;
   /** As in `Findings`. */
   readonly oldest: number;
 };
@@ -31,8 +35,10 @@ export type Start = {
 export type Findings = {
   /** The oldest revision that the cluster can be watched from. */
   readonly oldest: number;
-  /** The timelines that cannot go on, each with the reason. */
-  readonly ended: ReadonlyMap<string, string>;
+  /** The timelines whose history the cluster does not have, each with what differs. */
+  readonly diverged: ReadonlyMap<string, string>;
+  /** A timeline whose keys the cluster has, but with older users. */
+  readonly usersWentBack?: string;
 };
 
 export type StartOptions = {
@@ -40,91 +46,112 @@ export type StartOptions = {
   readonly recipients: readonly string[];
   /** The id of a cluster that may take over the archive of another, in hexadecimal or decimal. */
   readonly newCluster?: string | undefined;
+  /** A timeline that a cluster with the same id and another history may end. Unlike an id, the name is of no use a second time. */
+  readonly endTimeline?: string | undefined;
 };
 
-/** Rejects with a `CliError` if the archive is not meant for this cluster or these options. `writer` is for a new timeline's name. */
-export async function findStart(
-  { timelines }: Catalog,
-  cluster: Reading,
-  options: StartOptions & Findings & { readonly writer: string },
-): Promise<Start> {
-  const { bucket, recipients } = options;
-  const newest = timelines.at(-1);
-  const found = newest === undefined ? "the archive is empty" : await endOf(newest, cluster, options);
-  if (typeof found !== "string") {
-    return found;
+/** What the archive has, read before the cluster. `newest` is the tail of the last of `names`. */
+export type Tail = { readonly names: readonly string[]; readonly newest: Timeline | undefined };
+
+/** The cluster has the archive's id, but not its history. */
+export class OtherHistory extends Error {
+  override readonly name = "OtherHistory";
+  readonly timeline: string;
+
+  constructor(timeline: string, difference: string) {
+    super(difference);
+    this.timeline = timeline;
   }
-  if (recipients.length === 0 && (await isEncrypted(bucket, timelines))) {
+}
+
+/** Rejects with OtherHistory or a `CliError` if the archive is not meant for this cluster or these options. */
+export async function findStart({ names, newest }: Tail, reading: Reading, options: StartOptions & Findings): Promise<Start> {
+  const { bucket, recipients, oldest } = options;
+  const part = newest?.log.lastPart;
+  const header = part && (await readIfWhole(bucket, part.name, "part"))?.header;
+  const lastBase = newest?.bases.at(-1);
+  const recordedMs = header?.totals?.recordedMs ?? (lastBase && recordedMsOf(lastBase)) ?? reading.asked.timeMs;
+  const common = { reading, recordedMs, oldest };
+  const found = newest === undefined ? "empty" : await endOf(newest, header, reading, options);
+  if (typeof found !== "string") {
+    return { ...found, ...common, timeline: (newest as Timeline).name, continued: newest, usersVersion: usersVersionOf(header) };
+  }
+  if (recipients.length === 0 && (await isEncrypted(bucket, names))) {
     throw badArgument(`${bucket.url} is encrypted, and no recipient is given`, "--recipient age1...\nor another URL for a plain archive");
   }
   // Not at the compaction itself, where a revision may have lost its events.
-  const before = Math.min(cluster.revision, Math.max(EMPTY, cluster.revision - LEAD_REVISIONS, options.oldest));
-  const timeline = timelineName((newest?.number ?? 0) + 1, cluster.clusterId, options.writer);
-  return { timeline, links: [[before, FIRST_DIGEST]], reason: found, oldest: options.oldest };
+  const before = Math.min(reading.revision, Math.max(EMPTY, reading.revision - LEAD_REVISIONS, oldest));
+  const timeline = timelineName((newest?.number ?? 0) + 1, reading.clusterId, reading.asked.writer);
+  return { timeline, continued: undefined, links: [[before, FIRST_DIGEST]], cause: found, logBytes: 0, usersVersion: 0, ...common };
 }
 
-/** The end of `timeline`, or the reason why it cannot go on. */
-async function endOf(timeline: Timeline, cluster: Reading, options: StartOptions & Findings): Promise<Start | string> {
-  const { bucket, recipients, oldest } = options;
-  const part = timeline.runs.at(-1)?.parts.reduce((latest, one) => (one.last >= latest.last ? one : latest));
-  const checked = part && (await readIfWhole(bucket, part.name, "part"));
-  if (timeline.clusterId !== cluster.clusterId && !isNamed(cluster.clusterId, options.newCluster)) {
-    throw badArgument(
-      `${bucket.url} is the archive of cluster ${timeline.clusterId}, and these servers are cluster ${cluster.clusterId}`,
-      `--new-cluster ${cluster.clusterId}\nif it replaces that cluster, as after a restore; otherwise use another URL`,
-    );
-  }
+/** The end of `timeline`, whose last part has `header`, or the reason why it cannot go on. */
+async function endOf(timeline: Timeline, header: PartHeader | undefined, cluster: Reading, options: StartOptions & Findings) {
+  const { bucket } = options;
   if (timeline.clusterId !== cluster.clusterId) {
-    return `cluster ${cluster.clusterId} replaces ${timeline.clusterId}`;
+    if (!isNamed(cluster.clusterId, options.newCluster)) {
+      throw badArgument(
+        `${bucket.url} is the archive of cluster ${timeline.clusterId}, and these servers are cluster ${cluster.clusterId}`,
+        `--new-cluster ${cluster.clusterId}\nif it replaces that cluster, as after a restore; otherwise use another URL`,
+      );
+    }
+    return "other-cluster";
   }
-  if (part === undefined || checked === undefined || part.last < timeline.last) {
-    return `the last part of ${timeline.name} is missing or damaged`;
+  const end = comparableEnd(timeline, header, options);
+  const wentBack = cluster.revision < timeline.last ? `went back from revision ${timeline.last} to ${cluster.revision}` : undefined;
+  // A cluster that was refused may since have grown and compacted the evidence.
+  const isSuspect = typeof end === "string" && (await bucket.get(rivalName(timeline.name))) !== undefined;
+  const suspicion = isSuspect ? "cannot be compared with the archive, which has refused another history with this id before" : undefined;
+  const difference = wentBack ?? options.diverged.get(timeline.name) ?? suspicion;
+  if (difference !== undefined && options.endTimeline !== timeline.name) {
+    throw new OtherHistory(timeline.name, difference);
   }
-  const { anchors, after, saltDigest } = checked.header;
-  const links = [...anchors.filter(([revision]) => revision + 1 >= oldest), [part.last, after] as const];
-  const problems = [
-    options.ended.get(timeline.name),
-    saltDigest !== digestOf(saltOf(timeline.name, recipients)) && "the recipients have changed",
-    cluster.revision < timeline.last && `the cluster went back from revision ${timeline.last} to ${cluster.revision}`,
-    (oldest > part.last + 1 || (links.length === 1 && part.last > EMPTY)) &&
-      `the cluster no longer has revision ${part.last} to continue from`,
-  ];
-  return problems.find((problem) => typeof problem === "string") ?? { timeline: timeline.name, links, oldest };
+  // An empty timeline has no revision at which the watch could find that out.
+  const hasOlderUsers = options.usersWentBack === timeline.name || (timeline.last === EMPTY && cluster.users[3] < usersVersionOf(header));
+  return difference !== undefined ? "other-history" : hasOlderUsers ? "users" : end;
 }
 
-/** Judges by the newest part or piece that is whole. */
-async function isEncrypted(bucket: Bucket, timelines: readonly Timeline[]): Promise<boolean> {
-  const objects = timelines.flatMap(({ bases, unfinished, parts }) => [
-    ...[...unfinished, ...bases].map((base) => [pieceName(base, 1), "piece"] as const),
-    ...parts.map(({ name }) => [name, "part"] as const),
-  ]);
-  for (const [name, kind] of objects.toReversed()) {
-    const checked = await readIfWhole(bucket, name, kind);
-    if (checked !== undefined) {
-      return checked.isEncrypted;
+/** The revisions by which the watch can show that the cluster has the timeline's history, or why there are none. */
+function comparableEnd(timeline: Timeline, header: PartHeader | undefined, options: StartOptions & Findings): LogEnd | Cause {
+  const { oldest, recipients } = options;
+  const part = timeline.log.lastPart;
+  if (part === undefined || header === undefined || part.last < timeline.last) {
+    return "damage";
+  }
+  if (header.saltDigest !== digestOf(saltOf(timeline.name, recipients))) {
+    return "recipients";
+  }
+  const links = [...header.anchors.filter(([revision]) => revision + 1 >= oldest), [part.last, header.after] as const];
+  if (oldest > part.last + 1 || (links.length === 1 && part.last > EMPTY)) {
+    return "gap";
+  }
+  return { links, cause: header.cause, logBytes: header.totals?.logBytes ?? 0, part: part.name };
+}
+
+/** Judges by the newest timeline that has a whole part or piece. */
+async function isEncrypted(bucket: Bucket, names: readonly string[]): Promise<boolean> {
+  for (const name of names.toReversed()) {
+    const { bases, unfinished, log } = await readTail(bucket, name);
+    for await (const part of log.parts()) {
+      const checked = await readIfWhole(bucket, part.name, "part");
+      if (checked !== undefined) {
+        return checked.isEncrypted;
+      }
+    }
+    for (const base of [...bases, ...unfinished]) {
+      const checked = await readIfWhole(bucket, pieceName(base, 1), "piece");
+      if (checked !== undefined) {
+        return checked.isEncrypted;
+      }
     }
   }
   return false;
 }
 
-function isNamed(clusterId: string, text = ""): boolean {
-  return text.toLowerCase().padStart(16, "0") === clusterId || text === BigInt(`0x${clusterId}`).toString();
+function usersVersionOf(header: PartHeader | undefined): number {
+  return Math.max(0, ...(header?.users ?? []).map(([, , , version]) => version));
 }
 
-/** Undefined if the object is missing or damaged. */
-export async function readIfWhole<K extends Header["kind"]>(
-  bucket: Bucket,
-  name: string,
-  kind: K,
-): Promise<Checked<Extract<Header, { kind: K }>> | undefined> {
-  try {
-    return checkObject(name, kind, (await bucket.get(name)) ?? new Uint8Array());
-  } catch (error) {
-    if (error instanceof MalformedBytes) {
-      return undefined;
-    }
-    throw error instanceof NewerFormat
-      ? new CliError(`${bucket.url} cannot be continued: ${error.message}`, { exitCode: EXIT.badArguments, hint: NEWER_RELEASE })
-      : error;
-  }
+function isNamed(clusterId: string, text = ""): boolean {
+  return text.toLowerCase().padStart(16, "0") === clusterId || text === BigInt(`0x${clusterId}`).toString();
 }

@@ -60,11 +60,13 @@ export class Story {
   }
 
   /** In two pieces. The snapshot is of revision `first`. */
-  async base(first: number, last = first, users = { authRevision: 0, hasAuth: false }): Promise<string> {
+  async base(first: number, last = first, users = { authRevision: 1, hasAuth: false }): Promise<string> {
     const extent = this.extent(first, last, "0000000a");
+    const store = this.storeAt(first);
+    store.loadUsers({ isEnabled: users.hasAuth, revision: users.authRevision, users: [], roles: [] });
     const file = Buffer.concat(
       Array.from(
-        snapshotOf(this.storeAt(first), () => {}),
+        snapshotOf(store, () => {}),
         (piece) => Buffer.from(piece),
       ),
     );
@@ -112,7 +114,7 @@ export class Story {
   }
 
   private async put(name: string, header: Header, content?: Uint8Array): Promise<string> {
-    const { bytes, checksum } = await encodeObject(name, header, content, this.options.encrypt);
+    const { bytes, checksum } = await encodeObject(name, header, content, { encrypt: this.options.encrypt });
     await this.bucket.put(name, bytes);
     return checksum;
   }

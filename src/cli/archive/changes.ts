@@ -57,7 +57,10 @@ export async function runChanges([url = "", prefix = ""]: readonly string[], fla
     throw new CliError(breaks.join("; "), { exitCode: EXIT.io, hint: "synod archive verify, which lists all that is wrong" });
   }
   if (shown === undefined) {
-    note("No archived revision matches.");
+    const end = timelines.at(-1)?.spans.at(-1);
+    note(
+      `No archived revision matches.${end === undefined ? "" : ` The archive ends at revision ${end.last}, as of ${isoTime(end.lastMs)}.`}`,
+    );
   }
   return EXIT.ok;
 }

@@ -1,9 +1,11 @@
 /** `synod archive extract`. */
 import { resolve } from "node:path";
-import { clearProgress, EXIT, type Flags, interruption, note, pipeFor, progressLine, show, textFlag } from "#client";
+import { CliError, clearProgress, EXIT, type Flags, interruption, isSet, note, pipeFor, progressLine, show, textFlag } from "#client";
+import { UNKNOWN_TTL_SECONDS } from "../../archive/format/part.js";
 import { checkNewFile, snapshotOf, writeNewFile } from "../../archive/read/extract.js";
 import { describePoint, isoTime } from "../../archive/read/point.js";
-import { haveUsersChanged, readState } from "../../archive/read/state.js";
+import { readKeys } from "../../archive/read/state.js";
+import { chooseUsers, describeUsers } from "../../archive/read/users.js";
 import { counted } from "../commands/file-work.js";
 import { openFor, pointFor } from "./open.js";
 
@@ -18,14 +20,29 @@ export async function runExtract([url = "", file = ""]: readonly string[], flags
   const archive = await openFor(url, flags);
   try {
     const point = await pointFor(archive, flags);
-    const store = await readState(archive, point);
-    if (await haveUsersChanged(archive, point)) {
-      archive.warn("Users and roles are as of the base before this revision, and had changed by the next. Check them after the restore.");
+    const { store, ...ofBase } = await readKeys(archive, point);
+    const chosen = await chooseUsers(archive, point, ofBase);
+    if (chosen.opensCluster && !isSet(flags, "allowNoAuth")) {
+      throw new CliError(
+        `authentication was on at revision ${point.revision}, but no base has its users: anybody could read the restored keys`,
+        {
+          exitCode: EXIT.io,
+          hint: "--allow-no-auth\nand keep clients away from the restored cluster until you have added its users and run auth enable",
+        },
+      );
     }
+    const doubt = describeUsers(chosen);
+    if (doubt !== undefined) {
+      archive.warn(doubt);
+    }
+    if (ofBase.guessedLeases > 0) {
+      archive.warn(
+        `The archiver did not learn the time to live of ${counted(ofBase.guessedLeases, "lease")}. The file has ${UNKNOWN_TTL_SECONDS} s.`,
+      );
+    }
+    store.loadUsers(chosen.users);
     const pieces = snapshotOf(store, progressLine("Writing"));
-    const image = store.openHistoryImage();
-    const [keys, leases, users] = [store.stats().keys, store.leases.size, image.users.users.length];
-    image.close();
+    const [keys, leases, users] = [store.stats().keys, store.leases.size, chosen.users.users.length];
     const content = `${counted(keys, "key")}, ${counted(leases, "lease")}, ${counted(users, "user")}`;
     if (pipe !== undefined) {
       for (const piece of pieces) {
@@ -37,9 +54,20 @@ export async function runExtract([url = "", file = ""]: readonly string[], flags
     await writeNewFile(path, pieces, interruption());
     const { revision, timeline, clusterId, writtenMs, completeMs, askedMs } = point;
     const [writtenBy, completeUntil, at] = [writtenMs, completeMs, askedMs].map((ms) => (ms === undefined ? ms : isoTime(ms)));
+    const counts = { keys, leases, users, usersMatch: chosen.match };
     const result = {
       simple: () => [describePoint(point), `${path}: ${content}.`, NEXT],
-      json: () => ({ file: path, revision, timeline: timeline.name, clusterId, at, writtenBy, completeUntil, keys, leases, users }),
+      json: () => ({
+        file: path,
+        revision,
+        timeline: timeline.name,
+        clusterId,
+        at,
+        writtenBy,
+        completeUntil,
+        ...counts,
+        timelineCause: point.cause,
+      }),
     };
     await show(result, textFlag(flags, "writeOut"));
     return EXIT.ok;

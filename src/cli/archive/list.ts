@@ -1,7 +1,10 @@
 /** `synod archive list`. Monitoring reads its exit status. */
 import { CliError, EXIT, type Flags, renderTable, show, textFlag } from "#client";
 import { newestTimeline, type Span, type Timeline } from "../../archive/format/catalog.js";
-import { isoTime } from "../../archive/read/point.js";
+import type { Cause } from "../../archive/format/object.js";
+import { repeatedTimes } from "../../archive/read/clock.js";
+import { describeCause, isoTime } from "../../archive/read/point.js";
+import { type ArchiveReader, Damage, orDamage } from "../../archive/read/reader.js";
 import { formatBytes, formatDuration } from "../../base/quantities.js";
 import { openFor, warnOfStrays } from "./open.js";
 import { durationFlag } from "./options.js";
@@ -22,12 +25,25 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
   const isStale = ageMs === undefined || ageMs > staleAfterMs;
   const spans = timelines.flatMap((timeline) => timeline.spans);
   const age = newest && `The newest revision is ${newest.last}, as of ${formatDuration(ageMs ?? 0)} ${isAhead ? "from now" : "ago"}.`;
+  const causes = await Promise.all(timelines.map((timeline) => causeOf(archive, timeline)));
+  const beginnings = timelines.flatMap((timeline, at) => (timeline.number > 1 ? describeCause(timeline, causes[at]) : []));
+  const table = (): string => renderTable(HEADINGS, spans.flatMap(rowsOf), [4, 5]).trimEnd();
   const result = {
-    simple: () => (spans.length === 0 ? [] : [renderTable(HEADINGS, spans.flatMap(rowsOf), [4, 5]).trimEnd(), ...(age ? [age] : [])]),
-    json: () => ({ url: archive.bucket.url, revision: newest?.last, ageMs, isStale, timelines: timelines.map(jsonOf), foreign }),
+    simple: () => (spans.length === 0 ? [] : [table(), ...beginnings, ...(age ? [age] : [])]),
+    json: () => ({
+      url: archive.bucket.url,
+      revision: newest?.last,
+      ageMs,
+      isStale,
+      timelines: timelines.map((one, at) => ({ ...jsonOf(one), cause: causes[at] })),
+      foreign,
+    }),
   };
   await show(result, textFlag(flags, "writeOut"));
   warnOfStrays(archive);
+  for (const { firstMs, lastMs } of spans.flatMap(repeatedTimes)) {
+    archive.warn(`The archiver's clock showed the times from ${isoTime(firstMs)} to ${isoTime(lastMs)} twice. They may need --rev.`);
+  }
   const losses = timelines.flatMap((timeline) => timeline.losses);
   if (losses.length > 0) {
     const hint = "another copy of the archive; the revisions that are listed do not need the missing objects";
@@ -46,17 +62,18 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
   return EXIT.ok;
 }
 
+async function causeOf(archive: ArchiveReader, { log: { lastPart } }: Timeline): Promise<Cause | undefined> {
+  const checked = lastPart && (await orDamage(archive.check(lastPart.name, "part")));
+  return checked instanceof Damage ? undefined : checked?.header.cause;
+}
+
 /** With a row for the gap before it. */
 function rowsOf(span: Span, at: number, spans: readonly Span[]): readonly (readonly string[])[] {
   const { timeline, first, last, firstMs, lastMs, bases } = span;
   const endMs = Math.max(...spans.slice(0, at).map((one) => one.lastMs));
   const gap = [`(gap of ${formatDuration(firstMs - endMs)})`, "", isoTime(Math.max(0, endMs)), isoTime(firstMs)];
-  const row = [timeline, `${first} to ${last}`, isoTime(firstMs), isoTime(lastMs), String(bases.length), formatBytes(bytesOf(span))];
+  const row = [timeline, `${first} to ${last}`, isoTime(firstMs), isoTime(lastMs), String(bases.length), formatBytes(span.bytes)];
   return at > 0 && firstMs > endMs ? [gap, row] : [row];
-}
-
-function bytesOf({ bases, parts }: Span): number {
-  return [...bases, ...parts].reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 function jsonOf({ name, clusterId, spans, unfinished, losses }: Timeline): object {
@@ -69,7 +86,8 @@ function jsonOf({ name, clusterId, spans, unfinished, losses }: Timeline): objec
       from: isoTime(span.firstMs),
       to: isoTime(span.lastMs),
       bases: span.bases.map(({ last, timeMs, bytes }) => ({ revision: last, time: isoTime(timeMs), bytes })),
-      bytes: bytesOf(span),
+      bytes: span.bytes,
+      repeatedTimes: repeatedTimes(span).map(({ firstMs, lastMs }) => ({ from: isoTime(firstMs), to: isoTime(lastMs) })),
     })),
     unfinishedBases: unfinished.length,
     losses,

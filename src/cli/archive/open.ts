@@ -2,6 +2,7 @@
 import { clearProgress, type Flags, progressLine, textFlag, warn } from "#client";
 import { openBucket } from "../../archive/bucket/open.js";
 import { decryptWith } from "../../archive/format/encryption.js";
+import { SKEW_MS_MAX } from "../../archive/read/clock.js";
 import { isoTime, NO_HEAD, type Point, resolvePoint } from "../../archive/read/point.js";
 import { type ArchiveReader, openArchive } from "../../archive/read/reader.js";
 import { machineMemoryBytes } from "../../grpc/machine-memory.js";
@@ -11,9 +12,10 @@ import { pointFlag } from "./options.js";
 
 /** Reads --identity. */
 export async function openFor(url: string, flags: Flags): Promise<ArchiveReader> {
-  const identity = textFlag(flags, "identity");
+  const identities = [flags["identity"] ?? []].flat().map(String);
   return await openArchive(await openBucket(url), {
-    decrypt: identity === undefined ? undefined : await decryptWith([identity]),
+    decrypt: identities.length === 0 ? undefined : await decryptWith(identities),
+    nowMs: Date.now() + SKEW_MS_MAX,
     warn: (sentence) => {
       clearProgress();
       warn(sentence);

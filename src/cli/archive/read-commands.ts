@@ -11,7 +11,8 @@ export const READ_COMMANDS: readonly Command[] = [
     args: URL_ARG,
     flags: { "--stale-after <duration>": "exit with status 5 if the archive is older than this, or never with forever (default 5m)" },
     formats: FORMATS,
-    notes: "It needs no key, and reads only names: verify reads the objects. The status is 6 if an object is known to be missing.",
+    notes:
+      "It needs no key, and goes by names, sizes and manifests: verify reads the objects.\nThe status is 6 if an object is known to be missing or damaged.",
     run: async ({ args, flags }) => (await import("./list.js")).runList(args, flags),
   },
   {
@@ -43,9 +44,13 @@ one before plus the log, and compares all keys. The status is 6 if anything is w
     name: "extract",
     summary: "write the state at a time or a revision as a snapshot file",
     args: { ...URL_ARG, "<file>": "a new file, for synod restore or etcdutl snapshot restore; - is stdout" },
-    flags: { ...POINT_FLAGS, ...IDENTITY_FLAG },
+    flags: {
+      ...POINT_FLAGS,
+      ...IDENTITY_FLAG,
+      "--allow-no-auth": "write the file even if authentication was on, and no base has its users",
+    },
     formats: FORMATS,
-    notes: `Without --at or --rev it takes the newest revision. It unpacks a base in TMPDIR, and holds the data in memory.\n${TIME_HELP}`,
+    notes: `Without --at or --rev it takes the newest revision. It unpacks a base in TMPDIR, and holds the live keys in memory.\n${TIME_HELP}`,
     run: async ({ args, flags }) => (await import("./extract.js")).runExtract(args, flags),
   },
 ];

@@ -13,10 +13,11 @@ const run: Command = {
     "--recipient <keys...>": "encrypt to this public key of age (age1...); may be repeated",
     "--metrics <address>": "serve Prometheus metrics at HOST:PORT/metrics",
     "--new-cluster <id>": "let this cluster take over the archive of another, as after a restore",
+    "--end-timeline <name>": "let a cluster with the same id and another history follow this timeline",
   },
   notes: `It only reads from the cluster, as root if there are users. It waits for servers or a bucket that are down, and resumes
 after a crash. It exits on what waiting cannot mend, such as missing rights or another cluster's archive.
-At SIGTERM it writes what is left; status 0 then means that the archive has every write from before the signal.`,
+At SIGTERM it writes what is left; status 0 then means that the archive has every write and user from before the signal.`,
   connects: true,
   run: async ({ args: [url = ""], flags }) => (await import("./run.js")).runArchive(url, flags),
 };

@@ -1,7 +1,11 @@
 /** `synod archive run`. */
 import { badArgument, Caller, clearProgress, EXIT, type Flags, interruption, note, progressLine, textFlag } from "#client";
+import { NodeClock } from "../../adapters/node-clock.js";
+import { NodeRandom } from "../../adapters/node-random.js";
 import { openBucket } from "../../archive/bucket/open.js";
+import { encryptTo } from "../../archive/format/encryption.js";
 import { Archiver } from "../../archive/record/archiver.js";
+import { etcdCluster } from "../../archive/record/etcd-cluster.js";
 import { serveMetrics } from "../../archive/record/metrics.js";
 import { clientOptions } from "../client-options.js";
 import { durationFlag } from "./options.js";
@@ -26,7 +30,9 @@ export async function runArchive(url: string, flags: Flags): Promise<number> {
         .map((one) => one.trim()),
     ),
     newCluster: textFlag(flags, "newCluster"),
+    endTimeline: textFlag(flags, "endTimeline"),
   };
+  const encrypt = settings.recipients.length === 0 ? undefined : await encryptTo(settings.recipients);
   const giveUp = new AbortController();
   const bucket = await openBucket(url, { signal: giveUp.signal });
   const connection = await clientOptions(flags);
@@ -34,7 +40,8 @@ export async function runArchive(url: string, flags: Flags): Promise<number> {
   const stop = interruption();
   stop.addEventListener("abort", () => setTimeout(() => giveUp.abort(stop.reason), LAST_WRITES_MS).unref());
   const warn = (text: string): void => log(`Warning: ${text}`);
-  const archiver = new Archiver({ ...settings, bucket, caller, stop, note: log, warn, onProgress: progressLine("Saving a base") });
+  const ports = { bucket, cluster: etcdCluster(caller), clock: new NodeClock(), random: new NodeRandom(), encrypt };
+  const archiver = new Archiver({ ...settings, ...ports, stop, note: log, warn, onProgress: progressLine("Saving a base") });
   const address = textFlag(flags, "metrics");
   const server = address === undefined ? undefined : await serveMetrics(address, archiver.status);
   try {

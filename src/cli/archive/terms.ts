@@ -3,7 +3,7 @@ import type { Terms } from "#client";
 
 export const URL_ARG: Terms = { "<url>": "the archive: a directory, or s3://bucket/path" };
 
-export const IDENTITY_FLAG: Terms = { "--identity <file>": "the private age key of an encrypted archive" };
+export const IDENTITY_FLAG: Terms = { "--identity <files...>": "the private age key of an encrypted archive; may be repeated" };
 
 export const TIMELINE_FLAG: Terms = { "--timeline <name>": "only this timeline, by its name or number, as list shows them" };
 

@@ -1,11 +1,11 @@
-/** What the archiver asks of one server. All of it is in etcd's API, and none of it writes. */
+/** The archiver's view of a cluster, by etcd's API. */
 import {
-  Authentication,
   type Caller,
   codeOfText,
   hasCode,
   header,
   KV,
+  Lease,
   type Method,
   message,
   method,
@@ -13,8 +13,9 @@ import {
   readStream,
   StoreError,
 } from "#client";
-import type { LeaseId } from "../../kv/model.js";
+import { UNKNOWN_USERS, usersVersion } from "../format/object.js";
 import { pairOf } from "../format/part.js";
+import { type Cluster, Compacted, type Position, type RevisionEvents, type Source } from "./cluster.js";
 
 /** Its events stay encoded. With `fragment`, a server splits what would be too large for one message. */
 const WATCH = method(
@@ -29,74 +30,64 @@ const WATCH = method(
   }),
 );
 const SNAPSHOT = method("/etcdserverpb.Maintenance/Snapshot", message({}), message({ header, blob: [3, "bytes"] }));
+const AUTH_STATUS = method(
+  "/etcdserverpb.Auth/AuthStatus",
+  message({}),
+  message({ header, enabled: [2, "bool"], authRevision: [3, "number"] }),
+);
 const LOWEST_KEY = Uint8Array.of(0);
 /** A snapshot is given up after this long without a message. */
 const SILENCE_MS = 60_000;
 
-/** The cluster was at `revision` at some moment after `askedMs`. */
-export type Reading = { readonly clusterId: string; readonly revision: number; readonly askedMs: number };
-/** All that one revision wrote, and the leases that it names. */
-export type Change = { readonly revision: number; readonly events: Uint8Array[]; readonly leases: LeaseId[] };
-export type Users = { readonly authRevision: number; readonly hasAuth: boolean };
-
-/** The cluster has no events before `oldest` any more. */
-export class Compacted extends Error {
-  override readonly name = "Compacted";
-  readonly oldest: number;
-
-  constructor(oldest: number) {
-    super(`the cluster was compacted at revision ${oldest}`);
-    this.oldest = oldest;
-  }
+export function etcdCluster(caller: Caller): Cluster {
+  return {
+    async find(signal) {
+      await caller.read(KV.range, { key: LOWEST_KEY, countOnly: true }, { signal });
+      return new EtcdSource(caller);
+    },
+    ttlOf: async (id) => (await caller.read(Lease.timeToLive, { id })).grantedTtl || undefined,
+  };
 }
 
-/** It never fails over: only an unbroken watch shows that its answers are about one history. */
-export class Source {
+class EtcdSource implements Source {
   readonly endpoint: string;
   private readonly caller: Caller;
   private readonly ending = new AbortController();
-  /** Aborts at `close`. */
-  readonly signal = this.ending.signal;
+  private readonly signal = this.ending.signal;
 
-  private constructor(caller: Caller) {
+  constructor(caller: Caller) {
     this.caller = caller;
     this.endpoint = caller.endpoint;
   }
 
-  /** A server that has a quorum. `signal` ends only the search. */
-  static async find(caller: Caller, signal: AbortSignal): Promise<Source> {
-    await caller.read(KV.range, { key: LOWEST_KEY, countOnly: true }, { signal });
-    return new Source(caller);
-  }
-
-  /** Ends all its calls. */
   close(): void {
     this.ending.abort();
   }
 
-  async read(): Promise<Reading> {
-    const askedMs = Date.now();
-    const { clusterId, revision } = (await this.call(KV.range, { key: LOWEST_KEY, countOnly: true })).header;
-    return { clusterId: clusterId.toString(16).padStart(16, "0"), revision, askedMs };
+  avoid(): void {
+    this.caller.servers.avoid(this.endpoint);
   }
 
-  async users(): Promise<Users> {
+  async read(): Promise<Position> {
+    return positionOf(await this.caller.at(this.endpoint, KV.range, { key: LOWEST_KEY, countOnly: true }, { signal: this.signal }));
+  }
+
+  async users(): Promise<Position & { readonly version: number }> {
     try {
-      const { authRevision, enabled } = await this.call(Authentication.status, {});
-      return { authRevision, hasAuth: enabled };
+      const answer = await this.caller.at(this.endpoint, AUTH_STATUS, {}, {});
+      return { ...positionOf(answer), version: usersVersion(answer.authRevision, answer.enabled) };
     } catch (error) {
       if (hasCode(error, "unsupported")) {
-        return { authRevision: 0, hasAuth: false }; // etcd 3.4
+        return { ...(await this.read()), version: UNKNOWN_USERS }; // etcd 3.4
       }
       throw error;
     }
   }
 
-  /** Whole revisions from `startRevision` on. Throws `Compacted` if the cluster does not have them. */
-  async *changes(startRevision: number): AsyncGenerator<Change, void> {
+  async *changes(startRevision: number): AsyncGenerator<RevisionEvents, void> {
     const { endpoint } = this;
     const create = { key: LOWEST_KEY, rangeEnd: LOWEST_KEY, startRevision, fragment: true };
-    let change: Change | undefined;
+    let change: RevisionEvents | undefined;
     for await (const response of this.stream(WATCH, { create }, Number.POSITIVE_INFINITY)) {
       if (response.compactRevision > 0) {
         throw new Compacted(Math.max(response.compactRevision, startRevision + 1));
@@ -124,13 +115,8 @@ export class Source {
     }
   }
 
-  /** The last blob is the SHA-256 of the others. Only Synod tells the revision; etcd's is 0. */
   snapshot(): AsyncGenerator<{ readonly header: { readonly revision: number }; readonly blob: Uint8Array }, void> {
     return this.stream(SNAPSHOT, {}, SILENCE_MS);
-  }
-
-  private call<I, O>(called: Method<I, O>, request: I): Promise<O> {
-    return this.caller.at(this.endpoint, called, request, { signal: this.signal });
   }
 
   /** It follows a read, which has renewed the token. */
@@ -139,4 +125,8 @@ export class Source {
     const metadata = [...(caller.login?.token.value ?? []), ...NEEDS_LEADER];
     return readStream(caller.servers.connectionTo(endpoint), called, request, { silenceMs, signal, metadata });
   }
+}
+
+function positionOf({ header }: { readonly header: { readonly clusterId: bigint; readonly revision: number } }): Position {
+  return { clusterId: header.clusterId.toString(16).padStart(16, "0"), revision: header.revision };
 }

@@ -1,0 +1,68 @@
+/** The archiver's times. The time of day may jump, which shows against the steady clock. */
+import type { Clock } from "../../ports/clock.js";
+import type { Random } from "../../ports/random.js";
+
+/** A smaller difference between the two clocks is drift. */
+const STEP_MS_MIN = 50;
+
+/** `writer` changes when the time of day jumps, so the times of one writer never go back. */
+export type Moment = { readonly timeMs: number; readonly steadyMs: number; readonly writer: string };
+
+export class ArchiveClock {
+  private readonly clock: Clock;
+  private readonly random: Random;
+  private last: Moment;
+  /** The time of day minus the steady time. */
+  private offsetMs: number;
+  private recordedOffsetMs: number | undefined;
+
+  constructor(clock: Clock, random: Random) {
+    this.clock = clock;
+    this.random = random;
+    this.last = { timeMs: clock.wallMillis(), steadyMs: this.steadyMs(), writer: this.newWriter() };
+    this.offsetMs = this.last.timeMs - this.last.steadyMs;
+  }
+
+  steadyMs(): number {
+    return this.clock.nowMicros() / 1000;
+  }
+
+  now(): Moment {
+    // The process may be held up between these reads, which is no jump.
+    const [beforeMs, timeMs, steadyMs] = [this.steadyMs(), this.clock.wallMillis(), this.steadyMs()];
+    const hasJumped = timeMs < beforeMs + this.offsetMs - STEP_MS_MIN || timeMs > steadyMs + this.offsetMs + STEP_MS_MIN;
+    if (hasJumped || steadyMs - beforeMs < STEP_MS_MIN / 2) {
+      this.offsetMs = timeMs - steadyMs;
+    }
+    const { writer, timeMs: lastMs } = hasJumped ? { writer: this.newWriter(), timeMs } : this.last;
+    this.last = { timeMs: Math.max(timeMs, lastMs), steadyMs, writer };
+    return this.last;
+  }
+
+  /** See `Totals`. */
+  recordedMs(): number {
+    return Math.floor(this.steadyMs() + (this.recordedOffsetMs ?? this.offsetMs));
+  }
+
+  /** Takes over the archive's `recordedMs`, unless its own is ahead. */
+  continueFrom(recordedMs: number): void {
+    this.recordedOffsetMs = Math.max(this.recordedOffsetMs ?? Number.NEGATIVE_INFINITY, recordedMs - this.steadyMs());
+  }
+
+  /** Resolves after `ms`, or as soon as `wake` aborts. */
+  pause(ms: number, wake?: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        wake?.removeEventListener("abort", end);
+        resolve();
+      };
+      const timer = this.clock.after(wake?.aborted ? 0 : Math.max(0, ms), end);
+      wake?.addEventListener("abort", end);
+    });
+  }
+
+  private newWriter(): string {
+    return Buffer.from(this.random.bytes(4)).toString("hex");
+  }
+}
