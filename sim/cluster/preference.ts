@@ -7,7 +7,7 @@ import type { Effect, Event } from "../../src/paxos/terms/effect.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import { type Observer, Violation } from "../observer.js";
 import { serverAddresses } from "../scenario/addresses.js";
-import { NEW_BUILD, type Scenario, type Sickness } from "../scenario/scenario.js";
+import type { Scenario, Sickness } from "../scenario/scenario.js";
 import { coreOf, type HealingContext, healingMs, slowMs } from "./healing-goals.js";
 
 /** The longest wait for a move, which may be needed once for each higher priority, and the time for which a stalled disk is remembered. */
@@ -32,7 +32,7 @@ export async function demandPreferred(context: HealingContext): Promise<boolean>
   if (isOneSick || scenario.held.length > 0 || scenario.settings.failRate > 0 || slowMs(scenario) > 0) {
     return false;
   }
-  if (census.configuration?.level !== NEW_BUILD) {
+  if ((census.configuration?.level ?? 9) < 11) {
     return false;
   }
   const better = (): number | undefined => {

@@ -252,13 +252,15 @@ export class Model {
   }
 
   private compact(to: number): Reply {
-    if (to <= this.versions.compacted && this.versions.compacted > 0) {
-      throw new Refused("compacted");
-    }
+    const { versions } = this;
+    const { compacted, bytes } = versions;
     if (to > this.revision) {
       throw new Refused("future-revision");
     }
-    this.versions.compact(to);
+    versions.compact(to, this.level < 12 ? to : Math.min(to + 1, this.revision));
+    if (to <= compacted && compacted > 0 && versions.bytes === bytes) {
+      throw new Refused("compacted");
+    }
     return { kind: "compact", revision: this.revision };
   }
 

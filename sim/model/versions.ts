@@ -37,7 +37,9 @@ export class Versions {
   /** In the order of writing. */
   readonly all: Version[] = [];
   compacted = 0;
-  /** The weight of the pairs at the compacted revision, and of every later version. */
+  /** The versions that had ended by it are gone, unless they are events above `compacted`. It is that revision or the next. */
+  oldest = 0;
+  /** The weight of every version above the compacted revision, and of the older pairs that exist at `oldest`. */
   bytes = 0;
   /** The weight of the pairs that exist. */
   liveBytes = 0;
@@ -63,9 +65,11 @@ export class Versions {
     }
   }
 
-  compact(revision: number): void {
+  compact(revision: number, oldest = revision): void {
     this.compacted = Math.max(this.compacted, revision);
-    const kept = this.at(this.compacted).reduce((sum, { key, value }) => sum + weightOf(key, value), 0);
+    this.oldest = Math.max(this.oldest, oldest);
+    const older = this.at(this.oldest).filter(({ modRevision }) => modRevision <= this.compacted);
+    const kept = older.reduce((sum, { key, value }) => sum + weightOf(key, value), 0);
     this.bytes = this.after(this.compacted).reduce((sum, { key, pair }) => sum + weightOf(key, pair?.value), kept);
   }
 
@@ -88,10 +92,10 @@ export class Versions {
     return names.map((name) => this.get(name, revision)).filter((pair) => pair !== undefined);
   }
 
-  /** The events that a watcher gets from revision `from` on, each with the previous pair. */
-  eventsFrom(from: number): HistoryEvent[] {
+  /** The events that a watcher gets from revision `from` on, each with the previous pair if it is above `oldest`. */
+  eventsFrom(from: number, oldest = this.oldest): HistoryEvent[] {
     return this.after(from - 1).map(({ revision, key, pair }) => {
-      const previous = this.get(nameOf(key), revision - 1);
+      const previous = revision > oldest ? this.get(nameOf(key), revision - 1) : undefined;
       const before = previous === undefined ? {} : { previous };
       return pair === undefined ? { kind: "delete", key, modRevision: revision as Revision, ...before } : { kind: "put", pair, ...before };
     });

@@ -98,8 +98,9 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
 
 function withUpgrade(scenario: Scenario): Scenario {
   const { seed } = scenario;
-  const [first, last] = OLD_BUILDS;
-  const upgraded = addUpgrade(seedPrng(seed ^ 0x1e7e1), scenario, seed % (3 * UPGRADE_EVERY) === 6 ? first : last);
+  const [first, second, third] = OLD_BUILDS;
+  const oldBuild = [first, third, second][Math.floor(seed / UPGRADE_EVERY) % OLD_BUILDS.length] ?? first;
+  const upgraded = addUpgrade(seedPrng(seed ^ 0x1e7e1), scenario, oldBuild);
   return seed % (4 * UPGRADE_EVERY) === 36 ? addUsers(seedPrng(seed ^ 0x05e5), upgraded) : upgraded;
 }
 

@@ -38,12 +38,14 @@ export type LevelRules = {
   readonly hasPriorities: boolean;
   /** Whether the log counts beats, so that long leases keep their age when the coordinator changes. */
   readonly hasBeats: boolean;
+  /** Whether a compaction also drops the versions that the first revision which it keeps has replaced or deleted. */
+  readonly dropsReplaced: boolean;
 };
 
 /** The level of a configuration that names none. */
 export const LEVEL_MIN = 9;
 /** The newest level that this build knows. */
-export const LEVEL_MAX = 11;
+export const LEVEL_MAX = 12;
 /** The lowest level of a cluster with an origin, or with restored founders. */
 export const ORIGIN_LEVEL = 10;
 /** The lowest level at which a member may change its address. */
@@ -68,6 +70,7 @@ const LEVEL_9: LevelRules = {
   disablingEndsJwts: false,
   hasPriorities: false,
   hasBeats: false,
+  dropsReplaced: false,
 };
 
 const LEVEL_10: LevelRules = {
@@ -96,7 +99,9 @@ const LEVEL_11: LevelRules = {
   hasBeats: true,
 };
 
-const LEVELS: readonly LevelRules[] = [LEVEL_9, LEVEL_10, LEVEL_11];
+const LEVEL_12: LevelRules = { ...LEVEL_11, release: "0.4.0", format: 10, dropsReplaced: true };
+
+const LEVELS: readonly LevelRules[] = [LEVEL_9, LEVEL_10, LEVEL_11, LEVEL_12];
 
 export function rulesOf(level: number): LevelRules {
   return present(LEVELS[level - LEVEL_MIN], "the level is one that this build knows");

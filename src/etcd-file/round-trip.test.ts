@@ -74,6 +74,12 @@ test("a store comes back as it was when its export began", async () => {
     const store = randomStore(prng);
     const { compactedRevision, revision: newest } = store;
     const before = contentOf(store, compactedRevision + 1);
+    // The file's mark is at the first revision that is kept, and says that what this ended is gone. After a jump of revisions it was not.
+    for (const event of compactedRevision === 0 ? [] : before.events) {
+      if ((event.kind === "put" ? event.pair : event).modRevision === compactedRevision + 1) {
+        Reflect.deleteProperty(event, "previous");
+      }
+    }
     const back = await importOf(fileOf(store, () => churn(store, prng, 10)));
     assert.deepEqual([back.warnings, back.missingRevision], [[], undefined], `seed ${seed}`);
     assert.equal(back.store.compactedRevision, Math.min(compactedRevision, newest - 1), `seed ${seed}`);
@@ -126,6 +132,17 @@ test("after etcd's compaction, a key may begin with a later version or with its 
   assert.deepEqual(eventsOf(store.history(9))[0], { kind: "delete", key: bytes("gone"), modRevision: 9 });
   put(store, "old", "next");
   assert.deepEqual([store.get(bytes("old"))?.createRevision, store.get(bytes("old"))?.version], [2, 6]);
+  assertUsable(store);
+});
+
+test("versions that had ended at the mark are dropped, as a file of 0.3.0 or an unfinished compaction has them", async () => {
+  const key = [write(2, "a"), write(3, "b"), write(4, "a", { version: 2 }), write(4, "b", { version: 0, position: 1 })];
+  const { store } = await importOf(boltOf({ key, meta: [markOf("finished", 4)] }));
+  assert.deepEqual(
+    eventsOf(store.history(4)).map(({ kind, previous }) => `${kind} ${previous}`),
+    ["put undefined", "delete undefined"],
+  );
+  assert.doesNotMatch(Buffer.from(fileOf(store)).toString("latin1"), /at [23]/);
   assertUsable(store);
 });
 

@@ -46,6 +46,8 @@ export type EventsWanted = {
   readonly last: number;
   readonly wants: (event: HistoryReader) => boolean;
   readonly withPrevious: boolean;
+  /** Whether the reader that follows is at `from`, and has shown its previous pairs. A compaction since then does not hide them. */
+  readonly isFollowed?: boolean;
 };
 
 export interface PinnedRange extends PinnedPairs {

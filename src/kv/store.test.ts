@@ -3,11 +3,13 @@
  * pruning. Each reply must be the model's, and now and then every read, the totals and the history too. Meanwhile a second store
  * gets the same batches in small slices, with its memory reclaimed at other moments, and a third is restored from a snapshot on
  * the way: hashes and snapshot bytes of all three must be equal. A reader follows the second one's history, whatever is compacted.
+ * The level rises on the way.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Model } from "../../sim/model/model.js";
 import { MalformedBytes } from "../base/bytes.js";
+import { LEVEL_MAX, LEVEL_MIN } from "../base/levels.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../base/prng.js";
 import { sized } from "../base/testing/run-settings.js";
 import type { KvStore } from "./kv-store.js";
@@ -43,11 +45,11 @@ function keysByLease(store: KvStore): Map<LeaseId, readonly Uint8Array[]> {
   return keys;
 }
 
-function applySliced(prng: Prng, store: KvStore, slot: number, payload: Uint8Array): void {
+function applySliced(prng: Prng, store: KvStore, { slot, level }: { slot: number; level: number }, payload: Uint8Array): void {
   const before = store.range({ key: FIRST_KEY, rangeEnd: OPEN_END, revision: store.revision });
   const revision = store.revision;
   const leaseKeys = keysByLease(store);
-  store.startBatch(slot, payload, DEAF);
+  store.startBatch(slot, payload, DEAF, level);
   while (!store.continueBatch(nextInt(prng, 1, 6))) {
     if (nextChance(prng, 0.2)) {
       store.maintain(nextInt(prng, 1, 20));
@@ -96,6 +98,8 @@ function runSeed(seed: number, batches: number): void {
   let followed = 2;
   let restored: KvStore | undefined;
   for (let slot = 1; slot <= batches; slot++) {
+    const level = slot < batches / 3 ? LEVEL_MIN : LEVEL_MAX;
+    model.level = level;
     const requests: Request[] = [];
     const expected = [];
     for (let left = nextInt(prng, 1, 6); left > 0; left--) {
@@ -107,17 +111,17 @@ function runSeed(seed: number, batches: number): void {
     }
     const payload = payloadOf(separate(requests));
     const recorder = new Recorder();
-    store.applyBatch(slot, payload, recorder);
+    store.applyBatch(slot, payload, recorder, level);
     assert.deepEqual(
       recorder.heard.filter(({ session }) => session !== 999_999),
       expected,
       `seed ${seed} slot ${slot}`,
     );
-    applySliced(prng, sliced, slot, payload);
-    restored?.applyBatch(slot, payload, DEAF);
+    applySliced(prng, sliced, { slot, level }, payload);
+    restored?.applyBatch(slot, payload, DEAF, level);
     assert.equal(sliced.stateHash(), store.stateHash());
     if (nextChance(prng, 0.2)) {
-      assert.deepEqual(eventsOf(follower), model.versions.eventsFrom(followed), "nothing that a follower has yet to read is reclaimed");
+      assert.deepEqual(eventsOf(follower), model.versions.eventsFrom(followed, 0), "nothing that a follower has yet to read is reclaimed");
       followed = model.revision + 1;
     }
     if (restored !== undefined) {

@@ -320,11 +320,11 @@ export class Store implements KvStore {
   }
 
   get hasCompacted(): boolean {
-    return this.mvcc.hasCompactedEvents;
+    return this.mvcc.hasCompacted;
   }
 
   get isReclaiming(): boolean {
-    return this.mvcc.holds === 0 && this.mvcc.hasCompactedEvents;
+    return this.mvcc.holds === 0 && this.mvcc.hasCompacted;
   }
 
   maintain(units: number): boolean {

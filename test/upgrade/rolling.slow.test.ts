@@ -27,7 +27,7 @@ const SETTINGS = { snapshot_every_slots: 20, keep_slots: 0, keep_bytes: 0, segme
 const FIRST = { version: "0.1.0", level: 9, format: "7", ...(await buildOf(RELEASES[1])) };
 const SECOND = { version: "0.2.0", level: 10, format: "8", ...(await buildOf(RELEASES[2])) };
 const THIRD = { version: "0.3.0", level: 11, format: "9", ...(await buildOf(RELEASES[3])) };
-const OURS = { version: readVersion(), level: 11, format: "9" };
+const OURS = { version: readVersion(), level: 12, format: "10" };
 const LONG_LEASE = { ID: "7", TTL: 3600 };
 const { UPGRADE_KILLS = "1" } = process.env;
 
@@ -37,7 +37,7 @@ type Builds = Array<"old" | "new">;
 /** A cluster whose servers run the build that `builds` names at their start. */
 function withBuilds(release: Release, builds: Builds, body: (cluster: Cluster) => Promise<void>): Promise<void> {
   const large = ["--max-txn-ops", "1024"];
-  const ofRelease = release.level < OURS.level ? [] : large;
+  const ofRelease = release.level < 11 ? [] : large;
   const commandOf = ([node = "", ours = "", ...args]: readonly string[], index: number) =>
     builds[index] === "old" ? [node, release.program ?? "", ...args, ...ofRelease] : [node, ours, ...args, ...large];
   return withCluster({ size: builds.length, settings: SETTINGS, commandOf }, body);
@@ -188,6 +188,26 @@ for (const release of [FIRST, SECOND, THIRD]) {
     upgradeFrom(release, t),
   );
 }
+
+test("beside 0.3.0 a compaction keeps what its revision replaced; after the upgrade it can be repeated", needing(THIRD), async () => {
+  const builds: Builds = ["old", "new", "new"];
+  await withBuilds(THIRD, builds, async (cluster) => {
+    const leaked = "x".repeat(100_000);
+    const compact = async (): Promise<number | null> => (await run(cluster, "compact", "3")).status;
+    await cluster.client().put("password", leaked);
+    await cluster.client().put("password", "new");
+    assert.deepEqual([await compact(), await compact()], [0, 1]);
+    assert.ok((await cluster.awaitEqual()).dataBytes > leaked.length);
+    await cluster.server(0).stop();
+    builds[0] = "new";
+    cluster.start(0);
+    await until("the upgrade to finish", async () => (await run(cluster, "upgrade", "finish")).status === 0 || null);
+    assert.deepEqual([await compact(), await compact()], [0, 1]);
+    await cluster.server(1).kill();
+    cluster.start(1); // it replays each compaction at its own level
+    assert.ok((await cluster.awaitEqual()).dataBytes < leaked.length);
+  });
+});
 
 test("the last release is among them", () => assert.equal(LAST_RELEASE, RELEASES[3]));
 

@@ -7,7 +7,7 @@ import { checkApplied } from "../auth/rights.js";
 import { isKvError, kvError } from "../error.js";
 import { applyAging, applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.js";
 import { type DeleteRangeRequest, type PutRequest, revision, type TxnRequest } from "../model.js";
-import type { Mvcc } from "../versions/mvcc.js";
+import { HashSum } from "../versions/state-hash.js";
 import type { Sliced } from "./budget.js";
 import type { Command } from "./command.js";
 import { type ApplyContext, refusal } from "./context.js";
@@ -35,7 +35,7 @@ function* applyAny(context: ApplyContext, command: Command, owner: Caller): Slic
     case "txn":
       return yield* applyTxn(context, command);
     case "compact":
-      return applyCompact(mvcc, command.revision);
+      return yield* applyCompact(context, command.revision);
     case "registerSession": {
       const session = sessions.register(context.slot, command.secret, auth.isEnabled ? context.caller : NOBODY, context.level);
       return { kind: "registered", revision: revision(mvcc.visibleRevision), session, nonce: command.nonce };
@@ -55,7 +55,8 @@ function* applyAny(context: ApplyContext, command: Command, owner: Caller): Slic
     case "skipRevisions":
       auth.endAllTokens(); // the old cluster may have ended some of them since
       mvcc.visibleRevision += command.by;
-      return applyCompact(mvcc, mvcc.visibleRevision);
+      mvcc.compact(mvcc.visibleRevision);
+      return { kind: "compact", revision: revision(mvcc.visibleRevision) };
     case "grantLease":
       return applyGrant(context, command);
     case "revokeLease":
@@ -138,18 +139,20 @@ function* applyExpire(context: ApplyContext, usedBelowSlot: number): Sliced<Repl
 }
 
 /**
- * Drops the events up to `to` from the history; their memory is reclaimed in the background.
+ * Drops the events up to `to` from the history, and from level 12 on the versions that the next revision ended. Their memory is reclaimed
+ * in the background. A compaction may be repeated to drop such versions, which an earlier level or a jump of revisions has left.
  * The first compaction may be to revision 0 and do nothing, because etcd's clients start that way.
  */
-function applyCompact(mvcc: Mvcc, to: number): Reply {
-  if (to <= mvcc.compactedRevision && mvcc.compactedRevision > 0) {
-    return refusal(mvcc, kvError("compacted"));
-  }
+function* applyCompact({ mvcc, budget, level }: ApplyContext, to: number): Sliced<Reply> {
   if (to > mvcc.visibleRevision) {
     return refusal(mvcc, kvError("future-revision"));
   }
+  const replaced = rulesOf(level).dropsReplaced ? yield* mvcc.replacedAt(to + 1, budget) : new HashSum();
   if (to > mvcc.compactedRevision) {
     mvcc.compact(to);
+  } else if (replaced.count === 0 && mvcc.compactedRevision > 0) {
+    return refusal(mvcc, kvError("compacted"));
   }
+  mvcc.dropReplaced(replaced);
   return { kind: "compact", revision: revision(mvcc.visibleRevision) };
 }

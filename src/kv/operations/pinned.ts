@@ -81,10 +81,11 @@ export class PinnedRangeRead implements PinnedRange {
 }
 
 /** See `KvStore.pinEvents`. */
-export function pinEvents(mvcc: Mvcc, { from, last, wants, withPrevious }: EventsWanted): PinnedPairs {
+export function pinEvents(mvcc: Mvcc, { from, last, wants, withPrevious, isFollowed }: EventsWanted): PinnedPairs {
+  const oldestRevision = isFollowed === true ? 0 : mvcc.oldestRevision;
   const rows = new Rows(mvcc);
   function* slices(): Generator<PairList, undefined> {
-    const walk = new HistoryWalk(mvcc, from, false);
+    const walk = new HistoryWalk(mvcc, from, false, oldestRevision);
     rows.clear();
     for (let read = 1; walk.next() && walk.revision <= last; read++) {
       if (wants(walk)) {

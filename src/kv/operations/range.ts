@@ -191,7 +191,7 @@ export class RangeWork implements RangeScan {
 
   /** A compaction may pass the read's revision in any pause, also in the one before the first slice. */
   private checkOvertaken(): KvError | undefined {
-    return this.at < this.mvcc.compactedRevision ? kvError("compacted") : undefined;
+    return this.at < this.mvcc.oldestRevision ? kvError("compacted") : undefined;
   }
 
   /** Notes where the page begins and ends. True if the page is complete, and the one before has left the count. */

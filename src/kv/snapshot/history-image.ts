@@ -15,8 +15,8 @@ import { NO_ROW, type Row } from "../versions/versions.js";
 type Paced<T> = Generator<T | undefined, void>;
 
 export function openHistoryImage(mvcc: Mvcc, auth: Auth): HistoryImage {
-  const { versions, log, compactedRevision } = mvcc;
-  const pin = mvcc.pin();
+  const { versions, log, compactedRevision, oldestRevision } = mvcc;
+  const pin = mvcc.pin(compactedRevision + 1);
   const leaseImage = mvcc.leases.openImage();
   const eventFrom = log.after(compactedRevision);
   const eventEnd = log.end;
@@ -29,7 +29,10 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth): HistoryImage {
     compactedRevision: revision(compactedRevision),
     users: listUsers(auth),
     *versions(): Paced<Pair> {
-      oldRows ??= yield* sorted(rowsAt(mvcc, compactedRevision), (a, b) => versions.revisionOf(a) - versions.revisionOf(b) || a - b);
+      oldRows ??= yield* sorted(
+        rowsAt(mvcc, oldestRevision, compactedRevision),
+        (a, b) => versions.revisionOf(a) - versions.revisionOf(b) || a - b,
+      );
       for (const row of oldRows) {
         yield mvcc.lentPairOf(row);
       }
@@ -53,8 +56,8 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth): HistoryImage {
   };
 }
 
-/** The version of each key that existed at revision `at`. */
-function* rowsAt(mvcc: Mvcc, at: number): Paced<Row> {
+/** The version of each key that existed at revision `at`, if it was written by revision `writtenLast`. */
+function* rowsAt(mvcc: Mvcc, at: number, writtenLast: number): Paced<Row> {
   const cursor = new IndexCursor(mvcc.index, FIRST_KEY, OPEN_END);
   for (let isDone = at === 0; !isDone; ) {
     const newest: Row[] = [];
@@ -67,7 +70,8 @@ function* rowsAt(mvcc: Mvcc, at: number): Paced<Row> {
     if (!isDone) {
       cursor.park(mvcc.versions.keyOf(last));
     }
-    yield* newest.map((row) => (row === NO_ROW ? row : mvcc.existingAt(row, at))).filter((row) => row !== NO_ROW);
+    const rows = newest.map((row) => (row === NO_ROW ? row : mvcc.existingAt(row, at)));
+    yield* rows.filter((row) => row !== NO_ROW && mvcc.versions.revisionOf(row) <= writtenLast);
     yield;
   }
 }

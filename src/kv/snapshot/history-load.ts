@@ -7,6 +7,7 @@ import { IndexCursor } from "../index/index-cursor.js";
 import type { KvStore } from "../kv-store.js";
 import { LEASE_TIMING } from "../leases/beats.js";
 import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Pair } from "../model.js";
+import { runToEnd } from "../operations/budget.js";
 import { Quota } from "../operations/quota.js";
 import { SESSION_LIMITS, SessionTable } from "../sessions/session-table.js";
 import { Mvcc } from "../versions/mvcc.js";
@@ -117,6 +118,8 @@ export class HistoryLoad {
     mvcc.visibleRevision = revision;
     if (compactedRevision > mvcc.compactedRevision) {
       mvcc.compact(compactedRevision);
+      const budget = { left: 0 };
+      mvcc.dropReplaced(runToEnd(budget, mvcc.replacedAt(compactedRevision + 1, budget)));
     }
     const orphans = this.namesLease ? this.freeOrphans() : 0;
     const state = { mvcc, sessions: new SessionTable(SESSION_LIMITS), slot: LOADED_SLOT, quota: new Quota(mvcc), auth: new AuthTable() };

@@ -73,6 +73,7 @@ export class SnapshotView implements ReadView {
   readonly stateHash: Hash64;
   private readonly source: ViewSource;
   private readonly compactedRevision: number;
+  private readonly oldestRevision: number;
   private readonly eventFrom: number;
   private readonly eventEnd: number;
   private readonly image: SessionImage;
@@ -95,6 +96,7 @@ export class SnapshotView implements ReadView {
     this.stateHash = source.stateHash;
     this.revision = revision(mvcc.visibleRevision);
     this.compactedRevision = mvcc.compactedRevision;
+    this.oldestRevision = mvcc.oldestRevision;
     this.eventFrom = mvcc.log.after(mvcc.compactedRevision);
     this.eventEnd = mvcc.log.end;
     this.image = sessions.openImage();
@@ -215,11 +217,10 @@ export class SnapshotView implements ReadView {
     return !single || this.budget.left <= 0 || this.writer.length + this.sizeBound(row) > SNAPSHOT_CHUNK_BYTES;
   }
 
-  /** The versions of a key, newest first, down to the newest at or below the compacted revision. */
+  /** The versions of a key, newest first, down to the one at the oldest revision, and all events. */
   private *writeVersions(newest: Row): Chunks {
-    const { versions } = this.source.mvcc;
     let tag: number = RECORD_TAG.newest;
-    for (let row = newest; row !== NO_ROW && this.isRetained(row); row = versions.previousOf(row)) {
+    for (let row = newest; row !== NO_ROW && this.isRetained(row); row = this.olderThan(row)) {
       const size = this.sizeBound(row);
       if (size >= SNAPSHOT_CHUNK_BYTES) {
         yield* this.writeLarge(size, () => this.writeVersion(tag, row));
@@ -231,10 +232,15 @@ export class SnapshotView implements ReadView {
       if (this.budget.left <= 0) {
         yield undefined;
       }
-      if (versions.revisionOf(row) <= this.compactedRevision) {
-        return;
-      }
     }
+  }
+
+  /** The version before `row`, unless compaction has dropped it. A transaction may write a key twice, and each write is an event. */
+  private olderThan(row: Row): Row {
+    const { versions } = this.source.mvcc;
+    const before = versions.previousOf(row);
+    const isEvent = before !== NO_ROW && versions.revisionOf(before) > this.compactedRevision;
+    return isEvent || versions.revisionOf(row) > this.oldestRevision ? before : NO_ROW;
   }
 
   /** False for a tombstone that compaction has passed. */

@@ -78,6 +78,17 @@ export class EventLog {
     }
   }
 
+  /**
+   * Call it before freeing `replaced`, the version before the event at `position`, which stays. Walks no longer find that version, so the
+   * totals that they begin with take it in. `freedAt` stays exact from the event's revision on.
+   */
+  forgetReplaced(position: number, replaced: Row): void {
+    const { versions } = this;
+    for (const sum of [this.freedBeforeFirst, this.chunkAt(position - this.base).freedBefore]) {
+      sum.add(versions.hashHighOf(replaced), versions.hashLowOf(replaced), versions.weightOf(replaced));
+    }
+  }
+
   /** The first position whose event is above `revision`. */
   after(revision: number): number {
     let low = this.firstEvent;

@@ -18,12 +18,14 @@ export class HistoryWalk implements HistoryReader {
   keyLength = 0;
   private readonly mvcc: Mvcc;
   private readonly follows: boolean;
+  private readonly oldestRevision: number;
   /** The position of the next event in the log. */
   private position: number;
   private row: Row = NO_ROW;
 
-  /** Begins at the events of revision `from`, which must be in memory. */
-  constructor(mvcc: Mvcc, from: number, follows: boolean) {
+  /** Begins at the events of revision `from`, which must be in memory. Those up to `oldestRevision` have no previous pair. */
+  constructor(mvcc: Mvcc, from: number, follows: boolean, oldestRevision = mvcc.oldestRevision) {
+    this.oldestRevision = oldestRevision;
     this.mvcc = mvcc;
     this.follows = follows;
     this.position = mvcc.log.after(from - 1);
@@ -85,7 +87,7 @@ export class HistoryWalk implements HistoryReader {
   /** The pair as it was before this event's revision, in which a transaction may have written the key twice. */
   private previous(): Row {
     const { mvcc, row } = this;
-    const last = mvcc.versions.previousOf(row);
+    const last = this.revision > this.oldestRevision ? mvcc.versions.previousOf(row) : NO_ROW;
     return last === NO_ROW ? NO_ROW : mvcc.existingAt(last, this.revision - 1);
   }
 }

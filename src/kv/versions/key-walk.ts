@@ -67,19 +67,18 @@ function isForgotten(mvcc: Mvcc, row: Row): boolean {
   return mvcc.versions.isTombstone(row) && mvcc.versions.revisionOf(row) <= mvcc.compactedRevision;
 }
 
-/** The versions of `key` below revision `before`, newest first, back to the one that was current at the compacted revision. */
+/** The versions of `key` below revision `before`, newest first, back to the one that was current at the oldest revision. */
 export function* versionsOf(mvcc: Mvcc, key: Uint8Array, before: number): Generator<KeyVersion, undefined> {
-  const { versions, index, visibleRevision, compactedRevision } = mvcc;
+  const { versions, index, visibleRevision, oldestRevision } = mvcc;
   if (!index.locateKey(key)) {
     return;
   }
+  const oldest = versions.atRevision(index.row(), oldestRevision);
+  const lowest = oldest === NO_ROW ? 0 : versions.revisionOf(oldest);
   let row = versions.atRevision(index.row(), Math.min(before - 1, visibleRevision));
-  while (row !== NO_ROW && !isForgotten(mvcc, row)) {
+  while (row !== NO_ROW && versions.revisionOf(row) >= lowest && !isForgotten(mvcc, row)) {
     const at = versions.revisionOf(row);
     yield versions.isTombstone(row) ? { kind: "delete", modRevision: revision(at) } : { kind: "put", pair: mvcc.lentPairOf(row) };
-    if (at <= compactedRevision) {
-      return;
-    }
     const last = versions.previousOf(row);
     row = last === NO_ROW ? NO_ROW : versions.atRevision(last, at - 1); // a transaction may write a key twice at one revision
   }

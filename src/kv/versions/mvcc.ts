@@ -7,11 +7,15 @@ import { assert } from "../../base/assert.js";
 import { KeyIndex } from "../index/key-index.js";
 import { LeaseTable } from "../leases/lease-table.js";
 import { EMPTY_REVISION, type LeaseId, type Pair, type Pin, revision } from "../model.js";
+import type { Budget, Sliced } from "../operations/budget.js";
 import { addFreed, EventLog, subtractFreed } from "./event-log.js";
 import { Pins } from "./pins.js";
 import { RangeCounts } from "./range-counts.js";
 import { HashSum } from "./state-hash.js";
 import { NO_BYTES, NO_ROW, type Row, Versions } from "./versions.js";
+
+/** The work of visiting one event, in units of a budget. */
+const EVENT_UNITS = 0.2;
 
 export class Mvcc {
   readonly versions = new Versions();
@@ -27,7 +31,10 @@ export class Mvcc {
   readonly freedCompacted = new HashSum();
   /** Reads see nothing above it. */
   visibleRevision: number = EMPTY_REVISION;
+  /** The events up to it are gone. */
   compactedRevision = 0;
+  /** The last `dropReplaced`, and the positions of its events that are not reclaimed yet. A restored store has nothing to hide or reclaim. */
+  private dropped = { revision: 0, from: 0, end: 0 };
   /** Keys that exist, the changes of a command under way included. */
   keys = 0;
   /** While above zero somebody holds row numbers, and no version may be freed. */
@@ -38,7 +45,12 @@ export class Mvcc {
 
   /** Keeps all that can be read now, and the events from revision `from` on, which must still be in memory. */
   pin(from = Number.POSITIVE_INFINITY): Pin {
-    return this.pins.add(Math.min(this.compactedRevision, from - 1));
+    return this.pins.add(Math.min(this.oldestRevision, from - 1));
+  }
+
+  /** The oldest revision whose state is whole: the compacted one, or the next. Versions that had ended by it are gone, but for its events. */
+  get oldestRevision(): number {
+    return Math.max(this.compactedRevision, this.dropped.revision);
   }
 
   /** Replicated bytes of all that is kept. */
@@ -211,13 +223,44 @@ export class Mvcc {
   compact(to: number): void {
     assert(to > this.compactedRevision && to <= this.visibleRevision, "compaction goes forward, to what is visible");
     const freed = this.log.freedAt(to, this.freed);
-    const gone = freed.minus(this.freedCompacted);
-    this.retained.high = (this.retained.high - gone.high) | 0;
-    this.retained.low = (this.retained.low - gone.low) | 0;
-    this.retained.count -= gone.count;
-    this.retained.bytes -= gone.bytes;
+    this.retained.copyFrom(this.retained.minus(freed.minus(this.freedCompacted)));
     this.freedCompacted.copyFrom(freed);
     this.compactedRevision = to;
+  }
+
+  /** The total of the retained versions that revision `at` replaced or deleted. Nothing may be reclaimed during its pauses. */
+  *replacedAt(at: number, budget: Budget): Sliced<HashSum> {
+    const { log, versions } = this;
+    const sum = new HashSum();
+    const end = at > this.oldestRevision ? log.after(at) : 0;
+    for (let position = log.after(at - 1); position < end; position++) {
+      const row = this.replacedBy(log.at(position));
+      if (row !== NO_ROW) {
+        sum.add(versions.hashHighOf(row), versions.hashLowOf(row), versions.weightOf(row));
+      }
+      budget.left -= EVENT_UNITS;
+      if (budget.left <= 0) {
+        yield;
+      }
+    }
+    return sum;
+  }
+
+  /** Accounts at once that `replaced`, which is `replacedAt` the revision after the compacted one, is gone. That revision's events stay. */
+  dropReplaced(replaced: HashSum): void {
+    if (replaced.count > 0) {
+      const at = this.compactedRevision + 1;
+      this.retained.copyFrom(this.retained.minus(replaced));
+      this.freedCompacted.addAll(replaced);
+      this.dropped = { revision: at, from: this.log.after(at - 1), end: this.log.after(at) };
+    }
+  }
+
+  /** The put of an earlier revision that the event of `row` ended, or NO_ROW. */
+  private replacedBy(row: Row): Row {
+    const { versions } = this;
+    const before = versions.previousOf(row);
+    return before === NO_ROW || versions.isTombstone(before) || versions.revisionOf(before) === versions.revisionOf(row) ? NO_ROW : before;
   }
 
   /** The lowest revision to compact to so that at most `bytes` of history remain; the visible one if none does that. */
@@ -235,15 +278,35 @@ export class Mvcc {
     return low;
   }
 
-  /** Whether compaction has accounted for events whose memory can be reclaimed now. */
-  get hasCompactedEvents(): boolean {
+  /** Whether compaction has accounted for versions whose memory can be reclaimed now. */
+  get hasCompacted(): boolean {
+    const { log, dropped } = this;
+    const hasDropped = Math.max(dropped.from, log.first) < Math.min(dropped.end, log.keptFrom) && dropped.revision <= this.pins.lowest;
+    return hasDropped || this.hasCompactedEvents;
+  }
+
+  /** Reclaims one version or two, while `hasCompacted`. Events go first, because the log names the versions that were dropped. */
+  reclaim(): void {
+    if (this.hasCompactedEvents) {
+      this.reclaimEvent();
+      return;
+    }
+    const position = this.dropped.from++;
+    const row = this.replacedBy(this.log.at(position));
+    if (row !== NO_ROW) {
+      this.log.forgetReplaced(position, row);
+      this.versions.free(row);
+    }
+  }
+
+  private get hasCompactedEvents(): boolean {
     const { log, versions } = this;
     const last = Math.min(this.compactedRevision, this.pins.lowest);
     return log.first < Math.min(log.end, log.keptFrom) && versions.revisionOf(log.at(log.first)) <= last;
   }
 
   /** Reclaims the oldest compacted event: frees the version it replaced, and itself with its key where it is a tombstone. */
-  reclaimEvent(): void {
+  private reclaimEvent(): void {
     const { versions, index, log } = this;
     const row = log.at(log.first);
     const before = versions.previousOf(row);

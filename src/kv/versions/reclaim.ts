@@ -26,8 +26,8 @@ export class Reclaimer {
   step(units: number): boolean {
     const { mvcc } = this;
     let left = units;
-    while (left > 0 && mvcc.holds === 0 && mvcc.hasCompactedEvents) {
-      mvcc.reclaimEvent();
+    while (left > 0 && mvcc.holds === 0 && mvcc.hasCompacted) {
+      mvcc.reclaim();
       left -= 2;
     }
     while (left > 0 && mvcc.leases.unlinkEnded()) {
@@ -39,7 +39,7 @@ export class Reclaimer {
         left--;
       }
       if (this.victim === undefined) {
-        return mvcc.holds > 0 || !mvcc.hasCompactedEvents;
+        return mvcc.holds > 0 || !mvcc.hasCompacted;
       }
       left -= this.moveRecord(this.victim);
     }

@@ -121,6 +121,13 @@ export class HashSum {
     this.bytes -= bytes;
   }
 
+  addAll(other: HashSum): void {
+    this.high = (this.high + other.high) | 0;
+    this.low = (this.low + other.low) | 0;
+    this.count += other.count;
+    this.bytes += other.bytes;
+  }
+
   copyFrom(other: HashSum): void {
     this.high = other.high;
     this.low = other.low;

@@ -124,10 +124,10 @@ export class Housekeeping {
     }
   }
 
-  /** The newest revision that is known to be older than the limit: whatever it superseded has been history for as long. */
+  /** Keeps the newest revision that is known to be older than the limit: whatever it superseded has been history for as long. */
   private targetByAge(now: Micros): number {
     const horizon = now - this.options.config.historyMaxAgeMs * MICROS_A_MILLI;
-    return this.samples.findLast(({ at }) => at <= horizon)?.revision ?? 0;
+    return (this.samples.findLast(({ at }) => at <= horizon)?.revision ?? 1) - 1;
   }
 
   private expireSessions(now: Micros, store: KvStore): void {

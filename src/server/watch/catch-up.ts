@@ -33,6 +33,14 @@ export type CatchUpOptions = {
 type Rider = { readonly watcher: Watcher; readonly topic: Topic; readonly skipped: number };
 type Turn = { readonly index: TopicIndex; readonly riders: Rider[]; read: number };
 
+/**
+ * The live walk may lag behind a compaction. It still shows what that has dropped, but only to those who were watching before. Others
+ * get the oldest revision from the history.
+ */
+export function mayJoin({ next }: Watcher, { revision: newest, compactedRevision }: KvStore): boolean {
+  return next > Math.min(compactedRevision + 1, newest);
+}
+
 export class CatchUp {
   private readonly options: CatchUpOptions;
   /** By their next revision, in the order of arrival. */
@@ -156,7 +164,7 @@ export class CatchUp {
       watcher.state = "full";
     } else if (watcher.state === "behind") {
       watcher.next = Math.max(watcher.next, upTo + 1);
-      if (upTo >= this.options.horizon()) {
+      if (upTo >= this.options.horizon() && mayJoin(watcher, this.options.store())) {
         this.options.onCaughtUp(watcher);
       } else {
         this.add(watcher);

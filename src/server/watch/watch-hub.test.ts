@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { Model } from "../../../sim/model/model.js";
 import { TestClock } from "../../../sim/testing/test-clock.js";
 import { compareBytes } from "../../base/bytes.js";
+import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
 import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.js";
 import { ONLY_IN_FULL, sized } from "../../base/testing/run-settings.js";
 import type { KvStore } from "../../kv/kv-store.js";
@@ -32,6 +33,7 @@ class World {
   readonly clock = new TestClock();
   readonly applier: { store: KvStore } = { store: Store.empty() };
   readonly hub: WatchHub;
+  level = LEVEL_MIN;
 
   constructor(sliceUnits?: number) {
     const life = {
@@ -47,7 +49,7 @@ class World {
   apply(...commands: readonly Command[]): void {
     const { store } = this.applier;
     const requests = commands.map((command) => ({ session: 0, seq: 1, firstUnacked: 0, command }));
-    store.applyBatch(store.appliedSlot + 1, payloadOf(requests), DEAF);
+    store.applyBatch(store.appliedSlot + 1, payloadOf(requests), DEAF, this.level);
     this.hub.onApplied();
   }
 
@@ -175,7 +177,7 @@ function runSeed(seed: number): { readonly events: number; readonly compacted: n
     world.hub.resume(client.watcher as Watcher);
   }
   world.settle();
-  const history = model.versions.eventsFrom(1);
+  const history = model.versions.eventsFrom(1, 0);
   for (const { client, from } of clients) {
     const { interest, next, state } = client.watcher as Watcher;
     const end = client.lowest === undefined ? Number.POSITIVE_INFINITY : next;
@@ -227,6 +229,20 @@ test("a live watcher gets what a compaction in the same batch removes; one that 
   world.settle();
   world.put("x");
   deepEqual([late.lowest, late.keys, inTime.lowest, inTime.keys], [5, "", undefined, "x"]);
+});
+
+test("while the live walk lags behind a compaction, only those who watched before it get the previous pairs of its revision", () => {
+  const world = new World(1);
+  world.level = LEVEL_MAX;
+  const interest = { ...EVERYTHING, withPrevious: true };
+  const live = world.watch(interest);
+  world.apply(...["a", "b", "c", "c"].map((key) => request(key).command), { kind: "compact", revision: 4 });
+  const [inTime, late] = [world.watch(interest, 5), world.watch(interest, 4)];
+  world.settle();
+  world.put("c");
+  world.settle();
+  const previous = ({ events }: Client) => events.map((event) => event.previous?.modRevision);
+  deepEqual([previous(live).slice(3), previous(inTime), late.lowest, late.keys], [[4, 5], [undefined, 5], 5, ""]);
 });
 
 test("a client that takes nothing delays nobody, and goes on where it was", () => {

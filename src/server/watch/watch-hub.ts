@@ -9,7 +9,7 @@ import { type Revision, revision } from "../../kv/model.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
 import type { Applier } from "../loop/applier.js";
 import { StoreError } from "../requests/store-error.js";
-import { CatchUp } from "./catch-up.js";
+import { CatchUp, mayJoin } from "./catch-up.js";
 import type { Interest } from "./interest.js";
 import { TOPIC_BYTES_MAX, type Topic, TopicIndex } from "./topic-index.js";
 import { type WatchClient, type WatchCounts, Watcher } from "./watcher.js";
@@ -113,7 +113,7 @@ export class WatchHub {
     const watcher = new Watcher(interest, client, { owner, since, next: from > 0 ? from : since + 1 });
     this.count(owner, weight);
     this.watchers.add(watcher);
-    if (watcher.next > this.horizon) {
+    if (watcher.next > this.horizon && mayJoin(watcher, applier.store)) {
       this.join(watcher);
     } else {
       this.goBehind(watcher);
@@ -289,7 +289,7 @@ export class WatchHub {
       watcher.next = horizon;
       watcher.state = "full";
       if (!isWhole && this.walk !== null) {
-        watcher.takeLong(this.walk.store, horizon);
+        watcher.takeLong(this.walk.store, horizon, true);
       }
     }
   }

@@ -63,8 +63,8 @@ export class Watcher {
     this.next = next;
   }
 
-  /** Gives the client the events from `next` to `last` as they lie in `store`. */
-  takeLong(store: KvStore, last: number): void {
+  /** Gives the client the events from `next` to `last` as they lie in `store`. `isFollowed`: see `EventsWanted`. */
+  takeLong(store: KvStore, last: number, isFollowed = false): void {
     const { client, interest, next: from } = this;
     this.next = last + 1;
     if (client.onLongEvents === undefined) {
@@ -73,7 +73,13 @@ export class Watcher {
       return;
     }
     this.state = "full";
-    const events = store.pinEvents({ from, last, wants: (event) => wants(interest, event), withPrevious: interest.withPrevious });
+    const events = store.pinEvents({
+      from,
+      last,
+      wants: (event) => wants(interest, event),
+      withPrevious: interest.withPrevious,
+      isFollowed,
+    });
     client.onLongEvents(events, last as Revision);
   }
 }
