@@ -9,6 +9,7 @@ import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "../../packages/client/src/index.js";
 import { rulesOf } from "../../src/base/levels.js";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { startServer } from "../../src/embedded/index.js";
 import { LEASE_TIMING } from "../../src/kv/leases/beats.js";
 import { readVersion } from "../../src/main/package.js";
@@ -189,15 +190,22 @@ for (const release of [FIRST, SECOND, THIRD]) {
   );
 }
 
-test("beside 0.3.0 a compaction keeps what its revision replaced; after the upgrade it can be repeated", needing(THIRD), async () => {
+test("beside 0.3.0 a compaction keeps what its revision replaced; after the upgrade it can be repeated", {
+  skip: ONLY_IN_FULL || (THIRD.lack ?? false),
+}, async () => {
   const builds: Builds = ["old", "new", "new"];
   await withBuilds(THIRD, builds, async (cluster) => {
     const leaked = "x".repeat(100_000);
     const compact = async (): Promise<number | null> => (await run(cluster, "compact", "3")).status;
+    const dbSize = async (): Promise<number> => {
+      await cluster.awaitEqual();
+      const status = await fetch(`http://${cluster.endpoints[1]}/v3/maintenance/status`, { method: "POST", body: "{}" });
+      return Number(/"dbSize":"(\d+)"/.exec(await status.text())?.[1]);
+    };
     await cluster.client().put("password", leaked);
     await cluster.client().put("password", "new");
     assert.deepEqual([await compact(), await compact()], [0, 1]);
-    assert.ok((await cluster.awaitEqual()).dataBytes > leaked.length);
+    assert.ok((await dbSize()) > leaked.length);
     await cluster.server(0).stop();
     builds[0] = "new";
     cluster.start(0);
@@ -205,7 +213,7 @@ test("beside 0.3.0 a compaction keeps what its revision replaced; after the upgr
     assert.deepEqual([await compact(), await compact()], [0, 1]);
     await cluster.server(1).kill();
     cluster.start(1); // it replays each compaction at its own level
-    assert.ok((await cluster.awaitEqual()).dataBytes < leaked.length);
+    assert.ok((await dbSize()) < leaked.length);
   });
 });
 
