@@ -18,6 +18,28 @@ groups:
         annotations:
           summary: '{{ or $labels.job "The archiver" }} does not run, so nothing is archived.'
           description: Read its log, and start it.
+      - alert: SynodArchiveNewTimeline
+        # For an hour after the number has risen. The second half is for an archiver that was away for too long to compare.
+        expr: >-
+          max without (instance, pod) (synod_archive_timeline)
+            > max without (instance, pod) (max_over_time(synod_archive_timeline[2d] offset 1h))
+          or max without (instance, pod) (
+            synod_archive_timeline > 1 and synod_archive_timelines_total > 0
+            unless synod_archive_timeline == last_over_time(synod_archive_timeline[2d] offset 1h)
+          )
+        labels: { severity: warning }
+        annotations:
+          summary: "The archive of {{ $labels.job }} has begun timeline {{ $value }}."
+          description: Unless you restored the cluster or changed the recipients, the archive has a gap. See `synod archive list`.
+      - alert: SynodArchiveBaseDamaged
+        # The counter may be above 0 at its first scrape.
+        expr: >-
+          increase(synod_archive_damaged_bases_total[1h]) > 0
+          or (synod_archive_damaged_bases_total > 0 unless last_over_time(synod_archive_damaged_bases_total[2d] offset 1h) > 0)
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} found its newest base damaged."
+          description: It saves another. Run `synod archive verify`, and find out what damaged the bucket.
   # Under systemd these read what synod-archive-verify.service leaves for the node exporter; in Kubernetes, kube-state-metrics.
   - name: synod-archive-verify
     rules:

@@ -104,6 +104,30 @@ function judgeAlert(alert: string, series: Record<string, string>, { quiet, firi
   return judge(series, { promql_expr_test }, `${stepMinutes}m`);
 }
 
+test("each timeline but an archive's first is reported for an hour, and no restart is", { skip }, async () => {
+  const check = (series: Record<string, string>, steps: Steps) => judgeAlert("SynodArchiveNewTimeline", series, steps, 10);
+  const pod = (name: string, timeline: string, begun: string) => ({
+    [`synod_archive_timeline{job="archiver",pod="${name}"}`]: timeline,
+    [`synod_archive_timelines_total{job="archiver",pod="${name}"}`]: begun,
+  });
+  const first = pod("a", "_ 1x8", "0 1x8");
+  await check({ ...first, ...pod("b", "_x11 1x9", "_x11 0x9") }, { quiet: [0, 1, 5, 7, 11, 18], firing: [] });
+  // A restart in a later timeline; a new one in the same process; one after a restart, with the counter at 1 on both sides.
+  await check(pod("a", "3x9", "0x9"), { quiet: [0, 7], firing: [] });
+  await check(pod("a", "1x9 2x9", "1x9 2x9"), { quiet: [9, 16], firing: [10, 15] });
+  await check(pod("a", "1x9 _x10 2x9", "1x9 _x10 1x9"), { quiet: [9, 26], firing: [20, 25] });
+  // The pod that began it was never scraped; nothing is known of the time before.
+  await check({ ...first, ...pod("c", "_x20 2x9", "_x20 0x9") }, { quiet: [19, 26], firing: [20, 25] });
+  await check(pod("a", "2x9", "1x9"), { quiet: [6], firing: [0, 5] });
+});
+
+test("a damaged base is reported for an hour, also if it was found before the first scrape", { skip }, async () => {
+  const check = (values: string, steps: Steps) =>
+    judgeAlert("SynodArchiveBaseDamaged", { synod_archive_damaged_bases_total: values }, steps, 10);
+  await check("1x9 2x9", { quiet: [6, 9, 17], firing: [0, 5, 10] });
+  await check("0x9 _x10 1x9", { quiet: [0, 9, 27], firing: [20] });
+});
+
 test("under systemd, a verify that fails or no longer runs is reported", { skip }, async () => {
   const [failed, success] = ["synod_archive_verify_failed", "synod_archive_verify_success_timestamp_seconds"];
   await judgeAlert("SynodArchiveVerifyFailed", { [failed]: "0 0 1 1 0" }, { quiet: [1, 4], firing: [3] }, 5);
