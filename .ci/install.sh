@@ -12,6 +12,7 @@ install_from_debian() {
   [ -z "$full" ] || command -v tinyproxy || missing+=(tinyproxy-bin)
   command -v promtool || missing+=(prometheus)
   command -v systemd-analyze || missing+=(systemd)
+  command -v age-keygen || missing+=(age)
   command -v chromium || missing+=(chromium)
   command -v zsh && command -v fish || missing+=(zsh fish)
   command -v etcd && command -v etcdctl || missing+=(etcd-server etcd-client)

@@ -52,18 +52,20 @@ function run(command: string, ...args: readonly string[]): void {
 export class CutNetwork {
   readonly means: Means;
   private readonly size: number;
+  private readonly subnet: string;
   /** Ways that are cut, as "from to". */
   private readonly cuts = new Set<string>();
   private readonly weather = new Map<number, Weather>();
 
   /** Makes the switch and `size` hosts, 0 to size - 1, all connected. */
-  constructor(size: number) {
+  constructor(size: number, subnet = SUBNET) {
     this.size = size;
+    this.subnet = subnet;
     run("mount", "-t", "tmpfs", "none", "/run"); // where `ip` keeps the names of namespaces; ours alone
     run("mkdir", "/run/netns");
     run("ip", "link", "set", "lo", "up");
     run("ip", "link", "add", SWITCH, "type", "bridge");
-    run("ip", "address", "add", `${SUBNET}.${OWN_HOST}/24`, "dev", SWITCH);
+    run("ip", "address", "add", `${subnet}.${OWN_HOST}/24`, "dev", SWITCH);
     run("ip", "link", "set", SWITCH, "up");
     for (let host = 0; host < size; host++) {
       const name = `host${host}`;
@@ -79,7 +81,7 @@ export class CutNetwork {
   }
 
   addressOf(host: number): string {
-    return `${SUBNET}.${host + 1}`;
+    return `${this.subnet}.${host + 1}`;
   }
 
   /** The command line that runs `command` on `host`. */

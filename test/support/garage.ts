@@ -15,16 +15,17 @@ const BUCKET = "archive";
 export const LACKS_GARAGE = spawnSync(PROGRAM, ["--version"]).status !== 0 && "garage is not installed (conda-forge: garage)";
 
 export class Garage {
-  readonly url = `s3://${BUCKET}`;
+  readonly url: string;
   /** All that a command needs. The endpoint is always set, and the user's own AWS settings are shut out. */
   readonly env;
   private readonly directory = mkdtempSync(join(tmpdir(), "synod-garage-"));
   private readonly config = join(this.directory, "garage.toml");
   private child: ChildProcess | undefined;
 
-  private constructor([s3Port, rpcPort]: readonly number[]) {
+  private constructor([s3Port, rpcPort]: readonly number[], host: string, bucket: string) {
+    this.url = `s3://${bucket}`;
     this.env = {
-      AWS_ENDPOINT_URL: `http://127.0.0.1:${s3Port}`,
+      AWS_ENDPOINT_URL: `http://${host}:${s3Port}`,
       AWS_ENDPOINT_URL_S3: "",
       AWS_REGION: "garage",
       AWS_ACCESS_KEY_ID: `GK${randomBytes(12).toString("hex")}`,
@@ -48,20 +49,21 @@ export class Garage {
       `rpc_secret = "${randomBytes(32).toString("hex")}"`,
       "[s3_api]",
       's3_region = "garage"',
-      `api_bind_addr = "127.0.0.1:${s3Port}"`,
+      `api_bind_addr = "${host}:${s3Port}"`,
     ];
     writeFileSync(this.config, `${lines.join("\n")}\n`, { mode: 0o600 });
   }
 
-  static async start(): Promise<Garage> {
-    const garage = new Garage(await freePorts(2));
+  /** Another `host` is for a `networkTest`. */
+  static async start({ host = "127.0.0.1", bucket = BUCKET } = {}): Promise<Garage> {
+    const garage = new Garage(await freePorts(2), host, bucket);
     await garage.restart();
     const [node = ""] = (await garage.command("node", "id", "--quiet")).split("@");
     await garage.command("layout", "assign", "--zone", "here", "--capacity", "10G", node);
     await garage.command("layout", "apply", "--version", "1");
-    await garage.command("bucket", "create", BUCKET);
+    await garage.command("bucket", "create", bucket);
     await garage.command("key", "import", "--yes", garage.env.AWS_ACCESS_KEY_ID, garage.env.AWS_SECRET_ACCESS_KEY);
-    await garage.command("bucket", "allow", "--read", "--write", BUCKET, "--key", garage.env.AWS_ACCESS_KEY_ID);
+    await garage.command("bucket", "allow", "--read", "--write", bucket, "--key", garage.env.AWS_ACCESS_KEY_ID);
     return garage;
   }
 

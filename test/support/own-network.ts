@@ -15,12 +15,16 @@ import { UNSHARE, whyNoNamespaces } from "./cut-network.js";
 /** Tells the run below `unshare` which of its file's tests it is for. */
 const INSIDE = "TEST_OWN_NETWORK";
 
+/** The time limit, and perhaps another reason to skip the test. */
+type Limits = number | { readonly timeout: number; readonly skip: string | false };
+
 /** Registers `body` of the file at `url` as the test `title`; `body` runs in another process. */
-export async function networkTest(url: string, title: string, timeout: number, body: () => Promise<void>): Promise<void> {
+export async function networkTest(url: string, title: string, limits: Limits, body: () => Promise<void>): Promise<void> {
   const { [INSIDE]: inside } = process.env;
   if (inside === undefined) {
+    const { timeout, skip: lacks } = typeof limits === "number" ? { timeout: limits, skip: false } : limits;
     const obstacle = whyNoNamespaces();
-    const skip = obstacle === null ? false : `no network namespaces here: ${obstacle}`;
+    const skip = obstacle === null ? lacks : `no network namespaces here: ${obstacle}`;
     test(title, { timeout, skip }, () => runInside(url, title));
   } else if (inside === title) {
     process.stdin.on("end", () => process.exit(1)).resume();
