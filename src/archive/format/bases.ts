@@ -63,7 +63,7 @@ async function withManifest(bucket: Bucket, base: Base, known: Manifests): Promi
       return { ...base, isFinished: false }; // retention is deleting it
     }
     known.set(base.manifest, header);
-    return { ...base, header, flaw: flawOf(base, header) };
+    return { ...base, header, flaw: flawOfPieces(base, header) };
   } catch (error) {
     if (error instanceof MalformedBytes) {
       return { ...base, flaw: `${base.manifest} is damaged: ${error.message}` };
@@ -75,7 +75,7 @@ async function withManifest(bucket: Bucket, base: Base, known: Manifests): Promi
   }
 }
 
-function flawOf(base: Base, { pieces, pieceBytes }: ManifestHeader): string | undefined {
+function flawOfPieces(base: Base, { pieces, pieceBytes }: ManifestHeader): string | undefined {
   for (const at of pieces.keys()) {
     const [size, expected] = [base.pieces.get(at + 1), pieceBytes?.[at]];
     if (size === undefined) {

@@ -83,18 +83,23 @@ export async function listTimelines(bucket: Bucket, head?: HeadHeader): Promise<
 
 export type TailOptions = { readonly head?: HeadHeader | undefined; readonly manifests?: Manifests; readonly isWhole?: boolean };
 
-/** All bases of a timeline, and its log from the newest of them on, unless `isWhole`. Only its last span counts, and not its losses. */
-export async function readTail(bucket: Bucket, name: string, { head, manifests, isWhole = false }: TailOptions = {}): Promise<Timeline> {
+/** Oldest first, finished or not. */
+export async function readBases(bucket: Bucket, timeline: string, manifests?: Manifests): Promise<readonly Base[]> {
   const list = new BaseList();
-  for await (const page of bucket.pages(`${name}/base/`)) {
-    for (const object of page) {
-      const parsed = parseName(object.name);
+  for await (const page of bucket.pages(`${timeline}/base/`)) {
+    for (const { name, size } of page) {
+      const parsed = parseName(name);
       if (parsed !== undefined) {
-        list.add(parsed, object.size);
+        list.add(parsed, size);
       }
     }
   }
-  const bases = await list.read(bucket, manifests);
+  return await list.read(bucket, manifests);
+}
+
+/** All bases of a timeline, and its log from the newest of them on, unless `isWhole`. Only its last span counts, and not its losses. */
+export async function readTail(bucket: Bucket, name: string, { head, manifests, isWhole = false }: TailOptions = {}): Promise<Timeline> {
+  const bases = await readBases(bucket, name, manifests);
   const from = isWhole ? undefined : bases.findLast(({ header }) => header !== undefined)?.header?.partBefore;
   const log = new LogIndex(bucket, name);
   for await (const page of logPages(bucket, name, from)) {

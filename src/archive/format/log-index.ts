@@ -89,9 +89,19 @@ export class LogIndex {
 
   /** The parts that `isWanted` accepts, by name. It must also accept any bounds that contain theirs. */
   async *parts(isWanted: (bounds: Bounds) => boolean = () => true): AsyncGenerator<Part, void> {
-    for (const page of this.pages) {
-      if (isWanted(page)) {
-        yield* (page.parts ?? (await this.listAgain(page))).filter((part) => isWanted(boundsOf(part)));
+    const stretches: [Page, ...Page[]][] = [];
+    for (const [at, page] of this.pages.entries()) {
+      // Neighbours share a listing, since each listing of a directory reads all its names.
+      const stretch = stretches.at(-1);
+      if (stretch !== undefined && page.parts === undefined && stretch.at(-1) === this.pages[at - 1] && isWanted(page)) {
+        stretch.push(page);
+      } else if (isWanted(page)) {
+        stretches.push([page]);
+      }
+    }
+    for (const [first, ...rest] of stretches) {
+      for await (const parts of first.parts === undefined ? this.listAgain(first, rest.at(-1)) : [first.parts]) {
+        yield* parts.filter((part) => isWanted(boundsOf(part)));
       }
     }
   }
@@ -120,7 +130,10 @@ export class LogIndex {
   /** As `firstOf`, from the end. */
   async lastOf(isWanted: (bounds: Bounds) => boolean, isExact: (part: Part) => boolean = () => true): Promise<Part | undefined> {
     for (const page of this.pages.filter(isWanted).reverse()) {
-      const part = (page.parts ?? (await this.listAgain(page))).findLast((one) => isWanted(boundsOf(one)) && isExact(one));
+      let part: Part | undefined;
+      for await (const parts of page.parts === undefined ? this.listAgain(page) : [page.parts]) {
+        part = parts.findLast((one) => isWanted(boundsOf(one)) && isExact(one)) ?? part;
+      }
       if (part !== undefined) {
         return part;
       }
@@ -128,15 +141,13 @@ export class LogIndex {
     return undefined;
   }
 
-  private async listAgain({ firstName, lastName }: Page): Promise<readonly Part[]> {
-    const parts: Part[] = [];
-    for await (const page of logPages(this.bucket, this.timeline, firstName)) {
-      parts.push(...partsIn(page).filter(({ name }) => firstName <= name && name <= lastName));
+  private async *listAgain(first: Page, { lastName }: Page = first): AsyncGenerator<readonly Part[], void> {
+    for await (const page of logPages(this.bucket, this.timeline, first.firstName)) {
+      yield partsIn(page).filter(({ name }) => first.firstName <= name && name <= lastName);
       if ((page.at(-1)?.name ?? "") >= lastName) {
-        break;
+        return;
       }
     }
-    return parts;
   }
 
   private extend(part: Part): void {
@@ -150,8 +161,8 @@ export class LogIndex {
     run.last = Math.max(run.last, last);
     run.bytes += part.bytes;
     const era = run.eras.findLast((one) => one.writer === writer);
-    // An archiver of 0.3.0 kept its name when its clock went back.
-    if (era === undefined || (timeMs < era.lastMs && from >= era.last)) {
+    // An archiver may go on where another has left off. One of 0.3.0 kept its name when its clock went back.
+    if (era === undefined || from > era.last || (timeMs < era.lastMs && from >= era.last)) {
       run.eras.push({ writer, from, last, firstMs: timeMs, lastMs: timeMs });
     } else {
       era.last = Math.max(era.last, last);

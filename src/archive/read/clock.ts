@@ -20,11 +20,18 @@ export function covers({ firstMs, lastMs }: Pick<Era, "firstMs" | "lastMs">, tim
   return firstMs <= timeMs && timeMs <= lastMs;
 }
 
-/** The times that the clock showed twice while the cluster wrote. */
-export function repeatedTimes({ eras }: Span): readonly Pick<Era, "firstMs" | "lastMs">[] {
-  const overlapOf = (a: Era, b: Era) => ({ firstMs: Math.max(a.firstMs, b.firstMs), lastMs: Math.min(a.lastMs, b.lastMs) });
-  const overlaps = eras.flatMap((a, at) => eras.slice(at + 1).flatMap((b) => (precedes(a, b) || precedes(b, a) ? overlapOf(a, b) : [])));
-  return overlaps.filter(({ firstMs, lastMs }) => firstMs < lastMs);
+/** The times that two eras share, of which one followed the other. */
+export function repeatedTimes(span: Span): readonly Pick<Era, "firstMs" | "lastMs">[] {
+  const repeated: Pick<Era, "firstMs" | "lastMs">[] = [];
+  let open: readonly Era[] = [];
+  for (const era of span.eras.filter(({ from, last }) => from < last).sort((a, b) => a.firstMs - b.firstMs)) {
+    open = open.filter(({ lastMs }) => lastMs > era.firstMs);
+    for (const { lastMs } of open.filter((other) => precedes(other, era) || precedes(era, other))) {
+      repeated.push({ firstMs: era.firstMs, lastMs: Math.min(lastMs, era.lastMs) });
+    }
+    open = [...open, era];
+  }
+  return repeated;
 }
 
 /** Undefined if the clock was wrong around that time. */
@@ -66,7 +73,7 @@ async function askEra(
 ): Promise<Answer> {
   const [before, after] = await timeline.log.around(era, timeMs);
   const bases = span.bases.filter((base) => base.writer === era.writer && covers(era, base.timeMs) && base.timeMs <= timeMs);
-  const floor = Math.max(before?.last ?? era.from, ...bases.map(({ last }) => last), after === undefined ? era.last : after.first - 1);
+  const floor = Math.max(before?.last ?? era.from, ...bases.map(({ last }) => last));
   const [early, late] = await Promise.all([before, after].map((part) => part && orDamage(archive.part(part))));
   if (late instanceof Damage) {
     return { era, revision: floor, parts: [], reads: [], damage: late };

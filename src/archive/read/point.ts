@@ -3,6 +3,7 @@ import { badArgument, CliError, EXIT } from "#client";
 import { formatDuration } from "../../base/quantities.js";
 import { newestTimeline, type Span, type Timeline } from "../format/catalog.js";
 import { CAUSES } from "../format/causes.js";
+import type { Part } from "../format/log-index.js";
 import type { Cause, UsersMark } from "../format/object.js";
 import type { Mark } from "../format/part.js";
 import { type AtTime, covers, revisionAt } from "./clock.js";
@@ -11,6 +12,8 @@ import { hashOfKeys, type Place, readState } from "./state.js";
 
 /** An archiver leaves a trace this often, even of an idle cluster. */
 const ALIVE_MS = 11 * 60_000;
+/** Each restart on an idle cluster is one more writer, and the last ones know all that the others did. */
+const IDLE_WRITERS_MAX = 8;
 export const NO_HEAD = "The archive's head is missing or damaged, so it is not known whether its newest objects are all there.";
 const SEE_LIST = "synod archive list shows what can be restored";
 
@@ -186,21 +189,20 @@ async function placeAt(archive: ArchiveReader, timelines: readonly Timeline[], t
   return place;
 }
 
-/** Adds the parts that hold the revision and the next, and the last one of the idle cluster between. One that is damaged tells nothing. */
+/** Adds the parts that hold the revision and the next, and each writer's last of the idle cluster between. One that is damaged tells nothing. */
 async function withParts(archive: ArchiveReader, place: Place): Promise<Place & AtTime> {
   const { timeline, revision } = place;
   const { head } = archive.catalog;
-  const names = [
-    await timeline.log.lastOf(
-      ({ first, last }) => first <= revision + 1 && revision <= last,
-      (part) => part.first > part.last,
-    ),
-  ];
+  const [busy, idle] = [[] as Part[], new Map<string, Part>()];
   for await (const part of timeline.log.parts(({ first, last }) => first <= revision + 1 && revision <= last)) {
-    names.push(part.first <= part.last ? part : undefined);
+    if (part.first <= part.last) {
+      busy.push(part);
+    } else {
+      idle.set(part.writer, part);
+    }
   }
-  const opened = await Promise.all(names.map((part) => part && orDamage(archive.part(part))));
-  const parts = opened.filter((part): part is OpenPart => part !== undefined && !(part instanceof Damage));
+  const opened = await Promise.all([...busy, ...[...idle.values()].slice(-IDLE_WRITERS_MAX)].map((part) => orDamage(archive.part(part))));
+  const parts = opened.filter((part): part is OpenPart => !(part instanceof Damage));
   const ofHead: readonly Mark[] = head?.timeline === timeline.name ? [[head.revision, head.completeMs]] : [];
   // A clock that was ahead has read the cluster at times that had not come when the next revision arrived, or have not come yet.
   const arrivals = parts.flatMap((part) => part.arrivals).filter(([at]) => at > revision);

@@ -146,7 +146,7 @@ test("an archiver without a recipient is refused while any part or base shows th
     asked: { timeMs: 0, steadyMs: 0, writer: "0000000b" },
     users: [35, 0, 0, 2],
   } as const;
-  const options = { bucket, recipients: [], oldest: 0, diverged: new Map() };
+  const options = { bucket, recipients: [], oldest: 0 };
   for (const name of parts.toReversed()) {
     await bucket.put(name, new Uint8Array());
     await assert.rejects(
@@ -217,6 +217,25 @@ test("without marks in the log, as from 0.3.0, users come from the next base tha
   const expected = ["newer 7", "same 7", "newer 8", "same 8", "unknown 8"];
   assert.deepEqual(await Promise.all([29, 30, 31, 33, 35].map(usersAt)), expected);
   assert.equal(await usersAt(15), "same 1");
+});
+
+test("a time at which one of two archivers was away is answered by the other", async () => {
+  const bucket = new MemoryBucket();
+  const story = new Story(bucket);
+  await story.base(5);
+  await story.part(6, 10);
+  await story.part(6, 30, "0000000b");
+  await story.part(31, 35);
+  assert.equal((await restore(bucket, story, { timeMs: msAt(15.7) })).revision, 15);
+});
+
+test("users are never taken from a later base that has authentication off", async () => {
+  const { bucket, story } = await usual();
+  await story.base(25, 25, { authRevision: 7, hasAuth: true });
+  await story.base(33, 33, { authRevision: 8, hasAuth: false });
+  const archive = await openArchive(bucket);
+  const point = await resolvePoint(archive, { revision: 30 });
+  assert.equal((await chooseUsers(archive, point, await readKeys(archive, point))).users.isEnabled, true);
 });
 
 test("list and extract know of a piece that is cut short", async () => {

@@ -13,7 +13,7 @@ export type ChosenUsers = {
   readonly users: UserListing;
   /** How they compare with those that the cluster had at the point. `newer` may be the same, and `unknown` may be older. */
   readonly match: "same" | "newer" | "older" | "unknown";
-  /** Authentication was on at the point, and is off in `users`. */
+  /** Authentication was or may have been on at the point, and is off in `users`. */
   readonly opensCluster: boolean;
   /** When they were saved. */
   readonly savedMs: number;
@@ -26,17 +26,19 @@ export async function chooseUsers(archive: ArchiveReader, point: Point, keys: Om
   const own = { users: keys.users, base: keys.base, version: versionOf(keys.users) };
   const { low, high } = rangeAt(point, keys);
   const wanted = high ?? Math.max(low, own.version);
+  // etcd 3.4 tells no version, but a mark may still tell that it has locked the archiver out.
+  const needsAuth = hasAuth(low) || hasAuth(wanted) || point.users.some(([, , , version]) => version === UNKNOWN_USERS + 1);
   let chosen = own;
   for (const base of wanted === own.version ? [] : candidates(point, own.version, wanted)) {
     const users = await orDamage(usersOf(archive, base));
-    if (!(users instanceof Damage) && (users.isEnabled || !hasAuth(wanted))) {
+    if (!(users instanceof Damage) && (users.isEnabled || !needsAuth)) {
       chosen = { users, base, version: versionOf(users) };
       break;
     }
   }
   const { users, base, version } = chosen;
   const match = version < wanted ? "older" : high === undefined ? "unknown" : version === low && version === high ? "same" : "newer";
-  return { users, match, opensCluster: hasAuth(wanted) && !users.isEnabled, savedMs: base.timeMs };
+  return { users, match, opensCluster: needsAuth && !users.isEnabled, savedMs: base.timeMs };
 }
 
 /** A warning, unless they are the same. */
@@ -62,7 +64,8 @@ function versionBefore({ header }: Base): number {
 /** Users change without a new revision. Without a time, the point is the last moment at which the revision was seen. */
 function rangeAt({ revision, askedMs, users, timeline: { bases } }: Point, { base, baseRevision, users: own }: Omit<Keys, "store">): Range {
   const timeMs = askedMs ?? Number.POSITIVE_INFINITY;
-  const marks = [...users, [baseRevision, 0, base.timeMs, versionOf(own)] as const].filter(([, , , version]) => version !== UNKNOWN_USERS);
+  const logged = users.filter(([, , , version]) => version > UNKNOWN_USERS + 1);
+  const marks = [...logged, [baseRevision, 0, base.timeMs, versionOf(own)] as const];
   const before = marks.filter(([at, , answeredMs]) => at < revision || (at === revision && answeredMs <= timeMs));
   const after = marks.filter(([at, asked]) => at > revision || (at === revision && asked >= timeMs)).map(([, , , version]) => version);
   const earlierBases = bases.filter((one) => one.last < revision || (one.last === revision && one.timeMs <= timeMs));
@@ -70,8 +73,8 @@ function rangeAt({ revision, askedMs, users, timeline: { bases } }: Point, { bas
   if (after.length > 0 && askedMs !== undefined) {
     return { low, high: Math.max(low, Math.min(...after)) };
   }
-  // While a cluster is idle, a change of users brings a part at once.
-  if (before.some(([at]) => at === revision)) {
+  // While a cluster is idle, a change of users brings a part at once. A base alone tells nothing of later times.
+  if (before.some((mark) => mark[0] === revision && (askedMs === undefined || mark !== marks.at(-1)))) {
     return { low, high: low };
   }
   // The parts of 0.3.0 tell nothing of users.

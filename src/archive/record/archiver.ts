@@ -30,7 +30,9 @@ const RECENT_MS = 300_000;
 const LEASE_MS = 30_000;
 /** While the rest of a recording cannot be written, retention runs at the first failure and then after this many. */
 const FAILURES_PER_RETENTION = 1000;
-const NO_FINDINGS: Findings = { oldest: 0, diverged: new Map() };
+/** The longest wait for a sign of another archiver. */
+const OTHER_ARCHIVER_MS_MAX = 70_000;
+const NO_FINDINGS: Findings = { oldest: 0 };
 /** Several copies of an object are in memory while it is written. */
 const SIZES = { objectBytes: 8 * 2 ** 20, logBytesMin: 256 * 2 ** 20 };
 
@@ -96,22 +98,19 @@ export class Archiver {
   private async record(): Promise<void> {
     const { cluster, recipients, stop } = this.options;
     const source = await cluster.find(stop);
-    const first = await this.look(source, false);
-    // A listing is not of one moment, and its tail may miss a part of another archiver, so that can look like a loss.
-    const start = first.cause === "damage" && first.continued === undefined ? await this.look(source, true) : first;
+    const start = await this.startAt(source);
     const { timeline } = start;
     this.shared.clock.continueFrom(start.recordedMs);
     const recording = new Recording(source, start, { ...this.shared, timeline, salt: saltOf(timeline, recipients) });
     try {
       await recording.run();
     } catch (error) {
-      const { oldest, diverged } = this.findings;
       if (error instanceof Compacted) {
-        this.findings = { oldest: error.oldest, diverged };
+        this.findings = { ...this.findings, oldest: error.oldest };
       } else if (error instanceof Diverged) {
-        this.findings = { oldest, diverged: new Map([[timeline, error.message]]) };
+        this.findings = { ...this.findings, diverged: { timeline, difference: error.message } };
       } else if (error instanceof UsersWentBack) {
-        this.findings = { oldest, diverged, usersWentBack: timeline };
+        this.findings = { ...this.findings, usersWentBack: timeline };
       } else {
         source.avoid();
         throw error;
@@ -120,6 +119,31 @@ export class Archiver {
       await this.storeRest(recording);
       this.lack = recording.lack;
     }
+  }
+
+  /**
+   * Looks twice before it begins a timeline without a comparison. A listing is not of one moment, and its tail may miss a part, so another
+   * archiver's work can look like a loss. And if another archiver goes on with the old timeline, these servers are probably not its.
+   */
+  private async startAt(source: Source): Promise<Start> {
+    const { clock, everyMs, stop, bucket } = this.shared;
+    const first = await this.look(source, false);
+    if (first.uncompared === undefined) {
+      return first;
+    }
+    const endMsOf = ({ uncompared }: Start): number => uncompared?.spans.at(-1)?.lastMs ?? 0;
+    const waitMs = Math.min(2 * everyMs + PAUSE_MS, OTHER_ARCHIVER_MS_MAX);
+    const mayBeInUse = this.status.timeline !== first.uncompared.number && Math.abs(clock.now().timeMs - endMsOf(first)) < waitMs;
+    await clock.pause(mayBeInUse ? waitMs : 0, stop);
+    const second = await this.look(source, first.cause === "damage");
+    const timeline = second.uncompared?.name;
+    if (!mayBeInUse || timeline !== first.uncompared.name || endMsOf(second) === endMsOf(first) || this.options.endTimeline === timeline) {
+      return second;
+    }
+    if (second.cause === "gap") {
+      throw new OtherHistory(timeline, "has compacted the revisions that another archiver is recording now");
+    }
+    throw new BucketFailure("unavailable", `another archiver is writing ${bucket.url}, and this one cannot continue its timeline`);
   }
 
   /** The archive first, so that the cluster is never behind it only because it was read earlier. */

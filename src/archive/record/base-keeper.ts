@@ -2,6 +2,7 @@
 import { formatBytes } from "../../base/quantities.js";
 import type { Bucket } from "../bucket/bucket.js";
 import { BucketFailure } from "../bucket/failure.js";
+import { recordedMsOf } from "../format/bases.js";
 import type { Timeline } from "../format/catalog.js";
 import { type Extent, manifestName } from "../format/names.js";
 import { type ManifestHeader, usersVersion } from "../format/object.js";
@@ -12,7 +13,7 @@ import type { BaseState } from "./schedule.js";
 import type { RunStatus } from "./status.js";
 
 /** What an archiver knows of bases, by the names of their manifests. It outlasts a recording. */
-export type BaseVerdicts = Map<string, "whole" | "damaged" | "given-up">;
+export type BaseVerdicts = Map<string, "copying" | "given-up" | "whole" | "damaged">;
 
 export type KeeperOptions = Omit<CopyOptions, "onBegin"> & {
   readonly bucket: Bucket;
@@ -56,6 +57,10 @@ export class BaseKeeper {
     const nowMs = this.options.clock.now().timeMs;
     // One that is dated in the future would restore no time until then.
     const newest = bases.findLast(({ timeMs }) => timeMs <= nowMs);
+    if (newest !== undefined) {
+      // So that the next base sorts after it, also at the same revision.
+      this.options.clock.continueFrom(recordedMsOf(newest) + 1);
+    }
     if (newest?.flaw !== undefined) {
       this.condemn(newest);
     }
@@ -65,7 +70,7 @@ export class BaseKeeper {
   }
 
   /** Reads the current base back, unless this archiver has done so. */
-  async check(): Promise<void> {
+  async readBack(): Promise<void> {
     const { bucket, verdicts } = this.options;
     const base = this.current;
     if (base === undefined || verdicts.has(manifestName(base))) {
@@ -84,8 +89,12 @@ export class BaseKeeper {
     const { bucket, objects, verdicts, status } = this.options;
     const [totals, partBefore] = [this.log.totals, this.log.stored.part];
     let name: string | undefined;
+    const onBegin = (base: Extent): void => {
+      name = manifestName(base);
+      verdicts.set(name, "copying");
+    };
     try {
-      const { extent, header: copied } = await copySnapshot(source, { ...this.options, onBegin: (base) => (name = manifestName(base)) });
+      const { extent, header: copied } = await copySnapshot(source, { ...this.options, onBegin });
       const header = { ...copied, partBefore, totals: { ...totals, recordedMs: this.log.totals.recordedMs } };
       let isWhole = false;
       await steps.persist(async () => (isWhole = await readsBack(bucket, extent, header, this.signal)));

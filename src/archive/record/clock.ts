@@ -30,7 +30,7 @@ export class ArchiveClock {
   now(): Moment {
     // The process may be held up between these reads, which is no jump.
     const [beforeMs, timeMs, steadyMs] = [this.steadyMs(), this.clock.wallMillis(), this.steadyMs()];
-    const hasJumped = timeMs < beforeMs + this.offsetMs - STEP_MS_MIN || timeMs > steadyMs + this.offsetMs + STEP_MS_MIN;
+    const hasJumped = isJump(timeMs - this.offsetMs, beforeMs, steadyMs);
     if (hasJumped || steadyMs - beforeMs < STEP_MS_MIN / 2) {
       this.offsetMs = timeMs - steadyMs;
     }
@@ -65,4 +65,9 @@ export class ArchiveClock {
   private newWriter(): string {
     return Buffer.from(this.random.bytes(4)).toString("hex");
   }
+}
+
+/** Whether a time of day, taken as a steady time, lies outside the two steady times between which it was read. */
+function isJump(ms: number, fromMs: number, untilMs: number): boolean {
+  return ms < fromMs - STEP_MS_MIN || ms > untilMs + STEP_MS_MIN;
 }

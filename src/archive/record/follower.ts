@@ -8,7 +8,7 @@ import { frameEvents, nextDigest } from "../format/part.js";
 import type { ArchiveClock } from "./clock.js";
 import { Compacted, type Source } from "./cluster.js";
 import type { LogWriter } from "./log-writer.js";
-import { otherCluster, type Reading, readCluster } from "./reading.js";
+import { hasOlderUsers, otherCluster, type Reading, readCluster } from "./reading.js";
 import type { Start } from "./start.js";
 
 const READ_EVERY_MS = 1000;
@@ -88,7 +88,8 @@ export class Follower {
     const { log } = this;
     let [, digest] = this.start.links[0] as Link;
     const [end, expected] = this.start.links.at(-1) as Link;
-    for await (const change of this.source.changes(this.position + 1)) {
+    const first = this.position + 1;
+    for await (const change of this.source.changes(first)) {
       const { revision } = change;
       if (revision !== this.position + 1) {
         throw new Compacted(revision); // a jump, or a compaction that an old etcd does not report
@@ -96,7 +97,8 @@ export class Follower {
       if (revision <= end) {
         digest = nextDigest(this.options.salt, digest, frameEvents(change.events));
         if (revision === end && digest !== expected) {
-          throw new Diverged(`has other writes up to revision ${end}`);
+          // An old etcd drops a deletion at the revision of a compaction, so that revision proves nothing.
+          throw first === this.start.oldest ? new Compacted(first + 1) : new Diverged(`has other writes up to revision ${end}`);
         }
       }
       if (revision === end) {
@@ -150,13 +152,17 @@ export class Follower {
     for (let timeouts = 0; ; timeouts++) {
       try {
         const reading = await readCluster(source, this.options.clock);
-        if (reading.clusterId !== this.start.reading.clusterId || reading.revision < position || reading.users[3] < usersVersion) {
+        if (reading.clusterId !== this.start.reading.clusterId || reading.revision < position || hasOlderUsers(reading, usersVersion)) {
           throw otherCluster(source);
         }
         return reading;
       } catch (error) {
         this.noteIfLockedOut(error);
-        if (!(this.options.isCopying() && timeouts < TIMEOUTS_MAX && hasCode(error, "timeout"))) {
+        if (hasCode(error, "busy")) {
+          // For etcd the question about users is a proposal, which it refuses under load. The watch goes on.
+          await this.options.clock.pause(READ_EVERY_MS, this.options.signal);
+          this.options.signal.throwIfAborted();
+        } else if (!(this.options.isCopying() && timeouts < TIMEOUTS_MAX && hasCode(error, "timeout"))) {
           throw error;
         }
       }
@@ -164,7 +170,7 @@ export class Follower {
   }
 
   private checkUsers(): void {
-    if (this.start.reading.users[3] < this.start.usersVersion) {
+    if (hasOlderUsers(this.start.reading, this.start.usersVersion)) {
       throw new UsersWentBack();
     }
   }

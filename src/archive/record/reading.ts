@@ -1,6 +1,6 @@
 /** Asks a server for its revision and the version of its users, and notes when. */
 import { StoreError } from "#client";
-import type { UsersMark } from "../format/object.js";
+import { UNKNOWN_USERS, type UsersMark } from "../format/object.js";
 import type { ArchiveClock, Moment } from "./clock.js";
 import type { Position, Source } from "./cluster.js";
 
@@ -20,6 +20,10 @@ export async function readUsers(source: Source, clock: ArchiveClock, clusterId: 
     throw otherCluster(source);
   }
   return [answer.revision, askedMs, clock.now().timeMs, answer.version];
+}
+
+export function hasOlderUsers({ users: [, , , version] }: Reading, than: number): boolean {
+  return version !== UNKNOWN_USERS && version < than;
 }
 
 export function otherCluster({ endpoint }: Source): StoreError {

@@ -1,9 +1,9 @@
 /** All that rests on one watch: runs the jobs that `nextStep` asks for, which write parts, bases and the head. */
 
 import type { Manifests } from "../format/bases.js";
-import { listTimelines, readTail } from "../format/catalog.js";
+import { listTimelines, readBases, readTail } from "../format/catalog.js";
 import { CAUSES } from "../format/causes.js";
-import { parseTimeline } from "../format/names.js";
+import { parseTimeline, rivalName } from "../format/names.js";
 import { BaseKeeper, type KeeperOptions } from "./base-keeper.js";
 import type { Source } from "./cluster.js";
 import { Follower } from "./follower.js";
@@ -185,13 +185,17 @@ export class Recording {
     await this.attempt(async () => {
       const [base, { revision }] = [this.bases.current, this.log.stored];
       const newest = (await listTimelines(bucket)).at(-1) ?? timeline;
-      this.isSuperseded = newest > timeline && (await readTail(bucket, newest, { manifests })).bases.length > 0;
+      this.isSuperseded = newest > timeline && (await readBases(bucket, newest, manifests)).some(({ isFinished }) => isFinished);
       const own = await readTail(bucket, timeline, { manifests });
       // A listing may be older than the base that this archiver has taken.
       if (this.bases.current === base && !this.running.has("base")) {
         this.bases.choose(own, revision);
       }
-      await this.bases.check();
+      await this.bases.readBack();
+      // The true history is here, and goes on. A rival that still tries notes itself again.
+      if (this.log.hasBegun && (await bucket.get(rivalName(timeline))) !== undefined) {
+        await bucket.delete(rivalName(timeline)).catch(() => "then a gap needs the operator's word");
+      }
     });
     await this.attempt(() => retention.apply(this.ending.signal));
   }

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type Bucket, listAll } from "../bucket/bucket.js";
+import { BucketFailure } from "../bucket/failure.js";
 import { openBucket } from "../bucket/open.js";
 import { manifestName, partName, pieceName, timelineName } from "../format/names.js";
 import { encodeObject, type Header } from "../format/object.js";
@@ -13,6 +14,7 @@ import { Retention } from "./retention.js";
 
 const HOUR_MS = 3_600_000;
 const NOW = 110;
+const LOCKED = new BucketFailure("refused", "it is locked");
 
 /** A leading `-` marks what must be deleted. */
 const CASES: Record<string, readonly string[]> = {
@@ -76,6 +78,16 @@ for (const [title, lines] of Object.entries(CASES)) {
     }
   });
 }
+
+test("under a lock that outlasts --keep, the log goes with its bases", async () => {
+  const bucket = new MemoryBucket();
+  const lines = ["base 1 5 5 10", "part 1 6 9 20", "part 1 10 12 30", "base 1 11 11 60", "part 1 13 20 70", "base 1 15 15 90"];
+  const names = await Promise.all(lines.map((line) => write(bucket, line)));
+  const unlocked = names.slice(0, 3).flat();
+  bucket.delete = async (name) => void (unlocked.includes(name) ? bucket.objects.delete(name) : await Promise.reject(LOCKED));
+  await assert.rejects(apply(bucket), { kind: "unavailable", message: /old objects stay/ });
+  assert.deepEqual([...bucket.objects.keys()].sort(), names.slice(2).flat().sort());
+});
 
 test("a base expires only by both clocks", async () => {
   const bucket = new MemoryBucket();

@@ -5,7 +5,7 @@
 import type { Bucket } from "../bucket/bucket.js";
 import { BucketFailure } from "../bucket/failure.js";
 import { type Base, type Manifests, objectsOf, recordedMsOf } from "../format/bases.js";
-import { listTimelines, readTail, type Timeline } from "../format/catalog.js";
+import { listTimelines, readBases, readTail, type Timeline } from "../format/catalog.js";
 import { logPages, type Part, partsIn } from "../format/log-index.js";
 import { rivalName } from "../format/names.js";
 import { readIfWhole } from "../format/object.js";
@@ -44,25 +44,41 @@ export class Retention {
     if (keepMs === Number.POSITIVE_INFINITY) {
       return;
     }
-    const [nowMs, recordedMs] = [clock.now().timeMs, clock.recordedMs()];
-    // By both clocks: the time of day may be ahead, and the other misses the times at which no archiver ran.
-    const hasExpired = (base: Base): boolean => nowMs - base.timeMs >= keepMs && recordedMs - recordedMsOf(base) >= keepMs;
-    const isAbandoned = (base: Base): boolean => verdicts.get(base.manifest) === "given-up" || nowMs - base.timeMs > ABANDONED_MS;
+    const now = { timeMs: clock.now().timeMs, recordedMs: clock.recordedMs() };
+    const isAbandoned = ({ isFinished, manifest, timeMs }: Base): boolean =>
+      !isFinished && (verdicts.has(manifest) ? verdicts.get(manifest) === "given-up" : now.timeMs - timeMs > ABANDONED_MS);
     const [expired, abandoned]: [Names[], Names[]] = [[], []];
     let isReplaced = false;
     for (const name of (await listTimelines(bucket)).toReversed()) {
-      const timeline = await readTail(bucket, name, { manifests });
-      if (isReplaced && nowMs - lastMsOf(timeline) >= keepMs) {
-        expired.unshift([...timeline.bases, ...timeline.unfinished].flatMap(objectsOf), this.allParts(name), [rivalName(name)]);
+      const all = await readBases(bucket, name, manifests);
+      if (isReplaced && now.timeMs - lastMsOf(await readTail(bucket, name, { manifests })) >= keepMs) {
+        expired.unshift(all.flatMap(objectsOf), this.allParts(name), [rivalName(name)]);
         continue;
       }
-      const oldest = await this.newestWhole(timeline.bases.filter(hasExpired), signal);
-      expired.unshift(...(oldest === undefined ? [] : this.namesBefore(oldest, timeline)));
-      abandoned.push(timeline.unfinished.filter(isAbandoned).flatMap(objectsOf));
+      const oldest = await this.newestWhole(
+        all.filter((base) => base.isFinished && hasExpired(base, now, keepMs)),
+        signal,
+      );
+      expired.unshift(
+        ...(oldest === undefined
+          ? []
+          : this.namesBefore(
+              oldest,
+              all.filter((base) => !isAbandoned(base)),
+            )),
+      );
+      abandoned.push(all.filter(isAbandoned).flatMap(objectsOf));
       isReplaced ||= oldest !== undefined;
     }
-    // The young ones last, since a bucket with a lock refuses to delete them.
-    for (const names of [...expired, ...abandoned]) {
+    try {
+      await this.deleteAll(expired, signal);
+    } finally {
+      await this.deleteAll(abandoned, signal);
+    }
+  }
+
+  private async deleteAll(lists: readonly Names[], signal: AbortSignal): Promise<void> {
+    for (const names of lists) {
       for await (const name of names) {
         signal.throwIfAborted();
         await this.delete(name);
@@ -113,10 +129,16 @@ export class Retention {
     return reached >= last;
   }
 
-  private namesBefore(oldest: Base, { name, bases, unfinished }: Timeline): readonly Names[] {
-    const old = bases.slice(0, bases.indexOf(oldest));
-    const from = Math.min(...[...bases.slice(old.length), ...unfinished].map(({ first }) => first));
-    return [old.flatMap(objectsOf), this.partsBefore(name, from, oldest.timeMs)];
+  /** Each old base, and then the log up to the next: a bucket with a lock refuses from some age on. */
+  private namesBefore(oldest: Base, bases: readonly Base[]): readonly Names[] {
+    const finished = bases.filter(({ isFinished }) => isFinished);
+    const unfinished = bases.filter(({ isFinished }) => !isFinished);
+    const old = finished.slice(0, finished.indexOf(oldest));
+    const partsBefore = (at: number): Names => {
+      const from = Math.min(...[...unfinished, ...finished.slice(at)].map(({ first }) => first));
+      return this.partsBefore(oldest.timeline, from, finished[at]?.timeMs ?? 0);
+    };
+    return [partsBefore(0), ...old.flatMap((base, at) => [objectsOf(base), partsBefore(at + 1)])];
   }
 
   /** The last part stays in any case: an archiver resumes from it. */
@@ -145,6 +167,11 @@ export class Retention {
       yield* partsIn(page);
     }
   }
+}
+
+/** By both clocks: the time of day may be ahead, and the other may have been set by an archiver of 0.3.0. */
+function hasExpired(base: Base, now: { readonly timeMs: number; readonly recordedMs: number }, keepMs: number): boolean {
+  return now.timeMs - base.timeMs >= keepMs && now.recordedMs - recordedMsOf(base) >= keepMs;
 }
 
 function lastMsOf({ bases, unfinished, log }: Timeline): number {

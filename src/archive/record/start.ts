@@ -10,7 +10,7 @@ import { pieceName, rivalName, timelineName } from "../format/names.js";
 import { type Cause, type PartHeader, readIfWhole } from "../format/object.js";
 import { FIRST_DIGEST } from "../format/part.js";
 import { digestOf, type LogEnd, saltOf } from "./log-writer.js";
-import type { Reading } from "./reading.js";
+import { hasOlderUsers, type Reading } from "./reading.js";
 
 /** A new timeline begins this many revisions early, so that there is something to compare even if the cluster then stays idle. */
 const LEAD_REVISIONS = 16;
@@ -22,6 +22,8 @@ export type Start = LogEnd & {
   readonly timeline: string;
   /** Undefined if the timeline is new. */
   readonly continued: Timeline | undefined;
+  /** The timeline before it, if it is new although nothing shows whether the cluster has that history. */
+  readonly uncompared?: Timeline | undefined;
   readonly reading: Reading;
   /** The latest that the timeline tells of. */
   readonly usersVersion: number;
@@ -35,8 +37,8 @@ export type Start = LogEnd & {
 export type Findings = {
   /** The oldest revision that the cluster can be watched from. */
   readonly oldest: number;
-  /** The timelines whose history the cluster does not have, each with what differs. */
-  readonly diverged: ReadonlyMap<string, string>;
+  /** A timeline whose history the cluster does not have, or may not have, and why. */
+  readonly diverged?: { readonly timeline: string; readonly difference: string };
   /** A timeline whose keys the cluster has, but with older users. */
   readonly usersWentBack?: string;
 };
@@ -81,8 +83,18 @@ export async function findStart({ names, newest }: Tail, reading: Reading, optio
   }
   // Not at the compaction itself, where a revision may have lost its events.
   const before = Math.min(reading.revision, Math.max(EMPTY, reading.revision - LEAD_REVISIONS, oldest));
+  const uncompared = found === "gap" || found === "damage" || found === "recipients" ? newest : undefined;
   const timeline = timelineName((newest?.number ?? 0) + 1, reading.clusterId, reading.asked.writer);
-  return { timeline, continued: undefined, links: [[before, FIRST_DIGEST]], cause: found, logBytes: 0, usersVersion: 0, ...common };
+  return {
+    timeline,
+    continued: undefined,
+    uncompared,
+    links: [[before, FIRST_DIGEST]],
+    cause: found,
+    logBytes: 0,
+    usersVersion: 0,
+    ...common,
+  };
 }
 
 /** The end of `timeline`, whose last part has `header`, or the reason why it cannot go on. */
@@ -102,13 +114,15 @@ async function endOf(timeline: Timeline, header: PartHeader | undefined, cluster
   // A cluster that was refused may since have grown and compacted the evidence.
   const isSuspect = typeof end === "string" && (await bucket.get(rivalName(timeline.name))) !== undefined;
   const suspicion = isSuspect ? "cannot be compared with the archive, which has refused another history with this id before" : undefined;
-  const difference = wentBack ?? options.diverged.get(timeline.name) ?? suspicion;
+  const seen = options.diverged?.timeline === timeline.name ? options.diverged.difference : undefined;
+  const difference = wentBack ?? seen ?? suspicion;
   if (difference !== undefined && options.endTimeline !== timeline.name) {
     throw new OtherHistory(timeline.name, difference);
   }
   // An empty timeline has no revision at which the watch could find that out.
-  const hasOlderUsers = options.usersWentBack === timeline.name || (timeline.last === EMPTY && cluster.users[3] < usersVersionOf(header));
-  return difference !== undefined ? "other-history" : hasOlderUsers ? "users" : end;
+  const usersWentBack =
+    options.usersWentBack === timeline.name || (timeline.last === EMPTY && hasOlderUsers(cluster, usersVersionOf(header)));
+  return difference !== undefined ? "other-history" : usersWentBack ? "users" : end;
 }
 
 /** The revisions by which the watch can show that the cluster has the timeline's history, or why there are none. */

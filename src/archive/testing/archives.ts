@@ -14,6 +14,7 @@ import { snapshotOf } from "../read/extract.js";
 
 const START_MS = Date.UTC(2026, 2, 1);
 const REVISION_LAST = 60;
+const ROOT = { name: "root", passwordHash: EMPTY_BYTES, noPassword: true, roles: ["root"] };
 const SALT = "salt";
 
 /** The archiver reads at each full second, and a revision arrives half a second later. */
@@ -63,7 +64,7 @@ export class Story {
   async base(first: number, last = first, users = { authRevision: 1, hasAuth: false }): Promise<string> {
     const extent = this.extent(first, last, "0000000a");
     const store = this.storeAt(first);
-    store.loadUsers({ isEnabled: users.hasAuth, revision: users.authRevision, users: [], roles: [] });
+    store.loadUsers({ isEnabled: users.hasAuth, revision: users.authRevision, users: [ROOT], roles: [] });
     const file = Buffer.concat(
       Array.from(
         snapshotOf(store, () => {}),

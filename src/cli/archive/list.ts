@@ -42,7 +42,9 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
   await show(result, textFlag(flags, "writeOut"));
   warnOfStrays(archive);
   for (const { firstMs, lastMs } of spans.flatMap(repeatedTimes)) {
-    archive.warn(`The archiver's clock showed the times from ${isoTime(firstMs)} to ${isoTime(lastMs)} twice. They may need --rev.`);
+    archive.warn(
+      `The times from ${isoTime(firstMs)} to ${isoTime(lastMs)} were recorded twice, as after a jump of the clock. They may need --rev.`,
+    );
   }
   const losses = timelines.flatMap((timeline) => timeline.losses);
   if (losses.length > 0) {
