@@ -43,7 +43,7 @@ function sourcesOf(folder: string): Source[] {
       const text = readFileSync(join(root, path), "utf8");
       return {
         path,
-        layer: path.replace(/^src\/(api\/(?=http\/)|grpc\/(?=terms\/))?|^sim\/(?=cli\/)/, "").split("/")[0] ?? "",
+        layer: path.replace(/^src\/(api\/(?=http\/)|grpc\/(?=terms\/))?|^sim\/(?=(cli|archive)\/)/, "").split("/")[0] ?? "",
         tree: ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true),
       };
     });
@@ -99,6 +99,14 @@ test("pure layers name no clock, randomness, timer, runtime or locale", () => {
     });
   }
   assert.deepEqual(found, []);
+});
+
+test("the archiver names no clock, randomness or timer but its ports", () => {
+  const recording = production.filter(({ path }) => path.startsWith("src/archive/record/") && !path.endsWith("/metrics.ts"));
+  const named = recording.flatMap(({ path, tree }) =>
+    /\b(Date|performance|setTimeout|setInterval|randomBytes|Math\.random)\b/.test(tree.text) ? path : [],
+  );
+  assert.deepEqual([recording.length > 10, named], [true, []]);
 });
 
 test("the synchronous layers know no Promise", () => {

@@ -1,0 +1,63 @@
+/** A bucket that is slow, fails, loses answers, and may refuse to replace objects or keep their versions. */
+import type { Bucket } from "../../src/archive/bucket/bucket.js";
+import { BucketFailure } from "../../src/archive/bucket/failure.js";
+import { MemoryBucket } from "../../src/archive/testing/memory-bucket.js";
+import type { World } from "./world.js";
+
+export class SimBucket {
+  readonly store = new MemoryBucket();
+  readonly kind: "plain" | "write-once" | "versioned";
+  /** The share of calls that fail: before they take effect, or after. */
+  failureRate = 0;
+  readonly counts = { heads: 0, deletes: 0 };
+  private readonly world: World;
+
+  constructor(world: World) {
+    this.world = world;
+    this.kind = world.pick(["plain", "plain", "write-once", "versioned"] as const);
+    this.store.pageObjects = world.pick([3, 20, 1000]);
+  }
+
+  /** `pause` never resolves for a process that was killed. */
+  portFor(pause: (ms: number) => Promise<void>, onPut: (name: string) => void): Bucket {
+    const { store, world, counts, kind } = this;
+    const travel = async (): Promise<void> => {
+      await pause(world.int(1, 40));
+      if (world.chance(this.failureRate)) {
+        throw new BucketFailure("unavailable", "the bucket does not answer");
+      }
+    };
+    const call = async <T>(work: () => Promise<T>): Promise<T> => {
+      await travel();
+      const result = await work();
+      await travel();
+      return result;
+    };
+    const put = async (name: string, bytes: Uint8Array) => {
+      if (kind === "write-once" && store.objects.has(name)) {
+        throw new BucketFailure("refused", `${name} exists`);
+      }
+      counts.heads += Number(name === "head");
+      onPut(name);
+      await store.put(name, bytes);
+      return { isVersioned: kind === "versioned" };
+    };
+    const remove = (name: string): Promise<void> => {
+      counts.deletes += Number(store.objects.has(name));
+      return store.delete(name);
+    };
+    return {
+      url: store.url,
+      put: (name, bytes) => call(() => put(name, bytes)),
+      get: (name) => call(() => store.get(name)),
+      delete: (name) => call(() => remove(name)),
+      folders: () => call(() => store.folders()),
+      async *pages(prefix, after) {
+        const pages = store.pages(prefix, after);
+        for (let page = await call(() => pages.next()); page.done !== true; page = await call(() => pages.next())) {
+          yield page.value;
+        }
+      },
+    };
+  }
+}

@@ -1,0 +1,173 @@
+/** Reads the archive as `list` and `extract` do, loads each file, and compares it with the model. */
+import assert from "node:assert/strict";
+import { CliError } from "#client";
+import { UNKNOWN_TTL_SECONDS } from "../../src/archive/format/part.js";
+import { snapshotOf } from "../../src/archive/read/extract.js";
+import { resolvePoint, type Wanted } from "../../src/archive/read/point.js";
+import { type ArchiveReader, openArchive } from "../../src/archive/read/reader.js";
+import { readKeys } from "../../src/archive/read/state.js";
+import { chooseUsers } from "../../src/archive/read/users.js";
+import { verifyArchive } from "../../src/archive/read/verify.js";
+import { MemoryBucket } from "../../src/archive/testing/memory-bucket.js";
+import { importOf } from "../../src/etcd-file/testing/files.js";
+import type { UserListing } from "../../src/kv/auth/model.js";
+import { NO_LEASE, type Pair } from "../../src/kv/model.js";
+import type { History } from "./history.js";
+import type { Sight, Stage } from "./stage.js";
+
+/** The archiver knows the moment of a jump only as well as it looks at its clock. */
+const JUMP_DOUBT_MS = 2000;
+
+/** How often each kind of answer was checked. */
+export type Tally = Map<string, number>;
+
+type File = Awaited<ReturnType<typeof extract>>;
+
+export function readArchive({ bucket, world }: Stage): Promise<ArchiveReader> {
+  const copy = Object.assign(new MemoryBucket(bucket.store.objects), { pageObjects: bucket.store.pageObjects });
+  return openArchive(copy, { nowMs: world.clockMs });
+}
+
+export async function extract(archive: ArchiveReader, wanted: Wanted) {
+  const point = await resolvePoint(archive, wanted);
+  const keys = await readKeys(archive, point);
+  const chosen = await chooseUsers(archive, point, keys);
+  keys.store.loadUsers(chosen.users);
+  const { store } = await importOf(
+    Buffer.concat(
+      Array.from(
+        snapshotOf(keys.store, () => {}),
+        (piece) => Buffer.from(piece),
+      ),
+    ),
+  );
+  const image = store.openHistoryImage();
+  return {
+    point,
+    chosen,
+    guessedLeases: keys.guessedLeases,
+    store,
+    users: image.users,
+    pairs: [...image.versions()].filter((pair) => pair !== undefined),
+  };
+}
+
+export async function checkNewest(stage: Stage): Promise<File> {
+  const file = await extract(await readArchive(stage), {});
+  checkRevision(stage, file);
+  return file;
+}
+
+/** Checks `count` revisions of each span that `list` offers, with both ends, and as many times. */
+export async function checkArchive(stage: Stage, count: number, tally: Tally): Promise<void> {
+  const archive = await readArchive(stage);
+  const { world, damage, sights } = stage;
+  const note = (what: string): void => void tally.set(what, (tally.get(what) ?? 0) + 1);
+  const { timelines } = archive.catalog;
+  const isPlanted = (text: string): boolean => [...damage.keys()].some((folder) => text.includes(folder));
+  const problems = [...(await verifyArchive(archive, timelines)).problems];
+  assert.deepEqual(
+    problems.filter((problem) => !isPlanted(problem)),
+    [],
+    "verify finds only the damage that was done",
+  );
+  for (const { timeline, first, last } of timelines.flatMap(({ spans }) => spans)) {
+    for (const revision of new Set([first, last, ...Array.from({ length: count }, () => world.int(first, last + 1))])) {
+      const file = await orRefusal(extract(archive, { timeline, revision }));
+      if (file instanceof CliError) {
+        assert.ok(
+          [...damage].some(([folder, kind]) => kind === "hidden" && file.message.includes(folder)),
+          file.message,
+        );
+      } else {
+        assert.equal(file.point.revision, revision);
+        checkRevision(stage, file);
+        note(`users ${file.chosen.match}`);
+      }
+    }
+  }
+  const nearJumps = sights.filter(({ trueMs }) => world.steps.some(({ atMs }) => Math.abs(trueMs - atMs) < 35_000));
+  for (const sight of new Set(
+    [nearJumps, sights].flatMap((list) => (list.length === 0 ? [] : Array.from({ length: 5 * count }, () => world.pick(list)))),
+  )) {
+    note(checkTime(stage, sight, await orRefusal(extract(archive, { timeMs: sight.clockMs }))));
+  }
+}
+
+function orRefusal(work: Promise<File>): Promise<File | CliError> {
+  return work.catch((error) => (error instanceof CliError ? error : Promise.reject(error)));
+}
+
+function checkRevision({ owners, wasCutOff }: Stage, file: File): void {
+  const {
+    point: { timeline, revision },
+    pairs,
+    store,
+    users,
+    chosen,
+  } = file;
+  const history = owners.get(timeline.name) as History;
+  const where = `revision ${revision} of ${timeline.name}`;
+  assert.equal(store.revision, revision);
+  assert.deepEqual(linesOf(pairs), linesOf(history.pairsAt(revision)), where);
+  for (const { lease } of pairs.filter((pair) => pair.lease !== NO_LEASE)) {
+    const ttl = store.leases.get(lease)?.ttlSeconds;
+    assert.ok(
+      ttl === history.ttls.get(lease) ||
+        (ttl === UNKNOWN_TTL_SECONDS && file.guessedLeases > 0 && (wasCutOff || !history.liveLeases.has(lease))),
+      `a lease of ${where}`,
+    );
+  }
+  const then = history.usersAt(revision);
+  const [atWrite] = then as [UserListing];
+  assert.ok(
+    history.users.some(({ listing }) => textOf(listing) === textOf(users)),
+    `the users of ${where} are the cluster's`,
+  );
+  assert.ok(chosen.match !== "same" || then.map(textOf).includes(textOf(users)), `the users of ${where} are called the same`);
+  assert.ok(chosen.match !== "newer" || !isOlder(users, atWrite), `the users of ${where} are called newer`);
+  const isOpened = then.every(({ isEnabled }) => isEnabled) && !users.isEnabled;
+  assert.ok(!isOpened || chosen.opensCluster || chosen.match !== "same", `${where} is open to all without a word`);
+}
+
+/** Gives the kind of the answer. */
+function checkTime(stage: Stage, sight: Sight, file: File | CliError): string {
+  const { world, flags } = stage;
+  const where = `${new Date(sight.clockMs).toISOString()}, at revision ${sight.revision}`;
+  const isJumpNear = [-JUMP_DOUBT_MS, 0, JUMP_DOUBT_MS].some((ms) => world.timesShown(sight.clockMs + ms) !== 1);
+  if (file instanceof CliError) {
+    const isKept = world.nowMs - sight.trueMs < flags.keepMs;
+    const isLost = sight.trueMs < stage.lastDamageMs;
+    assert.ok(!sight.isCalm || !isKept || isLost || isJumpNear, `${where} is refused: ${file.message}`);
+    return /clock was wrong/.test(file.message) ? "time refused for the clock" : "time not archived";
+  }
+  const { revision, completeMs = 0, timeline } = file.point;
+  const isExact = completeMs >= sight.clockMs;
+  checkRevision(stage, file);
+  // Nobody can tell which moment is meant if the clock also showed that time while no archiver looked.
+  if (!sight.isCalm && world.timesShown(sight.clockMs) > 1) {
+    return "time shown twice in a fault";
+  }
+  assert.equal(stage.owners.get(timeline.name), sight.history, `${where} is of another history`);
+  assert.ok(revision <= sight.revision, `${where} has the later revision ${revision}`);
+  assert.ok(!isExact || revision === sight.revision, `${where} is called exact at revision ${revision}`);
+  assert.ok(!isExact || file.chosen.match !== "same" || textOf(file.users) === textOf(sight.users), `${where} has other users`);
+  return isExact ? "time exact" : "time may lack writes";
+}
+
+function linesOf(pairs: readonly Pair[]): readonly string[] {
+  const lineOf = (pair: Pair): string =>
+    [Buffer.from(pair.key), Buffer.from(pair.value), pair.createRevision, pair.modRevision, pair.version, pair.lease].join();
+  return pairs
+    .filter(({ version }) => version > 0)
+    .map(lineOf)
+    .sort();
+}
+
+function textOf({ isEnabled, revision, users }: UserListing): string {
+  return [isEnabled, revision, ...users.map(({ name }) => name).sort()].join();
+}
+
+export function isOlder(users: UserListing, than: UserListing): boolean {
+  return users.revision < than.revision || (users.revision === than.revision && !users.isEnabled && than.isEnabled);
+}

@@ -1,0 +1,253 @@
+/** What goes wrong, and what an operator then does. Each begins and ends with archivers that run. */
+import assert from "node:assert/strict";
+import { CliError } from "#client";
+import { checkNewest, extract, isOlder, readArchive } from "./checks.js";
+import { SimCluster } from "./cluster.js";
+import { History } from "./history.js";
+import { CALM_MS, MINUTE_MS, type Stage } from "./stage.js";
+
+const MONTH_MS = 30 * 24 * 60 * MINUTE_MS;
+
+export type Fault = (stage: Stage) => Promise<void>;
+
+/** Resolves to whether all ended with status 0. */
+export async function stopAll(stage: Stage): Promise<boolean> {
+  const { history } = stage.cluster;
+  const [revision, users] = [history.revision, history.listing];
+  for (const process of stage.processes) {
+    process.stop();
+  }
+  const isClean = (await stage.awaitExits(MINUTE_MS)).every((error) => error === undefined);
+  if (isClean) {
+    const file = await stage.world.outside(async () =>
+      extract(await readArchive(stage), { timeline: [...stage.owners.keys()].sort().at(-1) }),
+    );
+    assert.ok(file.point.revision >= revision, "status 0 means that the archive has every write");
+    assert.ok(!isOlder(file.users, users), "and the users");
+  }
+  return isClean;
+}
+
+/** The cluster gets another history. Nothing of it may enter the archive until the operator gives the flag that the error prints. */
+async function replaceCluster(stage: Stage, history: History): Promise<void> {
+  const { world, cluster } = stage;
+  const endRevision = cluster.history.revision;
+  stage.disturb();
+  const isWatched = world.chance(0.5);
+  if (!isWatched) {
+    stage.kill();
+  }
+  cluster.isDown = true;
+  stage.wasCutOff = true;
+  cluster.wakeWatchers();
+  await world.pause(world.int(1, 20_000));
+  Object.assign(cluster, { history, isDown: false });
+  stage.write(world.chance(0.5) ? 1 : endRevision);
+  if (!isWatched) {
+    stage.start();
+  }
+  let errors = await stage.awaitExits(MINUTE_MS);
+  if (world.chance(0.5)) {
+    stage.write(endRevision + 2);
+    history.compacted = history.revision;
+    stage.start();
+    errors = await stage.awaitExits(MINUTE_MS);
+  }
+  assert.ok(![...stage.owners.values()].includes(history), "another history is recorded only at the operator's word");
+  const hint = errors[0] instanceof CliError ? (errors[0].hint ?? "") : "";
+  const [, flag, value] = /^--(new-cluster|end-timeline) (\S+)/.exec(hint) ?? assert.fail(`no remedy in: ${errors[0]}`);
+  // The flag stays, as in a chart's values. It must not let the next history in.
+  stage.flags = { ...stage.flags, [flag === "new-cluster" ? "newCluster" : "endTimeline"]: value };
+  stage.start();
+}
+
+/** So that a history that begins now differs from what is archived. */
+async function archiveMore(stage: Stage): Promise<void> {
+  stage.write(3);
+  await stage.rest(MINUTE_MS);
+}
+
+export const FAULTS: Readonly<Record<string, Fault>> = {
+  async kill(stage) {
+    stage.disturb();
+    stage.kill();
+    await stage.world.pause(stage.world.int(1, 3 * MINUTE_MS));
+    stage.start();
+  },
+
+  async "stop after a change of users"(stage) {
+    stage.disturb();
+    stage.cluster.history.changeUsers("add");
+    stage.write();
+    assert.ok(await stopAll(stage), "a stop in calm ends with status 0");
+    stage.start();
+  },
+
+  async "kill after a change of users"(stage) {
+    const { world, cluster } = stage;
+    stage.disturb();
+    cluster.history.changeUsers("add");
+    cluster.history.changeUsers(world.pick(["add", "toggle"] as const));
+    stage.write();
+    await world.pause(world.int(1, 40_000));
+    stage.kill();
+    await world.outside(() => checkNewest(stage));
+    stage.start();
+  },
+
+  async "authentication is turned on or off"(stage) {
+    stage.cluster.history.changeUsers("toggle");
+    stage.write();
+    const { isEnabled } = stage.cluster.history.listing;
+    await stage.rest(1.5 * MINUTE_MS);
+    const { users } = await stage.world.outside(async () => extract(await readArchive(stage), {}));
+    assert.equal(users.isEnabled, isEnabled, "that brings a base at once");
+  },
+
+  async "authentication locks the archiver out"(stage) {
+    const { history } = stage.cluster;
+    if (!history.listing.isEnabled) {
+      stage.disturb();
+      stage.kill();
+      stage.flags = { ...stage.flags, hasLogin: false };
+      stage.start();
+      await stage.world.pause(MINUTE_MS);
+      stage.wasCutOff = true;
+      history.changeUsers("toggle");
+      stage.write();
+      await stage.awaitExits(2 * MINUTE_MS);
+      const { chosen } = await stage.world.outside(() => checkNewest(stage));
+      assert.ok(chosen.opensCluster, "extract refuses a file that would be open to all");
+      stage.flags = { ...stage.flags, hasLogin: true };
+      stage.start();
+    }
+  },
+
+  async "the cluster is down"(stage) {
+    stage.disturb();
+    stage.cluster.isDown = true;
+    stage.wasCutOff = true;
+    stage.cluster.wakeWatchers();
+    await stage.world.pause(stage.world.int(1, 2 * MINUTE_MS));
+    stage.cluster.isDown = false;
+  },
+
+  async "one archiver loses the cluster"(stage) {
+    const archiver = stage.world.pick(stage.processes);
+    stage.disturb();
+    stage.wasCutOff = true;
+    archiver.isCutOff = true;
+    await stage.world.pause(stage.world.int(1, 2 * MINUTE_MS));
+    archiver.isCutOff = false;
+  },
+
+  async "a twin with the same id is recorded to the same URL"(stage) {
+    const { world, cluster } = stage;
+    const twin = new History(world, cluster.history.clusterId);
+    for (let left = world.pick([5, cluster.history.revision + 300]); left > 0; left--) {
+      twin.write();
+    }
+    twin.compacted = world.pick([0, twin.revision]);
+    await archiveMore(stage);
+    stage.write();
+    await world.pause(stage.flags.everyMs);
+    const archiver = stage.spawn("twin", new SimCluster(world, twin));
+    // Without a head, only writes show that another archiver is at work.
+    for (let left = 60; left > 0; left--) {
+      stage.write();
+      await world.pause(2000);
+    }
+    archiver.kill();
+    assert.ok(archiver.exit?.error instanceof CliError && ![...stage.owners.values()].includes(twin), "a twin is refused");
+    await stage.rest(10 * MINUTE_MS);
+  },
+
+  async "the bucket fails"(stage) {
+    const { world, bucket } = stage;
+    stage.disturb();
+    bucket.failureRate = world.pick([0.05, 0.3, 1]);
+    await world.pause(world.int(1, 4 * MINUTE_MS));
+    if (world.chance(0.5)) {
+      stage.kill();
+      stage.start();
+      await world.pause(world.int(1, MINUTE_MS));
+    }
+    bucket.failureRate = 0;
+  },
+
+  async "a compaction while no archiver runs"(stage) {
+    const { world, cluster } = stage;
+    stage.disturb();
+    stage.kill();
+    stage.write(world.int(0, 4));
+    cluster.history.compacted = Math.max(cluster.history.compacted, cluster.history.revision - world.int(0, 12));
+    stage.start();
+  },
+
+  async "new recipients"(stage) {
+    stage.disturb();
+    stage.kill();
+    stage.flags = { ...stage.flags, recipients: [`key ${stage.world.nowMs}`] };
+    stage.start();
+  },
+
+  async wipe(stage) {
+    await archiveMore(stage);
+    const { world, cluster } = stage;
+    await replaceCluster(stage, new History(world, world.chance(0.8) ? cluster.history.clusterId : stage.newClusterId()));
+  },
+
+  async restore(stage) {
+    const { world, cluster } = stage;
+    const at = world.int(1, cluster.history.revision + 1);
+    await archiveMore(stage);
+    await replaceCluster(stage, cluster.history.restoredAt(at, cluster.history.clusterId));
+  },
+
+  async "the clock jumps"(stage) {
+    const { world } = stage;
+    world.stepClock(world.pick([-1, -1, 1]) * world.pick([300, 4000, 30_000]));
+    for (let left = 5; left > 0; left--) {
+      await world.pause(world.int(1, 3000));
+      stage.write();
+    }
+  },
+
+  async "the clock is off by a month for a moment"(stage) {
+    const { world } = stage;
+    const [byMs, isRestarted] = [world.pick([MONTH_MS, MONTH_MS, -MONTH_MS]), world.chance(0.5)];
+    stage.disturb();
+    for (const stepMs of [byMs, -byMs]) {
+      isRestarted && stage.kill();
+      world.stepClock(stepMs);
+      isRestarted && stage.start();
+      await world.pause(world.int(5000, 40_000));
+    }
+  },
+
+  async "the newest base is damaged"(stage) {
+    const { world, bucket } = stage;
+    const { objects } = bucket.store;
+    const manifests = () => [...objects.keys()].filter((name) => name.endsWith("/manifest"));
+    const before = manifests();
+    const { timelines } = (await world.outside(() => readArchive(stage))).catalog;
+    const newest = timelines.at(-1)?.bases.findLast(({ timeMs }) => timeMs <= world.clockMs) ?? assert.fail("there is no base");
+    const folder = newest.manifest.replace("manifest", "");
+    stage.disturb();
+    stage.kill();
+    const isHidden = world.chance(0.5);
+    objects.set(`${folder}000001`, isHidden ? (objects.get(`${folder}000001`) as Uint8Array).toReversed() : new Uint8Array());
+    stage.lastDamageMs = world.nowMs;
+    stage.damage.set(folder, isHidden ? "hidden" : "visible");
+    await world.outside(async () => {
+      const losses = (await readArchive(stage)).catalog.timelines.flatMap((timeline) => timeline.losses);
+      assert.ok(isHidden || losses.join().includes(folder), "list tells of a piece that is cut short");
+    });
+    stage.start();
+    await stage.rest(CALM_MS);
+    assert.ok(
+      manifests().some((name) => !before.includes(name)),
+      "the archiver replaces a damaged base",
+    );
+  },
+};
