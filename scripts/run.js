@@ -14,6 +14,7 @@ const PROGRAMS = {
     snapshot: ["dist/bench/snapshot-file.js", "moving a snapshot from etcd and back"],
     waits: ["dist/bench/waits.js", "a restart with a long log, and a restore"],
     archive: ["dist/bench/archive.js", "continuous backup"],
+    "archive-memory": ["dist/bench/archive-memory.js", "its memory after a long log, and with a year of parts"],
     command: ["dist/bench/command.js", "the time of synod get, beside Node.js alone"],
     client: ["dist/bench/client/main.js", "synod-client beside etcd3"],
     embedded: ["dist/bench/embedded.js", "the start of a server in memory"],
