@@ -13,7 +13,7 @@ import { importOf } from "../../src/etcd-file/testing/files.js";
 import type { UserListing } from "../../src/kv/auth/model.js";
 import { NO_LEASE, type Pair } from "../../src/kv/model.js";
 import type { History } from "./history.js";
-import type { Sight, Stage } from "./stage.js";
+import { CALM_MS, type Sight, type Stage } from "./stage.js";
 
 /** The archiver knows the moment of a jump only as well as it looks at its clock. */
 const JUMP_DOUBT_MS = 2000;
@@ -56,6 +56,15 @@ export async function checkNewest(stage: Stage): Promise<File> {
   const file = await extract(await readArchive(stage), {});
   checkRevision(stage, file);
   return file;
+}
+
+/** The oldest calm time that --keep covers can be restored. */
+export async function checkKept(stage: Stage): Promise<void> {
+  const { world, flags, lastDamageMs } = stage;
+  const sight = stage.sights.find(({ isCalm, trueMs }) => isCalm && trueMs > Math.max(lastDamageMs, world.nowMs - flags.keepMs));
+  if (sight !== undefined && sight.trueMs < world.nowMs - CALM_MS / 2) {
+    checkTime(stage, sight, await orRefusal(extract(await readArchive(stage), { timeMs: sight.clockMs })));
+  }
 }
 
 /** Checks `count` revisions of each span that `list` offers, with both ends, and as many times. */

@@ -1,6 +1,6 @@
 /** One seed: the real archiver records a model cluster through a row of faults, and then all that it wrote is checked. */
 import assert from "node:assert/strict";
-import { checkArchive, checkNewest, type Tally } from "./checks.js";
+import { checkArchive, checkKept, checkNewest, type Tally } from "./checks.js";
 import { FAULTS, stopAll } from "./faults.js";
 import { CALM_MS, Stage } from "./stage.js";
 
@@ -26,6 +26,7 @@ export async function runSeed(seed: number, { pointsPerSpan, tally }: Options): 
       count(name);
       await fault(stage);
       await stage.rest(world.int(CALM_MS, 2 * CALM_MS));
+      await world.outside(() => checkKept(stage));
     }
     stage.isWriting = false;
     stage.disturb();
