@@ -21,6 +21,16 @@ export type Verdict = {
 
 type Report = (damage: Damage, goodLast: number) => void;
 
+/** Whether retention has deleted one of the bases since `archive` was opened. What is missing from it then is no damage. */
+export async function hasExpiredSince({ bucket, catalog }: ArchiveReader): Promise<boolean> {
+  for (const oldest of catalog.timelines.flatMap(({ bases }) => bases.slice(0, 1))) {
+    if ((await bucket.get(oldest.manifest)) === undefined) {
+      return true;
+    }
+  }
+  return false;
+}
+
 /** Rejects with a `CliError` if the bucket fails, or if a key was given that does not fit. */
 export async function verifyArchive(archive: ArchiveReader, timelines: readonly Timeline[]): Promise<Verdict> {
   const verdict: Verdict = { problems: new Set(), worst: undefined, objects: 0, bytes: 0, rebuilt: 0, isLocked: false };

@@ -2,15 +2,15 @@
 import { CliError, clearProgress, EXIT, type Flags, show, textFlag } from "#client";
 import { timelinesNamed } from "../../archive/read/point.js";
 import { Damage } from "../../archive/read/reader.js";
-import { verifyArchive } from "../../archive/read/verify.js";
+import { hasExpiredSince, verifyArchive } from "../../archive/read/verify.js";
 import { formatBytes } from "../../base/quantities.js";
 import { counted } from "../commands/file-work.js";
 import { openFor, warnOfStrays } from "./open.js";
 
+const ATTEMPTS_MAX = 3;
+
 export async function runVerify([url = ""]: readonly string[], flags: Flags): Promise<number> {
-  const archive = await openFor(url, flags);
-  const timelines = timelinesNamed(archive, textFlag(flags, "timeline"));
-  const { problems, worst, objects, bytes, rebuilt, isLocked } = await verifyArchive(archive, timelines).finally(clearProgress);
+  const { archive, timelines, problems, worst, objects, bytes, rebuilt, isLocked } = await verifyAsItStands(url, flags);
   const isWhole = worst === undefined && timelines.some(({ spans }) => spans.length > 0);
   const result = {
     simple: () => [
@@ -34,4 +34,16 @@ export async function runVerify([url = ""]: readonly string[], flags: Flags): Pr
     throw new CliError("the archive has no finished base", { exitCode: EXIT.io, hint: "the log of synod archive run" });
   }
   return EXIT.ok;
+}
+
+/** Begins again if the archiver's retention has deleted what it was about to read. */
+async function verifyAsItStands(url: string, flags: Flags) {
+  for (let attempt = 1; ; attempt++) {
+    const archive = await openFor(url, flags);
+    const timelines = timelinesNamed(archive, textFlag(flags, "timeline"));
+    const verdict = await verifyArchive(archive, timelines).finally(clearProgress);
+    if (verdict.worst === undefined || attempt === ATTEMPTS_MAX || !(await hasExpiredSince(archive))) {
+      return { archive, timelines, ...verdict };
+    }
+  }
 }
