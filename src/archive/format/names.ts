@@ -37,6 +37,11 @@ export function timelineName(number: number, clusterId: string, writer: string):
   return `${padded(number, 6)}-${clusterId}-${writer}`;
 }
 
+/** Whether a user's text is `clusterId`, in hexadecimal or decimal. */
+export function namesCluster(text: string | undefined, clusterId: string): boolean {
+  return text?.toLowerCase().padStart(16, "0") === clusterId || text === BigInt(`0x${clusterId}`).toString();
+}
+
 export function isTimeline(name: string): boolean {
   return /^\d{6}-[\da-f]{16}-[\da-f]{8}$/.test(name);
 }

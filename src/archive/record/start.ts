@@ -6,7 +6,7 @@ import { badArgument } from "#client";
 import type { Bucket } from "../bucket/bucket.js";
 import { recordedMsOf } from "../format/bases.js";
 import { readTail, type Timeline } from "../format/catalog.js";
-import { pieceName, rivalName, timelineName } from "../format/names.js";
+import { namesCluster, pieceName, rivalName, timelineName } from "../format/names.js";
 import { type Cause, type PartHeader, readIfWhole } from "../format/object.js";
 import { FIRST_DIGEST } from "../format/part.js";
 import { digestOf, type LogEnd, saltOf } from "./log-writer.js";
@@ -101,7 +101,7 @@ export async function findStart({ names, newest }: Tail, reading: Reading, optio
 async function endOf(timeline: Timeline, header: PartHeader | undefined, cluster: Reading, options: StartOptions & Findings) {
   const { bucket } = options;
   if (timeline.clusterId !== cluster.clusterId) {
-    if (!isNamed(cluster.clusterId, options.newCluster)) {
+    if (!namesCluster(options.newCluster, cluster.clusterId)) {
       throw badArgument(
         `${bucket.url} is the archive of cluster ${timeline.clusterId}, and these servers are cluster ${cluster.clusterId}`,
         `--new-cluster ${cluster.clusterId}\nif it replaces that cluster, as after a restore; otherwise use another URL`,
@@ -164,8 +164,4 @@ async function isEncrypted(bucket: Bucket, names: readonly string[]): Promise<bo
 
 function usersVersionOf(header: PartHeader | undefined): number {
   return Math.max(0, ...(header?.users ?? []).map(([, , , version]) => version));
-}
-
-function isNamed(clusterId: string, text = ""): boolean {
-  return text.toLowerCase().padStart(16, "0") === clusterId || text === BigInt(`0x${clusterId}`).toString();
 }

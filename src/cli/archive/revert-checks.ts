@@ -1,5 +1,6 @@
 /** Refuses a revert that is probably not what its user means. Each check throws a `CliError` with status 128. */
 import { badArgument, type Flags, isSet } from "#client";
+import { namesCluster } from "../../archive/format/names.js";
 import type { Point } from "../../archive/read/point.js";
 import { formatDuration } from "../../base/quantities.js";
 import { pointFlag } from "./options.js";
@@ -37,7 +38,7 @@ export function checkCluster(point: Pick<Point, "clusterId" | "revision">, heade
 
 /** Whether --new-cluster names this id, in hex or decimal. */
 export function isNamed(clusterId: bigint, named: string | undefined): boolean {
-  return named?.toLowerCase().padStart(16, "0") === hexOf(clusterId) || named === String(clusterId);
+  return namesCluster(named, hexOf(clusterId));
 }
 
 export function newClusterHint(clusterId: bigint): string {
