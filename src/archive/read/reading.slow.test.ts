@@ -19,7 +19,7 @@ import { openArchive } from "./reader.js";
 import { BrokenLog } from "./replay.js";
 import { readKeys, readState } from "./state.js";
 import { chooseUsers } from "./users.js";
-import { verifyArchive } from "./verify.js";
+import { hasExpiredSince, verifyArchive } from "./verify.js";
 
 async function newKey(): Promise<{ readonly encrypt: Encrypt; readonly decrypt: Decrypt }> {
   const identity = await generateIdentity();
@@ -49,10 +49,10 @@ async function restore(
   bucket: MemoryBucket,
   story: Story,
   wanted: Wanted,
-  { decrypt = undefined as Decrypt | undefined, prefix = "" } = {},
+  { decrypt = undefined as Decrypt | undefined, prefix = "", memoryBytesMax = Number.POSITIVE_INFINITY } = {},
 ) {
   const warnings: string[] = [];
-  const archive = await openArchive(bucket, { decrypt, warn: (text) => warnings.push(text) });
+  const archive = await openArchive(bucket, { decrypt, memoryBytesMax, warn: (text) => warnings.push(text) });
   const point = await resolvePoint(archive, wanted);
   const pieces = snapshotOf(await readState(archive, point, Buffer.from(prefix)), () => {});
   const { store } = await importOf(Buffer.concat(Array.from(pieces, (piece) => Buffer.from(piece))));
@@ -82,6 +82,19 @@ test("each revision is restored with its leases, and so is a prefix alone", asyn
   const newest = await restore(bucket, story, {}, { prefix: "b/" });
   assert.deepEqual([newest.revision, newest.store.stats().keys], [35, 2]);
   assert.equal(newest.store.leases.get(24n as Pair["lease"]), undefined, "a lease of the log without keys is left out");
+});
+
+test("a restore needs memory for the live keys, not for the log", async () => {
+  const bucket = new MemoryBucket();
+  const story = new Story(bucket, { valueBytes: 2 ** 20 });
+  await story.base(12);
+  for (let first = 13; first < 60; first += 4) {
+    await story.part(first, first + 3);
+  }
+  for (const revision of [41, 59]) {
+    await restore(bucket, story, { revision }, { memoryBytesMax: 16 * 2 ** 20 });
+  }
+  await assert.rejects(restore(bucket, story, { revision: 59 }, { memoryBytesMax: 2 * 2 ** 20 }), /more than the 2 MiB of memory/);
 });
 
 test("an empty cluster is restored from a base alone", async () => {
@@ -236,6 +249,15 @@ test("users are never taken from a later base that has authentication off", asyn
   const archive = await openArchive(bucket);
   const point = await resolvePoint(archive, { revision: 30 });
   assert.equal((await chooseUsers(archive, point, await readKeys(archive, point))).users.isEnabled, true);
+});
+
+test("verify can tell what retention deleted meanwhile from what was lost", async () => {
+  const { bucket, bases, parts } = await usual();
+  const archive = await openArchive(bucket);
+  await bucket.delete(parts[2]);
+  assert.equal(await hasExpiredSince(archive), false);
+  await bucket.delete(bases[0]);
+  assert.equal(await hasExpiredSince(archive), true);
 });
 
 test("list and extract know of a piece that is cut short", async () => {

@@ -26,6 +26,8 @@ export type StoryOptions = {
   readonly clusterId?: string;
   /** From this revision on, values differ from those of other stories. */
   readonly forkAt?: number;
+  /** Values are padded to this size. */
+  readonly valueBytes?: number;
   readonly laterSeconds?: number;
   /** Its parts are named this much after their reads. */
   readonly lagSeconds?: number;
@@ -48,7 +50,10 @@ export class Story {
       const [live, modRevision] = [this.pairsAt(at), revision(at)];
       const key = Buffer.from(`${at % 7 < 5 ? "a" : "b"}/${at % 7}`);
       const { createRevision = modRevision, version = 0 } = live.find((pair) => key.equals(pair.key)) ?? {};
-      const [value, lease] = [Buffer.from(`${at >= forkAt ? "fork" : "value"} ${at}`), leaseId(BigInt(at % 3 === 0 ? at : 0))];
+      const [value, lease] = [
+        Buffer.from(`${at >= forkAt ? "fork" : "value"} ${at}`.padEnd(options.valueBytes ?? 0)),
+        leaseId(BigInt(at % 3 === 0 ? at : 0)),
+      ];
       const deletion = { value: EMPTY_BYTES, createRevision: revision(0), modRevision, version: 0, lease: NO_LEASE };
       const deletions = live.filter((pair) => String(pair.key).startsWith("a/")).map((pair) => ({ key: pair.key, ...deletion }));
       this.writes.push(...(at % 10 === 0 ? deletions : [{ key, value, createRevision, modRevision, version: version + 1, lease }]));
