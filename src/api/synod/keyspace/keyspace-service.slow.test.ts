@@ -228,8 +228,11 @@ test("a key's history has every version with its time, its deletions too, back t
   deepEqual(await read({ before: 5n }), ["4 two v2", "2 one v1"]);
   const { versions, compactedRevision } = await kit.ask(history, { key: bytes("k"), limit: 1 });
   deepEqual([versions[0]?.afterMs, versions[0]?.beforeMs, compactedRevision], [6000n, 6999n, 0n]);
-  kit.apply({ kind: "compact", revision: 4 });
+  // A compaction keeps the events of the next revision, but not what they replaced.
+  kit.apply({ kind: "compact", revision: 3 });
   deepEqual(await read(), ["6 three v1", "5 deleted", "4 two v2"]);
+  kit.apply({ kind: "compact", revision: 4 });
+  deepEqual(await read(), ["6 three v1", "5 deleted"]);
   kit.apply({ kind: "compact", revision: 5 });
   deepEqual(await read(), ["6 three v1"]);
 });
