@@ -130,8 +130,12 @@ function listTogether(errors: readonly StoreError[]): string {
 
 /** A server's sentence speaks of one attempt. The caller must read only what is true of all attempts. */
 function withOutcome({ message, outcome }: StoreError, overall: Outcome): string {
-  if (outcome === "unknown" || overall === "not-applied") {
+  if (outcome === overall) {
     return message;
+  }
+  if (overall === "not-applied") {
+    // The server doubts a request that only prepares the caller's write, such as the registration of a session.
+    return message.replace(/The write may still be applied\.$/, "Nothing was written.");
   }
   const reason = message.replace(/\s*Nothing was written\./, "").replace(/\.$/, "");
   return `${reason}; an earlier attempt may have applied the write, or may apply it later`;

@@ -225,6 +225,18 @@ test("a write that is aborted or runs out of time during the registration does n
   );
 });
 
+test("a server's doubt about the registration is none about the write, which was never sent", async () => {
+  const server = await fake({
+    sessions: new FakeSessions(),
+    beforeRegister: () => {
+      throw new FakeFailure(status.UNAVAILABLE, "No write can be stored. The write may still be applied.", "unknown");
+    },
+  });
+  const { code, outcome, message } = await failure(client([server.endpoint]).put("a", "1"));
+  deepEqual([code, outcome, puts(server)], ["no-space", "not-applied", []]);
+  equal(message, `${server.endpoint}: No write can be stored. Nothing was written.`);
+});
+
 test("close ends the session, once; reads never open one", async () => {
   const sessions = new FakeSessions();
   const server = await fake({ sessions });
