@@ -508,7 +508,7 @@ export class Server {
     if (this.disk.refusal !== null) {
       this.writes.refuseUnsent(this.disk.refusal);
     }
-    this.writes.expire(now, () => `The write was not confirmed in time: ${missing()}`, isCutOff);
+    this.writes.expire(now, () => `The write was not confirmed in time: ${this.disk.refusal ?? missing()}`, isCutOff);
     this.leases.tick(now, () => `The lease's coordinator did not answer in time: ${missing()}`);
     this.proposals.tick(now);
     this.notices.tick(now);

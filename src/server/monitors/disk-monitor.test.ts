@@ -46,6 +46,17 @@ test("a write that waited when the disks filled up is refused as soon as that is
   deepEqual([put.outcome?.error?.code, put.outcome?.error?.outcome], ["no-space", "not-applied"]);
 });
 
+test("a write that was sent before its server had heard of the other full disks stays in doubt, with the same remedy", async () => {
+  const cluster = await TestCluster.started(3);
+  const follower = ((cluster.coordinator() ?? 0) + 1) % 3;
+  equal(await cluster.outcomeOf(cluster.put(follower, "first", "opens its session")), "ok");
+  cluster.lose = (_from, _to, { kind }) => kind === "forward";
+  cluster.breakDisks("full", ...ALL);
+  const put = cluster.put(follower, "key", "value");
+  match(await cluster.outcomeOf(put), /are full: free space there\. The disk of \/data has 0 MiB free, .* may still be applied\.$/);
+  equal(put.outcome?.error?.outcome, "unknown");
+});
+
 test("one disk full, another hangs: every server knows whose and why, and writes go on with the others", async () => {
   const cluster = await TestCluster.started(5);
   const coordinator = cluster.coordinator() ?? 0;
