@@ -13,12 +13,11 @@ import type { Scenario } from "./scenario/scenario.js";
 import { drain } from "./testing/drain.js";
 
 const STORMS = sized({ short: 20, full: 100 });
-/** Hundreds of storms may miss a Promise that reports a decided value. About one run in twenty of `killedWhileCatchingUp` has one. */
-const RARE = "decidedInPromise";
-const RARE_RUNS_MAX = 100;
+/** About four in five runs of `killedWhileCatchingUp` meet its case. */
+const CATCH_UP_RUNS = sized({ short: 4, full: 20 });
 /** The storms would prove nothing about a case that none of them met. */
 const MUST_SEE = [
-  ...["values adopted", RARE, "noop", "prepareByHandover", "readIndexReply", "snapshot installed", "healed"],
+  ...["values adopted", "noop", "prepareByHandover", "readIndexReply", "snapshot installed", "healed"],
   ...["nack ballot", "nack granted", "nack behind", "nack noSpace", "nack failing", "death: crashes at a boundary", "disk lost sector"],
   ...["member joined", "wiped member joined", "removed server ended", "remove not done", "vote lost by silence", "left behind dead"],
 ];
@@ -30,21 +29,36 @@ function run(seed: number): Promise<RunResult> {
   return runScenario(drawScenario(seed, { minutes: 0.5 }), { drain });
 }
 
-/** Each server in turn loses most messages and learns the slots in its gaps. Then all are killed, so that a Prepare finds it like that. */
+/**
+ * Storms rarely meet a Promise that reports a decided value. It takes a server that has learned a slot above one that it only accepted,
+ * and that dies before it writes down how far the log is decided. Each server in turn is brought there.
+ */
 function killedWhileCatchingUp(seed: number): Scenario {
   const base = drawScenario(seed, { servers: 3, faults: [], minutes: 0.5, policy: "majority" });
   const all = [0, 1, 2];
-  const faults = range(12).flatMap((i): Fault[] => [
-    { kind: "drop", at: 2000 + i * 2500, forMs: 1500, links: { from: all, to: [i % 3] }, chance: 0.6 },
-    ...all.map((server): Fault => ({ kind: "kill", at: 3500 + i * 2500, forMs: 20, server })),
-  ]);
+  const valueBytes = 500;
+  const faults = range(9).flatMap((i): Fault[] => {
+    const [at, victim] = [2000 + i * 3000, i % 3];
+    const toVictim = { from: all, to: [victim] };
+    return [
+      // It accepts about every other slot, and cannot ask for the rest yet.
+      { kind: "drop", at, forMs: 300, links: toVictim, chance: 0.5 },
+      { kind: "clog", at, forMs: 350, links: { from: [victim], to: all } },
+      // Nothing is proposed while it learns them: its next record would carry the decided slot.
+      ...all.filter((server) => server !== victim).map((server): Fault => ({ kind: "stall", at: at + 300, forMs: 100, server })),
+      ...all.map((server): Fault => ({ kind: "kill", at: at + 400, forMs: 20, server })),
+      // A Prepare reaches it before any entry does.
+      { kind: "large", at: at + 400, forMs: 1500, links: toVictim, bytes: valueBytes },
+    ];
+  });
+  const weights = { get: 0, put: 1, delete: 0, cas: 0 };
   return {
     ...base,
-    durationMs: 32_000,
     faults,
-    settings: { ...base.settings, failRate: 0 },
-    speeds: { linkMin: 15_000, linkMax: 30_000, diskMin: 500, diskMax: 1000 },
-    workload: { ...base.workload, holders: 0, pauseMs: 20 * base.workload.clients, weights: { get: 0, put: 1, delete: 0, cas: 0 } },
+    // With a small window the decided slot is written at once, and with a short log a snapshot comes in place of entries.
+    settings: { ...base.settings, failRate: 0, windowSlots: 64, keepSlots: 1000 },
+    speeds: { linkMin: 500, linkMax: 1000, diskMin: 500, diskMax: 1000 },
+    workload: { ...base.workload, clients: 8, holders: 0, loyalty: 1, pauseMs: 100, valueBytes, weights },
   };
 }
 
@@ -60,16 +74,21 @@ test("storms keep every invariant, and in a full run meet the hard cases", async
   if (IS_SHORT) {
     return;
   }
-  for (let seed = 1; seed <= RARE_RUNS_MAX && tally.of(RARE) === 0; seed++) {
-    const rare = await runScenario(killedWhileCatchingUp(seed), { drain });
-    equal(rare.violation, null);
-    tally.addAll(rare.tally);
-  }
   deepEqual(
     MUST_SEE.filter((name) => tally.of(name) === 0),
     [],
     "never seen",
   );
+});
+
+test("a Promise that reports a decided value keeps every invariant", async () => {
+  let seen = 0;
+  for (let seed = 1; seed <= CATCH_UP_RUNS; seed++) {
+    const { violation, tally } = await runScenario(killedWhileCatchingUp(seed), { drain });
+    equal(violation, null, `seed ${seed}`);
+    seen += tally.of("decidedInPromise");
+  }
+  ok(seen > 0, "no Promise reported a decided value");
 });
 
 test("another version of Node runs the same", {
