@@ -225,6 +225,24 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     }
   },
 
+  async "a part is cut short"(stage) {
+    const { world, bucket } = stage;
+    const { objects } = bucket.store;
+    await archiveMore(stage);
+    const { timelines } = (await world.outside(() => readArchive(stage))).catalog;
+    const { name } = timelines.at(-1)?.log.lastPart ?? assert.fail("there is no part");
+    await archiveMore(stage);
+    stage.disturb();
+    stage.kill();
+    objects.set(name, (objects.get(name) as Uint8Array).subarray(0, -40));
+    stage.lastDamageMs = world.nowMs;
+    stage.damage.set(name, "hidden");
+    stage.start();
+    await world.pause(world.int(20_000, MINUTE_MS));
+    assert.ok(await stopAll(stage), "the archiver goes on from a new base");
+    stage.start();
+  },
+
   async "the newest base is damaged"(stage) {
     const { world, bucket } = stage;
     const { objects } = bucket.store;

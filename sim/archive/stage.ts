@@ -28,7 +28,7 @@ export class Stage {
   readonly sights: Sight[] = [];
   /** By timeline: the history that was last written into it. */
   readonly owners = new Map<string, History>();
-  /** The damaged bases by the folder of their objects, and whether a size shows it. */
+  /** The damaged parts by name and bases by their folder, and whether a size shows it. */
   readonly damage = new Map<string, "visible" | "hidden">();
   /** What happened, for a person who repeats a seed. */
   readonly lines: string[] = [];

@@ -288,6 +288,30 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     }
   },
 
+  async "status 0 at a stop leaves the last write restorable, after a part was cut short and after all was deleted"(stage) {
+    const { archiver, url, put } = stage;
+    const stopAndCompare = async () => {
+      await put("late");
+      assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
+      assert.deepEqual((await stage.extract()).lines, await stage.live());
+    };
+    await stage.record();
+    const revision = await put("in the damaged part");
+    await stage.record();
+    await put("after it");
+    await stage.record();
+    const { name } = (await (await stage.timelines())[0]?.log.firstOf(({ last }) => last >= revision)) ?? assert.fail();
+    writeFileSync(join(url, name), readFileSync(join(url, name)).subarray(0, -40));
+    await archiver.start().caughtUp();
+    await stopAndCompare();
+    assert.match(archiver.log, /is followed by a damaged log, so a new one is saved/);
+    await archiver.start().caughtUp();
+    const [{ name: timeline } = assert.fail()] = await stage.timelines();
+    await archiver.caughtUp();
+    renameSync(join(url, timeline), `${url}.lost`);
+    await stopAndCompare();
+  },
+
   async "users are saved at a stop, and a kill or a lock-out leaves none older than the keys in silence"(stage, servers) {
     const { archiver, url, client } = stage;
     const extract = (...flags: string[]) => synod(["archive", "extract", url, `${url}.${files++}.db`, ...flags]);

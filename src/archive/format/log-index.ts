@@ -42,6 +42,13 @@ export function logPages(bucket: Bucket, timeline: string, name?: string): Async
   return bucket.pages(`${timeline}/log/`, name?.slice(0, -1));
 }
 
+/** As `logPages`, part by part. */
+export async function* logParts(bucket: Bucket, timeline: string, name?: string): AsyncGenerator<Part> {
+  for await (const page of logPages(bucket, timeline, name)) {
+    yield* partsIn(page);
+  }
+}
+
 export class LogIndex {
   /** The part that reaches furthest, whole or not. */
   lastPart: Part | undefined;

@@ -89,6 +89,12 @@ export class Archiver {
         hint: "the same command again, until it has saved a base",
       });
     }
+    if (failure === undefined && this.lack === "check") {
+      throw new CliError("stopped before it could check that the archive restores the latest writes", {
+        exitCode: EXIT.unhealthy,
+        hint: "synod archive verify URL",
+      });
+    }
     if (failure !== undefined || this.lack !== undefined) {
       const why = failure === undefined || failure === stop.reason ? "it had not caught up" : messageOf(failure);
       throw new CliError(`stopped, and the archive may lack the latest writes: ${why}`, { exitCode: EXIT.unhealthy, cause: failure });

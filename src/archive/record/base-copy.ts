@@ -2,9 +2,8 @@
 import { createHash } from "node:crypto";
 import { CliError, EXIT, StoreError } from "#client";
 import { isBolt } from "../../etcd-file/bolt-reader.js";
-import type { Bucket } from "../bucket/bucket.js";
 import { type Extent, pieceName } from "../format/names.js";
-import { hasAuth, type ManifestHeader, readIfWhole } from "../format/object.js";
+import { hasAuth, type ManifestHeader } from "../format/object.js";
 import type { ArchiveClock } from "./clock.js";
 import type { Source } from "./cluster.js";
 import type { ObjectWriter } from "./object-writer.js";
@@ -55,17 +54,6 @@ export async function copySnapshot(source: Source, options: CopyOptions): Promis
     await writing;
   }
   return { extent: extent as Extent, header };
-}
-
-/** Reads the pieces of a base from the bucket. False if one is missing, damaged, or not the one that `header` lists. */
-export async function readsBack(bucket: Bucket, base: Extent, header: ManifestHeader, signal: AbortSignal): Promise<boolean> {
-  for (const [at, checksum] of header.pieces.entries()) {
-    signal.throwIfAborted();
-    if ((await readIfWhole(bucket, pieceName(base, at + 1), "piece"))?.checksum !== checksum) {
-      return false;
-    }
-  }
-  return true;
 }
 
 /** At least one piece, each valid while the next is filled. The last comes only if the snapshot matches its checksum. */

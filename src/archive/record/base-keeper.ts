@@ -5,10 +5,11 @@ import { BucketFailure } from "../bucket/failure.js";
 import { recordedMsOf } from "../format/bases.js";
 import type { Timeline } from "../format/catalog.js";
 import { type Extent, manifestName } from "../format/names.js";
-import { type ManifestHeader, usersVersion } from "../format/object.js";
-import { type CopyOptions, copySnapshot, readsBack } from "./base-copy.js";
+import { usersVersion } from "../format/object.js";
+import { type CopyOptions, copySnapshot } from "./base-copy.js";
 import type { Source } from "./cluster.js";
 import type { LogWriter } from "./log-writer.js";
+import { type KnownBase, logReaches, readsBack } from "./read-back.js";
 import type { BaseState } from "./schedule.js";
 import type { RunStatus } from "./status.js";
 
@@ -22,8 +23,6 @@ export type KeeperOptions = Omit<CopyOptions, "onBegin"> & {
   readonly note: (text: string) => void;
   readonly warn: (text: string) => void;
 };
-
-type KnownBase = Extent & { readonly header: ManifestHeader };
 
 export class BaseKeeper {
   current: KnownBase | undefined;
@@ -69,17 +68,22 @@ export class BaseKeeper {
     this.current = newest && header && { ...newest, header };
   }
 
-  /** Reads the current base back, unless this archiver has done so. */
-  async readBack(): Promise<void> {
+  get isReadBack(): boolean {
+    return this.current !== undefined && this.options.verdicts.has(manifestName(this.current));
+  }
+
+  /** Reads the current base back, and its log up to `revision`, unless this archiver has written or read that base. */
+  async readBack(revision: number): Promise<void> {
     const { bucket, verdicts } = this.options;
     const base = this.current;
-    if (base === undefined || verdicts.has(manifestName(base))) {
+    if (base === undefined || this.isReadBack) {
       return;
     }
-    if (await readsBack(bucket, base, base.header, this.signal)) {
+    const hasPieces = await readsBack(bucket, base, base.header, this.signal);
+    if (hasPieces && (await logReaches(bucket, base, revision, this.signal))) {
       verdicts.set(manifestName(base), "whole");
     } else {
-      this.condemn(base);
+      this.condemn(base, hasPieces ? "is followed by a damaged log" : undefined);
       this.current = this.current === base ? undefined : this.current;
     }
   }
@@ -116,12 +120,12 @@ export class BaseKeeper {
     }
   }
 
-  private condemn(base: Extent): void {
+  private condemn(base: Extent, flaw = "is damaged"): void {
     const { verdicts, status, warn } = this.options;
     if (verdicts.get(manifestName(base)) !== "damaged") {
       verdicts.set(manifestName(base), "damaged");
       status.damagedBases++;
-      warn(`The base at revision ${base.last} is damaged, so a new one is saved. Run synod archive verify.`);
+      warn(`The base at revision ${base.last} ${flaw}, so a new one is saved. Run synod archive verify.`);
     }
   }
 }

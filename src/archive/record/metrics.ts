@@ -36,7 +36,7 @@ export function metricsText(status: Readonly<RunStatus>): string {
     ["synod_archive_failures_total", failures, "Failed attempts, at the cluster or at the archive."],
     ["synod_archive_timelines_total", timelines, "Timelines begun. Each but an archive's first follows a gap or a restore."],
     ["synod_archive_timeline", timeline, "The number of the timeline that is being written. Absent until it is known."],
-    ["synod_archive_damaged_bases_total", damagedBases, "Bases that did not read back whole. Each is replaced."],
+    ["synod_archive_damaged_bases_total", damagedBases, "Bases that did not read back whole, with their log. Each is replaced."],
   ] as const;
   const typeOf = (name: string): string => (name.endsWith("_total") ? "counter" : "gauge");
   return metrics

@@ -17,7 +17,7 @@ const SURVEY_EVERY_MS = 600_000;
 /** The rest after a base, which doubles while bases fail. */
 const REST_MS = 1000;
 const REST_MS_MAX = 60_000;
-/** At a stop, the time that the watch gets to catch up, and that a base gets if users have changed. */
+/** At a stop, the time that the watch gets to catch up, and that a base gets to be saved or read back. */
 const CATCH_UP_MS = 5000;
 const LAST_BASE_MS = 15_000;
 
@@ -48,6 +48,7 @@ export class Recording {
   private isBucketUp = true;
   private isAnnounced = false;
   private isSuperseded = false;
+  private isListedAtStop = false;
   private stopRevision = Number.POSITIVE_INFINITY;
 
   constructor(source: Source, start: Start, options: RecordingOptions) {
@@ -63,10 +64,13 @@ export class Recording {
     this.follower = new Follower(source, start, this.log, { ...options, ...hooks });
   }
 
-  /** What the archive may lack of all that the cluster had at the stop. */
-  get lack(): "writes" | "users" | undefined {
+  /** What the archive may lack of all that the cluster had at the stop. `check`: nothing that is known, but it was not read back. */
+  get lack(): "writes" | "check" | "users" | undefined {
     if (this.bases.current === undefined || !this.follower.isVerified || this.log.stored.revision < this.stopRevision) {
       return "writes";
+    }
+    if (!this.isListedAtStop || !this.bases.isReadBack) {
+      return "check";
     }
     return this.hasNewUsers ? "users" : undefined;
   }
@@ -183,21 +187,27 @@ export class Recording {
     const { bucket, clock, manifests, retention, timeline, baseEveryMs } = this.options;
     this.notBeforeMs.survey = clock.steadyMs() + Math.min(SURVEY_EVERY_MS, baseEveryMs);
     await this.attempt(async () => {
-      const [base, { revision }] = [this.bases.current, this.log.stored];
       const newest = (await listTimelines(bucket)).at(-1) ?? timeline;
       this.isSuperseded = newest > timeline && (await readBases(bucket, newest, manifests)).some(({ isFinished }) => isFinished);
-      const own = await readTail(bucket, timeline, { manifests });
-      // A listing may be older than the base that this archiver has taken.
-      if (this.bases.current === base && !this.running.has("base")) {
-        this.bases.choose(own, revision);
-      }
-      await this.bases.readBack();
+      await this.bases.readBack(await this.chooseBase());
       // The true history is here, and goes on. A rival that still tries notes itself again.
       if (this.log.hasBegun && (await bucket.get(rivalName(timeline))) !== undefined) {
         await bucket.delete(rivalName(timeline)).catch(() => "then a gap needs the operator's word");
       }
     });
     await this.attempt(() => retention.apply(this.ending.signal));
+  }
+
+  /** Goes by what the bucket lists now. Resolves to the revision to which the log had to lead. */
+  private async chooseBase(): Promise<number> {
+    const { bucket, manifests, timeline } = this.options;
+    const [base, { revision }] = [this.bases.current, this.log.stored];
+    const own = await readTail(bucket, timeline, { manifests });
+    // A listing may be older than the base that this archiver has taken.
+    if (this.bases.current === base) {
+      this.bases.choose(own, revision);
+    }
+    return revision;
   }
 
   /** At a stop, all that was acknowledged before it goes into the archive, if the cluster answers in time. */
@@ -209,14 +219,14 @@ export class Recording {
     this.follower.note(reading);
     const endsAtMs = clock.steadyMs() + LAST_BASE_MS;
     // The log first, since the process may be killed before the base is done.
-    if (this.hasNewUsers && this.follower.isVerified && (await this.attempt(() => this.store()))) {
-      while (this.hasNewUsers && clock.steadyMs() < endsAtMs) {
-        this.ending.signal.throwIfAborted();
-        if (!this.running.has("base")) {
-          this.begin("base");
-        }
-        await clock.pause(REST_MS / 10, this.ending.signal);
+    this.isListedAtStop = this.log.hasBegun && (await this.attempt(() => this.store().then(() => this.chooseBase())));
+    while (this.isListedAtStop && (this.hasNewUsers || !this.bases.isReadBack) && clock.steadyMs() < endsAtMs) {
+      this.ending.signal.throwIfAborted();
+      const job = this.hasNewUsers || this.bases.current === undefined ? "base" : "survey";
+      if (!this.running.has(job)) {
+        this.begin(job);
       }
+      await clock.pause(REST_MS / 10, this.ending.signal);
     }
   }
 

@@ -6,13 +6,12 @@ import type { Bucket } from "../bucket/bucket.js";
 import { BucketFailure } from "../bucket/failure.js";
 import { type Base, type Manifests, objectsOf, recordedMsOf } from "../format/bases.js";
 import { listTimelines, readBases, readTail, type Timeline } from "../format/catalog.js";
-import { logPages, type Part, partsIn } from "../format/log-index.js";
+import { logParts } from "../format/log-index.js";
 import { rivalName } from "../format/names.js";
-import { readIfWhole } from "../format/object.js";
-import { readsBack } from "./base-copy.js";
 import type { BaseVerdicts } from "./base-keeper.js";
 import type { ArchiveClock } from "./clock.js";
 import { isRefusal } from "./object-writer.js";
+import { logReaches, readsBack } from "./read-back.js";
 
 /** A base that has had no manifest for this long has lost its archiver. */
 const ABANDONED_MS = 6 * 3_600_000;
@@ -102,7 +101,7 @@ export class Retention {
       if (!this.isWhole.has(base.manifest)) {
         const { header, flaw } = base;
         const hasPieces = header !== undefined && flaw === undefined && (await readsBack(this.options.bucket, base, header, signal));
-        const isWhole = hasPieces && (await this.logCompletes(base));
+        const isWhole = hasPieces && (await logReaches(this.options.bucket, { ...base, header }, base.last, signal));
         this.isWhole.set(base.manifest, isWhole);
         if (!isWhole) {
           this.options.warn(`The base at revision ${base.last} is damaged, so older objects are kept. Run synod archive verify.`);
@@ -113,20 +112,6 @@ export class Retention {
       }
     }
     return undefined;
-  }
-
-  /** Whether whole parts lead from the first revision that the file of `base` may have to its last. */
-  private async logCompletes({ timeline, first, last, header }: Base): Promise<boolean> {
-    let reached = first;
-    for await (const part of reached < last ? this.parts(timeline, header?.partBefore) : []) {
-      if (part.first > reached + 1 || reached >= last) {
-        break;
-      }
-      if (part.last > reached && (await readIfWhole(this.options.bucket, part.name, "part")) !== undefined) {
-        reached = part.last;
-      }
-    }
-    return reached >= last;
   }
 
   /** Each old base, and then the log up to the next: a bucket with a lock refuses from some age on. */
@@ -144,7 +129,7 @@ export class Retention {
   /** The last part stays in any case: an archiver resumes from it. */
   private async *partsBefore(timeline: string, from: number, idleUntilMs: number): AsyncGenerator<string> {
     let pending: string | undefined;
-    for await (const { name, first, last, timeMs } of this.parts(timeline)) {
+    for await (const { name, first, last, timeMs } of logParts(this.options.bucket, timeline)) {
       if (pending !== undefined) {
         yield pending;
       }
@@ -157,14 +142,8 @@ export class Retention {
   }
 
   private async *allParts(timeline: string): AsyncGenerator<string> {
-    for await (const { name } of this.parts(timeline)) {
+    for await (const { name } of logParts(this.options.bucket, timeline)) {
       yield name;
-    }
-  }
-
-  private async *parts(timeline: string, from?: string): AsyncGenerator<Part> {
-    for await (const page of logPages(this.options.bucket, timeline, from)) {
-      yield* partsIn(page);
     }
   }
 }
