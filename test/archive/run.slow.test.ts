@@ -271,6 +271,21 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     assert.match(stdout, /Timeline 000002-\S+ began because a cluster with .* took over the archive/);
   },
 
+  async "what could not be compared outlasts --keep until the operator's word"(stage) {
+    const { archiver, put } = stage;
+    await put("real data");
+    await stage.record();
+    const real = await stage.live();
+    const flags = [`--recipient=${await identityToRecipient(await generateIdentity())}`, "--keep=1ms", "--base-every=300ms"];
+    await put("of whichever history");
+    archiver.start(...flags);
+    const [, name] = await until("the warning", () => /is kept beyond --keep.* add --end-timeline (\S+)\./.exec(archiver.log));
+    assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
+    assert.deepEqual((await stage.extract("--timeline=1")).lines, real);
+    archiver.start(...flags, `--end-timeline=${name}`);
+    await until("the old timeline to go", async () => (await stage.timelines()).every((timeline) => timeline.name !== name) || null);
+  },
+
   async "a damaged base is reported by list, and replaced at the next start"(stage) {
     const { archiver, url } = stage;
     await stage.put("kept");

@@ -8,7 +8,7 @@ import { type Bucket, listAll } from "../bucket/bucket.js";
 import { BucketFailure } from "../bucket/failure.js";
 import { openBucket } from "../bucket/open.js";
 import { manifestName, partName, pieceName, timelineName } from "../format/names.js";
-import { encodeObject, type Header } from "../format/object.js";
+import { type Cause, encodeObject, type Header } from "../format/object.js";
 import { MemoryBucket } from "../testing/memory-bucket.js";
 import { Retention } from "./retention.js";
 
@@ -28,12 +28,24 @@ const CASES: Record<string, readonly string[]> = {
   "a timeline goes once a later one reaches back to the cutoff": ["-base 1 5 5 10", "-part 1 6 9 20", "base 2 3 3 90"],
   "and not before": ["base 1 5 5 10", "part 1 6 9 20", "base 2 3 3 101"],
   "nor while it has later times": ["base 1 5 5 10", "part 1 6 9 102", "base 2 3 3 90"],
+  "the end of a timeline stays if the next one began without a comparison": [
+    ...["-base 1 5 5 10", "-part 1 6 8 15", "base 1 9 9 20", "part 1 9 12 30"],
+    ...["base 2 30 30 90", "part 2 31 31 91 recipients"],
+  ],
+  "of several such ends the first and the last stay, of those that have a base": [
+    ...["base 1 5 5 10", "-unfinished 2 6 6 15", "-base 3 7 7 20", "-part 3 8 8 21 damage", "base 4 20 20 30", "part 4 21 21 31 gap"],
+    ...["-part 5 25 25 40 gap", "base 6 30 30 90", "part 6 31 31 91 gap"],
+  ],
+  "none stays from before the operator let another history in": [
+    ...["-base 1 5 5 10", "-base 2 7 7 20", "-part 2 8 8 21 gap"],
+    ...["base 3 3 3 90", "part 3 4 4 91 other-history"],
+  ],
   "an unfinished base goes when nobody can still be writing it": ["base 1 5 5 10", "-unfinished 1 5 5 103", "unfinished 1 5 5 109"],
 };
 
-/** `line` is KIND TIMELINE FIRST LAST TIME. Resolves to the names. */
+/** `line` is KIND TIMELINE FIRST LAST TIME, and for a part perhaps CAUSE. Resolves to the names. */
 async function write(bucket: Bucket, line: string): Promise<readonly string[]> {
-  const [kind, ...numbers] = line.replace("-", "").split(" ");
+  const [kind, ...numbers] = line.replace(/^-/, "").split(" ");
   const [number = 0, first = 0, last = 0, hours = 0] = numbers.map(Number);
   const writer = "0".repeat(8);
   const extent = { timeline: timelineName(number, "c".repeat(16), writer), first, last, timeMs: hours * HOUR_MS, writer };
@@ -43,7 +55,7 @@ async function write(bucket: Bucket, line: string): Promise<readonly string[]> {
     return checksum;
   };
   if (kind === "part") {
-    await put(partName(extent), { kind, before: "", after: "", anchors: [], saltDigest: "" });
+    await put(partName(extent), { kind, before: "", after: "", anchors: [], saltDigest: "", cause: numbers[4] as Cause | undefined });
     return [partName(extent)];
   }
   const checksum = await put(pieceName(extent, 1), { kind: "piece" });

@@ -2,9 +2,8 @@
  * Deletes what is not needed to restore any time after a cutoff. It takes only names that an archiver writes, and lets go of a base only
  * for a later one that it has read back whole. It goes through the log page by page.
  */
-import type { Bucket } from "../bucket/bucket.js";
 import { BucketFailure } from "../bucket/failure.js";
-import { type Base, type Manifests, objectsOf, recordedMsOf } from "../format/bases.js";
+import { type Base, objectsOf, recordedMsOf } from "../format/bases.js";
 import { listTimelines, readBases, readTail, type Timeline } from "../format/catalog.js";
 import { logParts } from "../format/log-index.js";
 import { rivalName } from "../format/names.js";
@@ -12,16 +11,15 @@ import type { BaseVerdicts } from "./base-keeper.js";
 import type { ArchiveClock } from "./clock.js";
 import { isRefusal } from "./object-writer.js";
 import { logReaches, readsBack } from "./read-back.js";
+import { type UnconfirmedOptions, unconfirmedEnds } from "./unconfirmed.js";
 
 /** A base that has had no manifest for this long has lost its archiver. */
 const ABANDONED_MS = 6 * 3_600_000;
 
-export type RetentionOptions = {
-  readonly bucket: Bucket;
+export type RetentionOptions = UnconfirmedOptions & {
   /** Infinity deletes nothing. */
   readonly keepMs: number;
   readonly clock: Pick<ArchiveClock, "now" | "recordedMs">;
-  readonly manifests: Manifests;
   readonly verdicts: BaseVerdicts;
   readonly warn: (text: string) => void;
 };
@@ -32,6 +30,8 @@ export class Retention {
   private readonly options: RetentionOptions;
   /** Whether an expired base can be restored, by its manifest. The verdict from the day when it was written is too old for that. */
   private readonly isWhole = new Map<string, boolean>();
+  /** The timelines of which it has said that they outlast `keepMs`. */
+  private readonly reported = new Set<string>();
 
   constructor(options: RetentionOptions) {
     this.options = options;
@@ -48,11 +48,16 @@ export class Retention {
       !isFinished && (verdicts.has(manifest) ? verdicts.get(manifest) === "given-up" : now.timeMs - timeMs > ABANDONED_MS);
     const [expired, abandoned]: [Names[], Names[]] = [[], []];
     let isReplaced = false;
-    for (const name of (await listTimelines(bucket)).toReversed()) {
+    const names = await listTimelines(bucket);
+    const unconfirmed = names.length > 1 ? await unconfirmedEnds(names, this.options) : [];
+    for (const name of names.toReversed()) {
       const all = await readBases(bucket, name, manifests);
       if (isReplaced && now.timeMs - lastMsOf(await readTail(bucket, name, { manifests })) >= keepMs) {
-        expired.unshift(all.flatMap(objectsOf), this.allParts(name), [rivalName(name)]);
-        continue;
+        if (!unconfirmed.includes(name)) {
+          expired.unshift(all.flatMap(objectsOf), this.allParts(name), [rivalName(name)]);
+          continue;
+        }
+        this.reportKept(name);
       }
       const oldest = await this.newestWhole(
         all.filter((base) => base.isFinished && hasExpired(base, now, keepMs)),
@@ -73,6 +78,16 @@ export class Retention {
       await this.deleteAll(expired, signal);
     } finally {
       await this.deleteAll(abandoned, signal);
+    }
+  }
+
+  private reportKept(timeline: string): void {
+    if (!this.reported.has(timeline)) {
+      this.reported.add(timeline);
+      this.options.warn(
+        `The end of timeline ${timeline} is kept beyond --keep, because nothing shows that the cluster still has its data. ` +
+          `If it has, add --end-timeline ${timeline}.`,
+      );
     }
   }
 

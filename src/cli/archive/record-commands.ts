@@ -13,7 +13,7 @@ const run: Command = {
     "--recipient <keys...>": "encrypt to this public key of age (age1...); may be repeated",
     "--metrics <address>": "serve Prometheus metrics at HOST:PORT/metrics",
     "--new-cluster <id>": "let this cluster take over the archive of another, as after a restore",
-    "--end-timeline <name>": "let a cluster with the same id and another history follow this timeline",
+    "--end-timeline <name>": "let another history with the same id follow this timeline, which then expires",
   },
   notes: `It only reads from the cluster, as root if there are users. It waits for servers or a bucket that are down, and resumes
 after a crash. It exits on what waiting cannot mend, such as missing rights or another cluster's archive.
