@@ -271,6 +271,17 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     assert.match(stdout, /Timeline 000002-\S+ began because a cluster with .* took over the archive/);
   },
 
+  async "a cluster that has the same keys and has lost users is refused"(stage, servers) {
+    await stage.put("kept");
+    await stage.record();
+    const backup = await stage.extract();
+    await stage.client.call(Auth.method.roleAdd, { name: "lost" });
+    await stage.record();
+    await restore(servers, backup.file);
+    await until("a read", stage.live);
+    await stage.refused(128, servers.kind === "etcd" ? /has older users and roles.*\ntry: --end-timeline/ : /is the archive of/);
+  },
+
   async "what could not be compared outlasts --keep until the operator's word"(stage) {
     const { archiver, put } = stage;
     await put("real data");

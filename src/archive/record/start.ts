@@ -7,7 +7,7 @@ import type { Bucket } from "../bucket/bucket.js";
 import { recordedMsOf } from "../format/bases.js";
 import { readTail, type Timeline } from "../format/catalog.js";
 import { namesCluster, pieceName, rivalName, timelineName } from "../format/names.js";
-import { type Cause, type PartHeader, readIfWhole } from "../format/object.js";
+import { type Cause, hasAuth, type PartHeader, readIfWhole, usersVersion } from "../format/object.js";
 import { FIRST_DIGEST } from "../format/part.js";
 import { digestOf, type LogEnd, saltOf } from "./log-writer.js";
 import { hasOlderUsers, type Reading } from "./reading.js";
@@ -110,7 +110,7 @@ async function endOf(timeline: Timeline, header: PartHeader | undefined, cluster
     return "other-cluster";
   }
   const end = comparableEnd(timeline, header, options);
-  const wentBack = cluster.revision < timeline.last ? `went back from revision ${timeline.last} to ${cluster.revision}` : undefined;
+  const wentBack = regressionOf(cluster, timeline, header);
   // A cluster that was refused may since have grown and compacted the evidence.
   const isSuspect = typeof end === "string" && (await bucket.get(rivalName(timeline.name))) !== undefined;
   const suspicion = isSuspect ? "cannot be compared with the archive, which has refused another history with this id before" : undefined;
@@ -123,6 +123,18 @@ async function endOf(timeline: Timeline, header: PartHeader | undefined, cluster
   const usersWentBack =
     options.usersWentBack === timeline.name || (timeline.last === EMPTY && hasOlderUsers(cluster, usersVersionOf(header)));
   return difference !== undefined ? "other-history" : usersWentBack ? "users" : end;
+}
+
+/** How the cluster is behind the archive, which no compaction hides. */
+function regressionOf(cluster: Reading, { last, bases }: Timeline, lastPart: PartHeader | undefined): string | undefined {
+  if (cluster.revision < last) {
+    return `went back from revision ${last} to ${cluster.revision}`;
+  }
+  // Only a base proves that authentication was on. The log also concludes it from a refusal, which may have had another cause.
+  const logged = usersVersionOf(lastPart);
+  const saved = bases.at(-1)?.header;
+  const proven = Math.max(logged - Number(hasAuth(logged)), usersVersion(saved?.authRevision ?? 0, saved?.hasAuth));
+  return hasOlderUsers(cluster, proven) ? "has older users and roles than the archive" : undefined;
 }
 
 /** The revisions by which the watch can show that the cluster has the timeline's history, or why there are none. */
