@@ -345,7 +345,7 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     await client.call(Auth.method.roleAdd, { name: "late" });
     await stage.put("after the role");
     await archiver.caughtUp();
-    assert.match((await extract()).stderr, /Users and roles are as of .*, and older than the keys/);
+    assert.match((await extract()).stderr, /Users and roles are as of .*, and older than the keys.* Authentication is off in this file/);
     assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
     assert.equal((await extract()).stderr, "");
     assert.deepEqual(
@@ -361,6 +361,7 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
         () => true,
       ),
     );
+    assert.doesNotMatch(archiver.log, /the option `login`/);
     const refused = await extract();
     assert.match(refused.stderr, /authentication was on .*\ntry: --allow-no-auth/);
     assert.deepEqual([refused.status, (await extract("--allow-no-auth")).status], [6, 0]);

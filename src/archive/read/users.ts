@@ -42,7 +42,7 @@ export async function chooseUsers(archive: ArchiveReader, point: Point, keys: Om
 }
 
 /** A warning, unless they are the same. */
-export function describeUsers({ match, savedMs }: ChosenUsers): string | undefined {
+export function describeUsers({ users, match, savedMs }: ChosenUsers): string | undefined {
   const saved = `Users and roles are as of ${isoTime(savedMs)}`;
   const doubts = {
     same: undefined,
@@ -50,7 +50,8 @@ export function describeUsers({ match, savedMs }: ChosenUsers): string | undefin
     older: `${saved}, and older than the keys: they changed later, and no base has that.`,
     unknown: `${saved}. The archive does not tell whether they changed between then and this revision.`,
   };
-  return doubts[match] && `${doubts[match]} Check them after the restore.`;
+  const openness = users.isEnabled ? "" : " Authentication is off in this file, so anybody can read the restored keys.";
+  return doubts[match] && `${doubts[match]} Check them after the restore.${openness}`;
 }
 
 function versionOf({ revision, isEnabled }: UserListing): number {

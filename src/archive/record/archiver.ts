@@ -2,7 +2,7 @@
  * The archiver: one recording after another, until it is stopped. It remembers nothing that matters, since each recording finds its start
  * in the bucket. So a lost server, a crash and a second archiver are all the same case. It sees the world only through its options.
  */
-import { badArgument, CliError, EXIT, hasCode, messageOf, StoreError } from "#client";
+import { badArgument, CliError, EXIT, explainRequest, hasCode, messageOf, StoreError } from "#client";
 import type { LeaseId } from "../../kv/model.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
@@ -224,7 +224,8 @@ export class Archiver {
       throw error;
     }
     if (count === 1) {
-      this.options.warn(`${error.message.replace(/\.$/, "")}. Trying again.`);
+      const { message } = error instanceof StoreError ? explainRequest(error) : error;
+      this.options.warn(`${message.replace(/\.$/, "")}. Trying again.`);
     }
   }
 
