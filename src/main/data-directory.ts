@@ -60,6 +60,11 @@ export async function refuseMistaken(fileSystem: FileSystem, dataDir: string): P
   if (holdsStore(names) && names?.includes(EXPECTED) && !names.includes(MEMBER)) {
     const remedy = `To wipe this server, empty the whole directory. To go on with its data, delete ${dataDir}/${EXPECTED}.`;
     refuse(`${MEMBER} was deleted, but this directory has its data outside it`, remedy);
+  } else if (!holdsStore(await inside(MEMBER)) && holdsStore(await inside(`${MEMBER}/${MEMBER}`))) {
+    refuse(
+      `its store lies one level too deep, in ${MEMBER}/${MEMBER}`,
+      `Move the files of that folder into ${dataDir}/${MEMBER}, and delete it.`,
+    );
   } else if (!names || holdsStore(names) || (await inside(MEMBER))?.length) {
     return;
   } else if (holdsStore(await inside("data")) || holdsStore(await inside(`data/${MEMBER}`))) {

@@ -29,6 +29,7 @@ async function isNew(dataDir: string): Promise<boolean> {
 test("a path that is one level off founds no empty store", async (t) => {
   await rejects(isNew(directoryWith(t, "data/synod-format")), /but it holds one/);
   await rejects(isNew(directoryWith(t, "data/member/synod-format")), /but it holds one/);
+  await rejects(isNew(directoryWith(t, "member/member/synod-format")), /one level too deep/);
   await rejects(isNew(directoryWith(t, "snap/db", "wal/0-0.wal")), /folder member of a data directory of etcd/);
 });
 
