@@ -177,13 +177,17 @@ async function placeAt(archive: ArchiveReader, timelines: readonly Timeline[], t
     // The log begins before the first base.
     places.push(...(found.revision >= span.first ? [{ ...found, timeline }] : []));
   }
-  const place = places.at(-1);
+  // Archivers that began at once have timelines with one number, and a write reaches one of them first.
+  const place = places.toSorted((a, b) => a.timeline.number - b.timeline.number || a.revision - b.revision).at(-1);
   if (place === undefined) {
     throw outside(archive, timelines, isoTime(timeMs), ({ lastMs }) => lastMs < timeMs);
   }
   const rivals = places.map(({ timeline }) => timeline);
   checkOneCluster(rivals, `at ${isoTime(timeMs)}`);
-  if (places.length > 1 && !(await haveSameKeys(archive, places))) {
+  const catchesUp = ({ timeline: { number, spans }, revision }: Place): boolean =>
+    number === place.timeline.number && spans.some(({ first, last }) => first <= revision && place.revision <= last);
+  const compared = places.map((one) => (catchesUp(one) ? { ...one, revision: place.revision } : one));
+  if (places.length > 1 && !(await haveSameKeys(archive, compared))) {
     throw ambiguous(`${places.length} timelines were recorded at ${isoTime(timeMs)}, and their keys differ`, rivals);
   }
   return place;

@@ -335,6 +335,17 @@ test("a revision in two timelines is restored only if they agree, and a gap betw
   });
 });
 
+test("a time at which a write had reached only one of two archivers that began at once is restored, if they agree on it", async () => {
+  for (const founder of ["00000001", "0000000b"]) {
+    const { bucket, story } = await usual();
+    const slower = new Story(bucket, { founder, laterSeconds: 0.2, forkAt: 25 });
+    await slower.base(10);
+    await slower.part(11, 30);
+    assert.equal((await restore(bucket, story, { timeMs: msAt(24.6) })).revision, 24);
+    await assert.rejects(restore(bucket, story, { timeMs: msAt(25.6) }), /2 timelines were recorded at .* their keys differ/);
+  }
+});
+
 test("of two clusters that were recorded at once, the user must choose", async () => {
   const { bucket, story } = await usual();
   const other = new Story(bucket, { number: 2, clusterId: "00000000000000c2", forkAt: 2 });

@@ -24,6 +24,8 @@ export const ttlOf = (lease: bigint): number => 1000 + Number(lease);
 export type StoryOptions = {
   readonly number?: number;
   readonly clusterId?: string;
+  /** The archiver that began the timeline. */
+  readonly founder?: string;
   /** From this revision on, values differ from those of other stories. */
   readonly forkAt?: number;
   /** Values are padded to this size. */
@@ -45,7 +47,7 @@ export class Story {
     const { number = 1, clusterId = "00000000000000c1", forkAt = Number.POSITIVE_INFINITY } = options;
     this.bucket = bucket;
     this.options = options;
-    this.timeline = timelineName(number, clusterId, "0000000a");
+    this.timeline = timelineName(number, clusterId, options.founder ?? "0000000a");
     for (let at = 2; at <= REVISION_LAST; at++) {
       const [live, modRevision] = [this.pairsAt(at), revision(at)];
       const key = Buffer.from(`${at % 7 < 5 ? "a" : "b"}/${at % 7}`);
