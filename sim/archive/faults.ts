@@ -31,7 +31,8 @@ export async function stopAll(stage: Stage): Promise<boolean> {
 /** The cluster gets another history. Nothing of it may enter the archive until the operator gives the flag that the error prints. */
 async function replaceCluster(stage: Stage, history: History): Promise<void> {
   const { world, cluster } = stage;
-  const endRevision = cluster.history.revision;
+  const former = cluster.history;
+  const endRevision = former.revision;
   stage.disturb();
   const isWatched = world.chance(0.5);
   if (!isWatched) {
@@ -48,7 +49,11 @@ async function replaceCluster(stage: Stage, history: History): Promise<void> {
   }
   let errors = await stage.awaitExits(MINUTE_MS);
   if (world.chance(0.5)) {
+    // It grows past the archive, and compacts the difference.
     stage.write(endRevision + 2);
+    while (isOlder(history.listing, former.listing)) {
+      history.changeUsers("add");
+    }
     history.compacted = history.revision;
     stage.start();
     errors = await stage.awaitExits(MINUTE_MS);
