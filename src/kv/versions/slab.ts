@@ -55,6 +55,8 @@ export class Slab {
   private allocated = 0;
   private liveTotal = 0;
   private isGrowing = false;
+  /** A prepared page arrives only when the event loop turns. A load that never lets it turn must not pile them up. */
+  private isPreparing = false;
 
   /** Bytes of all pages, spares included. The unused rest of the current page does not count: it takes no memory until it is written. */
   get memoryBytes(): number {
@@ -143,8 +145,10 @@ export class Slab {
 
   private newPage(bytes: number): Page {
     const { donated } = this;
-    if (this.isGrowing && bytes === LARGE_PAGE_BYTES) {
+    if (this.isGrowing && !this.isPreparing && bytes === LARGE_PAGE_BYTES) {
+      this.isPreparing = true;
       touchElsewhere(bytes, (page) => {
+        this.isPreparing = false;
         this.donated = this.isGrowing ? page : undefined;
       });
     }

@@ -1,0 +1,26 @@
+/** The pages that a growing slab has prepared on another thread. Each is one request for random bytes. */
+import { equal } from "node:assert/strict";
+import crypto from "node:crypto";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { LARGE_PAGE_BYTES, OWN_PAGE_BYTES, Slab } from "./slab.js";
+
+test("a load that never yields has one page prepared, not a second one for each that it fills", async (t) => {
+  const { mock } = t.mock.method(crypto, "randomFill");
+  const slab = new Slab();
+  const fill = (pages: number): void => {
+    for (let bytes = 0; bytes < pages * LARGE_PAGE_BYTES; bytes += OWN_PAGE_BYTES) {
+      slab.allocate(OWN_PAGE_BYTES);
+    }
+  };
+  slab.expectGrowth(true);
+  fill(4);
+  equal(mock.callCount(), 1);
+  while (slab.donated === undefined) {
+    await setImmediate();
+  }
+  const { donated } = slab;
+  fill(1);
+  equal(slab.pageAt(slab.page).bytes === donated, true, "the prepared page is used");
+  equal(mock.callCount(), 2);
+});
