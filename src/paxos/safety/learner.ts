@@ -24,6 +24,8 @@ export function onInform(state: ReplicaState, out: Outbox, inform: InformPart): 
   const order = remembered === null ? 1 : compareBallots(inform.ballot, remembered.ballot);
   if (remembered === null || order > 0 || (order === 0 && inform.decided > remembered.decided)) {
     state.remembered = inform;
+  } else {
+    follow(state, out, inform); // on a full link, Pings with newer Informs pass the Proposes all the time
   }
   followInform(state, out);
 }
@@ -33,19 +35,15 @@ export function onInform(state: ReplicaState, out: Outbox, inform: InformPart): 
  */
 export function followInform(state: ReplicaState, out: Outbox): void {
   const inform = state.remembered;
-  if (inform === null || isLoading(state)) {
-    return;
+  if (inform !== null) {
+    follow(state, out, inform);
+    state.remembered = inform.decided > state.decided ? inform : null;
   }
-  if (inform.decided <= state.decided) {
-    state.remembered = null;
-    return;
-  }
-  const batches = acceptedThrough(state, inform);
-  if (batches === null) {
-    return;
-  }
-  state.remembered = null;
-  for (const batch of batches) {
+}
+
+function follow(state: ReplicaState, out: Outbox, inform: InformPart): void {
+  const batches = isLoading(state) ? null : acceptedThrough(state, inform);
+  for (const batch of batches ?? []) {
     advance(state, out, batch);
   }
 }
