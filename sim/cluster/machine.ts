@@ -270,6 +270,7 @@ export class Machine {
         dial: (peer) => port.dial(peer),
         forget: (peer) => port.forget(peer),
         start: (peers, events) => port.start(peers, this.filtered(host, events)),
+        batchBytes: (peer) => port.batchBytes(peer),
         stop: () => port.stop(),
         send: (to, header, message) => {
           if (host.alive) {
@@ -347,6 +348,7 @@ export class Machine {
     };
     return {
       onConnected: (peer) => events.onConnected(peer),
+      onTransfer: (peer) => events.onTransfer?.(peer),
       onGone: (peer) => events.onGone(peer),
       onRefused: (peer, reason) => events.onRefused(peer, reason),
       onMessage: (peer, header, message) => {

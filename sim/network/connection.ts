@@ -30,6 +30,8 @@ export interface Receiver {
   streamTo(peer: Address): ReturnStream | null;
   /** A message came on the stream of `peer`. */
   deliver(peer: Address, header: Header, message: Message): void;
+  /** A piece of a message came. */
+  transfer(peer: Address): void;
   /** Something malformed came on the stream of `peer`, which ended with it. */
   refuse(peer: Address, reason: string): void;
 }

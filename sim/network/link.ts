@@ -40,6 +40,11 @@ export class Link implements PipeEnd {
   delivered = 0;
   /** The extra time of each message and dial. */
   lagMicros = 0;
+  /** Bytes leave one after the other at this speed, from a buffer without a limit. */
+  bytesASecond = Number.POSITIVE_INFINITY;
+  carriedBytes = 0;
+  /** When all bytes so far will have left. */
+  private freeAt = 0;
   private readonly from: number;
   private readonly to: number;
   private readonly fabric: Fabric;
@@ -65,8 +70,38 @@ export class Link implements PipeEnd {
     this.fabric.engine.after(this.travel(), () => this.knock(connection));
   }
 
-  /** Queues `bytes` on `connection`. */
-  send(connection: Connection, bytes: Uint8Array): void {
+  /** Carries `length` bytes of a message, which is sent after its last piece. Faults act on that message alone. */
+  sendPiece(connection: Connection, length: number): void {
+    this.occupy(length);
+    this.signal(connection, (receiver, name) => this.trouble.isCut || receiver.transfer(name));
+  }
+
+  /** Calls `then` in the sender once the receiver has read all earlier bytes. Only the end of the connection loses a receipt. */
+  askReceipt(connection: Connection, then: () => void): void {
+    this.signal(connection, () => this.fabric.engine.after(this.back.leastLatency, () => connection.stream.host.enter(then)));
+  }
+
+  private signal(connection: Connection, work: (receiver: Receiver, name: Address) => unknown): void {
+    const read = (): void => {
+      const { receiver } = connection;
+      receiver?.host.enter(() => connection.isBroken || connection.name === null || work(receiver, connection.name));
+    };
+    this.pipe.push(connection, read, this.occupy(0) + this.leastLatency);
+  }
+
+  /** When `length` more bytes will have left. */
+  private occupy(length: number): number {
+    this.carriedBytes += length;
+    this.freeAt = Math.max(this.freeAt, this.fabric.engine.now) + Math.round((length * 1e6) / this.bytesASecond);
+    return this.freeAt;
+  }
+
+  private get leastLatency(): number {
+    return this.fabric.speeds.linkMin + this.lagMicros;
+  }
+
+  /** Queues `bytes` on `connection`. `length`: those of them that no piece has carried. */
+  send(connection: Connection, bytes: Uint8Array, length = bytes.length): void {
     this.sent++;
     const isFirst = !connection.hasSpoken;
     connection.hasSpoken = true;
@@ -79,8 +114,9 @@ export class Link implements PipeEnd {
       this.lose(bytes, "net full");
       return;
     }
+    this.occupy(length);
     if (this.trouble.calm) {
-      this.enqueue(connection, bytes, this.fabric.engine.now + this.latency());
+      this.enqueue(connection, bytes, this.freeAt + this.latency());
     } else {
       this.sendInTrouble(connection, bytes, isFirst);
     }
@@ -154,7 +190,7 @@ export class Link implements PipeEnd {
       this.loseToCut(bytes);
       return;
     }
-    let due = engine.now + this.latency();
+    let due = this.freeAt + this.latency();
     for (const { chance, byMicros } of trouble.replays) {
       if (nextChance(prng, chance)) {
         engine.schedule(due + nextInt(prng, 0, byMicros + 1), () => this.replay(bytes));
@@ -367,6 +403,7 @@ export class Link implements PipeEnd {
       connection.bytes -= bytes.length;
       this.lose(bytes, "net under way");
     }
+    this.freeAt = this.pipe.length === 0 ? 0 : this.freeAt;
   }
 
   private loseToCut(bytes: Uint8Array): void {

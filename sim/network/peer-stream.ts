@@ -3,7 +3,9 @@
  * must never repeat or inspect a message.
  */
 import type { Build } from "../../src/base/levels.js";
-import type { Scheduled } from "../engine/engine.js";
+import { Pacer } from "../../src/links/pacer.js";
+import { encodeEnvelope } from "../../src/paxos/codec/message-codec.js";
+import type { Engine, Scheduled } from "../engine/engine.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Host } from "../engine/host.js";
 import type { Tally } from "../engine/tally.js";
@@ -29,8 +31,12 @@ export const SILENCE_CHECKS = 4;
 /** After this many silent checks, a new stream from the peer means that ours is dead. */
 export const DEAF_CHECKS = 2;
 
+/** Bytes that wait for one stream above which messages are dropped, as in production. */
+export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
+
 /** The stream's process, its link and its callbacks. */
 export type PeerStreamOptions = {
+  readonly engine: Engine;
   readonly host: Host;
   readonly link: Link;
   readonly tally: Tally;
@@ -38,11 +44,14 @@ export type PeerStreamOptions = {
   readonly suspectMs: number;
   readonly onConnected: () => void;
   readonly onGone: () => void;
+  readonly onTransfer: () => void;
 };
 
 /** Keeps one connection open, and redials when it breaks or falls silent. */
 export class PeerStream implements Dialler, ReturnStream {
   readonly host: Host;
+  /** Of the open connection. */
+  pacer: Pacer | null = null;
   private readonly options: PeerStreamOptions;
   private patience = 1;
   private calmChecks = 0;
@@ -125,6 +134,7 @@ export class PeerStream implements Dialler, ReturnStream {
     }
     this.stopTimer();
     this.isOpen = true;
+    this.pacer = this.pacerFor(connection);
     this.wasConnected = true;
     this.redialMs = REDIAL_MS_FIRST;
     this.helloSent = false;
@@ -134,6 +144,30 @@ export class PeerStream implements Dialler, ReturnStream {
     }
     this.wasEverConnected = true;
     this.options.onConnected();
+  }
+
+  private pacerFor(connection: Connection): Pacer {
+    const { engine, host, link, tally, onTransfer } = this.options;
+    const pacer: Pacer = new Pacer({
+      clock: { nowMicros: () => engine.now },
+      bytesMax: PEER_QUEUE_BYTES_MAX,
+      encode: (header, message) => {
+        tally.add("net paced");
+        const bytes = encodeEnvelope(header, message);
+        const send = (from: number, end: number): void => {
+          link.sendPiece(connection, end - from);
+          if (end === bytes.length) {
+            link.send(connection, bytes, 0);
+          }
+        };
+        return { length: bytes.length, send };
+      },
+      askReceipt: () => link.askReceipt(connection, () => this.pacer === pacer && pacer.onReceipt()),
+      whenWritten: (then) => host.after(MICROS_A_MILLI, then),
+      onTransfer,
+      onDropped: () => tally.add("net full"),
+    });
+    return pacer;
   }
 
   /** The link: nobody listens there. */
@@ -210,6 +244,7 @@ export class PeerStream implements Dialler, ReturnStream {
   private forget(): void {
     this.connection = null;
     this.isOpen = false;
+    this.pacer = null;
     this.silentChecks = 0;
     this.stopTimer();
     this.watch?.cancel();

@@ -9,7 +9,10 @@ import type { Connection } from "./connection.js";
 const TAKEN_MAX = 64;
 const NEVER = Number.POSITIVE_INFINITY;
 
-type Copy = { readonly bytes: Uint8Array; readonly connection: Connection; readonly due: number };
+/** A message, or what a piece or a request for a receipt does at the other end. */
+export type Cargo = Uint8Array | (() => void);
+
+type Copy = { readonly bytes: Cargo; readonly connection: Connection; readonly due: number };
 
 /** The link, as the pipe uses it. */
 export interface PipeEnd {
@@ -40,7 +43,7 @@ export class Pipe {
   }
 
   /** Queues a message, to arrive at `due` or later. */
-  push(connection: Connection, bytes: Uint8Array, due: number): void {
+  push(connection: Connection, bytes: Cargo, due: number): void {
     this.lastDue = Math.max(this.lastDue, due);
     this.queue.push({ bytes, connection, due: this.lastDue });
     if (this.lastDue < this.pumpAt) {
@@ -75,7 +78,7 @@ export class Pipe {
       } else if (left > 0) {
         left--;
         rest.push(copy);
-      } else {
+      } else if (typeof copy.bytes !== "function") {
         out.push(copy.bytes);
       }
     }
@@ -110,7 +113,7 @@ export class Pipe {
         break;
       }
       this.head++;
-      end.arrive(copy.connection, copy.bytes);
+      typeof copy.bytes === "function" ? copy.bytes() : end.arrive(copy.connection, copy.bytes);
     }
     if (this.head === this.queue.length || this.head >= TAKEN_MAX) {
       this.queue.splice(0, this.head);

@@ -58,17 +58,19 @@ export class SimPort implements PeerNetwork, Receiver {
 
   dial(peer: Address): void {
     const { events, host } = this;
-    const { tally, suspectMs, linkTo } = this.options;
+    const { engine, tally, suspectMs, linkTo } = this.options;
     if (events === null || this.streams.has(peer) || !host.alive) {
       return;
     }
     const stream = new PeerStream({
+      engine,
       host,
       link: linkTo(peer),
       tally,
       suspectMs,
       onConnected: () => events.onConnected(peer),
       onGone: () => events.onGone(peer),
+      onTransfer: () => this.transfer(peer),
     });
     this.streams.set(peer, stream);
     stream.dial();
@@ -92,11 +94,17 @@ export class SimPort implements PeerNetwork, Receiver {
         if (!host.crosses("send")) {
           return;
         }
-        bytes ??= encodeEnvelope(header, message);
-        stream.send(bytes, isHello ? message.build : undefined);
+        if (stream.pacer?.take(header, message) !== true) {
+          bytes ??= encodeEnvelope(header, message);
+          stream.send(bytes, isHello ? message.build : undefined);
+        }
         host.crossed("send");
       }
     }
+  }
+
+  batchBytes(peer: Address): number {
+    return this.streams.get(peer)?.pacer?.batchBytes ?? Number.POSITIVE_INFINITY;
   }
 
   stop(): Promise<void> {
@@ -124,6 +132,10 @@ export class SimPort implements PeerNetwork, Receiver {
   /** A message came on the stream of `peer`. */
   deliver(peer: Address, header: Header, message: Message): void {
     this.events?.onMessage(peer, header, message);
+  }
+
+  transfer(peer: Address): void {
+    this.events?.onTransfer?.(peer);
   }
 
   /** Something malformed came on the stream of `peer`, which ended with it. */

@@ -18,6 +18,7 @@ import type { Machine } from "../cluster/machine.js";
 import type { SimDisk } from "../disk/sim-disk.js";
 import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
 import { Tally } from "../engine/tally.js";
+import type { Link } from "../network/link.js";
 import type { Observer } from "../observer.js";
 import type { Speeds } from "../scenario/scenario.js";
 import { PLAIN_SETTINGS } from "../shrink/simpler.js";
@@ -80,6 +81,10 @@ export class TestCluster {
 
   machine(i: number): Machine {
     return this.cluster.machine(i);
+  }
+
+  link(from: number, to: number): Link {
+    return this.cluster.network.link(from, to);
   }
 
   disk(i: number): SimDisk {

@@ -44,6 +44,7 @@ export class CutNetwork implements PeerNetwork {
       onConnected: (peer) => events.onConnected(peer),
       onGone: (peer) => events.onGone(peer),
       onMessage,
+      onTransfer: (peer) => events.onTransfer?.(peer),
       onRefused: (peer, reason) => events.onRefused(peer, reason),
     });
   }
@@ -62,6 +63,10 @@ export class CutNetwork implements PeerNetwork {
 
   send(to: readonly Address[], header: Header, message: Message): void {
     this.inner.send(to, header, message); // peers that are cut off have no stream, so they get nothing
+  }
+
+  batchBytes(peer: Address): number {
+    return this.inner.batchBytes(peer);
   }
 
   stop(): Promise<void> {

@@ -17,6 +17,7 @@ const message = {} as Message;
 
 /** Records its connections, and lets a test inject messages. */
 class PlayedNetwork implements PeerNetwork {
+  readonly batchBytes = (): number => Number.POSITIVE_INFINITY;
   readonly peers = new Set<Address>();
   events: PeerEvents | null = null;
 

@@ -1,8 +1,8 @@
 /**
  * The streams to the other servers over gRPC (MultiPaxos.Exchange). Each server opens one to each other server, and sends only on its own.
- * A message for several peers is encoded once. It must never repeat or judge a message, and lets small ones pass only large batches.
+ * A message for several peers is encoded once. It must never repeat or judge a message.
  */
-import { MalformedBytes } from "../base/bytes.js";
+import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
 import type { ServerStream, StreamHandler } from "../grpc/terms/service.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
 import { decodeEnvelope } from "../paxos/codec/message-codec.js";
@@ -47,6 +47,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
       peer,
       onConnected: () => this.events?.onConnected(peer),
       onGone: () => this.events?.onGone(peer),
+      onTransfer: () => this.events?.onTransfer?.(peer),
       onRefused: (reason) => this.events?.onRefused(peer, reason),
     });
     this.links.set(peer, link);
@@ -64,11 +65,15 @@ export class GrpcPeerNetwork implements PeerNetwork {
       const link = this.links.get(peer);
       if (link?.connected === false) {
         link.unsent++;
-      } else if (link !== undefined && !link.takesInBulk(header, message)) {
+      } else if (link !== undefined && !link.paces(header, message)) {
         frame ??= encodePeerFrame(header, message);
         link.send(frame, message.kind === "hello");
       }
     }
+  }
+
+  batchBytes(peer: Address): number {
+    return this.links.get(peer)?.batchBytes ?? Number.POSITIVE_INFINITY;
   }
 
   /** Reports that `caller` failed to authenticate as one of our servers. */
@@ -106,7 +111,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
     const joiner = new PieceJoiner();
     stream.onMessage((bytes) => {
       try {
-        const frame = peer === null ? bytes : joiner.take(bytes);
+        const frame = peer === null ? bytes : this.join(stream, peer, joiner, bytes);
         if (frame === null) {
           return;
         }
@@ -147,6 +152,21 @@ export class GrpcPeerNetwork implements PeerNetwork {
         this.options.clock.after(FLUSH_MS, resolve);
       });
     }
+  }
+
+  /** The frame that `bytes` is or completes, if any. An empty frame asks for a receipt. */
+  private join(stream: ServerStream, peer: Address, joiner: PieceJoiner, bytes: Uint8Array): Uint8Array | null {
+    if (bytes.length === 0) {
+      if (!stream.send(EMPTY_BYTES)) {
+        stream.end(GRPC_STATUS.UNAVAILABLE, "no room for a receipt"); // the peer would wait for it for ever
+      }
+      return null;
+    }
+    const frame = joiner.take(bytes);
+    if (frame !== bytes) {
+      this.events?.onTransfer?.(peer);
+    }
+    return frame;
   }
 
   private refuseClone(stream: ServerStream, peer: Address): void {

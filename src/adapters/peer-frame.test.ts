@@ -8,7 +8,7 @@ import { ballot } from "../paxos/terms/ballot.js";
 import { commandsBatch } from "../paxos/terms/batch.js";
 import { clusterId, NO_LINEAGE, replicaId, slot } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
-import { decodePeerFrame, encodePeerFrame } from "./peer-frame.js";
+import { decodePeerFrame, encodePeerFrame, encodePiece, PieceJoiner, piecesOf } from "./peer-frame.js";
 
 const HEADER: Header = { clusterId: clusterId(7n), lineage: NO_LINEAGE, from: replicaId(1), epoch: 1 };
 
@@ -48,4 +48,24 @@ test("anything else is refused", () => {
   for (const bytes of [[], [0x0a], [0x0a, 2, 1], [0x0a, 1, 1, 1], [0x12, 1, 1], [0x0a, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff]]) {
     throws(() => decodePeerFrame(Uint8Array.from(bytes)), MalformedBytes, bytes.join(" "));
   }
+});
+
+test("a frame can be cut anywhere, and joined again", () => {
+  const frame = [Uint8Array.of(1, 2, 3), Uint8Array.of(4, 5, 6, 7)] as const;
+  for (let cut = 1; cut < 7; cut++) {
+    const joiner = new PieceJoiner();
+    const joined = [...piecesOf(frame, 0, cut), ...piecesOf(frame, cut, 7)].map((piece) => joiner.take(concatBytes(piece)));
+    deepEqual(
+      joined.flatMap((whole) => whole?.join("") ?? []),
+      ["1234567"],
+    );
+  }
+});
+
+test("pieces that do not add up, or announce too much, are refused", () => {
+  const piece = (left: number): Uint8Array => concatBytes(encodePiece(new Uint8Array(4), left));
+  const joiner = new PieceJoiner();
+  deepEqual(joiner.take(piece(8)), null);
+  throws(() => joiner.take(piece(0)), MalformedBytes);
+  throws(() => new PieceJoiner().take(piece(2 ** 30)), MalformedBytes);
 });

@@ -53,6 +53,14 @@ export function encodePiece(piece: Uint8Array, bytesLeft: number): PeerFrame {
   return [new ByteWriter(PIECE_HEAD_BYTES_MAX).u8(LEFT_TAG).varint(bytesLeft).u8(PIECE_TAG).varint(piece.length).finish(), piece];
 }
 
+/** The bytes of `frame` from `from` to `end` as pieces: one for each of its two parts that they touch. */
+export function piecesOf([head, payload]: PeerFrame, from: number, end: number): readonly PeerFrame[] {
+  const first = head.subarray(from, end);
+  const second = payload.subarray(Math.max(0, from - head.length), Math.max(0, end - head.length));
+  const left = head.length + payload.length - end;
+  return [encodePiece(first, left + second.length), encodePiece(second, left)].filter(([, piece]) => piece.length > 0);
+}
+
 /** Puts the pieces on one stream together. Whole frames may come between them. */
 export class PieceJoiner {
   private whole: Uint8Array | null = null;

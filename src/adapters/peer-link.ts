@@ -9,16 +9,17 @@
  */
 import { isIP } from "node:net";
 import { splitAddress } from "../base/address.js";
+import { EMPTY_BYTES } from "../base/bytes.js";
 import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../grpc/channel.js";
 import { TOO_SLOW, UNREACHED } from "../grpc/client.js";
 import { EMPTY_METADATA, type Metadata } from "../grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
 import { NOT_PROVED, type Security } from "../grpc/tls-client.js";
+import { Pacer, PIECE_BYTES_MAX } from "../links/pacer.js";
 import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
 import type { Clock, TimerHandle } from "../ports/clock.js";
-import { BulkQueue } from "./bulk-queue.js";
-import type { PeerFrame } from "./peer-frame.js";
+import { encodePeerFrame, type PeerFrame, piecesOf } from "./peer-frame.js";
 import { PeerName, type PeerNameOptions } from "./peer-name.js";
 
 export const EXCHANGE_PATH = "/keyvaluestore.MultiPaxos/Exchange";
@@ -49,6 +50,9 @@ export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
 /** The largest frame between servers: a batch or a snapshot chunk of 4 MiB, and what is around it. Larger batches go in pieces. */
 export const PEER_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 
+/** How soon a stream that was busy is looked at again. */
+const POLL_MS = 1;
+
 export type Connect = (options: ConnectOptions, events: ChannelEvents) => Channel;
 
 export type PeerLinkOptions = Pick<PeerNameOptions, "lookUp" | "onLookup"> & {
@@ -63,6 +67,7 @@ export type PeerLinkOptions = Pick<PeerNameOptions, "lookUp" | "onLookup"> & {
   readonly suspectMs: number;
   readonly onConnected: () => void;
   readonly onGone: () => void;
+  readonly onTransfer?: () => void;
   /** The peer ended our stream and said why. */
   readonly onRefused: (reason: string) => void;
 };
@@ -71,7 +76,7 @@ export class PeerLink {
   private readonly options: PeerLinkOptions;
   private channel: Channel | null = null;
   private stream: ClientStream | null = null;
-  private bulk: BulkQueue | null = null;
+  private pacer: Pacer | null = null;
   private helloSent = false;
   private stopped = false;
   private wasConnected = false;
@@ -133,7 +138,7 @@ export class PeerLink {
       security: this.options.security?.(),
       connectTimeoutMs: this.timeoutMs,
       messageBytesMax: PEER_MESSAGE_BYTES_MAX,
-      streamQueueBytesMax: PEER_QUEUE_BYTES_MAX,
+      streamQueueBytesMax: Number.POSITIVE_INFINITY, // `send` and the pacer keep the limit: a piece must not be dropped
     };
     const channel = this.options.connect(settings, {
       onConnected: () => this.onConnected(),
@@ -184,9 +189,13 @@ export class PeerLink {
     }
   }
 
-  /** Takes a message that is large, or that must stay behind one. False: it is for `send`. */
-  takesInBulk(header: Header, message: Message): boolean {
-    return this.helloSent && this.bulk?.take(header, message) === true;
+  /** Takes a message that must wait for the link. False: it is for `send`. */
+  paces(header: Header, message: Message): boolean {
+    return (this.helloSent || message.kind === "hello") && this.pacer?.take(header, message) === true;
+  }
+
+  get batchBytes(): number | undefined {
+    return this.pacer?.batchBytes;
   }
 
   /** Queues a frame. Drops it without an open stream, before the Hello on it, or if the queue is full. */
@@ -195,7 +204,7 @@ export class PeerLink {
       return;
     }
     this.helloSent = true;
-    if (this.stream.send(head, payload)) {
+    if (this.stream.queuedBytes <= PEER_QUEUE_BYTES_MAX && this.stream.send(head, payload)) {
       this.sentBytes += head.length + payload.length;
     } else {
       this.dropped++;
@@ -205,7 +214,6 @@ export class PeerLink {
   stop(): void {
     this.stopped = true;
     this.name?.stop();
-    this.bulk?.stop();
     this.timer?.cancel();
     this.watch?.cancel();
     const { channel, stream } = this;
@@ -226,7 +234,7 @@ export class PeerLink {
     this.stream = channel.open(
       EXCHANGE_PATH,
       {
-        onMessage: () => {}, // the peer speaks on its own stream
+        onMessage: () => pacer.onReceipt(), // all else comes on the peer's own stream
         onEnd: (end) => {
           if (this.channel === channel) {
             this.onStreamEnd(end);
@@ -235,18 +243,37 @@ export class PeerLink {
       },
       { metadata: this.options.metadata ?? EMPTY_METADATA },
     );
-    this.bulk = new BulkQueue({
-      stream: this.stream,
-      clock: this.options.clock,
-      bytesMax: PEER_QUEUE_BYTES_MAX,
-      onSent: (bytes) => {
-        this.sentBytes += bytes;
-      },
-      onDropped: () => this.dropped++,
-    });
+    const pacer = this.pacerFor(this.stream);
+    this.pacer = pacer;
     this.age = 0;
     this.look(0);
     this.options.onConnected();
+  }
+
+  private pacerFor(stream: ClientStream): Pacer {
+    const { clock, onTransfer = () => {} } = this.options;
+    const whenWritten = (then: () => void): void => {
+      if (this.stream === stream) {
+        clock.after(POLL_MS, () => (stream.queuedBytes < PIECE_BYTES_MAX ? then() : whenWritten(then)));
+      }
+    };
+    return new Pacer({
+      clock,
+      bytesMax: PEER_QUEUE_BYTES_MAX,
+      encode: (header, message) => {
+        const frame = encodePeerFrame(header, message);
+        const send = (from: number, end: number): void => {
+          for (const [head, piece] of piecesOf(frame, from, end)) {
+            this.sentBytes += stream.send(head, piece) ? piece.length : 0;
+          }
+        };
+        return { length: frame[0].length + frame[1].length, send };
+      },
+      askReceipt: () => stream.send(EMPTY_BYTES),
+      whenWritten,
+      onTransfer,
+      onDropped: () => this.dropped++,
+    });
   }
 
   private onStreamEnd({ status, statusMessage }: CallStatus): void {
@@ -313,8 +340,7 @@ export class PeerLink {
   private onLost(refused: boolean): void {
     this.channel = null;
     this.stream = null;
-    this.bulk?.stop();
-    this.bulk = null;
+    this.pacer = null;
     this.timer?.cancel();
     this.watch?.cancel();
     this.silentChecks = 0;

@@ -40,6 +40,8 @@ export type LevelRules = {
   readonly hasBeats: boolean;
   /** Whether a compaction also drops the versions that the first revision which it keeps has replaced or deleted. */
   readonly dropsReplaced: boolean;
+  /** Whether a server confirms, when asked, that data has arrived and that it still holds a Forward. */
+  readonly hasReceipts: boolean;
 };
 
 /** The level of a configuration that names none. */
@@ -71,6 +73,7 @@ const LEVEL_9: LevelRules = {
   hasPriorities: false,
   hasBeats: false,
   dropsReplaced: false,
+  hasReceipts: false,
 };
 
 const LEVEL_10: LevelRules = {
@@ -99,7 +102,7 @@ const LEVEL_11: LevelRules = {
   hasBeats: true,
 };
 
-const LEVEL_12: LevelRules = { ...LEVEL_11, release: "0.4.0", format: 10, dropsReplaced: true };
+const LEVEL_12: LevelRules = { ...LEVEL_11, release: "0.4.0", format: 10, dropsReplaced: true, hasReceipts: true };
 
 const LEVELS: readonly LevelRules[] = [LEVEL_9, LEVEL_10, LEVEL_11, LEVEL_12];
 

@@ -22,7 +22,7 @@ import { forgetStrangers } from "./membership/strangers.js";
 import { answerNewServer, resendGenesis } from "./membership/welcome.js";
 import { remindPeers } from "./safety/disk-memory.js";
 import { evictBatches, recoverLog, trimLog } from "./safety/log.js";
-import { recentLongest } from "./safety/patience.js";
+import { noteTransfer, recentLongest } from "./safety/patience.js";
 import { allPeers, hasIdentity } from "./safety/peers.js";
 import { canPropose, propose } from "./safety/proposer.js";
 import { tellQuarantine } from "./safety/quarantine.js";
@@ -57,6 +57,8 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
       return onConnected(state, out, event.address);
     case "peerGone":
       return onPeerGone(state, event.address);
+    case "transfer":
+      return noteTransfer(state, event.address);
     case "space":
       state.spaceLow = event.low;
       return;

@@ -160,6 +160,7 @@ function onNack(state: ReplicaState, out: Outbox, peer: Peer, nack: Nack): void 
     case "behind":
       if (state.coordinator !== null) {
         state.coordinator.informDue = state.now;
+        peer.behindAt = nack.slot;
       }
       return;
     case "noSpace":

@@ -32,6 +32,7 @@ import { type Facts, NOT_DUE, type ReplicaState } from "./terms/state.js";
 export { isKnownPeer } from "./admission.js";
 export { CHECKPOINT_SLOTS } from "./liveness/checkpoint.js";
 export { owesInform } from "./liveness/office.js";
+export { quorumBatchBytes } from "./liveness/quorum-link.js";
 export { isAtRest } from "./liveness/rest.js";
 export { nextTieBreak } from "./membership/change-requests.js";
 export { bytesFrom, configurationAt, snapshotBase } from "./safety/log.js";

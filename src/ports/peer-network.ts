@@ -1,6 +1,7 @@
 /**
- * The streams to the other servers. Each server opens one stream to each peer and speaks only on its own, in order, without
- * duplicates; a closed stream loses what was under way, and nothing here sends again. Failing to send is silent: the core repeats.
+ * The streams to the other servers. Each server opens one stream to each peer and speaks only on its own, without duplicates. Messages keep
+ * their order, except that those without data may pass data that waits for the link. A closed stream loses what was under way, and nothing
+ * here sends again. Failing to send is silent: the core repeats.
  */
 import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";
@@ -13,6 +14,8 @@ export interface PeerEvents {
   onGone(peer: Address): void;
   /** `peer` is the address that the stream's Hello named. */
   onMessage(peer: Address, header: Header, message: Message): void;
+  /** Data that had to wait for the link is moving to or from `peer`. */
+  onTransfer?(peer: Address): void;
   /** A peer speaks another version of the protocol, or sent what cannot be read; its stream was closed. */
   onRefused(peer: Address | null, reason: string): void;
 }
@@ -26,6 +29,8 @@ export interface PeerNetwork {
   forget(peer: Address): void;
   /** Encodes once and queues to each; drops where there is no stream, or where its queue is full. Until a Hello was sent on a stream everything else is dropped. */
   send(to: readonly Address[], header: Header, message: Message): void;
+  /** The size of a batch that suits the link to `peer`: 0 while enough data waits for it, and infinite if its speed is not measured. */
+  batchBytes(peer: Address): number;
   /** Closes all streams after what is queued was written. */
   stop(): Promise<void>;
 }

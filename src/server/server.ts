@@ -19,6 +19,7 @@ import {
   CHECKPOINT_SLOTS,
   configurationAt,
   createReplica,
+  quorumBatchBytes,
   type ReplicaState,
   type ReplicaStatus,
   riskSentence,
@@ -158,7 +159,16 @@ export class Server {
     const waitingBytesMax = bufferBytes(config.maxMemoryBytes, 1 / 32, WRITES_WAITING_BYTES_MAX);
     this.notices = new Notices({ ...loop, blocked: () => blockedSentence(replica), risk: () => riskSentence(replica) });
     this.memberNews = new MemberNews({ ...loop, replica });
-    this.proposals = new Proposals({ ...loop, notices: this.notices, caps, waitingBytesMax, read: (waiter) => this.read(waiter) });
+    const batchBytes = (to: Address | null): number =>
+      to === null ? quorumBatchBytes(replica, given.network) : given.network.batchBytes(to);
+    this.proposals = new Proposals({
+      ...loop,
+      batchBytes,
+      notices: this.notices,
+      caps,
+      waitingBytesMax,
+      read: (waiter) => this.read(waiter),
+    });
     this.writes = this.proposals.writes;
     this.rights = new RightsNews(store.auth);
     // After a restart without a quorum, stale reads and watches must not find the rights from before the change.

@@ -10,7 +10,7 @@ import ts from "typescript";
 import { readTexts, root } from "./texts.js";
 
 /** Layers below the I/O line; the simulator runs exactly this code. */
-const PURE = ["base", "paxos", "kv", "ports", "storage", "server", "offline", "linearizability", "api", "terms", "sim"];
+const PURE = ["base", "paxos", "kv", "ports", "links", "storage", "server", "offline", "linearizability", "api", "terms", "sim"];
 /** Layers that are synchronous as well. */
 const SYNCHRONOUS = ["base", "paxos", "kv", "linearizability"];
 /** Uses Node where it finds it, for speed alone: nothing else that pure layers do may depend on the runtime. */

@@ -8,11 +8,13 @@ import { crc32c } from "../../base/crc32c.js";
 import { crc32 } from "../../base/native.js";
 import { installSnapshot, learnEntries } from "../safety/learner.js";
 import { bytesFrom, chainAt, decidedDigest, isLoading, needsSnapshot, trimLog, valueAt } from "../safety/log.js";
-import { isKin } from "../safety/peers.js";
+import { patienceWithLink } from "../safety/patience.js";
+import { isKin, peerOf, votes } from "../safety/peers.js";
 import { isHeard } from "../safety/suspicion.js";
 import { slot as asSlot, type Micros, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
 import type { CatchUp, CatchUpReply, SnapshotChunk, SnapshotMeta, SnapshotOffer, SnapshotRequest } from "../terms/message.js";
 import { headerOf, notice, type Outbox, persist, send } from "../terms/outbox.js";
+import { highestHeld } from "../terms/record.js";
 import { micros, type Peer, type Receiving, type ReplicaState } from "../terms/state.js";
 import { forgetComparisons } from "./log-comparison.js";
 
@@ -124,12 +126,12 @@ export function tickCatchUp(state: ReplicaState, out: Outbox): void {
   const { catchUp } = state;
   dropOvertaken(state);
   const { asked, receiving } = catchUp;
-  if (asked !== null && (isLost(state, asked.peer) || state.now - asked.at > catchUp.wait)) {
+  if (asked !== null && (isLost(state, asked.peer) || isLate(state, asked.peer, { at: asked.at, wait: catchUp.wait }))) {
     noteFailure(state, asked.peer);
     catchUp.asked = null;
     catchUp.wait = Math.min(2 * catchUp.wait, longestWait(state));
   }
-  if (receiving !== null && !receiving.loading && state.now - receiving.at > receiving.wait) {
+  if (receiving !== null && !receiving.loading && isLate(state, receiving.source, receiving)) {
     retryReceiving(state, out);
   }
   const target = highestKnownDecided(state);
@@ -142,9 +144,25 @@ export function tickCatchUp(state: ReplicaState, out: Outbox): void {
     state.lagging = { decided: state.decided, since: state.now };
   }
   const isFar = target > state.decided + state.options.windowSlots;
-  if (isFar || state.candidate !== null || state.now - state.lagging.since >= micros(PATIENCE_MS)) {
+  if (isFar || state.candidate !== null || state.now - state.lagging.since >= patienceWithProposes(state)) {
     askForEntries(state, out, target);
   }
+}
+
+/** On a full link, the news of a decision passes its Propose. A later Propose does not, and so shows that the first one is lost. */
+function patienceWithProposes(state: ReplicaState): Micros {
+  const { grant, durable } = state;
+  const patience = grant === null || !votes(state) ? 0 : patienceWithLink(state, peerOf(state, grant.owner));
+  let next = slotAfter(state.decided);
+  while (patience > 0 && durable.accepted.has(next)) {
+    next = slotAfter(next);
+  }
+  return patience === 0 || highestHeld(durable) > next ? micros(PATIENCE_MS) : micros(ASK_TIMEOUT_MS);
+}
+
+/** Whether the answer of `source` has taken longer than `wait`, and is not merely crossing a thin link. */
+function isLate(state: ReplicaState, source: Peer["address"], { at, wait }: { readonly at: Micros; readonly wait: Micros }): boolean {
+  return state.now - at > Math.max(wait, patienceWithLink(state, state.peers.get(source)));
 }
 
 /** Called when the stream to a peer is replaced. A request on the old stream is lost, and may be repeated at once. */

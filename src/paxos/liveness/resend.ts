@@ -1,6 +1,7 @@
 /**
  * Resends Prepare and Propose to voters that have not replied: after max(20 ms, 4 round trips), doubling up to a second.
  * After Nack(failing) the wait is 2 ms, doubling up to 50. All messages are idempotent, so a needless resend does no harm.
+ * The link drops one whose first copy is still under way (src/links/pacer.ts).
  */
 
 import { currentConfiguration, informPart } from "../safety/log.js";
@@ -48,6 +49,7 @@ export function expectAcceptances(state: ReplicaState): void {
 /** A voter accepted something. That counts as an answer if it did so in our present ballot. */
 export function noteAccepted(state: ReplicaState, peer: Peer, { ballot }: Accepted): void {
   if (state.coordinator !== null && equalBallots(ballot, state.coordinator.ballot)) {
+    peer.behindAt = SLOT_ZERO;
     settleResend(state, peer);
     peer.owesSince = peer.resendAt === NOT_DUE ? null : state.now;
   }
@@ -108,6 +110,7 @@ function owedNewest({ coordinator }: ReplicaState, peer: Peer): Proposal | null 
 export function forgetResends(state: ReplicaState): void {
   for (const peer of state.peers.values()) {
     peer.resendAt = NOT_DUE;
+    peer.behindAt = SLOT_ZERO;
     peer.failing.clear();
     peer.failingAt = NOT_DUE;
     peer.failingWait = 0;

@@ -2,8 +2,9 @@
  * Slow is not dead (PROTOCOL §2.4). The timeouts in the settings are floors: for each peer they grow with its round trips, and shrink
  * again. They run on a clock that leaves out this server's own stalls. No rule of Paxos may depend on either.
  */
-import type { Micros } from "../terms/ids.js";
+import type { Address, Micros } from "../terms/ids.js";
 import { micros, type Peer, type ReplicaState } from "../terms/state.js";
+import { otherVoters } from "./peers.js";
 
 /** In each Ping interval, a peer's delay shrinks by this share of itself: it halves in 14 s. */
 const SHRINK_SHARE = 1 / 200;
@@ -13,6 +14,9 @@ const SHRINK_RATE_MAX = 1 / 10;
 const USUAL_BYTES_MAX = 4 * 1024 * 1024;
 const BYTES_A_MICRO = 20;
 const TRANSFERS = 10;
+/** A transfer counts as running for this long after its last piece, and prolongs a wait up to the second time. */
+const TRANSFER_GAP_MS = 300;
+const TRANSFER_MS_MAX = 30_000;
 
 /**
  * Advances the replica's clock to the machine's time `now`. A tick comes for each of our Pings at the least, so a longer gap between two
@@ -49,13 +53,25 @@ export function transferTime(bytes: number): Micros {
   return bytes > USUAL_BYTES_MAX ? Math.ceil(bytes / BYTES_A_MICRO) : 0;
 }
 
-/** How much longer than usual a ballot may go without progress, because large batches that we have accepted are on their way. */
-export function patienceWithBatches({ durable, decided }: ReplicaState): Micros {
-  let time = 0;
-  for (const [slot, { batch }] of durable.accepted) {
-    time += slot > decided ? transferTime(batch.payload.length) : 0;
+export function noteTransfer({ peers, now }: ReplicaState, address: Address): void {
+  const peer = peers.get(address);
+  if (peer !== undefined) {
+    peer.transferAt = now;
   }
-  return TRANSFERS * time;
+}
+
+/** How long to wait for a message because data is queued on the link to or from `peer`, and moves; 0 if none does. */
+export function patienceWithLink(state: ReplicaState, peer: Peer | undefined): Micros {
+  return peer !== undefined && state.now - peer.transferAt <= patienceWith(state, peer, TRANSFER_GAP_MS) ? micros(TRANSFER_MS_MAX) : 0;
+}
+
+/** How much longer than usual a ballot may go without progress, because batches are large or wait for a link. */
+export function patienceWithBatches(state: ReplicaState): Micros {
+  let time = 0;
+  for (const [slot, { batch }] of state.durable.accepted) {
+    time += slot > state.decided ? transferTime(batch.payload.length) : 0;
+  }
+  return Math.max(TRANSFERS * time, ...otherVoters(state).map((peer) => patienceWithLink(state, peer)));
 }
 
 /** Called once in a Ping interval. */

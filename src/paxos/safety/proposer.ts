@@ -12,7 +12,7 @@ import { type Outbox, persist, send } from "../terms/outbox.js";
 import { NOT_DUE, type Peer, type Proposal, type ReplicaState } from "../terms/state.js";
 import { currentConfiguration, informPart, isLoading } from "./log.js";
 import { hasIdentity, otherVoters } from "./peers.js";
-import { isDiskFarBehind, isShortOfRoom } from "./suspicion.js";
+import { isDiskFarBehind, isFarBehind, isShortOfRoom } from "./suspicion.js";
 
 /**
  * Whether a new batch can be proposed now.
@@ -42,7 +42,9 @@ export function propose(state: ReplicaState, out: Outbox, batch: Batch): void {
   assert(coordinator.configuration === currentConfiguration(state), "invariant 8: a ballot proposes under one configuration");
   assert(equalBallots(state.durable.promised, ballot), "a coordinator that promised a higher ballot has stepped down");
   assert(coordinator.proposals.size < state.options.windowSlots, "invariant 26: the window bounds undecided proposals");
-  const voters = otherVoters(state).map((peer) => peer.address);
+  const voters = otherVoters(state)
+    .filter((peer) => !isFarBehind(state, peer))
+    .map((peer) => peer.address);
   send(state, out, voters, { kind: "propose", ballot, slot, batch, inform: informPart(state) });
   const lsn = persist(state, out, [{ kind: "accept", ballot, slot, batch }], []);
   if (coordinator.proposals.size === 0) {

@@ -23,6 +23,11 @@ export function hasStoppedAccepting(state: ReplicaState, peer: Peer): boolean {
   return state.coordinator !== null && peer.owesSince !== null && isOverdue(state, peer, peer.owesSince);
 }
 
+/** Whether the voter has refused a Propose because it lags, and still would. More of them would only slow its catching up. */
+export function isFarBehind({ options }: ReplicaState, peer: Peer): boolean {
+  return peer.behindAt > peer.decided + 2 * options.windowSlots;
+}
+
 function isOverdue(state: ReplicaState, peer: Peer, since: Micros): boolean {
   return state.now - since > patienceWith(state, peer, state.options.suspectMs);
 }

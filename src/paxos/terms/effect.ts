@@ -33,6 +33,8 @@ export type Event =
   | { readonly kind: "connected"; readonly address: Address; readonly now: Micros }
   /** Its connection closed and a new one was refused: the process is gone. */
   | { readonly kind: "peerGone"; readonly address: Address; readonly now: Micros }
+  /** Data that had to wait for the link is moving to or from the peer, so what is late may merely be under way. */
+  | { readonly kind: "transfer"; readonly address: Address; readonly now: Micros }
   /** Free space on disk fell below the reserve (low), or is back: while low, Proposes are refused and promises still kept. */
   | { readonly kind: "space"; readonly low: boolean; readonly now: Micros }
   /** This server got its first watching client, or lost its last. */
@@ -57,7 +59,7 @@ export type Event =
   | { readonly kind: "snapshotTaken"; readonly meta: SnapshotMeta; readonly now: Micros }
   /** The log on disk is damaged: drop all that the snapshot covers, whoever lags. */
   | { readonly kind: "logDamaged"; readonly now: Micros }
-  /** Chunk `chunk` of the snapshot being received is synced. */
+  /** Chunk `chunk` of the snapshot being received is written. */
   | { readonly kind: "chunkStored"; readonly index: Slot; readonly chunk: number; readonly now: Micros }
   /** The received snapshot was verified, renamed into place and loaded into the state machine; or (ok = false) it did not verify. */
   | { readonly kind: "snapshotLoaded"; readonly meta: SnapshotMeta; readonly ok: boolean; readonly now: Micros }
@@ -105,7 +107,7 @@ export type Effect =
   | { readonly kind: "sendChunk"; readonly to: Destination; readonly header: Header; readonly index: Slot; readonly chunk: number }
   /** Start receiving a snapshot, and discard any other that is partly received. */
   | { readonly kind: "receiveSnapshot"; readonly meta: SnapshotMeta }
-  /** Store this chunk and sync it, then report `chunkStored`. */
+  /** Write this chunk, then report `chunkStored`. */
   | { readonly kind: "storeChunk"; readonly index: Slot; readonly chunk: number; readonly bytes: Uint8Array }
   /** All chunks are stored: verify, rename into place, load into the state machine, then report `snapshotLoaded`. */
   | { readonly kind: "loadSnapshot"; readonly meta: SnapshotMeta }

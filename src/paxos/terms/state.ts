@@ -119,6 +119,8 @@ export type Peer = {
   roundTrip: Micros;
   /** The longest of its recent round trips. Our timeouts for it follow this (safety/patience.ts). */
   delay: Micros;
+  /** When data that had to wait for the link last moved to or from it. */
+  transferAt: Micros;
   /** When an answer last came after its timeout. */
   overdueAt: Micros;
   /** The longest of the recent times from our Prepare or Propose to its answer, which waits for its disk. */
@@ -134,6 +136,8 @@ export type Peer = {
   readonly failing: Set<Slot>;
   failingAt: Micros;
   failingWait: Micros;
+  /** The newest slot that it refused with Nack(behind). It gets no new Propose until it could accept that slot. */
+  behindAt: Slot;
   /** Since when it has left our Proposes unanswered, even if they were decided without it; null if it has answered. */
   owesSince: Micros | null;
   /** Our newest Ping to it, and the newest that it answered. */
@@ -442,6 +446,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     diskStalledAt: NEVER,
     roundTrip: 0,
     delay: 0,
+    transferAt: NEVER,
     overdueAt: NEVER,
     diskTime: 0,
     acceptTime: 0,
@@ -451,6 +456,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     failing: new Set(),
     failingAt: NOT_DUE,
     failingWait: 0,
+    behindAt: SLOT_ZERO,
     owesSince: null,
     pingSeq: 0,
     pongSeq: 0,

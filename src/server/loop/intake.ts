@@ -61,6 +61,11 @@ export class Intake implements PeerEvents {
     life.guard(() => driver.deliver({ kind: "peerGone", address: peer }));
   }
 
+  onTransfer(peer: Address): void {
+    const { life, driver } = this.options;
+    life.guard(() => driver.deliver({ kind: "transfer", address: peer }));
+  }
+
   onMessage(peer: Address, header: Header, message: Message): void {
     this.options.life.guard(() => this.receive(peer, header, message));
   }

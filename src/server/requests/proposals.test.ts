@@ -38,9 +38,10 @@ function harness(nonce = 5n) {
   const sent: { readonly to: Address; readonly message: Forward | ForwardReply }[] = [];
   const informed: string[] = [];
   const rounds: ReadWaiter[] = [];
-  const state = { now: 0, room: 1000, turnsWanted: 0 };
+  const state = { now: 0, room: 1000, turnsWanted: 0, batchBytes: Number.POSITIVE_INFINITY };
   const proposals = new Proposals({
     caps: { bytes: 1 << 20, commands: 4 },
+    batchBytes: () => state.batchBytes,
     clock: { nowMicros: () => state.now },
     random: randomOf(() => nonce),
     notices: { unreadable: () => seen.push("unreadable") },
@@ -383,4 +384,18 @@ test("replies that cannot be read are reported; what fails while a reply is hand
   answer(Uint8Array.of(99));
   deepEqual(seen, ["unreadable", "unreadable"]);
   throws(() => answer(encodeReply({ kind: "put", revision: revision(1) })), /a bug/);
+});
+
+test("batches are cut to the link, and wait while it has no room", () => {
+  const { seen, state, proposals, put, register } = harness();
+  proposals.onCoordination(a, true);
+  register();
+  put("x");
+  put("y");
+  state.batchBytes = 0;
+  proposals.cut(true);
+  deepEqual(seen, []);
+  state.batchBytes = 1;
+  proposals.cut(true);
+  deepEqual(seen, ["propose 3/1", "propose 3/2"]);
 });

@@ -6,7 +6,7 @@
  * When the coordinator changes, unanswered writes are resent under the same numbers.
  * No write waits longer than the take-over, and none is applied twice.
  */
-import { MalformedBytes } from "../../base/bytes.js";
+import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import { BatchBuilder } from "../../kv/operations/batch.js";
 import { commandsBatch } from "../../paxos/terms/batch.js";
@@ -22,13 +22,16 @@ import type { Notices } from "../monitors/notices.js";
 import type { Recorder } from "../recording/recorder.js";
 import { ForwardReplies, readForward, readForwardedReplies } from "./forwards.js";
 import type { ReadWaiter } from "./reads.js";
+import type { ForwardedCall, Sent } from "./write.js";
 import { type BatchCaps, WRITES_WAITING_BYTES_MAX, WriteQueue } from "./write-queue.js";
 
 /** A Forward that nobody answered for this long is sent again. */
 export const FORWARD_RETRY_MS = 1000;
+/** After this time it is repeated without its writes. A coordinator that holds them says so, which puts off the resend. */
+export const FORWARD_QUERY_MS = 300;
 /** A server repeats a forwarded write while its client waits. A write that was not repeated for this long is no longer proposed. */
 const ABANDONED_MS = 3 * FORWARD_RETRY_MS;
-/** Interval between checks for both timeouts. */
+/** Interval between checks for these timeouts. */
 const RETRY_CHECK_MS = 100;
 /** After a refusal nothing is forwarded for this long, unless another coordinator is named meanwhile. */
 export const REFUSED_PAUSE_MS = 20;
@@ -40,6 +43,8 @@ const NONE = [] as const;
 
 export type ProposalsOptions = {
   readonly caps: BatchCaps;
+  /** `PeerNetwork.batchBytes` of the link to a server, or (null) of the links to a quorum. Finite only if the cluster has receipts. */
+  readonly batchBytes: (to: Address | null) => number;
   readonly waitingBytesMax?: number;
   readonly config?: Pick<ServerConfig, "windowBytes">;
   readonly clock: Pick<Clock, "nowMicros">;
@@ -64,6 +69,10 @@ export class Proposals {
   private nextCheck: Micros = 0;
   /** Starts at a random number, so that a reply from before a restart or a lost disk matches no current Forward. */
   private nextForward: number;
+  /** As of the last check: our Forwards that are late, by id, and those of others whose writes we hold, by sender and id. */
+  private readonly late = new Map<number, Sent>();
+  private held: Map<string, ForwardedCall> | null = null;
+  private newest: Sent | null = null;
 
   constructor(options: ProposalsOptions) {
     this.options = options;
@@ -122,13 +131,30 @@ export class Proposals {
 
   /** Handles writes that another server forwards for its clients. */
   onForward(from: Address, { id, payload }: Forward): void {
+    if (payload.length === 0) {
+      return this.onQuery(from, id);
+    }
     const commands = this.active ? this.read(from, () => readForward(payload)) : NONE;
     if (commands === null) {
       return;
     }
-    const call = { from, id, at: this.options.clock.nowMicros(), replies: null };
+    const at = this.options.clock.nowMicros();
+    const call = { from, id, at, askedAt: at, replies: null };
     if (!this.active || !this.writes.submitForwarded(commands, call)) {
       this.replies.refuse({ from, id });
+    }
+  }
+
+  /** Confirms a Forward whose writes wait here. Silence makes its sender repeat them. */
+  private onQuery(from: Address, id: number): void {
+    if (this.held === null) {
+      const calls = new Set(this.writes.numbered().flatMap(({ forwardedBy }) => forwardedBy ?? NONE));
+      this.held = new Map([...calls].map((call) => [`${call.from} ${call.id}`, call]));
+    }
+    const call = this.held.get(`${from} ${id}`);
+    if (call !== undefined) {
+      call.askedAt = this.options.clock.nowMicros();
+      this.options.driver.send(from, { kind: "forwardReply", id, refused: false, payload: EMPTY_BYTES });
     }
   }
 
@@ -142,6 +168,10 @@ export class Proposals {
         this.pauseUntil = this.options.clock.nowMicros() + REFUSED_PAUSE_MS * MICROS_A_MILLI;
       }
       return;
+    }
+    const sent = this.late.get(id);
+    if (sent !== undefined && payload.length === 0) {
+      sent.at = this.options.clock.nowMicros();
     }
     const replies = this.read(from, () => readForwardedReplies(payload)) ?? NONE;
     const unapplied = replies.flatMap((reply) => this.writes.onForwardedReply(reply) ?? NONE);
@@ -169,9 +199,11 @@ export class Proposals {
   tick(now: Micros): void {
     if (now >= this.nextCheck) {
       this.nextCheck = now + RETRY_CHECK_MS * MICROS_A_MILLI;
+      this.held = null;
       if (this.active) {
         this.writes.dropAbandoned(now - ABANDONED_MS * MICROS_A_MILLI);
       } else {
+        this.queryLate(now);
         const overdue = now - FORWARD_RETRY_MS * MICROS_A_MILLI;
         this.writes.requeue(({ sentIn }) => sentIn !== null && sentIn.at <= overdue);
       }
@@ -179,6 +211,35 @@ export class Proposals {
     if (this.writes.hasWork) {
       this.options.driver.wantTurn();
     }
+  }
+
+  private queryLate(now: Micros): void {
+    const { coordinator, options, newest } = this;
+    if (coordinator === null || options.batchBytes(coordinator) === Number.POSITIVE_INFINITY) {
+      return;
+    }
+    if (newest !== null && options.batchBytes(coordinator) === 0) {
+      newest.at = now; // it still waits for the link
+    }
+    this.late.clear();
+    for (const { state, sentIn } of this.writes.numbered()) {
+      if (state === "out" && sentIn !== null && now - sentIn.at >= FORWARD_QUERY_MS * MICROS_A_MILLI) {
+        this.late.set(sentIn.id, sentIn);
+      }
+    }
+    for (const id of this.late.keys()) {
+      options.driver.send(coordinator, { kind: "forward", id, payload: EMPTY_BYTES });
+    }
+  }
+
+  /** Fills the builder with a batch for the link to `to`. False if there is no write, or no room on the link. */
+  private fill(to: Address | null, sentIn: Sent | null): boolean {
+    const { caps, batchBytes } = this.options;
+    const bytes = this.writes.hasWork ? batchBytes(to) : 0;
+    if (bytes > 0) {
+      this.writes.fill(this.builder, bytes < caps.bytes ? { bytes, commands: caps.commands } : caps, sentIn);
+    }
+    return this.builder.count > 0;
   }
 
   /** Decodes a peer's message; null if it is unreadable. That is logged only once a minute, so that a faulty member cannot fill the log. */
@@ -196,24 +257,21 @@ export class Proposals {
 
   private proposeAll(): void {
     const { options, builder, writes } = this;
-    while (options.driver.canPropose) {
-      writes.fill(builder, options.caps, null);
-      if (builder.count === 0) {
-        return;
-      }
+    while (options.driver.canPropose && this.fill(null, null)) {
       options.recorder.proposing(writes.filledSince, builder.count);
       options.driver.deliver({ kind: "propose", batch: commandsBatch(builder.finish()) });
     }
   }
 
   private forwardAll(coordinator: Address): void {
-    const { options, builder, writes } = this;
+    const { options, builder } = this;
     for (;;) {
       const id = this.nextForward;
-      writes.fill(builder, options.caps, { id, at: options.clock.nowMicros() });
-      if (builder.count === 0) {
+      const sent = { id, at: options.clock.nowMicros() };
+      if (!this.fill(coordinator, sent)) {
         return;
       }
+      this.newest = sent;
       this.nextForward++;
       options.driver.send(coordinator, { kind: "forward", id, payload: builder.finish() });
     }

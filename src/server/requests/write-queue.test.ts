@@ -108,6 +108,7 @@ class World {
       from: address("127.0.0.1:9001"),
       id,
       at: 0,
+      askedAt: 0,
       replies: null,
     });
   }
@@ -561,7 +562,7 @@ test("of a Forward that was asked for in part, only that part is kept", async ()
   const world = new World();
   const kept = await isKept(() => {
     const payload = payloadOf(TWO, [1, 2]);
-    const call = { from: address("127.0.0.1:9001"), id: 11, at: 0, replies: null };
+    const call = { from: address("127.0.0.1:9001"), id: 11, at: 0, askedAt: 0, replies: null };
     world.forward(10, [1]);
     world.writes.submitForwarded(readForward(payload), call);
     return new WeakRef(payload.buffer);

@@ -272,7 +272,8 @@ export class WriteQueue implements ReplySink {
    */
   dropAbandoned(before: Micros): void {
     const abandoned = this.queue.filter(
-      ({ state, waiters, forwardedBy }) => state === "queued" && waiters.length === 0 && forwardedBy !== null && forwardedBy.at <= before,
+      ({ state, waiters, forwardedBy }) =>
+        state === "queued" && waiters.length === 0 && forwardedBy !== null && forwardedBy.askedAt <= before,
     );
     for (const write of abandoned) {
       this.release(write);
@@ -508,7 +509,7 @@ export class WriteQueue implements ReplySink {
   }
 
   /** Those of them that have a number, and the registration: no others were sent. */
-  private numbered(): readonly Write[] {
+  numbered(): readonly Write[] {
     const others = [...this.others.values()].flatMap((ofSession) => [...ofSession.values()]);
     const registration = this.registration.state === "settled" ? [] : [this.registration];
     return [...registration, ...this.own.writes(), ...others];

@@ -34,8 +34,9 @@ export type WriteNumber = {
 export type ForwardedCall = {
   readonly from: Address;
   readonly id: number;
-  /** When it arrived. */
+  /** When it arrived, and when its sender last asked for it. */
   readonly at: Micros;
+  askedAt: Micros;
   /** Replies that wait to be sent; null without any. */
   replies: ByteWriter | null;
 };
@@ -43,8 +44,8 @@ export type ForwardedCall = {
 /** The writes that are under way for clients, or for other servers. Each of the two has a limit of its own. */
 export type Load = { writes: number; bytes: number };
 
-/** The Forward that took a write to the coordinator, and when. */
-export type Sent = { readonly id: number; readonly at: Micros };
+/** The Forward that took a write to the coordinator, and when it was last known to be on its way or there. */
+export type Sent = { readonly id: number; at: Micros };
 
 export type Write = {
   readonly command: Uint8Array;

@@ -1,0 +1,112 @@
+/** Clusters with default settings on links that have a speed. Time is virtual, so rates and waits are the same in every run. */
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import type { ServerConfig } from "../../src/server/config.js";
+import { TestCluster } from "../testing/test-cluster.js";
+
+const MB = 1_000_000;
+
+async function three(config: Partial<ServerConfig> = {}) {
+  const cluster = await TestCluster.started(3, config);
+  await cluster.run(1500);
+  const leader = cluster.coordinator() ?? 0;
+  /** Sets the links from and to `servers`. */
+  const shape = (roundTripMs: number, bytesASecond: number, servers = [0, 1, 2]): void => {
+    for (const link of servers.flatMap((a) => [0, 1, 2].flatMap((b) => [cluster.link(a, b), cluster.link(b, a)]))) {
+      Object.assign(link, { lagMicros: 500 * roundTripMs, bytesASecond, carriedBytes: 0 });
+    }
+  };
+  return { cluster, leader, follower: (leader + 1) % 3, other: (leader + 2) % 3, shape };
+}
+
+type Flood = { at: readonly number[]; writers: number; bytes: number; ms: number };
+
+/** Writers that put without a pause, and one reader at the coordinator. No call may fail, and no election begin. */
+async function flood(cluster: TestCluster, { at, writers, bytes, ms }: Flood) {
+  const [leader = 0, prepares, from] = [cluster.coordinator(), cluster.sent.of("prepare"), cluster.engine.now];
+  const value = "v".repeat(bytes);
+  const put = (i: number) => cluster.put(at[i % at.length] ?? 0, `k${i}`, value, 10_000);
+  const read = () => ({ since: cluster.engine.now, box: cluster.get(leader, "none") });
+  const puts = new Map(Array.from({ length: writers }, (_, i) => [i, put(i)]));
+  let [get, getMs, written] = [read(), 0, 0];
+  while (puts.size > 0) {
+    await cluster.run(5);
+    for (const [i, { outcome }] of puts) {
+      if (outcome !== null) {
+        equal(outcome.text, "ok");
+        written += bytes;
+        cluster.engine.now - from < 1000 * ms ? puts.set(i, put(i)) : puts.delete(i);
+      }
+    }
+    getMs = Math.max(getMs, (cluster.engine.now - get.since) / 1000);
+    get = get.box.outcome?.text === "absent" ? read() : get;
+  }
+  equal(cluster.sent.of("prepare"), prepares, "no election");
+  const carried = [0, 1, 2].map((to) => [0, 1, 2].reduce((sum, server) => sum + cluster.link(server, to).carriedBytes, 0));
+  return { rate: (written * 1e6) / (cluster.engine.now - from), copies: Math.max(...carried) / written, getMs };
+}
+
+for (const [name, speed, writers, bytes, place] of [
+  ["at the coordinator", 1.25 * MB, 128, 20_000, "leader"],
+  ["at a follower", 1.25 * MB, 128, 20_000, "follower"],
+  ["at all servers", 1.25 * MB, 256, 20_000, "all"],
+  ["of values that take three seconds each", 0.5 * MB, 2, 1.5 * MB, "leader"],
+] as const) {
+  test(`writers ${name} fill a thin link, and each byte crosses it once`, async () => {
+    const { cluster, leader, follower, shape } = await three();
+    shape(30, speed);
+    const at = { leader: [leader], follower: [follower], all: [0, 1, 2] }[place];
+    const { rate, copies, getMs } = await flood(cluster, { at, writers, bytes, ms: 4000 });
+    ok(rate > 0.93 * speed, `${rate} bytes a second`);
+    ok(copies > 1 && copies < 1.07, `${copies} copies`);
+    ok(getMs < 400, `a get took ${getMs} ms`);
+  });
+}
+
+test("a large write at a follower is forwarded once", async () => {
+  const { cluster, follower, shape } = await three();
+  shape(30, 0.5 * MB);
+  const { copies } = await flood(cluster, { at: [follower], writers: 1, bytes: 1.5 * MB, ms: 0 });
+  ok(copies < 1.07, `${copies} copies`);
+});
+
+test("a Forward that waits at the coordinator is kept and not sent again; a lost one is, after a second", async () => {
+  const { cluster, leader, follower } = await three({ windowSlots: 1 });
+  let forwards = 0;
+  cluster.lose = (_from, _to, message) => message.kind === "forward" && message.payload.length > 0 && ++forwards === 1;
+  const mend = cluster.breakDisks("stall", 0, 1, 2);
+  cluster.put(leader, "fills the window", "v", 10_000);
+  const put = cluster.put(follower, "k", "v", 10_000);
+  await cluster.run(1150);
+  equal(forwards, 2);
+  await cluster.run(5000);
+  mend();
+  deepEqual([await cluster.outcomeOf(put), forwards], ["ok", 2]);
+});
+
+test("the window follows a route that becomes longer under load", async () => {
+  const { cluster, leader, shape } = await three();
+  shape(2, 1.25 * MB);
+  cluster.engine.after(1_500_000, () => shape(200, 1.25 * MB));
+  const { rate } = await flood(cluster, { at: [leader], writers: 64, bytes: 20_000, ms: 8000 });
+  ok(rate > MB, `${rate} bytes a second`);
+});
+
+test("one thin follower slows nobody, and catches up", async () => {
+  const { cluster, leader, follower, shape } = await three();
+  shape(2, 5 * MB);
+  shape(30, 0.5 * MB, [follower]);
+  const { rate, getMs } = await flood(cluster, { at: [leader], writers: 64, bytes: 20_000, ms: 2000 });
+  ok(rate > 4.7 * MB && getMs < 200, `${rate} bytes a second; a get took ${getMs} ms`);
+  await cluster.until(() => cluster.server(follower).store.appliedSlot === cluster.server(leader).store.appliedSlot, 26_000);
+});
+
+test("the other follower takes over when the coordinator dies on a full link", async () => {
+  const { cluster, leader, follower, shape } = await three();
+  shape(30, 1.25 * MB);
+  const puts = Array.from({ length: 128 }, (_, i) => cluster.put(follower, `k${i}`, "v".repeat(20_000)));
+  await cluster.run(700);
+  cluster.kill(leader);
+  await cluster.until(() => puts.every(({ outcome }) => outcome !== null));
+  deepEqual(new Set(puts.map(({ outcome }) => outcome?.text)), new Set(["ok"]));
+});
