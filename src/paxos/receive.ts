@@ -2,7 +2,8 @@
 import { mayBeSameAddress } from "../base/address.js";
 import { unreachable } from "../base/assert.js";
 import { refusalOf } from "./admission.js";
-import { onCatchUp, onCatchUpReply, onSnapshotChunk, onSnapshotOffer, onSnapshotRequest } from "./liveness/catch-up.js";
+import { onCatchUpReply, onSnapshotChunk, onSnapshotOffer } from "./liveness/catch-up.js";
+import { onCatchUp, onSnapshotRequest } from "./liveness/catch-up-source.js";
 import { answerCandidate, notePromise, onHandover, onPrepareRefused } from "./liveness/election.js";
 import { renewGrant } from "./liveness/grant.js";
 import { onPing, onPong } from "./liveness/ping-handlers.js";

@@ -7,20 +7,17 @@ import { present } from "../../base/assert.js";
 import { crc32c } from "../../base/crc32c.js";
 import { crc32 } from "../../base/native.js";
 import { installSnapshot, learnEntries } from "../safety/learner.js";
-import { bytesFrom, chainAt, decidedDigest, isLoading, needsSnapshot, trimLog, valueAt } from "../safety/log.js";
+import { isLoading, needsSnapshot, trimLog } from "../safety/log.js";
 import { patienceWithLink } from "../safety/patience.js";
 import { isKin, peerOf, votes } from "../safety/peers.js";
 import { isHeard } from "../safety/suspicion.js";
 import { slot as asSlot, type Micros, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
-import type { CatchUp, CatchUpReply, SnapshotChunk, SnapshotMeta, SnapshotOffer, SnapshotRequest } from "../terms/message.js";
-import { headerOf, notice, type Outbox, persist, send } from "../terms/outbox.js";
+import type { CatchUpReply, SnapshotChunk, SnapshotMeta, SnapshotOffer } from "../terms/message.js";
+import { notice, type Outbox, persist, send } from "../terms/outbox.js";
 import { highestHeld } from "../terms/record.js";
 import { micros, type Peer, type Receiving, type ReplicaState } from "../terms/state.js";
+import { CATCH_UP_BYTES } from "./catch-up-source.js";
 import { forgetComparisons } from "./log-comparison.js";
-
-/** Payload bytes and entries of one CatchUpReply. */
-export const CATCH_UP_BYTES = 1024 * 1024;
-export const CATCH_UP_ENTRIES = 1000;
 
 /** Timeout after which another peer is asked, ms. For slow links it doubles with each failure, and halves with each success. */
 const ASK_TIMEOUT_MS = 500;
@@ -195,43 +192,6 @@ function dropOvertaken(state: ReplicaState): void {
   }
 }
 
-/** Serves decided entries from memory or from the disk. Below the trim point, it offers the snapshot. */
-export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, maxBytes }: CatchUp): void {
-  const { durable } = state;
-  if (from <= durable.trimmed) {
-    if (durable.snapshot !== null) {
-      send(state, out, [peer.address], { kind: "snapshotOffer", meta: durable.snapshot });
-    } else if (state.decided > SLOT_ZERO) {
-      state.catchUp.waiting.add(peer.address);
-      out.push({ kind: "takeSnapshot" });
-    }
-    return;
-  }
-  const slots = slotsOfReply(state, from, maxBytes);
-  const { decided, highestRound } = state;
-  const reply = { kind: "catchUpReply", from, decided, chain: chainAt(state, slots.at(-1) ?? decided), highestRound } as const;
-  if (from <= state.evicted) {
-    const digests = slots.map((slot) => present(decidedDigest(state, slot), "a decided slot has a digest until it is trimmed"));
-    out.push({ kind: "sendEvicted", to: peer.address, header: headerOf(state), reply, digests });
-  } else {
-    const entries = slots.map((slot) => present(valueAt(state, slot), "a decided batch is in memory until it is evicted"));
-    send(state, out, [peer.address], { ...reply, entries });
-  }
-}
-
-/** The decided slots from `from` on that fit one reply. Either all of them are evicted, or none. */
-function slotsOfReply(state: ReplicaState, from: Slot, maxBytes: number): readonly Slot[] {
-  const last = from <= state.evicted ? state.evicted : state.decided;
-  const slots: Slot[] = [];
-  for (let next = from; next <= last && slots.length < CATCH_UP_ENTRIES; next = slotAfter(next)) {
-    if (next > from && bytesFrom(state, from) - bytesFrom(state, slotAfter(next)) > Math.min(maxBytes, CATCH_UP_BYTES)) {
-      break;
-    }
-    slots.push(next);
-  }
-  return slots;
-}
-
 /** Learns the entries of a reply, and asks for more while peers are still ahead. */
 export function onCatchUpReply(state: ReplicaState, out: Outbox, peer: Peer, reply: CatchUpReply): void {
   const { catchUp } = state;
@@ -367,19 +327,6 @@ function retryReceiving(state: ReplicaState, out: Outbox): void {
  */
 function isWorthLeaving({ catchUp, now }: ReplicaState, { begunAt, chunkAt, wait, source }: Receiving): boolean {
   return now - chunkAt > chunkAt - begunAt && wait >= micros(OFFER_AGAIN_MS) && !catchUp.failed.includes(source);
-}
-
-export function onSnapshotRequest(state: ReplicaState, out: Outbox, peer: Peer, { index, chunk }: SnapshotRequest): void {
-  const { snapshot } = state.durable;
-  if (snapshot === null || snapshot.index < index) {
-    return;
-  }
-  const asked = [snapshot, state.previousSnapshot].find((held) => held?.index === index);
-  if (asked != null && chunk < asked.chunks) {
-    out.push({ kind: "sendChunk", to: peer.address, header: headerOf(state), index, chunk });
-  } else {
-    send(state, out, [peer.address], { kind: "snapshotOffer", meta: snapshot });
-  }
 }
 
 /** Stores the requested chunk, or asks again if its checksum is wrong. */

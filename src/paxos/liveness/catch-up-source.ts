@@ -1,0 +1,61 @@
+/** Serves a peer that catches up (PROTOCOL §1.7): with decided entries, or with the chunks of a snapshot. */
+import { present } from "../../base/assert.js";
+import { bytesFrom, chainAt, decidedDigest, valueAt } from "../safety/log.js";
+import { SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
+import type { CatchUp, SnapshotRequest } from "../terms/message.js";
+import { headerOf, type Outbox, send } from "../terms/outbox.js";
+import type { Peer, ReplicaState } from "../terms/state.js";
+
+/** Payload bytes and entries of one CatchUpReply. */
+export const CATCH_UP_BYTES = 1024 * 1024;
+export const CATCH_UP_ENTRIES = 1000;
+
+/** Serves decided entries from memory or from the disk. Below the trim point, it offers the snapshot. */
+export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, maxBytes }: CatchUp): void {
+  const { durable } = state;
+  if (from <= durable.trimmed) {
+    if (durable.snapshot !== null) {
+      send(state, out, [peer.address], { kind: "snapshotOffer", meta: durable.snapshot });
+    } else if (state.decided > SLOT_ZERO) {
+      state.catchUp.waiting.add(peer.address);
+      out.push({ kind: "takeSnapshot" });
+    }
+    return;
+  }
+  const slots = slotsOfReply(state, from, maxBytes);
+  const { decided, highestRound } = state;
+  const reply = { kind: "catchUpReply", from, decided, chain: chainAt(state, slots.at(-1) ?? decided), highestRound } as const;
+  if (from <= state.evicted) {
+    const digests = slots.map((slot) => present(decidedDigest(state, slot), "a decided slot has a digest until it is trimmed"));
+    out.push({ kind: "sendEvicted", to: peer.address, header: headerOf(state), reply, digests });
+  } else {
+    const entries = slots.map((slot) => present(valueAt(state, slot), "a decided batch is in memory until it is evicted"));
+    send(state, out, [peer.address], { ...reply, entries });
+  }
+}
+
+/** The decided slots from `from` on that fit one reply. Either all of them are evicted, or none. */
+function slotsOfReply(state: ReplicaState, from: Slot, maxBytes: number): readonly Slot[] {
+  const last = from <= state.evicted ? state.evicted : state.decided;
+  const slots: Slot[] = [];
+  for (let next = from; next <= last && slots.length < CATCH_UP_ENTRIES; next = slotAfter(next)) {
+    if (next > from && bytesFrom(state, from) - bytesFrom(state, slotAfter(next)) > Math.min(maxBytes, CATCH_UP_BYTES)) {
+      break;
+    }
+    slots.push(next);
+  }
+  return slots;
+}
+
+export function onSnapshotRequest(state: ReplicaState, out: Outbox, peer: Peer, { index, chunk }: SnapshotRequest): void {
+  const { snapshot } = state.durable;
+  if (snapshot === null || snapshot.index < index) {
+    return;
+  }
+  const asked = [snapshot, state.previousSnapshot].find((held) => held?.index === index);
+  if (asked != null && chunk < asked.chunks) {
+    out.push({ kind: "sendChunk", to: peer.address, header: headerOf(state), index, chunk });
+  } else {
+    send(state, out, [peer.address], { kind: "snapshotOffer", meta: snapshot });
+  }
+}
