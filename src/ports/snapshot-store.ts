@@ -24,7 +24,7 @@ export interface SnapshotWriter {
 /** A snapshot from a peer, being received. Chunks may come in any order; a repeated one is ignored. One call at a time. */
 export interface SnapshotReceiver {
   readonly meta: SnapshotMeta;
-  /** The chunk is on disk when this resolves. Rejects with MalformedBytes on a chunk that cannot belong to `meta`. */
+  /** The chunk is written when this resolves, and synced by `finish`. Rejects with MalformedBytes on a chunk that cannot belong to `meta`. */
   storeChunk(chunk: number, bytes: Uint8Array): Promise<void>;
   /** Whether all chunks make up the snapshot that `meta` describes: if so it is renamed into place, durably; if not it is deleted. */
   finish(): Promise<boolean>;

@@ -74,15 +74,15 @@ class TemporarySnapshot {
     });
   }
 
-  /** Appends a chunk, and syncs once `syncAfter` bytes are unsynced. */
-  append(chunk: Uint8Array, syncAfter: number): Promise<ChunkPlace> {
+  /** Appends a chunk, and syncs once SNAPSHOT_SYNC_BYTES are unsynced. */
+  append(chunk: Uint8Array): Promise<ChunkPlace> {
     return this.alone("write a snapshot", async () => {
       assert(!this.ended, "a snapshot takes chunks until it is finished or given up");
       const place = placeOf(chunk, this.end);
       await (this.behind?.write(place.offset, chunk) ?? writeAt(this.file, place.offset, chunk));
       this.end += chunk.length;
       this.unsynced += chunk.length;
-      if (this.unsynced >= syncAfter) {
+      if (this.unsynced >= SNAPSHOT_SYNC_BYTES) {
         await (this.behind?.beginSync() ?? this.file.sync());
         this.unsynced = 0;
       }
@@ -170,7 +170,7 @@ export class DiskSnapshotWriter implements SnapshotWriter {
     assert(this.open, "a snapshot takes chunks until it is finished");
     assert(chunk.length > 0 && chunk.length <= SNAPSHOT_CHUNK_MAX, "a chunk has 1 to SNAPSHOT_CHUNK_MAX bytes");
     assert(this.chunks.length < SNAPSHOT_CHUNKS_MAX, "a snapshot has at most SNAPSHOT_CHUNKS_MAX chunks");
-    this.chunks.push(await this.temporary.append(chunk, SNAPSHOT_SYNC_BYTES));
+    this.chunks.push(await this.temporary.append(chunk));
   }
 
   async finish(): Promise<SnapshotMeta> {
@@ -217,7 +217,7 @@ export class DiskSnapshotReceiver implements SnapshotReceiver {
     if (!Number.isSafeInteger(chunk) || chunk < 0 || chunk >= this.meta.chunks || !fits) {
       throw new MalformedBytes(`chunk ${chunk} of ${bytes.length} bytes does not belong to the snapshot at slot ${this.meta.index}`);
     }
-    this.chunks.set(chunk, await this.temporary.append(bytes, 0));
+    this.chunks.set(chunk, await this.temporary.append(bytes));
     this.bytes += bytes.length; // count it only now: a chunk that found no space is sent again
   }
 
