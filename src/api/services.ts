@@ -109,6 +109,8 @@ const REQUESTS_HELD_MIN = 4;
 const INTAKE_BYTES_MAX = 4 * 1024 * 1024;
 /** A starved server may take long to say anything. Silent strangers are the first to lose their places. */
 const PEER_FIRST_BYTES_MS = 120_000;
+/** Twice the largest window of a link, because it is renewed when half is used. Peers' frames are read at once, so it holds no memory. */
+const PEER_STREAM_WINDOW_BYTES = 48 * 1024 * 1024;
 
 export type ClientServices = GrpcServices & { readonly counts: CallCounts; readonly rpcs: readonly Rpc[] };
 
@@ -204,7 +206,12 @@ export function paxosServices(
   const logins = { identify: () => SECRET_HOLDER, lapseOf: () => undefined, hold: () => () => {} };
   return {
     ...new Gate({ server, logins, audit }, { ...config, adminFrom: "loopback" }).handlersOf(rpcs),
-    limits: { messageBytesMax: peers.messageBytesMax, connectionsMax: REPLICAS_MAX, firstBytesMsMax: PEER_FIRST_BYTES_MS },
+    limits: {
+      messageBytesMax: peers.messageBytesMax,
+      streamWindowBytes: PEER_STREAM_WINDOW_BYTES,
+      connectionsMax: REPLICAS_MAX,
+      firstBytesMsMax: PEER_FIRST_BYTES_MS,
+    },
     unhandled: unhandled(config),
     bar: barAt("anybody", rpcs, barOptionsOf(options)),
     noMethod: elsewhere(

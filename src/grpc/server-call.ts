@@ -376,9 +376,10 @@ export class ServerCall implements ServerStream {
   /** Grants back what was consumed, in bulk. A unary request that is let in can come in whole; a paused stream stays closed. */
   private returnCredit(): void {
     const keepsShut = !this.ended && (this.head.unary === undefined ? this.paused : !this.reader.midway);
-    if (!keepsShut && !this.halfClosed && this.receiveWindow < RECEIVE_STREAM_WINDOW / 2) {
-      this.host.session.writer.grant(this.stream, RECEIVE_STREAM_WINDOW - this.receiveWindow);
-      this.receiveWindow = RECEIVE_STREAM_WINDOW;
+    const window = Math.max(RECEIVE_STREAM_WINDOW, this.host.streamWindow);
+    if (!keepsShut && !this.halfClosed && this.receiveWindow < window / 2) {
+      this.host.session.writer.grant(this.stream, window - this.receiveWindow);
+      this.receiveWindow = window;
     }
   }
 

@@ -96,7 +96,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     this.deadlines = new Deadlines((at) => port.wakeAt(at));
     this.intake = new Intake(limits.intakeBytesMax, port, services.intake);
     this.calls = new OpenCalls(this.deadlines, this.intake);
-    this.streamWindow = Number.isFinite(limits.intakeBytesMax) ? WINDOW_DEFAULT : RECEIVE_STREAM_WINDOW;
+    this.streamWindow = Number.isFinite(limits.intakeBytesMax) ? WINDOW_DEFAULT : (limits.streamWindowBytes ?? RECEIVE_STREAM_WINDOW);
     this.session.start(
       [
         [SETTING.MAX_CONCURRENT_STREAMS, limits.concurrentStreamsMax],

@@ -26,6 +26,8 @@ export interface GrpcLimits extends HandshakeLimits {
   readonly receiveHeldBytesMax: number;
   /** Bytes of large requests of one connection that are arriving or with their handlers; further ones wait. Default: no bound. */
   readonly intakeBytesMax: number;
+  /** The flow-control window of a streaming call: the most bytes that its client can send in a round trip. Default 4 MiB. */
+  readonly streamWindowBytes?: number;
   /** Bytes queued on one streaming call above which `send` refuses the next message. Default 4 MiB. */
   readonly streamQueueBytesMax: number;
 }
