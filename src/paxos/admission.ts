@@ -116,7 +116,7 @@ function isAsked(state: ReplicaState, peer: Peer, message: Message): boolean {
     case "snapshotOffer":
       return peer.asked !== null || catchUp.receiving?.source === peer.address;
     case "snapshotChunk":
-      return isNextChunk(catchUp.receiving, peer, message);
+      return isOwedChunk(catchUp.receiving, peer, message);
     case "readIndexReply":
       return message.life === lifeOf(state) && reads.local.get(message.id)?.askedOf === peer.address;
     case "changeReply":
@@ -130,8 +130,8 @@ function isAsked(state: ReplicaState, peer: Peer, message: Message): boolean {
   }
 }
 
-function isNextChunk(receiving: Receiving | null, peer: Peer, { index, chunk }: SnapshotChunk): boolean {
-  return receiving?.source === peer.address && receiving.meta.index === index && receiving.next === chunk && chunk < receiving.meta.chunks;
+function isOwedChunk(receiving: Receiving | null, peer: Peer, { index, chunk }: SnapshotChunk): boolean {
+  return receiving?.source === peer.address && receiving.meta.index === index && receiving.owed.has(chunk);
 }
 
 /** Finds faults that no correct server makes: another replica's ballot, a huge jump in rounds, or a self-contradiction. */

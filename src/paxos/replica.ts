@@ -30,6 +30,7 @@ import { durableDecided } from "./terms/record.js";
 import { type Facts, NOT_DUE, type ReplicaState } from "./terms/state.js";
 
 export { isKnownPeer } from "./admission.js";
+export { PARTS_AHEAD_MAX } from "./liveness/catch-up-source.js";
 export { CHECKPOINT_SLOTS } from "./liveness/checkpoint.js";
 export { owesInform } from "./liveness/office.js";
 export { quorumBatchBytes } from "./liveness/quorum-link.js";

@@ -9,6 +9,8 @@ import type { Peer, ReplicaState } from "../terms/state.js";
 /** Payload bytes and entries of one CatchUpReply. */
 export const CATCH_UP_BYTES = 1024 * 1024;
 export const CATCH_UP_ENTRIES = 1000;
+/** The most replies or chunks that are under way to one peer. */
+export const PARTS_AHEAD_MAX = 32;
 
 /** Serves decided entries from memory or from the disk. Below the trim point, it offers the snapshot. */
 export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, maxBytes }: CatchUp): void {
@@ -22,7 +24,31 @@ export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, 
     }
     return;
   }
-  const slots = slotsOfReply(state, from, maxBytes);
+  const isSent = maxBytes > CATCH_UP_BYTES && peer.servedAhead[0] === from && peer.servedAhead.length > 1;
+  peer.servedAhead = isSent
+    ? peer.servedAhead.slice(1)
+    : [sendEntries(state, out, peer, { from, slots: slotsOfReply(state, from, maxBytes) })];
+  serveAhead(state, out, peer, Math.min(maxBytes / CATCH_UP_BYTES, PARTS_AHEAD_MAX));
+}
+
+/**
+ * Sends the replies that the peer will ask for next. A reply from memory would overtake those from the disk, and after one that reaches our
+ * decided slot the peer may stop asking. Both wait for their request.
+ */
+function serveAhead(state: ReplicaState, out: Outbox, peer: Peer, replies: number): void {
+  while (peer.servedAhead.length < replies) {
+    const from = present(peer.servedAhead.at(-1), "the first reply is sent");
+    const slots = from <= state.evicted ? slotsOfReply(state, from, CATCH_UP_BYTES) : [];
+    const bytesAhead = bytesFrom(state, peer.servedAhead[0] ?? from) - bytesFrom(state, from);
+    if ((slots.at(-1) ?? state.decided) === state.decided || bytesAhead >= replies * CATCH_UP_BYTES) {
+      return;
+    }
+    peer.servedAhead.push(sendEntries(state, out, peer, { from, slots }));
+  }
+}
+
+/** Sends one reply, and returns the first slot of the next. */
+function sendEntries(state: ReplicaState, out: Outbox, peer: Peer, { from, slots }: { from: Slot; slots: readonly Slot[] }): Slot {
   const { decided, highestRound } = state;
   const reply = { kind: "catchUpReply", from, decided, chain: chainAt(state, slots.at(-1) ?? decided), highestRound } as const;
   if (from <= state.evicted) {
@@ -32,6 +58,7 @@ export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, 
     const entries = slots.map((slot) => present(valueAt(state, slot), "a decided batch is in memory until it is evicted"));
     send(state, out, [peer.address], { ...reply, entries });
   }
+  return slotAfter(slots.at(-1) ?? decided);
 }
 
 /** The decided slots from `from` on that fit one reply. Either all of them are evicted, or none. */

@@ -1,7 +1,7 @@
 /**
  * Fetches slots that peers know to be decided (PROTOCOL §1.7): as log entries, which any replica serves, or as
- * a snapshot if the log was trimmed. The chain is checked before the decided slot advances. Only one request is open at a
- * time, so that catching up never starves the quorum.
+ * a snapshot if the log was trimmed. The chain is checked before the decided slot advances. One peer serves at a time, with as
+ * many replies or chunks under way as keep its link busy.
  */
 import { present } from "../../base/assert.js";
 import { crc32c } from "../../base/crc32c.js";
@@ -16,7 +16,7 @@ import type { CatchUpReply, SnapshotChunk, SnapshotMeta, SnapshotOffer } from ".
 import { notice, type Outbox, persist, send } from "../terms/outbox.js";
 import { highestHeld } from "../terms/record.js";
 import { micros, type Peer, type Receiving, type ReplicaState } from "../terms/state.js";
-import { CATCH_UP_BYTES } from "./catch-up-source.js";
+import { CATCH_UP_BYTES, PARTS_AHEAD_MAX } from "./catch-up-source.js";
 import { forgetComparisons } from "./log-comparison.js";
 
 /** Timeout after which another peer is asked, ms. For slow links it doubles with each failure, and halves with each success. */
@@ -35,6 +35,9 @@ const STORE_SYNCS = 8;
 /** How long to wait for Proposes still in flight before asking for the missing entries, ms. */
 const PATIENCE_MS = 20;
 
+/** The parts that came within two round trips and this time (ms) show how fast the source is. */
+const RECENT_MS = 100;
+
 /** A candidate must learn every slot that its voters know to be decided. It asks at once, and each answer extends its attempt. */
 export function catchUpAsCandidate(state: ReplicaState, out: Outbox, hasLearned: boolean): void {
   if (state.candidate !== null) {
@@ -44,26 +47,37 @@ export function catchUpAsCandidate(state: ReplicaState, out: Outbox, hasLearned:
 }
 
 /** Asks a peer that is ahead for decided entries, if we are behind `target`. Does nothing while a request is open. */
-function askForEntries(state: ReplicaState, out: Outbox, target: Slot): void {
+function askForEntries(state: ReplicaState, out: Outbox, target: Slot, continued?: Peer): void {
   const { catchUp } = state;
   if (catchUp.asked !== null || catchUp.receiving !== null || target <= state.decided || isDiskFull(state)) {
     return;
   }
-  const peer = choosePeer(state);
+  const peer = continued ?? choosePeer(state);
   if (peer === null) {
     return;
   }
   catchUp.asked = { peer: peer.address, at: state.now };
   catchUp.wait = Math.max(catchUp.wait, micros(ASK_TIMEOUT_MS));
-  ask(state, out, peer);
+  ask(state, out, peer, continued === undefined ? 1 : partsAhead(state, peer));
+}
+
+/** How many replies or chunks may be under way: twice as many as came lately, within the room that our disk's backlog leaves. */
+function partsAhead({ catchUp, now, options, unsyncedBytes }: ReplicaState, source: Peer | undefined): number {
+  const recent = catchUp.arrivals.filter((at) => now - at <= 2 * (source?.roundTrip ?? 0) + micros(RECENT_MS));
+  const room = Math.floor((2 * options.windowBytes - unsyncedBytes) / CATCH_UP_BYTES);
+  return Math.max(2, Math.min(2 * recent.length, room, PARTS_AHEAD_MAX));
+}
+
+function noteArrival({ catchUp, now }: ReplicaState): void {
+  catchUp.arrivals = [...catchUp.arrivals.slice(-PARTS_AHEAD_MAX), now];
 }
 
 /**
  * The reply counts however late it comes, even if other peers were asked since: on a slow link every reply may be late (PROTOCOL §1.10).
  */
-function ask(state: ReplicaState, out: Outbox, peer: Peer): void {
+function ask(state: ReplicaState, out: Outbox, peer: Peer, replies = 1): void {
   peer.asked = firstMissing(state);
-  send(state, out, [peer.address], { kind: "catchUp", from: peer.asked, maxBytes: CATCH_UP_BYTES });
+  send(state, out, [peer.address], { kind: "catchUp", from: peer.asked, maxBytes: replies * CATCH_UP_BYTES });
 }
 
 /** The first slot to ask for. A replica that has just joined asks for slot 0, which nobody holds: so it is offered a snapshot. */
@@ -222,7 +236,8 @@ export function onCatchUpReply(state: ReplicaState, out: Outbox, peer: Peer, rep
   }
   catchUp.asked = isAnswer ? null : catchUp.asked;
   catchUp.wait = Math.floor(catchUp.wait / 2);
-  askForEntries(state, out, highestKnownDecided(state));
+  noteArrival(state);
+  askForEntries(state, out, highestKnownDecided(state), isAnswer && reply.decided > state.decided ? peer : undefined);
 }
 
 /** The peer has trimmed the entries that we lack, so we fetch its snapshot chunk by chunk. */
@@ -251,6 +266,7 @@ export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { 
       meta,
       source: peer.address,
       next: 0,
+      owed: new Set(),
       stored: new Set(),
       loading: false,
       stalled: false,
@@ -262,7 +278,7 @@ export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { 
     };
     out.push({ kind: "receiveSnapshot", meta });
   }
-  requestChunk(state, out);
+  requestChunks(state, out, [...(catchUp.receiving?.owed ?? [])]);
 }
 
 /**
@@ -281,11 +297,18 @@ function isLateOffer(state: ReplicaState, receiving: Receiving, peer: Peer, meta
   return meta.index <= receiving.meta.index && !receiving.isAskedAnew;
 }
 
-function requestChunk(state: ReplicaState, out: Outbox): void {
-  const { receiving } = state.catchUp;
-  if (receiving !== null && receiving.next < receiving.meta.chunks) {
+/** Asks for the chunks `again`, and for new ones. A chunk is under way until it is stored, so a slow disk never has many in memory. */
+function requestChunks(state: ReplicaState, out: Outbox, again: readonly number[] = []): void {
+  const receiving = present(state.catchUp.receiving, "chunks are asked for while a snapshot is being received");
+  const end = Math.min(receiving.stored.size + partsAhead(state, state.peers.get(receiving.source)), receiving.meta.chunks);
+  const chunks = [...again];
+  while (receiving.next < end) {
+    chunks.push(receiving.next++);
+  }
+  for (const chunk of chunks) {
     receiving.at = state.now;
-    send(state, out, [receiving.source], { kind: "snapshotRequest", index: receiving.meta.index, chunk: receiving.next });
+    receiving.owed.add(chunk);
+    send(state, out, [receiving.source], { kind: "snapshotRequest", index: receiving.meta.index, chunk });
   }
 }
 
@@ -296,7 +319,7 @@ function retryReceiving(state: ReplicaState, out: Outbox): void {
   if (receiving === null) {
     return;
   }
-  if (receiving.next > receiving.stored.size) {
+  if (receiving.next > receiving.stored.size + receiving.owed.size) {
     if (state.now - receiving.at > micros(STORE_TIMEOUT_MS) + STORE_SYNCS * state.syncTime) {
       catchUp.receiving = null; // our disk refused a chunk
     }
@@ -309,7 +332,7 @@ function retryReceiving(state: ReplicaState, out: Outbox): void {
   }
   receiving.wait = Math.min(2 * receiving.wait, longestWait(state));
   receiving.stalled = isLost(state, receiving.source) || receiving.wait >= longestWait(state);
-  requestChunk(state, out);
+  requestChunks(state, out, [...receiving.owed]);
   if (receiving.stalled) {
     noteFailure(state, receiving.source);
   }
@@ -334,10 +357,11 @@ export function onSnapshotChunk(state: ReplicaState, out: Outbox, { index, chunk
   const receiving = present(state.catchUp.receiving, "a chunk is let in while its snapshot is being received");
   // The sender's level chooses the checksum, and a server that is behind does not know that level yet.
   if (crc32(bytes) !== crc && crc32c(bytes) !== crc) {
-    requestChunk(state, out);
+    requestChunks(state, out, [chunk]);
     return;
   }
-  receiving.next++;
+  noteArrival(state);
+  receiving.owed.delete(chunk);
   receiving.stalled = false;
   receiving.isAskedAnew = false;
   receiving.chunkAt = state.now;
@@ -349,7 +373,7 @@ export function onSnapshotChunk(state: ReplicaState, out: Outbox, { index, chunk
 /** One more chunk is on our disk. After the last one, the state machine loads the snapshot. */
 export function onChunkStored(state: ReplicaState, out: Outbox, { index, chunk }: { readonly index: Slot; readonly chunk: number }): void {
   const { receiving } = state.catchUp;
-  if (receiving === null || receiving.meta.index !== index || chunk >= receiving.next || receiving.loading) {
+  if (receiving === null || receiving.meta.index !== index || chunk >= receiving.next || receiving.owed.has(chunk) || receiving.loading) {
     return;
   }
   receiving.stored.add(chunk);
@@ -358,7 +382,7 @@ export function onChunkStored(state: ReplicaState, out: Outbox, { index, chunk }
     state.candidate.lastProgress = state.now;
   }
   if (receiving.stored.size < receiving.meta.chunks) {
-    requestChunk(state, out); // one chunk at a time: a slow disk never has a whole snapshot in memory
+    requestChunks(state, out);
     return;
   }
   if (receiving.meta.index <= state.decided || state.coordinator !== null) {
@@ -392,6 +416,10 @@ export function onSnapshotLoaded(state: ReplicaState, out: Outbox, meta: Snapsho
   if (ok) {
     installSnapshot(state, out, meta, receiving.source);
     forgetComparisons(state);
+    const source = state.peers.get(receiving.source);
+    if (source !== undefined && isHeard(state, source)) {
+      askForEntries(state, out, source.decided, source); // another peer may have trimmed what follows, and would offer its own snapshot
+    }
   } else {
     noteFailure(state, receiving.source);
     const text = `The snapshot at slot ${meta.index} from ${receiving.source} did not verify; another is asked for.`;

@@ -178,7 +178,10 @@ export type Nack = {
 /** Sent by itself only when no Propose or Ping is about to carry it. */
 export type Inform = { readonly kind: "inform"; readonly inform: InformPart };
 
-/** Asks for decided entries from `from` on, at most `maxBytes` of payload. Any replica may serve. */
+/**
+ * Asks for decided entries from `from` on, at most `maxBytes` of payload. Any replica may serve. More bytes than one reply holds mean that
+ * the sender continues right after the last reply, and that the following ones may be sent ahead of their requests.
+ */
 export type CatchUp = { readonly kind: "catchUp"; readonly from: Slot; readonly maxBytes: number };
 export type CatchUpReply = {
   readonly kind: "catchUpReply";

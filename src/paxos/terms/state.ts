@@ -147,6 +147,8 @@ export type Peer = {
   hears: readonly ReplicaId[];
   /** The first slot of our unanswered CatchUp to it. We may ask it again, or ask others, in the meantime. */
   asked: Slot | null;
+  /** The first slot of each CatchUpReply that it was sent ahead of its request, and then that of the next one to send. */
+  servedAhead: Slot[];
   /** How many slots it lacked at its last Pong, of those decided here one Ping interval earlier. */
   lag: number;
   /** Its last announcement of a priority. */
@@ -264,7 +266,9 @@ export type Membership = {
 export type Receiving = {
   readonly meta: SnapshotMeta;
   source: Address;
+  /** The first chunk that was not asked for, and those before it that have not come. */
   next: number;
+  readonly owed: Set<number>;
   readonly stored: Set<number>;
   loading: boolean;
   /** The source has gone silent, so any usable offer may replace it. */
@@ -288,7 +292,7 @@ export type ReadRequest = { readonly life: number; readonly id: number; readonly
 export type ReadRound = {
   readonly seq: number;
   readonly index: Slot;
-  /** When it stops holding up the next round. */
+  /** When another round may begin beside it, and when its own reads ask for another. */
   readonly overdueAt: Micros;
   readonly requests: readonly ReadRequest[];
   readonly acks: Set<ReplicaId>;
@@ -377,6 +381,8 @@ export type ReplicaState = {
     /** The peers that asked for a snapshot while this replica had none: the next one is offered to them. */
     readonly waiting: Set<Address>;
     receiving: Receiving | null;
+    /** When the latest replies or chunks came. */
+    arrivals: Micros[];
   };
 
   readonly reads: {
@@ -463,6 +469,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     isEager: false,
     hears: [],
     asked: null,
+    servedAhead: [],
     lag: Number.POSITIVE_INFINITY,
     claim: null,
     readySince: null,
@@ -521,7 +528,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     wakeAt: NOT_DUE,
     remembered: null,
     lagging: null,
-    catchUp: { asked: null, wait: 0, failed: [], waiting: new Set(), receiving: null },
+    catchUp: { asked: null, wait: 0, failed: [], waiting: new Set(), receiving: null, arrivals: [] },
     reads: { local: new Map(), queue: [], rounds: new Map(), current: null },
     founding: { holders: new Set(), replaced: new Set(), callers: new Map(), startedAt: 0, identityLsn: null, joining: null },
     membership: {

@@ -57,7 +57,7 @@ function coherent(prng: Prng, state: ReplicaState, { peer, message }: { readonly
       return { ...message, from: next, entries, chain };
     }
     case "snapshotChunk":
-      return { ...message, chunk: state.catchUp.receiving?.next ?? 0, crc: crc32c(message.bytes) };
+      return { ...message, chunk: state.catchUp.receiving?.owed.values().next().value ?? 0, crc: crc32c(message.bytes) };
     case "promise": {
       const parts = nextInt(prng, 1, 3);
       const known = { decided: nextChance(prng, 0.9) ? state.decided : next, replyId: { boot: 1, counter: nextInt(prng, 1, 4) } };
@@ -86,7 +86,7 @@ function liesFor(prng: Prng, state: ReplicaState, { peer, kind }: { readonly pee
     index: catchUp.receiving === null ? slots : [catchUp.receiving.meta.index],
     trimmed: slots,
     settling: slots,
-    chunk: [...numbers, catchUp.receiving?.next ?? 0],
+    chunk: [...numbers, catchUp.receiving?.owed.values().next().value ?? 0],
     chunks: numbers,
     ballot: ANSWERS.has(kind) ? [own] : theirs,
     promised: [own, ...theirs],

@@ -24,6 +24,8 @@ export type Filter = {
   /** Of a Promise in parts, from 1 on. */
   readonly part?: number | undefined;
   /** Of the snapshot that is offered. */
+  /** The slot, chunk or seq of the message. */
+  readonly number?: number | undefined;
   readonly index?: number | undefined;
 };
 
@@ -48,8 +50,13 @@ export function matches(filter: Filter, { from, to, message }: Flight): boolean 
     (filter.from === undefined || filter.from === from) &&
     (filter.to === undefined || filter.to === to) &&
     (filter.part === undefined || (message.kind === "promise" && message.part + 1 === filter.part)) &&
-    (filter.index === undefined || (message.kind === "snapshotOffer" && message.meta.index === filter.index))
+    (filter.index === undefined || (message.kind === "snapshotOffer" && message.meta.index === filter.index)) &&
+    (filter.number === undefined || filter.number === numberIn(message))
   );
+}
+
+function numberIn(message: Message): number | undefined {
+  return "slot" in message ? message.slot : "chunk" in message ? message.chunk : "seq" in message ? message.seq : undefined;
 }
 
 export class TranscriptCluster {

@@ -100,5 +100,6 @@ export function filterOf(words: readonly string[], options: ReadonlyMap<string, 
     to: after("to"),
     part: number("part"),
     index: number("index"),
+    number: number("slot") ?? number("chunk") ?? number("seq"),
   };
 }
