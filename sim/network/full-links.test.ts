@@ -110,3 +110,42 @@ test("the other follower takes over when the coordinator dies on a full link", a
   await cluster.until(() => puts.every(({ outcome }) => outcome !== null));
   deepEqual(new Set(puts.map(({ outcome }) => outcome?.text)), new Set(["ok"]));
 });
+
+for (const [what, config] of [
+  ["entries", {}],
+  ["a snapshot", { keepBytes: MB, snapshotEveryBytes: 23 * MB }],
+] as const) {
+  for (const [roundTripMs, speed, seconds] of [
+    [200, Number.POSITIVE_INFINITY, 3.5],
+    [30, 0.5 * MB, 51],
+  ] as const) {
+    test(`a follower fetches ${what} of 24 MB once, within ${seconds} s, at ${roundTripMs} ms and ${speed} bytes a second`, async () => {
+      const { cluster, leader, follower, other, shape } = await three(config);
+      cluster.kill(follower);
+      await flood(cluster, { at: [leader], writers: 240, bytes: 100_000, ms: 0 });
+      await cluster.run(3000);
+      shape(roundTripMs, speed, [follower]);
+      const { appliedSlot } = cluster.server(leader).store;
+      await cluster.start(follower);
+      await cluster.until(() => cluster.server(follower).store.appliedSlot >= appliedSlot, 1000 * seconds);
+      const carried = cluster.link(leader, follower).carriedBytes + cluster.link(other, follower).carriedBytes;
+      ok(carried < 26.5 * MB, `${carried} bytes`);
+      equal(cluster.sent.of("snapshotChunk") > 20, what === "a snapshot");
+    });
+  }
+}
+
+test("under load, a read at the coordinator takes little more than one round trip", async () => {
+  const { cluster, leader, shape } = await three();
+  shape(100, Number.POSITIVE_INFINITY);
+  await cluster.run(3000);
+  let open: ReturnType<TestCluster["get"]>[] = [];
+  let waitedMs = 0;
+  for (let ms = 0; ms < 1000 || open.length > 0; ms++) {
+    open.push(...(ms < 1000 && ms % 5 === 0 ? [cluster.get(leader, "k")] : []));
+    await cluster.run(1);
+    open = open.filter(({ outcome }) => outcome === null);
+    waitedMs += open.length;
+  }
+  ok(waitedMs / 200 < 115, `${waitedMs / 200} ms`);
+});

@@ -6,6 +6,7 @@
 import { assert } from "../../base/assert.js";
 import { rulesOf } from "../../base/levels.js";
 import { currentLevel, hasQuorum, isCounted, lifeOf, otherVoters, quorumWithMe } from "../safety/peers.js";
+import { isLive } from "../safety/suspicion.js";
 import { compareBallots, equalBallots } from "../terms/ballot.js";
 import type { Address, Micros, Slot } from "../terms/ids.js";
 import type { Pong, ReadIndex, ReadIndexReply, SupportedRead } from "../terms/message.js";
@@ -24,6 +25,8 @@ const ASK_AGAIN_MS = 100;
 const ROUND_MS_MIN = 20;
 /** The same for a round that asks a bare quorum, ms. It asks only voters whose round trips take half of this at most. */
 const BARE_ROUND_MS = 5;
+/** So many rounds may begin in one round trip, if they are BARE_ROUND_MS apart: on short links more Pings would cost more than they save. */
+const ROUNDS_A_TRIP = 6;
 
 /** A read of this server. */
 export function onRead(state: ReplicaState, out: Outbox, id: number): void {
@@ -105,19 +108,24 @@ export function onReadCancel(state: ReplicaState, id: number): void {
   state.reads.local.delete(id);
 }
 
-/** Starts a round for the queued reads, unless one is running. */
+/** Starts a round for the queued reads, unless one has just begun. It takes the reads of that one along, whose Pongs may be lost. */
 export function pumpReads(state: ReplicaState, out: Outbox): void {
   const { coordinator, reads } = state;
-  if (coordinator === null || reads.current !== null || reads.queue.length === 0 || !servesReads(state, coordinator)) {
+  if (coordinator === null || reads.queue.length === 0 || !servesReads(state, coordinator)) {
     return;
   }
-  const requests = reads.queue;
+  const current = currentRound(state);
+  if (current !== undefined && state.now < roundDue(state)) {
+    return;
+  }
+  const requests = current === undefined ? reads.queue : [...current.requests.filter((request) => !request.done), ...reads.queue];
   reads.queue = [];
   const index = state.decided;
   const few = bareQuorum(state);
   const seq = few === null ? sendPing(state, out, false) : few.length === 0 ? ++state.pingSeq : pingSome(state, out, few);
   const overdueAt = state.now + (few === null ? fullRoundTime(state) : micros(BARE_ROUND_MS));
-  const round: ReadRound = { seq, index, overdueAt, requests, acks: new Set([state.durable.replica]) };
+  const overlapAt = few === null ? state.now + overlapTime(state) : overdueAt;
+  const round: ReadRound = { seq, index, overlapAt, overdueAt, requests, acks: new Set([state.durable.replica]) };
   reads.rounds.set(seq, round);
   reads.current = seq;
   const oldest = reads.rounds.keys().next().value;
@@ -151,9 +159,25 @@ function fullRoundTime(state: ReplicaState): Micros {
   return Math.max(micros(ROUND_MS_MIN), ...otherVoters(state).map((peer) => 4 * peer.roundTrip));
 }
 
-/** When the round that holds up the next one is overdue. */
-export function roundDue({ reads }: ReplicaState): Micros {
-  return reads.current === null ? NOT_DUE : (reads.rounds.get(reads.current)?.overdueAt ?? NOT_DUE);
+function overlapTime(state: ReplicaState): Micros {
+  const trips = otherVoters(state).map((peer) => peer.roundTrip);
+  const ofQuorum = Math.min(...trips.filter((trip) => quorumWithMe(state, (peer) => isLive(state, peer) && peer.roundTrip <= trip)));
+  return Math.max(micros(BARE_ROUND_MS), Math.ceil(ofQuorum / ROUNDS_A_TRIP));
+}
+
+function currentRound({ reads }: ReplicaState): ReadRound | undefined {
+  return reads.current === null ? undefined : reads.rounds.get(reads.current);
+}
+
+/** When the newest round stops holding up the next. One that begins early must not push out a round whose Pongs are on their way. */
+export function roundDue(state: ReplicaState): Micros {
+  const { reads, coordinator } = state;
+  const current = currentRound(state);
+  if (current === undefined || coordinator === null) {
+    return NOT_DUE;
+  }
+  const mayOverlap = reads.queue.length > 0 && reads.rounds.size < ROUNDS_MAX && servesReads(state, coordinator);
+  return mayOverlap ? Math.min(current.overlapAt, current.overdueAt) : current.overdueAt;
 }
 
 /** Counts a Pong that supports our ballot: the voter had promised nothing higher when it answered. */
@@ -170,7 +194,11 @@ function concludeRound(state: ReplicaState, out: Outbox, round: ReadRound): void
   if (coordinator === null || !hasQuorum(state, (replica) => round.acks.has(replica))) {
     return;
   }
-  reads.rounds.delete(round.seq);
+  for (const seq of reads.rounds.keys()) {
+    if (seq <= round.seq) {
+      reads.rounds.delete(seq); // this round has taken along the reads of the earlier ones
+    }
+  }
   if (reads.current === round.seq) {
     reads.current = null;
   }
@@ -233,7 +261,7 @@ export function redispatchReads(state: ReplicaState, out: Outbox): void {
 /** Moves the reads of an overdue round to the next round, and repeats unanswered ReadIndex requests. */
 export function tickReads(state: ReplicaState, out: Outbox): void {
   const { reads } = state;
-  const current = reads.current === null ? undefined : reads.rounds.get(reads.current);
+  const current = currentRound(state);
   if (current !== undefined && state.now >= current.overdueAt) {
     reads.current = null;
     reads.queue = [...current.requests.filter((request) => !request.done), ...reads.queue];

@@ -293,6 +293,7 @@ export type ReadRound = {
   readonly seq: number;
   readonly index: Slot;
   /** When another round may begin beside it, and when its own reads ask for another. */
+  readonly overlapAt: Micros;
   readonly overdueAt: Micros;
   readonly requests: readonly ReadRequest[];
   readonly acks: Set<ReplicaId>;
