@@ -41,6 +41,7 @@ const EFFECTS: readonly string[] = [
   "net delay",
   "net clog",
   "net large",
+  "net paced",
   "net cut",
   "net flap",
   "net split",

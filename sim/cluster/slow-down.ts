@@ -30,9 +30,11 @@ function slowOne(cluster: Cluster, machine: Machine, { kind, ms }: Slowness, prn
       machine.disk.syncMicros = micros;
       return;
     case "link":
+    case "thin":
       for (const { index } of cluster.machines) {
-        cluster.network.link(machine.index, index).lagMicros = micros;
-        cluster.network.link(index, machine.index).lagMicros = micros;
+        for (const link of [cluster.network.link(machine.index, index), cluster.network.link(index, machine.index)]) {
+          Object.assign(link, kind === "link" ? { lagMicros: micros } : { bytesASecond: 1e8 / ms });
+        }
       }
       return;
     case "pause":

@@ -98,6 +98,21 @@ function slowly(base: Scenario, prng: Prng, slow: Omit<Slowness, "at">, servers 
   };
 }
 
+/** Values so large that they wait for the links of all servers or of one, and leave in pieces. */
+function thinly(base: Scenario, prng: Prng, servers: number): Plan {
+  const thin = pick(prng, [range(servers), range(servers), [nextInt(prng, 0, servers)]]);
+  const {
+    workload = base.workload,
+    settings = base.settings,
+    ...plan
+  } = slowly(base, prng, { kind: "thin", ms: pick(prng, [100, 250]), servers: thin }, servers);
+  return {
+    ...plan,
+    settings: { ...settings, snapshotEveryBytes: 2 ** 21, historyMaxBytes: 2 ** 20 },
+    workload: { ...workload, valueBytes: pick(prng, [30_000, 80_000]), pauseMs: 200 },
+  };
+}
+
 function drawSlowness(prng: Prng, servers: readonly number[]): Omit<Slowness, "at"> {
   return pick(prng, [
     { kind: "sync", ms: 1000, servers },
@@ -197,5 +212,10 @@ export const BAD_DAYS: Readonly<Record<string, Schedule>> = {
     const { servers, spares, durationMs, faults, core, left } = base;
     const slow = shuffled(prng, range(servers + spares)).slice(pick(prng, [0, nextInt(prng, 0, servers)]));
     return { ...slowly(base, prng, drawSlowness(prng, slow), servers), spares, durationMs, faults, core, left };
+  },
+  "thin links": (base, prng) => thinly(base, prng, pick(prng, [2, 3, 3, 5])),
+  "thin and faulty": (base, prng) => {
+    const { servers, spares, durationMs, faults, core, left } = base;
+    return { ...thinly(base, prng, servers), spares, durationMs, faults, core, left };
   },
 };

@@ -74,10 +74,11 @@ export type Policies = readonly (readonly Policy[])[];
  * Slowness of `servers` that begins at `at` and is never healed. Milliseconds.
  * - sync: each sync and each durable write takes `ms` longer.
  * - link: each message from or to them takes `ms` longer.
+ * - thin: their links take `ms` for 100 KB.
  * - pause: their processes are paused for up to `ms`, run for a tenth of that, and are paused again.
  */
 export type Slowness = {
-  readonly kind: "sync" | "link" | "pause";
+  readonly kind: "sync" | "link" | "thin" | "pause";
   readonly at: number;
   readonly ms: number;
   readonly servers: readonly number[];
