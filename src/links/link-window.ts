@@ -12,6 +12,8 @@ export const WINDOW_BYTES_MAX = 24 * KIB * KIB;
 const QUEUE_TIME: Micros = 100_000;
 /** The window is at most this multiple of the bytes that were measured, because a traffic shaper lets a short burst pass at any speed. */
 const GROWTH_MAX = 8;
+/** A receipt that is late by less than this share of the round trip has met no queue, and the window grows twice as fast. */
+const NO_QUEUE_SHARE = 1 / 8;
 /** After this time the round trip is measured again if the link is empty, and a window that was not needed is halved. */
 const FRESH_TIME: Micros = 1_000_000;
 /** After this time a full link is left to run empty for that measurement. */
@@ -90,7 +92,8 @@ export class LinkWindow {
     this.received = mark.end;
     this.receivedAt = now;
     const horizon = this.roundTrip + Math.max(QUEUE_TIME, this.roundTrip);
-    const fitting = (mark.end - mark.from) * Math.min(GROWTH_MAX, horizon / Math.max(1, now - mark.since));
+    const haste = now - mark.at < this.roundTrip * (1 + NO_QUEUE_SHARE) ? 2 : 1;
+    const fitting = (mark.end - mark.from) * Math.min(GROWTH_MAX, (haste * horizon) / Math.max(1, now - mark.since));
     const kept = now - mark.at > horizon ? this.bytes / 2 : this.bytes;
     this.bytes = Math.min(Math.max(fitting, kept, WINDOW_BYTES_MIN), WINDOW_BYTES_MAX);
     this.neededAt = 2 * fitting >= this.bytes ? now : this.neededAt;

@@ -5,6 +5,7 @@
  */
 import { present } from "../../base/assert.js";
 import { crc32c } from "../../base/crc32c.js";
+import { rulesOf } from "../../base/levels.js";
 import { crc32 } from "../../base/native.js";
 import { installSnapshot, learnEntries } from "../safety/learner.js";
 import { isLoading, needsSnapshot, trimLog } from "../safety/log.js";
@@ -37,6 +38,7 @@ const PATIENCE_MS = 20;
 
 /** The parts that came within two round trips and this time (ms) show how fast the source is. */
 const RECENT_MS = 100;
+const PARTS_GROWTH = 4;
 
 /** A candidate must learn every slot that its voters know to be decided. It asks at once, and each answer extends its attempt. */
 export function catchUpAsCandidate(state: ReplicaState, out: Outbox, hasLearned: boolean): void {
@@ -61,11 +63,18 @@ function askForEntries(state: ReplicaState, out: Outbox, target: Slot, continued
   ask(state, out, peer, continued === undefined ? 1 : partsAhead(state, peer));
 }
 
-/** How many replies or chunks may be under way: twice as many as came lately, within the room that our disk's backlog leaves. */
+/**
+ * How many replies or chunks may be under way: several times as many as came lately, within the room that our disk's backlog leaves.
+ * A source without receipts would queue them all ahead of its Pings.
+ */
 function partsAhead({ catchUp, now, options, unsyncedBytes }: ReplicaState, source: Peer | undefined): number {
-  const recent = catchUp.arrivals.filter((at) => now - at <= 2 * (source?.roundTrip ?? 0) + micros(RECENT_MS));
-  const room = Math.floor((2 * options.windowBytes - unsyncedBytes) / CATCH_UP_BYTES);
-  return Math.max(2, Math.min(2 * recent.length, room, PARTS_AHEAD_MAX));
+  if (source?.hello == null || !rulesOf(source.hello.peerVersion).hasReceipts) {
+    return 1;
+  }
+  const recent = catchUp.arrivals.filter((at) => now - at <= 2 * source.roundTrip + micros(RECENT_MS));
+  const bytes = catchUp.receiving === null ? 2 * options.windowBytes - unsyncedBytes : 3 * options.windowBytes;
+  const room = Math.floor(bytes / CATCH_UP_BYTES);
+  return Math.max(2, Math.min(PARTS_GROWTH * recent.length, room, PARTS_AHEAD_MAX));
 }
 
 function noteArrival({ catchUp, now }: ReplicaState): void {
@@ -418,6 +427,7 @@ export function onSnapshotLoaded(state: ReplicaState, out: Outbox, meta: Snapsho
     forgetComparisons(state);
     const source = state.peers.get(receiving.source);
     if (source !== undefined && isHeard(state, source)) {
+      catchUp.arrivals = catchUp.arrivals.map((at) => at + state.now - receiving.chunkAt); // the time of loading says nothing of the link
       askForEntries(state, out, source.decided, source); // another peer may have trimmed what follows, and would offer its own snapshot
     }
   } else {
