@@ -8,6 +8,7 @@ const PROGRAMS = {
     "": ["dist/bench/run.js", "rates, latency and CPU time beside etcd; --help lists its flags"],
     all: ["dist/bench/all.js", "every table of docs/PERFORMANCE.md"],
     large: ["dist/bench/large/main.js", "much data, large answers and greedy clients"],
+    distance: ["dist/bench/distance/main.js", "joining members, and long or thin links"],
     budgets: ["dist/bench/budgets/main.js", "memory, restart and idle cost"],
     users: ["dist/bench/users.js", "the cost of users and logins"],
     lease: ["dist/bench/long-lease.js", "a long lease under failovers"],

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { addMember, awaitProbe, removeMember, type Step } from "../support/runbook.js";
-import { type Kind, Servers, type Status, type StoreOptions } from "../support/stores.js";
+import { type Kind, Servers, type StoreOptions } from "../support/stores.js";
 import { pause, until } from "../support/wait.js";
 import { firstAnswerAt, type Outcome, type Service, serviceOf } from "./outcome.js";
 import { Writer } from "./writer.js";
@@ -98,13 +98,6 @@ export class Day {
     }
     this.avoided.delete(index);
     return true;
-  }
-
-  /** The highest term that a server names. It rises with each election. */
-  async term(): Promise<number> {
-    const ask = (index: number) => until("a status", () => this.servers.ask<Status>(index, "maintenance/status"));
-    const statuses = await Promise.all(this.servers.cluster.servers.flatMap(({ index, running }) => (running ? ask(index) : [])));
-    return Math.max(...statuses.map(({ raftTerm }) => Number(raftTerm)));
   }
 
   /** Waits until a call that is sent from now on succeeds; false if the store is blocked. */

@@ -242,9 +242,9 @@ export const BAD_DAYS: readonly BadDay[] = [
     name: "overload",
     async steps(day) {
       await day.found();
-      const term = await day.term();
+      const term = await day.servers.term();
       await day.watchThrough(0, () => flood(day.servers.endpoints, DURING_MS).then(() => true));
-      day.note({ elections: (await day.term()) - term });
+      day.note({ elections: (await day.servers.term()) - term });
     },
   },
   {

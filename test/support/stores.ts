@@ -142,6 +142,13 @@ export class Servers {
     });
   }
 
+  /** The highest term that a server names. It rises with each election. */
+  async term(): Promise<number> {
+    const ask = (index: number) => until("a status", () => this.ask<Status>(index, "maintenance/status"));
+    const statuses = await Promise.all(this.cluster.servers.flatMap(({ index, running }) => (running ? ask(index) : [])));
+    return Math.max(...statuses.map(({ raftTerm }) => Number(raftTerm)));
+  }
+
   /** Calls the JSON gateway of a server, such as `ask(0, "kv/compaction", { revision })`. */
   async ask<Answer>(index: number, path: string, request: object = {}): Promise<Answer> {
     const { ca, own } = this.options;
