@@ -33,6 +33,7 @@ export interface CallHost {
   /** What the peer may send on a stream before it is granted more. */
   readonly streamWindow: number;
   deadlineMs(stream: number): number | undefined;
+  drain(why: string): void;
   /** A stream with more bytes queued takes no further message now. */
   queueBytesMax(): number;
   /** Monotonic milliseconds. */
@@ -168,6 +169,10 @@ export class ServerCall implements ServerStream {
           callback();
         }
       });
+  }
+
+  drainConnection(why: string): void {
+    this.host.drain(why);
   }
 
   pause(): void {

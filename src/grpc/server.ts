@@ -11,6 +11,7 @@ import { SocketLink } from "../http2/socket-link.js";
 import { bind } from "./bind.js";
 import { Connections, type Conversation, type Pressure } from "./connections.js";
 import { HandshakePace } from "./handshake-pace.js";
+import { HeldHandshakes } from "./held-handshakes.js";
 import { DEFAULT_LIMITS } from "./limits.js";
 import { whenLate } from "./patience.js";
 import { ServerConnection } from "./server-connection.js";
@@ -28,6 +29,8 @@ export interface GrpcServerOptions extends GrpcServices {
   readonly tls?: () => TlsServer;
   /** Whether a caller may speak HTTP/2; otherwise its connection is closed before any answer. Default: every caller may. */
   readonly takesGrpc?: (caller: Caller) => boolean;
+  /** While this is false, HTTP/2 handshakes are delayed, so that balancing clients use other servers. Default: always ready. */
+  readonly isReady?: () => boolean;
   /** Takes connections that begin with neither HTTP/2 nor TLS. Default: HTTP/1 is answered with 505, and the connection is closed. */
   readonly onOtherProtocol?: (newcomer: Newcomer) => Conversation;
   /** The system could not give us a new connection (no file descriptors, say); we go on listening. */
@@ -51,6 +54,7 @@ export class GrpcServer {
   private readonly listeners: Server[] = [];
   private readonly open: Connections;
   private readonly pace: HandshakePace;
+  private readonly held: HeldHandshakes;
   /** Bytes of connections that are closed. */
   private readonly past = { receivedBytes: 0, sentBytes: 0 };
   private draining = false;
@@ -59,7 +63,8 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.options = options;
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
-    const { isPeer = () => false, onPressure = () => {} } = options;
+    const { isPeer = () => false, onPressure = () => {}, isReady = () => true } = options;
+    this.held = new HeldHandshakes(isReady);
     this.pace = new HandshakePace(this.limits);
     this.open = new Connections({ limits: this.limits, isPeer, onPressure });
   }
@@ -185,6 +190,7 @@ export class GrpcServer {
       socket.removeListener("data", onData);
       socket.removeListener("close", stop);
     };
+    const isOutdated = (): boolean => securedBy !== undefined && securedBy !== this.options.tls?.();
     const onData = (chunk: Buffer) => {
       first = first.length === 0 ? chunk : Buffer.concat([first, chunk]);
       const protocol = sniffProtocol(first);
@@ -192,14 +198,14 @@ export class GrpcServer {
         return;
       }
       stop();
-      const current = this.options.tls?.();
-      const tlsServer = protocol === "tls" && socket === wire ? current : undefined;
-      if (securedBy !== undefined && securedBy !== current) {
+      const tlsServer = protocol === "tls" && socket === wire ? this.options.tls?.() : undefined;
+      if (isOutdated()) {
         socket.destroy(); // the credentials changed meanwhile, so the caller must reconnect
       } else if (protocol === "http2" && this.options.takesGrpc?.(caller) === false) {
         socket.destroy();
       } else if (protocol === "http2") {
-        this.attach(new SocketLink(socket, this.open.watch(wire)), wire, caller).onData(first.subarray(PREFACE.length));
+        const begin = () => this.attach(new SocketLink(socket, this.open.watch(wire)), wire, caller).onData(first.subarray(PREFACE.length));
+        this.held.admit(socket, first, () => (isOutdated() ? socket.destroy() : begin()));
       } else if (tlsServer !== undefined) {
         this.inTurn(socket, () => {
           this.open.shakeHands(wire);

@@ -253,6 +253,7 @@ function portsOf(
   const client = new GrpcServer({
     ...forClients,
     onOtherProtocol: gateway.take,
+    isReady: () => server.knowledge.has("caught-up"),
     tls: () => credentials.client,
     onPressure: warnOfPressure("my_addr"),
   });

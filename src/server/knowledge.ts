@@ -98,7 +98,8 @@ export class Knowledge {
 
   /** Answers `waiter` once this server has `need`. The caller bounds how many wait. */
   await(need: Stage, waiter: ReadWaiter): void {
-    if (this.has(need) || !this.options.server.serves) {
+    const { server } = this.options;
+    if (this.has(need) || !server.serves || waiter.deadline <= server.nowMicros()) {
       this.end({ need, waiter });
     } else {
       this.waiting.push({ need, waiter });

@@ -4,6 +4,7 @@
  * let a former root act: both wait for a read round.
  */
 
+import { MICROS_A_MILLI } from "../../base/time.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import type { Handlers, ServerStream, StreamHandler, UnaryHandler } from "../../grpc/terms/service.js";
@@ -18,6 +19,7 @@ import { deadlines, type Failure } from "./calls.js";
 import { NO_LEADER, ofStoreError } from "./etcd-errors.js";
 import { fail } from "./handlers.js";
 import { isPatient } from "./patience.js";
+import { type Redirect, redirectOf } from "./redirect.js";
 import { lacksLeader } from "./require-leader.js";
 import type { Rpc } from "./rpc.js";
 import { OUTCOME_TRAILERS } from "./synod-errors.js";
@@ -33,11 +35,12 @@ const STRANGERS_BYTES_MAX = WAITING_BYTES_MAX / 16;
 /** The memory of a waiting call besides its request. */
 const CALL_BYTES = 1024;
 const TOO_MANY = ofStoreError(new StoreError("overloaded", "not-applied", "Too many calls wait for the check of their rights."));
+const NOT_READY = "this server has not caught up";
 /** How often streams that have ended let go of their tokens. */
 const SWEEP_MS = 1000;
 
 type Verdict = Identity | Failure;
-type GatedMethod = MethodContext & Pick<Rpc, "checksEachRequest" | "needs" | "method" | "about">;
+type GatedMethod = MethodContext & Pick<Rpc, "checksEachRequest" | "needs" | "needsQuorum" | "method" | "about">;
 type GateConfig = Pick<ServerConfig, "adminFrom" | "requestTimeoutMs">;
 
 /** A call that cannot begin at once. `then` gets its verdict, exactly once. */
@@ -84,7 +87,11 @@ export class Gate {
     return (message, responder, stream) => {
       const { caller } = responder;
       const metadata = responder.metadata(stream);
-      const found = this.identify(door, caller, metadata);
+      const redirect = redirectOf(this.guard.server.knowledge, door, metadata, message);
+      const found = redirect ? undefined : this.identify(door, caller, metadata);
+      if (redirect?.drains) {
+        responder.drain?.(NOT_READY);
+      }
       count?.(message, responder, stream, userOf(found));
       if (found instanceof Who && this.isClear(door, found)) {
         handler(message, responder, stream, found);
@@ -104,7 +111,8 @@ export class Gate {
           }
         };
         this.waitingBytes += kept.length + CALL_BYTES;
-        this.decide({ door, caller, metadata, message: kept, deadline: this.deadlineOf(responder, stream), isGone, then }, found);
+        const call = { door, caller, metadata, message: kept, deadline: this.deadlineOf(responder, stream), isGone, then };
+        redirect ? this.redirect(call, redirect) : this.decide(call, found);
       }
     };
   }
@@ -117,7 +125,11 @@ export class Gate {
     };
     return (stream) => {
       const { caller, metadata } = stream;
-      const found = this.identify(door, caller, metadata);
+      const redirect = redirectOf(this.guard.server.knowledge, door, metadata);
+      const found = redirect ? undefined : this.identify(door, caller, metadata);
+      if (redirect?.drains) {
+        stream.drainConnection?.(NOT_READY);
+      }
       const account = this.traffic?.countStream(kindOfMethod(rpc.method), stream, userOf(found));
       if (found instanceof Who && this.isClear(door, found)) {
         serve(stream, found);
@@ -134,7 +146,8 @@ export class Gate {
         }
       };
       stream.pause();
-      this.decide({ door, caller, metadata, deadline: this.deadlineOf(stream, 0), isGone: () => stream.closed, then }, found);
+      const call = { door, caller, metadata, deadline: this.deadlineOf(stream, 0), isGone: () => stream.closed, then };
+      redirect ? this.redirect(call, redirect) : this.decide(call, found);
     };
   }
 
@@ -168,6 +181,17 @@ export class Gate {
   /** Whether the call only reads, and no quorum can be asked who is root: operators take snapshots to rescue such a cluster. */
   private goesOnCutOff({ needs }: GatedMethod): boolean {
     return needs === "data" && this.guard.server.knowledge.isCutOff;
+  }
+
+  /** Refuses the call so that its client repeats it elsewhere, unless the server catches up in time. */
+  private redirect(call: Held, { waitMs, code }: Redirect): void {
+    const { door, caller, metadata, deadline, then } = call;
+    const { server } = this.guard;
+    server.knowledge.await("caught-up", {
+      deadline: Math.min(deadline, server.nowMicros() + waitMs * MICROS_A_MILLI),
+      answer: () => this.decide(call, this.identify(door, caller, metadata)),
+      fail: ({ outcome, message }) => then(worded(door, new StoreError(code, outcome, message))),
+    });
   }
 
   private decide(call: Held, found: Who | Promise<Who> | undefined): void {

@@ -17,6 +17,8 @@ export type RpcOptions = {
    * passes without it. A call that needs `data` is answered by a server that is cut off, with the rights that are known there.
    */
   readonly needs: Stage;
+  /** Of a call that needs `data`: whether this request cannot be answered from the data alone. May throw as its handler does. */
+  readonly needsQuorum?: (message: Uint8Array) => boolean;
   /** Its paths in etcd's gateway. Synod's own services are all at `/synod/SERVICE/METHOD`. */
   readonly http?: string | readonly string[];
   /** Replaces the status of refusals for lack of rights. */

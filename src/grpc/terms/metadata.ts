@@ -69,3 +69,6 @@ export function appendMetadata(fields: string[], metadata: Metadata): void {
     }
   }
 }
+
+/** The header by which Synod's client says that it would rather try another server than wait for this one to start. */
+export const HAS_OTHER_SERVERS = "synod-has-other-servers";

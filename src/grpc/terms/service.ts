@@ -62,6 +62,8 @@ export interface Responder {
   isOpen(stream: number): boolean;
   /** Makes `tally` count the call's answer. If one call of a connection is charged, each must be, before it can end. */
   charge?(stream: number, tally: Tally): void;
+  /** Tells the client to make further calls over a new connection. Open calls go on. */
+  drain?(why: string): void;
   /** The tally that was charged last. */
   readonly tally?: Tally | undefined;
   /** Whether so much waits for the client that an answer should rather be long than copied. */
@@ -115,6 +117,8 @@ export interface ServerStream {
   onDrain(callback: () => void): void;
   /** Stops `onMessage` and `onHalfClose`, and in time the client, whose window closes: what arrives is held. */
   pause(): void;
+  /** See `Responder.drain`. */
+  drainConnection?(why: string): void;
   /** Delivers what was held and goes on. */
   resume(): void;
   /** Ends the call after what is queued was sent. Default OK. */

@@ -1,6 +1,6 @@
 /** Calls to one server. It must never choose another server, nor repeat a call that the server may have seen. */
 import type { CallStatus, Channel, ClientStream, ClientStreamEvents } from "../../../../src/grpc/channel.js";
-import { EMPTY_METADATA, type Metadata } from "../../../../src/grpc/terms/metadata.js";
+import { EMPTY_METADATA, HAS_OTHER_SERVERS, type Metadata } from "../../../../src/grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../../../../src/grpc/terms/status.js";
 import { StoreError } from "../error.js";
 import type { Bounds } from "../waiting.js";
@@ -11,10 +11,19 @@ import { Line, type LineSettings } from "./line.js";
 /** A streaming call, and the connection that carries it. */
 export type OpenStream = { readonly stream: ClientStream; readonly channel: Pick<Channel, "usable"> };
 
+/** The bounds of one attempt. `hasOthers`: a server that has not been asked yet comes next. */
+export type AttemptBounds = Bounds & { readonly hasOthers?: boolean };
+
+function withOthers(metadata: Metadata, { hasOthers }: AttemptBounds): Metadata {
+  return hasOthers === true ? [...metadata, [HAS_OTHER_SERVERS, "true"]] : metadata;
+}
+
 /** A connection to `endpoint`, made by its first call. */
 export class Connection {
   readonly endpoint: string;
   private readonly line: Line;
+  /** The channel of the last answer. Its server has started, so its calls save the header that asks about that. */
+  private answered: Channel | undefined;
 
   constructor(endpoint: string, settings: LineSettings) {
     this.endpoint = endpoint;
@@ -22,15 +31,18 @@ export class Connection {
   }
 
   /** Sends one encoded request and reads its response. Rejects with a `StoreError`. */
-  async unary<O>(method: Method<never, O>, request: Uint8Array, bounds: Bounds, metadata: Metadata = EMPTY_METADATA): Promise<O> {
+  async unary<O>(method: Method<never, O>, request: Uint8Array, bounds: AttemptBounds, metadata: Metadata = EMPTY_METADATA): Promise<O> {
     for (let isFirst = true; ; isFirst = false) {
       while (this.line.ready === undefined) {
         await this.line.wait(bounds);
       }
       const timeoutMs = Math.max(1, Math.round(bounds.endsAt - performance.now()));
-      const reply = await this.line.ready.unary(method.path, request, { timeoutMs, signal: bounds.signal, metadata });
+      const channel = this.line.ready;
+      const headers = channel === this.answered ? metadata : withOthers(metadata, bounds);
+      const reply = await channel.unary(method.path, request, { timeoutMs, signal: bounds.signal, metadata: headers });
       this.line.release();
       if (reply.message !== undefined) {
+        this.answered = channel;
         return this.decode(method, reply.message);
       }
       // Servers and proxies retire old connections while calls are on their way. The next connection takes those.
@@ -41,7 +53,7 @@ export class Connection {
   }
 
   /** Opens a streaming call. The deadline is for the connection only; the signal also ends the call. */
-  async open(path: string, events: ClientStreamEvents, bounds: Bounds, metadata: Metadata = EMPTY_METADATA): Promise<OpenStream> {
+  async open(path: string, events: ClientStreamEvents, bounds: AttemptBounds, metadata: Metadata = EMPTY_METADATA): Promise<OpenStream> {
     while (this.line.ready === undefined) {
       await this.line.wait(bounds);
     }
@@ -50,7 +62,7 @@ export class Connection {
       this.line.release();
       events.onEnd(end);
     };
-    return { channel, stream: channel.open(path, { ...events, onEnd }, { signal: bounds.signal, metadata }) };
+    return { channel, stream: channel.open(path, { ...events, onEnd }, { signal: bounds.signal, metadata: withOthers(metadata, bounds) }) };
   }
 
   /** Reads a response of this server. Throws a `StoreError` if it is malformed. */

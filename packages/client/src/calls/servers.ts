@@ -6,11 +6,11 @@ import { isPassing } from "../checks.js";
 import { type Outcome, StoreError } from "../error.js";
 import { type Bounds, backOff } from "../waiting.js";
 import { combine, isSilent } from "./call-error.js";
-import { Connection } from "./connection.js";
+import { type AttemptBounds, Connection } from "./connection.js";
 import type { Settings } from "./settings.js";
 
 /** One attempt of a request at one server. */
-export type Attempt<T> = (connection: Connection, bounds: Bounds) => Promise<T>;
+export type Attempt<T> = (connection: Connection, bounds: AttemptBounds) => Promise<T>;
 /** `read` has no effect. `repeatable` is a write that may arrive twice, such as one with a number in a session. `once` is any other write. */
 export type RequestKind = "read" | "repeatable" | "once";
 
@@ -76,7 +76,9 @@ export class Servers {
           throw combine(failures, outcome);
         }
         try {
-          return await attempt(this.connectionTo(endpoint), kind === "once" ? bounds : this.shareOf(bounds));
+          const { endsAt, signal } = kind === "once" ? bounds : this.shareOf(bounds);
+          const hasOthers = failures.length + 1 < this.order.length && !this.settings.failsFast;
+          return await attempt(this.connectionTo(endpoint), { endsAt, signal, hasOthers });
         } catch (error) {
           if (!(error instanceof StoreError) || error === bounds.signal?.reason) {
             throw error;

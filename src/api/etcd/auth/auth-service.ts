@@ -39,6 +39,7 @@ function loginCalls(options: AuthOptions): readonly Rpc[] {
   const header = () => headerOf(server, server.store.revision);
   /** Clients ask these calls first, and must get on to those that a server answers without a quorum. */
   const isCutOff = (): boolean => server.withoutCoordinatorMs > 0;
+  const needsQuorum = (): boolean => !(isCutOff() && server.store.auth.isUnused);
   const status = async (call: Call) => {
     if (!isCutOff()) {
       await new AuthCall(options, call).catchUp();
@@ -47,7 +48,7 @@ function loginCalls(options: AuthOptions): readonly Rpc[] {
   };
   const login = async (call: Call, name: string, password: string) => {
     const steps = new AuthCall(options, call, { isLogin: true });
-    if (!(isCutOff() && server.store.auth.isUnused)) {
+    if (needsQuorum()) {
       await steps.catchUp();
     }
     if (!server.store.auth.isEnabled) {
@@ -66,7 +67,7 @@ function loginCalls(options: AuthOptions): readonly Rpc[] {
   // Anybody can make these calls wait, so they keep only as much of their requests as can matter.
   return [
     cold(method.authStatus, door("status", "everybody"), (_, call) => status(call)),
-    cold(method.authenticate, door("authenticate", "everybody"), ({ name, password }, call) =>
+    cold(method.authenticate, { ...door("authenticate", "everybody"), needsQuorum }, ({ name, password }, call) =>
       login(call, server.store.auth.users.get(name)?.name ?? cut(name, FIELD_LENGTH_MAX), cut(password, PASSWORD_BYTES_MAX)),
     ),
   ];

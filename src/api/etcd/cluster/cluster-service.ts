@@ -4,6 +4,7 @@ import type { Address } from "../../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../../paxos/terms/message.js";
 import type { ServerConfig } from "../../../server/config.js";
 import type { Server } from "../../../server/server.js";
+import { decode } from "../../rpc/messages.js";
 import type { Rpc, RpcOptions } from "../../rpc/rpc.js";
 import { headerOf } from "../header.js";
 import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
@@ -26,8 +27,9 @@ export function clusterService(given: ClusterOptions): readonly Rpc[] {
   const declare = inSteps(options);
   const admin = (name: string): RpcOptions => ({ access: "admin", needs: "caught-up", http: `/v3/${name}` });
   const access = options.config.openMemberList === "true" ? "everybody" : "reader";
+  const needsQuorum = (message: Uint8Array): boolean => decode(memberList.input, message).linearizable;
   return [
-    declare(memberList, { access, needs: "data", http: "/v3/cluster/member/list" }, ({ linearizable }, client) =>
+    declare(memberList, { access, needs: "data", needsQuorum, http: "/v3/cluster/member/list" }, ({ linearizable }, client) =>
       list({ ...options, client }, linearizable),
     ),
     declare(memberAdd, { ...admin("cluster/member/add"), audit: ({ peerURLs }) => peerURLs.join(",") }, (request, client) =>

@@ -43,6 +43,15 @@ export function aboutTxn(message: Uint8Array, who: Who): About {
   return aboutOperation(who, readTxnRequest(new FieldReader().begin(message)).txn);
 }
 
+function rangeNeedsQuorum(message: Uint8Array): boolean {
+  return !readRange(fields.begin(message)).isStale;
+}
+
+function txnNeedsQuorum(message: Uint8Array): boolean {
+  const { txn } = readTxnRequest(fields.begin(message));
+  return !(readsKeys(txn) && isStale(txn));
+}
+
 export function kvService(options: KvOptions): readonly Rpc[] {
   const { server } = options;
   const handler = unaryHandlers(options);
@@ -50,10 +59,18 @@ export function kvService(options: KvOptions): readonly Rpc[] {
   const service = new KvService(server, options.config.maxTxnOps ?? TXN_OPERATIONS_MAX);
   const { range, rangeStream, put, deleteRange, txn, compact } = KV.method;
   return [
-    raw(range, { access: "reader", needs: "data", http: "/v3/kv/range" }, handler(service.range.bind(service))),
+    raw(
+      range,
+      { access: "reader", needs: "data", needsQuorum: rangeNeedsQuorum, http: "/v3/kv/range" },
+      handler(service.range.bind(service)),
+    ),
     raw(put, { access: "writer", needs: "caught-up", http: "/v3/kv/put" }, handler(service.put.bind(service))),
     raw(deleteRange, { access: "writer", needs: "caught-up", http: "/v3/kv/deleterange" }, handler(service.deleteRange.bind(service))),
-    raw(txn, { access: "writer", needs: "data", http: "/v3/kv/txn", about: aboutTxn }, handler(service.txn.bind(service))),
+    raw(
+      txn,
+      { access: "writer", needs: "data", needsQuorum: txnNeedsQuorum, http: "/v3/kv/txn", about: aboutTxn },
+      handler(service.txn.bind(service)),
+    ),
     raw(compact, { access: "root", needs: "caught-up", http: "/v3/kv/compaction" }, handler(service.compact.bind(service))),
     streaming(
       rangeStream,
