@@ -6,6 +6,7 @@ import { MICROS_A_MILLI } from "../base/time.js";
 import { awaitsVote, isListedAt, type ReplicaState, unconnectedVoters } from "../paxos/replica.js";
 import type { Logger } from "./logger.js";
 import type { Applier } from "./loop/applier.js";
+import { ETCD_ELECTION_MS, failureCodeOf, givesUp, type Outage } from "./requests/cut-off.js";
 import type { ReadWaiter } from "./requests/reads.js";
 import { StoreError } from "./requests/store-error.js";
 
@@ -72,6 +73,10 @@ export class Knowledge {
   get isCutOff(): boolean {
     const { server, cutOffMs } = this.options;
     return Math.min(server.withoutCoordinatorMs, (server.nowMicros() - this.startedAt) / MICROS_A_MILLI) >= cutOffMs;
+  }
+
+  get outage(): Outage {
+    return this.isCutOff ? "cut-off" : this.options.server.withoutCoordinatorMs >= ETCD_ELECTION_MS ? "no-leader" : "none";
   }
 
   /** Whether this member does not vote, and will get its vote without an operator. */
@@ -150,11 +155,11 @@ export class Knowledge {
       return;
     }
     const { server } = this.options;
-    const [now, isCutOff, waiting] = [server.nowMicros(), this.isCutOff, this.waiting];
+    const [now, outage, waiting] = [server.nowMicros(), this.outage, this.waiting];
     this.waiting = [];
     for (const one of waiting) {
-      const { deadline, needsCoordinator = false } = one.waiter;
-      if (this.has(one.need) || !server.serves || deadline <= now || (isCutOff && needsCoordinator) || one.waiter.isGone?.() === true) {
+      const { deadline } = one.waiter;
+      if (this.has(one.need) || !server.serves || deadline <= now || givesUp(one.waiter, outage, now) || one.waiter.isGone?.() === true) {
         this.end(one);
       } else {
         this.waiting.push(one);
@@ -164,7 +169,8 @@ export class Knowledge {
 
   private end({ need, waiter }: Waiting): void {
     const lack = this.lackOf(need);
-    lack === null ? waiter.answer() : waiter.fail(new StoreError("unavailable", "not-applied", lack));
+    const code = failureCodeOf(waiter, this.outage);
+    lack === null ? waiter.answer() : waiter.fail(new StoreError(code, "not-applied", lack));
   }
 
   private reached(): Stage {

@@ -513,12 +513,12 @@ export class Server {
     this.driver.deliver({ kind: "tick" });
     this.keepDecidedAtRest();
     this.knowledge.tick();
-    const { isCutOff } = this.knowledge;
-    this.reads.expire(now, () => `The read was not answered in time: ${missing()}`, isCutOff);
+    const { outage } = this.knowledge;
+    this.reads.expire(now, () => `The read was not answered in time: ${missing()}`, outage);
     if (this.disk.refusal !== null) {
       this.writes.refuseUnsent(this.disk.refusal);
     }
-    this.writes.expire(now, () => `The write was not confirmed in time: ${this.disk.refusal ?? missing()}`, isCutOff);
+    this.writes.expire(now, () => `The write was not confirmed in time: ${this.disk.refusal ?? missing()}`, outage);
     this.leases.tick(now, () => `The lease's coordinator did not answer in time: ${missing()}`);
     this.proposals.tick(now);
     this.notices.tick(now);

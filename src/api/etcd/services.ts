@@ -2,12 +2,13 @@
 
 import type { Random } from "../../ports/random.js";
 import type { ServerConfig } from "../../server/config.js";
+import { ETCD_ELECTION_MS } from "../../server/requests/cut-off.js";
 import type { Server } from "../../server/server.js";
 import type { Users } from "../rpc/auth/users.js";
 import { refusal } from "../rpc/etcd-errors.js";
 import { fail } from "../rpc/handlers.js";
 import type { BackupStreams } from "../rpc/long/backup-streams.js";
-import { ETCD_ELECTION_MS, requiringLeader } from "../rpc/require-leader.js";
+import { requiringLeader } from "../rpc/require-leader.js";
 import type { Rpc } from "../rpc/rpc.js";
 import type { RawHandler } from "../rpc/who.js";
 import { authService } from "./auth/auth-service.js";

@@ -27,9 +27,13 @@ const OF_SESSIONS: ReadonlySet<KvErrorKind> = new Set(["session-expired", "stale
 /** Refusals with a bound that an operator may know and set. */
 const WITH_DETAIL: ReadonlySet<KvErrorKind> = new Set(["quota-exceeded", "key-too-large", "value-too-large", "too-many-leases"]);
 
+/** For calls that require a leader. Go's client does not retry it, and returns it to its caller. */
+export const NO_LEADER: Failure = { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: no leader", trailers: [] };
+
 const TEXT_OF: Readonly<Record<StoreError["code"], Pick<Failure, "status"> & { readonly text?: string }>> = {
   unavailable: { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: request timed out" },
   "cut-off": { status: GRPC_STATUS.DEADLINE_EXCEEDED, text: "context deadline exceeded" }, // Go's client repeats a write only after this
+  "no-leader": NO_LEADER,
   overloaded: { status: GRPC_STATUS.RESOURCE_EXHAUSTED, text: "etcdserver: too many requests" },
   "too-large": { status: GRPC_STATUS.INVALID_ARGUMENT, text: "etcdserver: request is too large" },
   "no-space": { status: GRPC_STATUS.RESOURCE_EXHAUSTED, text: "etcdserver: mvcc: database space exceeded" },
@@ -53,9 +57,6 @@ export function ofKvError(error: KvError, isDoubtful = false): Failure {
 export function ofStoreError(error: StoreError): Failure {
   return { text: error.message, ...TEXT_OF[error.code], trailers: [...OUTCOME_TRAILERS[error.outcome], ...detail(error.message)] };
 }
-
-/** For calls that require a leader. Go's client does not retry it, and returns it to its caller. */
-export const NO_LEADER: Failure = { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: no leader", trailers: [] };
 
 /** For long-lived streams. Go's client reopens them at another server. */
 export const CUT_OFF: Failure = {

@@ -11,6 +11,7 @@ import type { Handlers, ServerStream, StreamHandler, UnaryHandler } from "../../
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { NOBODY } from "../../kv/auth/model.js";
 import type { ServerConfig } from "../../server/config.js";
+import { REQUIRES_LEADER } from "../../server/requests/cut-off.js";
 import { StoreError } from "../../server/requests/store-error.js";
 import { type AdminFrom, needsRoot, needsUser, refusalWithoutUsers } from "./access.js";
 import { aboutRequest } from "./audit/requests.js";
@@ -20,7 +21,7 @@ import { NO_LEADER, ofStoreError } from "./etcd-errors.js";
 import { fail } from "./handlers.js";
 import { isPatient } from "./patience.js";
 import { type Redirect, redirectOf } from "./redirect.js";
-import { lacksLeader } from "./require-leader.js";
+import { lacksLeader, needsLeader } from "./require-leader.js";
 import type { Rpc } from "./rpc.js";
 import { OUTCOME_TRAILERS } from "./synod-errors.js";
 import { Poller } from "./timers.js";
@@ -197,7 +198,14 @@ export class Gate {
   private decide(call: Held, found: Who | Promise<Who> | undefined): void {
     const { door, caller, metadata, deadline, isGone, then } = call;
     const { server } = this.guard;
-    const waiter = { deadline, isGone, needsCoordinator: !isPatient(metadata), fail: (error: StoreError) => then(worded(door, error)) };
+    const patience = needsLeader(metadata) ? REQUIRES_LEADER : undefined;
+    const waiter = {
+      deadline,
+      isGone,
+      patience,
+      needsCoordinator: !isPatient(metadata),
+      fail: (error: StoreError) => then(worded(door, error)),
+    };
     if (found === undefined) {
       const answer = (): void => this.decide(call, this.identify(door, caller, metadata));
       lacksLeader(server, metadata) ? then(NO_LEADER) : server.knowledge.await(door.needs, { ...waiter, answer });

@@ -3,7 +3,7 @@
 import { MICROS_A_MILLI } from "../../base/time.js";
 import { EMPTY_METADATA, type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
 import type { ServerConfig } from "../../server/config.js";
-import type { Patience } from "../../server/requests/cut-off.js";
+import { type Patience, REQUIRES_LEADER } from "../../server/requests/cut-off.js";
 import type { Server } from "../../server/server.js";
 import { needsLeader } from "./require-leader.js";
 
@@ -13,20 +13,21 @@ type Options = { readonly server: Pick<Server, "nowMicros">; readonly config: Pi
 const OWN_AGENT = "synod";
 
 /** Calls with the same headers share their metadata, and come in runs. */
-const last = { metadata: EMPTY_METADATA, isPatient: false };
+const last = { metadata: EMPTY_METADATA, isPatient: false, needsLeader: false };
 
 /** False for a call that is refused at once: it wants a leader, comes from Synod's client, or is JSON, which names no agent. */
 export function isPatient(metadata: Metadata): boolean {
   if (metadata !== last.metadata) {
     last.metadata = metadata;
-    last.isPatient = (metadataGet(metadata, "user-agent") ?? OWN_AGENT) !== OWN_AGENT && !needsLeader(metadata);
+    last.needsLeader = needsLeader(metadata);
+    last.isPatient = (metadataGet(metadata, "user-agent") ?? OWN_AGENT) !== OWN_AGENT && !last.needsLeader;
   }
   return last.isPatient;
 }
 
 export function patienceOf({ server, config }: Options, metadata: Metadata, deadlineMs: number | undefined): Patience | undefined {
   if (!isPatient(metadata)) {
-    return undefined;
+    return last.needsLeader ? REQUIRES_LEADER : undefined;
   }
   return { until: server.nowMicros() + config.requestTimeoutMs * MICROS_A_MILLI, awaitsOutcome: deadlineMs !== undefined };
 }

@@ -1,12 +1,10 @@
 /** Calls that want to be served only by a server that follows a coordinator: Go's `clientv3.WithRequireLeader` marks them. */
 
 import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
+import { ETCD_ELECTION_MS } from "../../server/requests/cut-off.js";
 import type { Server } from "../../server/server.js";
 import { NO_LEADER } from "./etcd-errors.js";
 import type { RawHandler } from "./who.js";
-
-/** etcd's default election timeout. An etcd member goes on believing in a dead leader for at least this long. */
-export const ETCD_ELECTION_MS = 1000;
 
 /** Whether the call is marked so. */
 export function needsLeader(metadata: Metadata): boolean {

@@ -13,6 +13,7 @@ export type ApiError = { readonly status: GrpcStatus; readonly text: string };
 const STATUS_OF: Readonly<Record<StoreError["code"], GrpcStatus>> = {
   unavailable: GRPC_STATUS.UNAVAILABLE,
   "cut-off": GRPC_STATUS.UNAVAILABLE,
+  "no-leader": GRPC_STATUS.UNAVAILABLE,
   overloaded: GRPC_STATUS.RESOURCE_EXHAUSTED,
   "too-large": GRPC_STATUS.INVALID_ARGUMENT,
   "old-level": GRPC_STATUS.FAILED_PRECONDITION,

@@ -5,6 +5,7 @@ import { TestCluster } from "../../../sim/testing/test-cluster.js";
 import { present } from "../../base/assert.js";
 import { utf8Encode } from "../../base/utf8.js";
 import type { Server } from "../server.js";
+import { REQUIRES_LEADER } from "./cut-off.js";
 import type { StoreError } from "./store-error.js";
 import type { WriteWaiter } from "./write.js";
 
@@ -69,6 +70,25 @@ test("each patient request waits for a time of its own, a sent write for its out
   await cluster.start(at);
   await cluster.until(() => sent.length === 2);
   equal(sent[1], "write ok");
+});
+
+test("requests that require a leader give up after a second without one, except a write that was sent", async () => {
+  const cluster = await TestCluster.started(3, { ...SETTINGS, requestTimeoutMs: 5000 });
+  const at = present(cluster.coordinator(), "there is a coordinator");
+  const server = cluster.server((at + 1) % 3);
+  await cluster.outcomeOf(cluster.put((at + 1) % 3, "k", "v"));
+  cluster.kill(at);
+  cluster.kill((at + 2) % 3);
+  const sent = ask(server, { patience: REQUIRES_LEADER });
+  await cluster.until(() => server.withoutCoordinatorMs > 0);
+  const [unsent, others] = [ask(server, { patience: REQUIRES_LEADER }), ask(server)];
+  await cluster.run(800);
+  deepEqual([sent, unsent], [[], []]);
+  await cluster.run(400);
+  deepEqual([sent, others], [["read no-leader not-applied"], []]);
+  deepEqual(unsent, ["read no-leader not-applied", "write no-leader not-applied"]);
+  await cluster.run(4000);
+  equal(sent[1], "write unavailable unknown");
 });
 
 test("a server that has just started waits for its first coordinator", async () => {

@@ -8,7 +8,7 @@ import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { RequestMeter } from "../meters/request-meter.js";
 import { AbandonedRequestScan } from "./abandoned-scan.js";
-import { type CutOffWaiter, givesUp } from "./cut-off.js";
+import { type CutOffWaiter, failureCodeOf, givesUp, type Outage } from "./cut-off.js";
 import { StoreError } from "./store-error.js";
 
 /** One request that waits to read. Exactly one of the two methods is called, once. */
@@ -28,8 +28,8 @@ export const READS_WAITING_MAX = 65_536;
 /** The most bytes of answers per turn. Without a pause for the network, many readers of one large value would fill the memory. */
 export const ANSWER_BYTES_A_TURN = 16 * 1024 * 1024;
 
-/** The reads to fail with `error`: those whose deadline has passed, and those that `isScanDue` and `isCutOff` add (see `expire`). */
-type Ends = { readonly now: Micros; readonly isScanDue: boolean; readonly isCutOff: boolean; readonly error: StoreError };
+/** The reads to fail with `error`: those whose deadline has passed, and those that `isScanDue` and `outage` add (see `expire`). */
+type Ends = { readonly now: Micros; readonly isScanDue: boolean; readonly outage: Outage; readonly error: StoreError };
 type Group = { readonly waiters: ReadWaiter[] };
 type Ready = { readonly index: Slot; readonly group: Group };
 
@@ -125,15 +125,15 @@ export class Reads {
   }
 
   /**
-   * Fails reads past their deadline and, if `isCutOff`, those that give up (cut-off.ts). Occasionally drops abandoned ones.
+   * Fails reads past their deadline, and those that give up in this `outage` (cut-off.ts). Occasionally drops abandoned ones.
    * `reason` gives the error text. Free until any of that is due.
    */
-  expire(now: Micros, reason: () => string, isCutOff = false): void {
-    const isScanDue = this.abandonedScan.due(now, this.waiting) || (isCutOff && this.waiting > 0);
+  expire(now: Micros, reason: () => string, outage: Outage = "none"): void {
+    const isScanDue = this.abandonedScan.due(now, this.waiting) || (outage !== "none" && this.waiting > 0);
     if (now < this.earliest && !isScanDue) {
       return;
     }
-    const late: Ends = { now, isScanDue, isCutOff, error: new StoreError("unavailable", "not-applied", reason()) };
+    const late: Ends = { now, isScanDue, outage, error: new StoreError("unavailable", "not-applied", reason()) };
     this.earliest = Number.POSITIVE_INFINITY;
     this.open = this.open.filter((waiter) => !this.expireOne(waiter, late));
     for (const [id, group] of this.asked) {
@@ -144,7 +144,7 @@ export class Reads {
       }
     }
     for (const { index, group } of this.ready) {
-      this.expireGroup(group, { ...late, isCutOff: isCutOff && index > this.applier.applied });
+      this.expireGroup(group, { ...late, outage: index > this.applier.applied ? outage : "none" });
     }
     this.ready = this.ready.filter(({ group }) => group.waiters.length > 0);
   }
@@ -172,13 +172,14 @@ export class Reads {
   }
 
   private expireOne(waiter: ReadWaiter, late: Ends): boolean {
-    const isDue = waiter.deadline <= late.now || (late.isCutOff && givesUp(waiter, late.now));
+    const isDue = waiter.deadline <= late.now || givesUp(waiter, late.outage, late.now);
     if (!isDue && !(late.isScanDue && waiter.isGone?.() === true)) {
       this.earliest = Math.min(this.earliest, waiter.deadline);
       return false;
     }
     this.waiting--;
-    waiter.fail(late.error);
+    const code = failureCodeOf(waiter, late.outage);
+    waiter.fail(code === late.error.code ? late.error : new StoreError(code, "not-applied", late.error.message));
     return true;
   }
 

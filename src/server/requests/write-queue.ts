@@ -22,7 +22,7 @@ import type { RequestMeter } from "../meters/request-meter.js";
 import { AbandonedRequestScan } from "./abandoned-scan.js";
 import { ARENA_BYTES } from "./arena.js";
 import { CallerQueue } from "./caller-queue.js";
-import { givesUp } from "./cut-off.js";
+import { failureCodeOf, givesUp, type Outage } from "./cut-off.js";
 import type { ForwardedCommand, ForwardedReply, ForwardReplies } from "./forwards.js";
 import { OwnSession } from "./own-session.js";
 import { isReplyTo, isSameSort } from "./reply-fit.js";
@@ -282,23 +282,25 @@ export class WriteQueue implements ReplySink {
   }
 
   /**
-   * Fails calls past their deadline and, if `isCutOff`, those that give up (cut-off.ts). Drops abandoned ones: occasionally if their write
-   * was never sent, and at once if `isCutOff`. `reason` gives the error text. Free until any of that is due.
+   * Fails calls past their deadline, and those that give up in `outage` (cut-off.ts). Drops abandoned ones: occasionally if their write
+   * was never sent, and at once if cut off. `reason` gives the error text. Free until any of that is due.
    */
-  expire(now: Micros, reason: () => string, isCutOff = false): void {
+  expire(now: Micros, reason: () => string, outage: Outage = "none"): void {
+    const isCutOff = outage === "cut-off";
     const isScanDue = this.abandonedScan.due(now, this.waiting);
-    if (now < this.earliest && !isScanDue && !(isCutOff && this.calls > 0)) {
+    if (now < this.earliest && !isScanDue && !(outage !== "none" && this.calls > 0)) {
       return;
     }
     const why = reason();
     this.earliest = Number.POSITIVE_INFINITY;
     const isOver = (waiter: WriteWaiter, { wasSent }: Write): boolean =>
-      waiter.deadline <= now || (isCutOff && givesUp(waiter, now, wasSent)) || ((isCutOff || (isScanDue && !wasSent)) && isGone(waiter));
+      waiter.deadline <= now || givesUp(waiter, outage, now, wasSent) || ((isCutOff || (isScanDue && !wasSent)) && isGone(waiter));
     for (const write of this.unanswered()) {
       if (write.waiters.some((waiter) => isOver(waiter, write))) {
         const over = write.waiters.filter((waiter) => isOver(waiter, write));
         const mayRetry = over.every(({ patience, deadline }) => patience !== undefined && deadline > now);
-        this.fail(write, over, why, mayRetry ? "cut-off" : "unavailable");
+        const lacksLeader = over.every((waiter) => failureCodeOf(waiter, outage) === "no-leader");
+        this.fail(write, over, why, lacksLeader ? "no-leader" : mayRetry ? "cut-off" : "unavailable");
       }
       for (const { deadline } of write.waiters) {
         this.earliest = Math.min(this.earliest, deadline);
