@@ -11,7 +11,7 @@ const HOLD_MS = 500;
 const CHECK_INTERVAL_MS = 10;
 
 /** Every release of Synod's client sends this unusual setting with its preface. */
-const OWN_SETTING = encodeSettings([[SETTING.MAX_FRAME_SIZE, RECEIVE_FRAME_BYTES_MAX]]);
+const OWN_SETTING = Buffer.from(encodeSettings([[SETTING.MAX_FRAME_SIZE, RECEIVE_FRAME_BYTES_MAX]]));
 
 export class HeldHandshakes {
   private readonly isReady: () => boolean;
