@@ -285,6 +285,26 @@ test("progress is told once everybody it speaks for was handed everything", () =
   deepEqual(told.slice(3), ["future 4"]);
 });
 
+test("progress never falls behind the events that a watcher has, and is told while slices still end inside revisions", () => {
+  const world = new World(1);
+  const [first] = [world.watch(EVERYTHING), world.watch(EVERYTHING)] as const;
+  world.apply(...["a", "b", "c"].map((key) => request(key).command));
+  const told: (Revision | null)[] = [];
+  deepEqual(first.reached, [2]);
+  world.hub.askProgress(new Set([first.watcher as Watcher]), (revision) => told.push(revision));
+  world.settle();
+  deepEqual(told, [2]);
+});
+
+test("a question for progress ends with the last watcher", () => {
+  const world = new World();
+  const future = world.watch(EVERYTHING, 9).watcher as Watcher;
+  const told: (Revision | null)[] = [];
+  world.hub.askProgress(new Set([future]), (revision) => told.push(revision));
+  world.hub.end(future);
+  deepEqual(told, [null]);
+});
+
 test("a revision with more events than a turn bears comes in one piece, and so does what is written meanwhile", () => {
   const world = new World();
   const keys = Array.from({ length: 10_000 }, (_, i) => `k${i}`);

@@ -134,6 +134,10 @@ export class WatchHub {
       this.count(watcher.owner, -weightOf(watcher.interest));
       this.leave(watcher);
       watcher.state = "over";
+      // Without watchers, nothing else looks at the questions again.
+      for (const { tell } of this.watchers.size === 0 ? this.questions.splice(0) : []) {
+        tell(null);
+      }
     }
   }
 
@@ -239,7 +243,11 @@ export class WatchHub {
 
   private handOut({ store, reader }: NonNullable<WatchHub["walk"]>): number {
     const { sliceUnits } = this;
-    let units = this.receivers === null ? 0 : this.deliver(sliceUnits);
+    const wasDelivering = this.receivers !== null;
+    let units = wasDelivering ? this.deliver(sliceUnits) : 0;
+    if (this.receivers === null && wasDelivering) {
+      this.answer(); // under load every slice may end inside a revision
+    }
     while (units < sliceUnits) {
       if (!reader.next()) {
         this.horizon = store.revision;
@@ -284,7 +292,9 @@ export class WatchHub {
     const isWhole = bytes <= TOPIC_BYTES_MAX;
     const isTaken = isWhole && watcher.client.onEvents(events, horizon as Revision);
     this.handed += isTaken ? events.length : 0;
-    if (!isTaken && watcher.state === "live") {
+    if (isTaken) {
+      watcher.next = horizon + 1; // so it hears of no progress below these events while others still wait for them
+    } else if (watcher.state === "live") {
       this.leave(watcher);
       watcher.next = horizon;
       watcher.state = "full";
