@@ -57,6 +57,8 @@ export type ServicesOptions = {
   /** Hands calls of synod.Trial to `synod up`; null where it did not start this server. */
   readonly trial: TrialCall | null;
   readonly proofs?: Proofs;
+  /** See `WatchOptions`. */
+  readonly fragmentBytesMax?: number | undefined;
   /** Whether the store is in the folder `member` of the data directory. */
   readonly isInMember?: boolean | undefined;
 };
@@ -125,12 +127,13 @@ export function clientRpcs({
   trial,
   proofs,
   isInMember,
+  fragmentBytesMax,
 }: ServicesOptions): readonly Rpc[] {
   const { get, put, del, compareAndSet } = keyValueHandlers(server, config);
   const { method } = KeyValueStore;
   const backups = new BackupStreams(server);
   return [
-    ...etcdServices({ backups, server, config, random, users }),
+    ...etcdServices({ backups, server, config, random, users, fragmentBytesMax }),
     raw(method.getValue, { access: "reader", needs: "caught-up" }, get),
     raw(method.putPair, { access: "writer", needs: "caught-up" }, put),
     raw(method.deletePair, { access: "writer", needs: "caught-up" }, del),

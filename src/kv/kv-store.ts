@@ -206,6 +206,8 @@ export interface KvStore {
   readonly spentUnits: number;
   /** Call after either method threw MalformedBytes. Ends the batch at the unreadable command, which is the same on every replica. */
   abandonBatch(slot: number): void;
+  /** Counts what keeps versions from being freed. */
+  inUse(): Readonly<Record<string, number>>;
   /** Whether a batch is under way. */
   readonly busy: boolean;
   /** A slot without commands (a no-op or a configuration) was applied. */

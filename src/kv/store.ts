@@ -175,6 +175,10 @@ export class Store implements KvStore {
     return this.mvcc.liveBytes;
   }
 
+  inUse(): Readonly<Record<string, number>> {
+    return { pinnedRevisions: this.mvcc.pins.revisions, readViews: this.mvcc.holds };
+  }
+
   get busy(): boolean {
     return this.batch !== undefined;
   }

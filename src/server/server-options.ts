@@ -22,6 +22,10 @@ export type ServerOptions = {
   readonly finishesUpgrade?: boolean;
   /** The most work applied in one turn of the event loop. The simulator lowers it, since its logs are short. Default: TURN_UNITS. */
   readonly turnUnits?: number;
+  /** The same for one slice of watch events, or of freeing history. */
+  readonly sliceUnits?: number;
+  /** The limit on waiting writes, which the simulator lowers. Default: a share of the memory. */
+  readonly waitingBytesMax?: number;
   /** The simulator scales it, for all servers alike. Default: LEASE_TIMING. */
   readonly leaseTiming?: LeaseTiming | undefined;
   /** If this server founds a cluster, it begins with users enabled and this hash for root (PROTOCOL §5.5). Otherwise it is ignored. */

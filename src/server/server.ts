@@ -156,7 +156,7 @@ export class Server {
     });
     const loop = { ...options, life: this.life, driver: this.driver, meter: this.meter, recorder: this.recorder };
     const caps = { bytes: Math.min(config.batchMaxBytes, commandBytesMax(rulesOf(LEVEL_MIN))), commands: config.batchMaxCommands };
-    const waitingBytesMax = bufferBytes(config.maxMemoryBytes, 1 / 32, WRITES_WAITING_BYTES_MAX);
+    const waitingBytesMax = given.waitingBytesMax ?? bufferBytes(config.maxMemoryBytes, 1 / 32, WRITES_WAITING_BYTES_MAX);
     this.notices = new Notices({ ...loop, blocked: () => blockedSentence(replica), risk: () => riskSentence(replica) });
     this.memberNews = new MemberNews({ ...loop, replica });
     const batchBytes = (to: Address | null): number =>
@@ -211,7 +211,7 @@ export class Server {
     this.retention = new Retention({ ...parts, memory: this.memory });
     const isNew = given.durable.clusterId === NO_CLUSTER;
     this.housekeeping = new Housekeeping({ ...parts, memory: this.memory, retention: this.retention, isNew });
-    this.reclaimer = new Reclaimer(this.life, this.applier);
+    this.reclaimer = new Reclaimer(this.life, this.applier, given.sliceUnits);
     this.disk = new DiskMonitor(parts);
     this.admission = new Admission({ ...parts, disk: this.disk, memory: this.memory, changes: this.changes, server: this });
     this.quota = new QuotaMonitor(parts);
@@ -448,6 +448,12 @@ export class Server {
   /** The replica itself, for checkers that watch a simulated cluster; it is read by nobody else and changed by nobody. */
   get replicaState(): Readonly<ReplicaState> {
     return this.driver.replica;
+  }
+
+  /** What is in use for calls, by name. The simulator demands that all of it is given back when the clients have left. */
+  inUse(): Readonly<Record<string, number>> {
+    const calls = { reads: this.reads.count, earlyCalls: this.knowledge.count, rightsListeners: this.rights.listeners };
+    return { ...calls, ...this.writes.inUse(), ...this.watches.inUse(), ...this.store.inUse() };
   }
 
   replicaStatus(): ReplicaStatus {

@@ -31,6 +31,8 @@ export type EtcdOptions = {
   readonly random: Random;
   readonly backups: BackupStreams;
   readonly users: Users;
+  /** See `WatchOptions`. */
+  readonly fragmentBytesMax?: number | undefined;
 };
 
 /** One file of this folder declares the calls of one service; this puts them together. */

@@ -41,7 +41,7 @@ export class Mvcc {
   holds = 0;
   /** For monitoring only: no part of the replicated state. */
   readonly done = { puts: 0, deletes: 0, txns: 0 };
-  private readonly pins = new Pins(this.freed, this.freedCompacted);
+  readonly pins = new Pins(this.freed, this.freedCompacted);
 
   /** Keeps all that can be read now, and the events from revision `from` on, which must still be in memory. */
   pin(from = Number.POSITIVE_INFINITY): Pin {

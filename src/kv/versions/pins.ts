@@ -19,6 +19,10 @@ export class Pins {
     this.freedCompacted = freedCompacted;
   }
 
+  get revisions(): number {
+    return this.counts.size;
+  }
+
   /** Keeps the state at `revision`, and every later event. */
   add(revision: number): Pin {
     const freedBytes = this.freed.bytes;

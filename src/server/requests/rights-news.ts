@@ -12,6 +12,10 @@ export class RightsNews {
     this.auth = this.follow(auth);
   }
 
+  get listeners(): number {
+    return this.ofRights.size + this.ofChanges.size;
+  }
+
   /** Calls `listener` when somebody may have lost a right or a token, also by a snapshot. It may read the store. Returns its end. */
   onRightsChanged(listener: () => void): () => void {
     this.ofRights.add(listener);

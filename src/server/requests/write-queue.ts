@@ -108,6 +108,15 @@ export class WriteQueue implements ReplySink {
     return this.calls;
   }
 
+  inUse(): Readonly<Record<string, number>> {
+    const { held, ofClients, ofServers } = this;
+    return {
+      ...{ writeCalls: this.calls, heldWrites: held.size, heldBytes: held.bytes },
+      ...{ clientWrites: ofClients.writes, clientBytes: ofClients.bytes, serverWrites: ofServers.writes, serverBytes: ofServers.bytes },
+      ...{ queuedWrites: this.queue.length + this.unnumbered.length, writingSessions: this.others.size },
+    };
+  }
+
   /** Whether `fill` may find something. */
   get hasWork(): boolean {
     return this.queue.length > 0 || (this.unnumbered.length > 0 && this.own.hasRoom) || (this.held.size > 0 && this.hasRoom);

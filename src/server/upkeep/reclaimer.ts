@@ -15,11 +15,13 @@ const RETURN_BYTES = 32 * 1024 * 1024;
 export class Reclaimer {
   private readonly life: Lifecycle;
   private readonly applier: Applier;
+  private readonly sliceUnits: number;
   private timer: TimerHandle;
   /** The most memory that the store had since that was last done. */
   private peakBytes: number;
 
-  constructor(life: Lifecycle, applier: Applier) {
+  constructor(life: Lifecycle, applier: Applier, sliceUnits = SLICE_UNITS) {
+    this.sliceUnits = sliceUnits;
     this.life = life;
     this.applier = applier;
     this.peakBytes = 2 * applier.store.stats().memoryBytes; // a start leaves behind what it read from the disk
@@ -36,7 +38,7 @@ export class Reclaimer {
 
   private slice(): void {
     const { store } = this.applier;
-    const done = !store.busy && store.maintain(SLICE_UNITS);
+    const done = !store.busy && store.maintain(this.sliceUnits);
     const { memoryBytes } = store.stats();
     this.peakBytes = Math.max(this.peakBytes, memoryBytes);
     if (done && this.applier.backlog === 0 && this.peakBytes - memoryBytes >= RETURN_BYTES) {

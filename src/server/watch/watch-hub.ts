@@ -40,7 +40,7 @@ export type WatchHubOptions = {
   readonly life: Pick<Lifecycle, "after" | "endOfTurn" | "takesStreams" | "absence">;
   /** Less than WATCHERS_BYTES_MAX where memory is short. */
   readonly bytesMax?: number;
-  /** Less in tests only. */
+  /** Less in tests and in the simulator. */
   readonly sliceUnits?: number;
 };
 
@@ -187,6 +187,11 @@ export class WatchHub {
   missingOf({ state, next }: Watcher): number {
     const from = state === "live" ? Math.max(next, this.revision + 1) : next;
     return Math.max(0, this.options.applier.store.revision + 1 - from);
+  }
+
+  inUse(): Readonly<Record<string, number>> {
+    const work = { progressRequests: this.questions.length, catchUps: Number(!this.catchUp.idle) };
+    return { ...work, watchers: this.watchers.size, watcherBytes: this.bytes, watchingConnections: this.bytesOf.size };
   }
 
   counts(): WatchCounts {
@@ -338,7 +343,7 @@ export class WatchHub {
   }
 
   private stepCatchUp(): void {
-    this.catchUp.step(SLICE_UNITS);
+    this.catchUp.step(Math.min(this.sliceUnits, SLICE_UNITS));
     this.catchingUp = !this.catchUp.idle;
     if (this.catchingUp) {
       this.options.life.after(CATCH_UP_PAUSE_MS, () => this.stepCatchUp());

@@ -16,11 +16,13 @@ const JITTER = 0.1;
 export type WatchOptions = {
   readonly server: WatchBackend;
   readonly config: Pick<ServerConfig, "maxRequestBytes" | "watchProgressMs">;
+  /** The simulator lowers it. Default: as in etcd. */
+  readonly fragmentBytesMax?: number | undefined;
   readonly guard: StreamGuard;
   readonly random: Random;
 };
 
-export function watchService({ server, config, guard, random }: WatchOptions): readonly Rpc[] {
+export function watchService({ server, config, guard, random, fragmentBytesMax }: WatchOptions): readonly Rpc[] {
   const responses = new WatchResponses(server);
   return [
     streaming(Watch.method.watch, { access: "reader", needs: "data", http: "/v3/watch", checksEachRequest: true }, (stream, who) => {
@@ -28,7 +30,7 @@ export function watchService({ server, config, guard, random }: WatchOptions): r
         server,
         responses,
         who,
-        fragmentBytesMax: config.maxRequestBytes + OVERHEAD_BYTES,
+        fragmentBytesMax: fragmentBytesMax ?? config.maxRequestBytes + OVERHEAD_BYTES,
         progressMs: config.watchProgressMs * (1 + (JITTER * (random.bytes(1)[0] ?? 0)) / 256),
       });
       if (guard.admit(stream, (why) => call.end(why))) {
