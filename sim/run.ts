@@ -5,6 +5,7 @@
 
 import { seedPrng, splitPrng } from "../src/base/prng.js";
 import type { ReplicaState } from "../src/paxos/replica.js";
+import { demandNoLeak } from "./checkers/leaks.js";
 import { levelIn } from "./checkers/levels.js";
 import { KinshipChecker } from "./checkers/paxos/kinship-checker.js";
 import { RefusalChecker } from "./checkers/paxos/refusal-checker.js";
@@ -27,7 +28,9 @@ import type { RunOptions, RunResult } from "./run-result.js";
 import { modeOf } from "./scenario/policies.js";
 import type { Scenario } from "./scenario/scenario.js";
 import { Clients } from "./workload/clients.js";
+import { Explorer } from "./workload/explorer.js";
 import { Holders, holdersOf } from "./workload/holders.js";
+import { Kubernetes } from "./workload/kubernetes.js";
 import { demandEndOnTime } from "./workload/punctual-end.js";
 import { Tenants } from "./workload/tenants.js";
 import { WatchClients } from "./workload/watch-clients.js";
@@ -74,6 +77,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   // These have their own random streams, so that they do not shift the others.
   const watchClients = new WatchClients({ cluster, replay: witness.replay, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
   const holders = new Holders({ cluster, replay: witness.replay, ...holdersOf(scenario) }, seedPrng(scenario.seed ^ 0x1ea5e));
+  const others = [holders, tenants, ...rareClients(scenario, cluster, witness)].filter((one) => one !== undefined);
   const nemesis = new Nemesis(cluster, scenario);
   for (const slowness of scenario.slowness ?? []) {
     slowDown(cluster, slowness, seedPrng(scenario.seed ^ 0x510));
@@ -85,14 +89,16 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   cluster.startAll(splitPrng(prng), START_MS);
   upgrade?.start();
   clients.start();
-  holders.start();
-  tenants?.start();
+  for (const other of others) {
+    other.start();
+  }
   watchClients.start();
   states.start(cluster);
   await cluster.run(scenario.durationMs * MICROS_A_MILLI);
   clients.stop();
-  holders.stop();
-  tenants?.stop();
+  for (const other of others) {
+    other.stop();
+  }
   if (monitor.failure === null) {
     const core = await heal({ cluster, nemesis, scenario, clients, upgrade }, splitPrng(prng));
     if (core.length > 0) {
@@ -100,6 +106,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
       await holders.demandEnds(core, scenario.settings.failRate);
       await clients.readAll(core);
       await watchClients.conclude(core);
+      await demandNoLeak(cluster, core, slowMs(scenario));
     }
     checkWholeRun({ cluster, witness, clients, servers: core });
   }
@@ -107,10 +114,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const failure =
     monitor.failure ??
     (await maybeRecover({ scenario, cluster, witness, clients, tenants, observers: [trace, ...observers] }, splitPrng(prng)));
-  trace.add(`${cluster.protocol.decided} ${String(cluster.protocol.history.chains.at(-1))}`);
-  for (const { server } of cluster.machines) {
-    trace.add(server === null || server.store.busy ? "-" : String(server.store.stateHash()));
-  }
+  addEndState(trace, cluster);
   return {
     scenario,
     violation: failure,
@@ -121,4 +125,20 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     decided: cluster.protocol.decided,
     operations: clients.history,
   };
+}
+
+/** The clients that only some seeds have. */
+function rareClients({ seed, workload }: Scenario, cluster: Cluster, witness: WitnessChecker): readonly (Kubernetes | Explorer)[] {
+  const { kubernetesPauseMs, explorerPauseMs } = workload;
+  return [
+    ...(kubernetesPauseMs ? [new Kubernetes({ cluster, witness, pauseMs: kubernetesPauseMs }, seedPrng(seed ^ 0x6b38))] : []),
+    ...(explorerPauseMs ? [new Explorer({ cluster, witness, pauseMs: explorerPauseMs }, seedPrng(seed ^ 0xe8b1))] : []),
+  ];
+}
+
+function addEndState(trace: TraceHash, { protocol, machines }: Cluster): void {
+  trace.add(`${protocol.decided} ${String(protocol.history.chains.at(-1))}`);
+  for (const { server } of machines) {
+    trace.add(server === null || server.store.busy ? "-" : String(server.store.stateHash()));
+  }
 }

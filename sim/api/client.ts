@@ -2,6 +2,7 @@
  * The typed client through which simulated users and operators call a server. Requests and responses pass as encoded messages. It checks
  * one thing itself, for every answer: a member shows what it has acknowledged.
  */
+
 import {
   create,
   type DescMessage,
@@ -17,6 +18,7 @@ import { pathOf } from "../../src/grpc/terms/path.js";
 import type { CancelReason } from "../../src/grpc/terms/service.js";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
 import { type Engine, MICROS_A_MILLI } from "../engine/engine.js";
+import type { Tally } from "../engine/tally.js";
 import { Violation } from "../observer.js";
 import type { Ending } from "./call.js";
 import type { ClientPort } from "./port.js";
@@ -31,6 +33,8 @@ const WINDOW_BYTES = 64 * 1024;
 /** The servers as clients see them, and the time they live in. */
 export interface Servers {
   readonly engine: Engine;
+  /** Counts the answers of each call. */
+  readonly tally?: Tally;
   readonly monitor: { fail(error: unknown): void };
   /** `port` is null while the server does not listen. */
   readonly machines: readonly { readonly port: ClientPort | null }[];
@@ -69,7 +73,7 @@ export interface Stream<Request> {
   resume(): void;
 }
 
-type Method<In extends DescMessage, Out extends DescMessage> = DescMethod & { readonly input: In; readonly output: Out };
+export type Method<In extends DescMessage, Out extends DescMessage> = DescMethod & { readonly input: In; readonly output: Out };
 
 const DOWN: Failure = { ...failureOf(GRPC_STATUS.UNAVAILABLE, "connection refused"), outcome: "not-applied", isDown: true };
 const GIVEN_UP = {
@@ -84,6 +88,11 @@ export class ApiClient {
   constructor(servers: Servers, caller: Caller = SECRET_CALLER) {
     this.servers = servers;
     this.caller = caller;
+  }
+
+  /** The same caller on a connection of its own. Connections take turns when writes are held. */
+  fromPort(port: number): ApiClient {
+    return new ApiClient(this.servers, { ...this.caller, address: `127.0.0.1:${port}` });
   }
 
   /** One unary call. It never rejects. */
@@ -122,10 +131,14 @@ export class ApiClient {
       onMessage: (message) => {
         const response = fromBinary<Out>(method.output, message);
         port.shownRevision = Math.max(port.shownRevision, revisionOf(response));
+        this.servers.tally?.add(answeredCase(method));
         options.onMessage(response);
       },
       onEnd: ({ status, text, trailers }) => {
         close();
+        if (String(metadataGet(trailers, "synod-detail")).includes("this caller has the most")) {
+          this.servers.tally?.add("write refused by the fair queue");
+        }
         options.onEnd(status === GRPC_STATUS.OK ? null : failureOf(status, text, trailers));
       },
     });
@@ -175,6 +188,11 @@ export class ApiClient {
       this.servers.monitor.fail(error);
     }
   }
+}
+
+/** The name under which the answers of a call are counted. */
+export function answeredCase({ parent, name }: DescMethod): string {
+  return `call ${parent.name}.${name}`;
 }
 
 /** `shown`: the port's `shownRevision` when the request was sent. A `revision` of 0 names none. */

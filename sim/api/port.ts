@@ -29,6 +29,14 @@ export class ClientPort<Services extends GrpcServices = GrpcServices> {
     this.calls.delete(call);
   }
 
+  /** All clients leave. */
+  cancelAll(): void {
+    for (const call of this.calls) {
+      call.cancel("cancelled");
+    }
+    this.calls.clear();
+  }
+
   /** The process has ended, and its connections with it. */
   close(): void {
     for (const call of this.calls) {

@@ -2,9 +2,11 @@
  * The cases that a batch of seeds must cover, because a clean run says nothing about code that it never reached. Each is a name in the
  * tally.
  */
+import { answeredCase } from "../api/client.js";
 import type { Tally } from "../engine/tally.js";
 import { FAULT_KINDS } from "../scenario/faults.js";
 import { RUNBOOKS } from "../scenario/scenario.js";
+import { SIMULATED_CALLS } from "../workload/calls.js";
 
 /** A smaller batch may miss a case by chance and is not judged. */
 export const COVERAGE_SEEDS_MIN = 200;
@@ -193,6 +195,8 @@ const WATCHES: readonly string[] = [
   "watch compacted",
   "watch over a snapshot",
   "watch progress",
+  "watch progress unasked",
+  "watch fragment",
   "watch cancelled",
   "watches on one stream",
 ];
@@ -202,12 +206,18 @@ const ANSWERS: readonly string[] = [
   ...["lease granted", "lease renewed", "lease not renewed in time", "lease ended", "lock taken"],
   ...["lease revoked", "time to live told", "lock given by the Lock service", "lock released"],
   ...["serializable read", "range of several keys", "range cut by its limit", "range counted", "range of the past", "range compacted"],
-  ...["previous value", "delete of several keys", "transaction of several operations"],
+  ...["previous value", "nested transaction", "delete of several keys", "transaction of several operations"],
   ...["get ok", "get fail", "put ok", "put fail", "put unknown", "delete ok", "cas ok", "cas unknown"],
 ];
 
+const KUBERNETES = ["write", "conflict", "list in pages", "list too old", "event", "progress", "compaction"].map(
+  (name) => `kubernetes: ${name}`,
+);
+
 /** Every runbook, and both probes. */
-const OPERATOR = [...RUNBOOKS, "grow", "learner added", "/readyz passes", "/health passes"].map((name) => `operator: ${name}`);
+const OPERATOR = [...RUNBOOKS, "grow", "learner added", "login", "stranger refused", "/readyz passes", "/health passes"].map(
+  (name) => `operator: ${name}`,
+);
 
 /** Every kind of fault, and every case above. */
 export const COVERAGE_GATES: readonly string[] = [
@@ -223,6 +233,10 @@ export const COVERAGE_GATES: readonly string[] = [
   ...OPERATOR_RARE,
   ...WATCHES,
   ...ANSWERS,
+  ...KUBERNETES,
+  ...SIMULATED_CALLS.map(answeredCase),
+  "nothing left in use",
+  "write refused by the fair queue",
 ];
 
 /** The cases that a batch of this size had to cover and did not. */

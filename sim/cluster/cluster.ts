@@ -29,7 +29,10 @@ import { Monitor } from "./monitor.js";
 export const SEGMENTS_KEPT = 8;
 
 /** The part of a scenario that describes the machines. */
-export type Layout = Pick<Scenario, "servers" | "spares" | "settings" | "speeds" | "policies" | "users" | "priorities" | "leaseTiming">;
+export type Layout = Pick<
+  Scenario,
+  "servers" | "spares" | "settings" | "speeds" | "policies" | "users" | "priorities" | "leaseTiming" | "limits"
+>;
 
 /** The observers and the surroundings of a cluster. */
 export type ClusterOptions = {
@@ -95,6 +98,7 @@ export class Cluster {
           isRemoved: () => isRemoved?.(index) ?? this.census.isRemoved(index),
           sessions: { ...SESSION_LIMITS, sessions: scenario.settings.sessionsMax },
           leaseTiming: scenario.leaseTiming,
+          limits: scenario.limits,
           engine,
           network: this.network,
           disk: new SimDisk({

@@ -8,6 +8,8 @@ import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Host } from "../engine/host.js";
 
 const MILLION = 1_000_000;
+/** A date in 2023, so that no jump leads to a time before 1970. */
+const SHARED_WALL_MICROS = 1_700_000_000 * MILLION;
 
 /** Derives both clocks from the engine's true time. */
 export class MachineClock {
@@ -45,7 +47,7 @@ export class MachineClock {
 
   /** Machines that do this show the same time of day. */
   synchronizeWall(): void {
-    this.wallOffset = 0;
+    this.wallOffset = SHARED_WALL_MICROS;
   }
 
   /** The monotonic clock stands still until every suspension was followed by a `wake`. */

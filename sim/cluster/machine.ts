@@ -32,9 +32,10 @@ import { Host } from "../engine/host.js";
 import type { Tally } from "../engine/tally.js";
 import type { SimNetwork } from "../network/sim-network.js";
 import { Violation } from "../observer.js";
-import { NEW_BUILD, type Policy } from "../scenario/scenario.js";
+import { NEW_BUILD, type Policy, type TinyLimits } from "../scenario/scenario.js";
 import { MachineClock } from "./machine-clock.js";
 import type { Monitor } from "./monitor.js";
+import { withSlowTurns } from "./slow-turns.js";
 
 /** The server's data directory. */
 export const DIRECTORY = "/data";
@@ -56,6 +57,7 @@ export type MachineOptions = {
   /** Limits of the state machine. */
   readonly sessions: SessionLimits;
   readonly leaseTiming?: LeaseTiming | undefined;
+  readonly limits?: TinyLimits | undefined;
   readonly engine: Engine;
   readonly network: SimNetwork;
   readonly disk: SimDisk;
@@ -81,6 +83,8 @@ export class Machine {
   private running: Server | null = null;
   /** Where clients call; null while the server does not listen. */
   port: ClientPort<ClientServices> | null = null;
+  /** The listeners to changes of rights that the server has before any call. */
+  ownListeners = 0;
   /** Why it cannot be started again; null while it can. */
   unusable: string | null = null;
   /** The members that the server asks when it joins; empty for a founder. */
@@ -264,7 +268,8 @@ export class Machine {
       sessions,
       replay,
       leaseTiming: this.options.leaseTiming,
-      ...(this.life > 1 && nextChance(this.prng, SLOW_REPLAY.chance) ? this.slowReplay(host) : { clock: this.clock.portOf(host) }),
+      ...this.options.limits?.server,
+      ...(this.life > 1 && nextChance(this.prng, SLOW_REPLAY.chance) ? this.slowReplay(host) : { clock: this.serverClock(host) }),
       random: { bytes: (count) => this.bytes(count) },
       network: {
         dial: (peer) => port.dial(peer),
@@ -323,13 +328,28 @@ export class Machine {
       }
     };
     const random = { bytes: (count: number) => this.bytes(count) };
-    const services = startServices({ server, config, random, log: this.sink, appliedBefore, onAudit });
+    const services = startServices({
+      server,
+      config,
+      random,
+      log: this.sink,
+      appliedBefore,
+      onAudit,
+      fragmentBytesMax: this.options.limits?.fragmentBytesMax,
+    });
+    this.ownListeners = server.rights.listeners;
     this.port = new ClientPort({ engine, host, clock: server.clock, services, fail: (error) => monitor.fail(error) });
+  }
+
+  private serverClock(host: Host): Clock {
+    const { limits } = this.options;
+    const clock = this.clock.portOf(host);
+    return limits === undefined ? clock : withSlowTurns(clock, limits.turnMs, splitPrng(this.prng));
   }
 
   /** Work takes no virtual time, so no client would meet a server that replays its log. In this life the turns of the replay take time. */
   private slowReplay(host: Host): { readonly clock: Clock; readonly turnUnits: number } {
-    const clock = this.clock.portOf(host);
+    const clock = this.serverClock(host);
     let turns = SLOW_REPLAY.turns;
     const endOfTurn = (work: () => void): void => {
       if (this.running?.knowledge.has("own-log") === false && turns-- > 0) {

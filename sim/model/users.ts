@@ -109,7 +109,7 @@ export class Users {
     this.revision += isCounted ? 1 : 0;
   }
 
-  private allows(caller: number, command: Command | Operation, mayEnd: (lease: LeaseId) => boolean): boolean {
+  allows(caller: number, command: Command | Operation, mayEnd: (lease: LeaseId) => boolean): boolean {
     const isKnown = (caller !== NOBODY && caller < FIRST_USER) || this.all.some(({ id }) => id === caller);
     switch (command.kind) {
       case "range":

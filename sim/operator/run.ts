@@ -2,6 +2,7 @@
  * A run with an operator, seen from outside: runbooks, users and faults at once. The checkers of the log are off, because they follow one
  * cluster at fixed addresses. The servers' own assertions stay on.
  */
+
 import { nextInt, seedPrng, splitPrng } from "../../src/base/prng.js";
 import { TraceHash } from "../checkers/trace-hash.js";
 import { Cluster } from "../cluster/cluster.js";
@@ -15,6 +16,7 @@ import { pick } from "../scenario/random.js";
 import type { OperatorPlan, Scenario } from "../scenario/scenario.js";
 import { found, grow, RUNBOOK } from "./runbooks.js";
 import { Site } from "./site.js";
+import { UserVisitors } from "./user-visitors.js";
 import { KEYS } from "./visitors.js";
 
 /** The longest rest before a runbook. */
@@ -36,6 +38,9 @@ export async function runOperator(scenario: Scenario, plan: OperatorPlan, option
   const site: Site = new Site(cluster, scenario, plan, splitPrng(prng));
   new Nemesis(cluster, scenario);
   site.visitors.start(splitPrng(prng));
+  if (scenario.users !== undefined) {
+    new UserVisitors(site).start(scenario.users, seedPrng(scenario.seed ^ 0x05e5));
+  }
   await operate(site).catch((error: unknown) => monitor.fail(error));
   trace.add(String(site.visitors.history.revision));
   return {

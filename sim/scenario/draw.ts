@@ -2,6 +2,7 @@
  * Draws a scenario from a seed: the cluster, its limits, the clients, and which kinds of faults exist. Leaving kinds out gives rare
  * combinations their turn (swarm testing, Groce et al., ISSTA 2012).
  */
+
 import { nextChance, nextInt, type Prng, seedPrng, splitPrng } from "../../src/base/prng.js";
 import { SESSIONS_MAX } from "../../src/kv/limits.js";
 import { drawFault } from "./draw-fault.js";
@@ -17,6 +18,7 @@ import { OLD_BUILDS } from "./scenario.js";
 import { badDayInTurn, scheduleInTurn } from "./schedules.js";
 import { drawStorm } from "./storm.js";
 import { addUpgrade } from "./upgrade.js";
+import { addVariety } from "./variety.js";
 
 /** The parts that the caller fixes; the rest is drawn. */
 export type DrawOptions = {
@@ -82,6 +84,10 @@ const AUTOPILOT_CHANCE = 0.8;
 
 /** The scenario of `seed`; the same for the same options. */
 export function drawScenario(seed: number, options: DrawOptions = {}): Scenario {
+  return addVariety(seedPrng(seed ^ 0x7a21e), drawByLastDigit(seed, options));
+}
+
+function drawByLastDigit(seed: number, options: DrawOptions): Scenario {
   const { servers, faults, storm, policy } = options;
   if (seed % 10 === OPERATOR_SEEDS && (servers ?? faults) === undefined && storm !== true && policy !== "mixed") {
     return addOperator(seedPrng(seed ^ 0x09e2), drawWithOneBuild(seed, { ...options, servers: OPERATOR_MEMBERS, faults: OPERATOR_FAULTS }));

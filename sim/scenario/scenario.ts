@@ -21,6 +21,7 @@ export type Settings = {
   readonly historyMaxAgeMs: number;
   readonly historyMaxBytes: number;
   readonly quotaBytes: number;
+  readonly watchProgressMs?: number;
   /** Bytes of a segment of the log, at least 32 Ki. */
   readonly segmentBytes: number;
   /** The store's limit on sessions. It affects what the log means, so all servers share it. */
@@ -62,6 +63,20 @@ export type Workload = {
   readonly hasShortLeases?: boolean;
   /** Clients have sessions of their own, and repeat writes of unknown outcome under their numbers. */
   readonly sessions: boolean;
+  /** Seeds the shape that most requests of each kind have. Default: most name one key, and the others all differ. */
+  readonly shape?: number;
+  /** The mean pause of clients like Kubernetes' (workload/kubernetes.ts). Default: there are none. */
+  readonly kubernetesPauseMs?: number;
+  /** The same for the client that makes all other calls (workload/explorer.ts). */
+  readonly explorerPauseMs?: number;
+};
+
+/** Limits and slices so small that a few clients meet them. `ServerOptions` and `WatchOptions` explain them. */
+export type TinyLimits = {
+  readonly server: { readonly waitingBytesMax: number; readonly turnUnits: number; readonly sliceUnits: number };
+  readonly fragmentBytesMax: number;
+  /** Some turns of the event loop take up to this long, so that requests arrive between two slices. */
+  readonly turnMs: number;
 };
 
 /** A server's setting `quorum`. */
@@ -104,6 +119,8 @@ export type UsersScenario = {
   /** Whether logins get signed tokens, as with `jwt_method`. */
   readonly isSigned: boolean;
   readonly tokenTtlMs: number;
+  /** See `Workload`. */
+  readonly shape?: number;
 };
 
 /** The preferred server, which the scenario's faults hit from `at` on. `isNeverFit`: it is not well for `stableMs` at any time. */
@@ -155,6 +172,7 @@ export type Scenario = {
   readonly operator?: OperatorPlan;
   readonly users?: UsersScenario;
   readonly priorities?: Priorities;
+  readonly limits?: TinyLimits;
   /** Scaled down, so that holders take long leases. Default: that of production, and they take none. */
   readonly leaseTiming?: LeaseTiming;
 };

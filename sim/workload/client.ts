@@ -19,6 +19,7 @@ import { Requests } from "./requests.js";
 const RETRY_MS = 10;
 /** The chance that a write is followed at once by a serializable read at the server that answered. */
 const READ_BACK_CHANCE = 0.1;
+const FIRST_PORT = 40_000;
 const WEIGHED = ["get", "put", "delete", "cas"] as const;
 /** A server that is cut off lets etcd's clients wait, and refuses Synod's at once. */
 const ETCD_AGENT: Metadata = [["user-agent", "grpc-go"]];
@@ -59,9 +60,11 @@ export class Client {
   constructor(id: number, context: ClientContext, prng: Prng) {
     const { keys, workload, mayReadStale } = context;
     this.id = id;
-    this.context = context;
+    this.context = { ...context, api: context.api.fromPort(FIRST_PORT + id) };
     this.prng = prng;
-    this.requests = new Requests({ client: id, keys, valueBytes: workload.valueBytes, mayReadStale }, splitPrng(prng));
+    let values = 0;
+    const newLabel = (): string => `c${id}.${++values}`;
+    this.requests = new Requests({ newLabel, shape: workload.shape, keys, valueBytes: workload.valueBytes, mayReadStale }, splitPrng(prng));
     this.agent = nextChance(prng, 0.75) ? ETCD_AGENT : SYNOD_AGENT;
     this.server = this.anyServer();
   }

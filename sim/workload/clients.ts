@@ -236,6 +236,7 @@ function casesOf({ operation, isStale, result }: Exchange): readonly string[] {
     "range of the past": operation.kind === "range" && operation.revision !== undefined,
     "previous value": result.kind === "put" && result.previous !== undefined,
     "delete of several keys": result.kind === "deleteRange" && result.deleted > 1,
+    "nested transaction": result.kind === "txn" && result.results.some(({ kind }) => kind === "txn"),
     "transaction of several operations": result.kind === "txn" && result.results.length > 1,
   };
   return Object.entries(cases).flatMap(([name, isMet]) => (isMet ? [name] : []));

@@ -1,6 +1,6 @@
 /** Turns the operations of the store's data model into calls of etcd's KV service, and the responses back, by the generated code. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { assert, present } from "../../src/base/assert.js";
+import { present } from "../../src/base/assert.js";
 import { EMPTY_BYTES } from "../../src/base/bytes.js";
 import type { KeyValue } from "../../src/gen/etcd/data_pb.js";
 import * as wire from "../../src/gen/etcd/rpc_pb.js";
@@ -56,7 +56,7 @@ function mapped<Response>(result: Result<Response>, convert: (response: Response
   return result.ok ? { ok: true, response: convert(result.response) } : result;
 }
 
-function rangeRequest(range: RangeRequest, serializable: boolean): MessageInitShape<typeof wire.RangeRequestSchema> {
+export function rangeRequest(range: RangeRequest, serializable: boolean): MessageInitShape<typeof wire.RangeRequestSchema> {
   return {
     key: range.key,
     rangeEnd: range.rangeEnd ?? EMPTY_BYTES,
@@ -76,7 +76,9 @@ function rangeRequest(range: RangeRequest, serializable: boolean): MessageInitSh
 
 function txnRequest({ compares, success, failure }: TxnRequest, isStale: boolean): MessageInitShape<typeof wire.TxnRequestSchema> {
   const requestOp = (operation: Operation): MessageInitShape<typeof wire.RequestOpSchema> => {
-    assert(operation.kind !== "txn", "simulated clients nest no transactions");
+    if (operation.kind === "txn") {
+      return { request: { case: "requestTxn", value: txnRequest(operation, isStale) } };
+    }
     if (operation.kind === "range") {
       return { request: { case: "requestRange", value: rangeRequest(operation, isStale) } };
     }
@@ -98,7 +100,7 @@ function compareOf(compare: Compare): MessageInitShape<typeof wire.CompareSchema
   };
 }
 
-function rangeResult(response: wire.RangeResponse): OperationResult {
+export function rangeResult(response: wire.RangeResponse): OperationResult {
   const { kvs, more, count } = response;
   return { kind: "range", revision: revision(revisionOf(response)), pairs: kvs.map(pairOf), more, count: Number(count) };
 }
@@ -117,6 +119,8 @@ function txnResult(response: wire.TxnResponse): OperationResult {
     switch (part.case) {
       case "responseRange":
         return rangeResult(part.value);
+      case "responseTxn":
+        return txnResult({ ...part.value, header: response.header }); // its own header is empty, as in etcd
       case "responsePut":
         return putResult(part.value);
       default:

@@ -57,7 +57,8 @@ export function partsAnswered(request: Request, asked: readonly Part[], result: 
 
 /** A key that the answer lacks is absent, unless the request may leave keys out. */
 function reads(range: RangeRequest, { pairs, more, revision }: RangeResult, keys: readonly Key[]): readonly Part[] {
-  const isWhole = !more && range.countOnly !== true && range.minModRevision === undefined;
+  const filter = range.minModRevision ?? range.maxModRevision ?? range.minCreateRevision ?? range.maxCreateRevision;
+  const isWhole = !more && range.countOnly !== true && filter === undefined;
   return keys.flatMap(({ name, bytes }): Part[] => {
     const pair = pairs.find(({ key }) => equalBytes(key, bytes));
     const isTold = pair === undefined ? isWhole : range.keysOnly !== true;

@@ -1,5 +1,5 @@
 /** Draws the requests of one client. Most name one key; the others are ranges and transactions with the options of etcd's API. */
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
 import { type Compare, type Operation, type PutOperation, prefixEnd, type RangeOperation } from "../../src/kv/model.js";
 import type { Input } from "../../src/linearizability/operation.js";
 import { pick } from "../scenario/random.js";
@@ -9,6 +9,9 @@ import { textBytes } from "./texts.js";
 
 /** The share of requests that do more than get, put, delete or swap one key. */
 const RICH_CHANCE = 0.2;
+/** The share of requests that have the shape of their seed, if it has one. */
+const SHAPE_CHANCE = 0.7;
+const FILTERS = ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"] as const;
 /** The chance of each option of a range. */
 const OPTION_CHANCE = 0.2;
 /** A read of the past goes back by up to this many revisions. */
@@ -18,7 +21,11 @@ const LARGE_EVERY = 50;
 const LARGE_BYTES_MAX = 12_000;
 
 export type RequestsOptions = {
-  readonly client: number;
+  /** Names a value that nobody has written. */
+  readonly newLabel: () => string;
+  /** See `Workload`. */
+  readonly shape: number | undefined;
+  /** Their names begin with that of the first, less its last character. */
   readonly keys: readonly Key[];
   readonly valueBytes: number;
   /** Whether every server that answers a serializable read follows the same log. */
@@ -27,15 +34,17 @@ export type RequestsOptions = {
 
 export class Requests {
   private readonly options: RequestsOptions;
-  private readonly prng: Prng;
+  private readonly own: Prng;
+  /** Draws the present request: the client's own stream, or that of the shape from its start. */
+  private prng: Prng;
   /** The value of each key as this client saw it last. */
   private readonly seen = new Map<string, string | null>();
   /** The newest revision that it has seen. */
   private revision = 1;
-  private values = 0;
 
   constructor(options: RequestsOptions, prng: Prng) {
     this.options = options;
+    this.own = prng;
     this.prng = prng;
   }
 
@@ -63,10 +72,14 @@ export class Requests {
   }
 
   draw(kind: Input["op"], key: Key): Request {
+    const { shape } = this.options;
+    const hasShape = shape !== undefined && nextChance(this.own, SHAPE_CHANCE);
+    this.prng = hasShape ? seedPrng(shape) : this.own;
+    return hasShape || nextChance(this.own, RICH_CHANCE) ? this.rich(kind, key) : this.plain(kind, key);
+  }
+
+  private rich(kind: Input["op"], key: Key): Request {
     const { prng } = this;
-    if (!nextChance(prng, RICH_CHANCE)) {
-      return this.plain(kind, key);
-    }
     switch (kind) {
       case "get": {
         const reads = [this.range(key, true), this.range(pick(prng, this.options.keys), false)] as const;
@@ -93,7 +106,24 @@ export class Requests {
     const other = pick(prng, this.options.keys);
     const write: Operation = nextChance(prng, 0.7) ? this.put(other) : { kind: "deleteRange", key: other.bytes };
     const writes = other === written ? [] : [{ ...write, prevKv: nextChance(prng, 0.5) }];
-    return nextChance(prng, 0.5) ? writes : [...writes, this.range(other, false)];
+    return nextChance(prng, 0.5) ? writes : [...writes, nextChance(prng, 0.5) ? this.range(other, false) : this.nestedRead(other)];
+  }
+
+  /** Reads one range or another, by a compare of any kind. */
+  private nestedRead(key: Key): Operation {
+    const { prng } = this;
+    const compare: Compare = {
+      ...this.keysFrom(key),
+      result: pick(prng, ["equal", "greater", "less", "not-equal"] as const),
+      target: pick(prng, ["version", "create", "mod", "lease"] as const),
+      operand: BigInt(pick(prng, [0, 2, this.revision])),
+    };
+    return {
+      kind: "txn",
+      compares: [compare],
+      success: [this.range(key, false)],
+      failure: [this.range(pick(prng, this.options.keys), false)],
+    };
   }
 
   private range(key: Key, mayBePast: boolean): RangeOperation {
@@ -104,8 +134,11 @@ export class Requests {
       kind: "range",
       ...this.keysFrom(key),
       ...(sometimes() && { limit: nextInt(prng, 1, 4) }),
-      ...(sometimes() && pick(prng, [{ countOnly: true }, { keysOnly: true }, { minModRevision: past() }])),
-      ...(sometimes() && { sortOrder: pick(prng, ["ascend", "descend"] as const), sortTarget: pick(prng, ["key", "mod"] as const) }),
+      ...(sometimes() && pick(prng, [{ countOnly: true }, { keysOnly: true }, { [pick(prng, FILTERS)]: past() }])),
+      ...(sometimes() && {
+        sortOrder: pick(prng, ["ascend", "descend"] as const),
+        sortTarget: pick(prng, ["key", "version", "create", "mod", "value"] as const),
+      }),
       ...(mayBePast && sometimes() && { revision: past() }),
     };
   }
@@ -113,13 +146,13 @@ export class Requests {
   /** The key itself, those with a prefix of its name, or those from it up to another. */
   private keysFrom({ name, bytes }: Key): { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array } {
     const { prng } = this;
-    const prefix = textBytes(name.slice(0, nextInt(prng, 1, 3)), 0);
+    const prefix = textBytes(name.slice(0, (this.options.keys[0]?.name.length ?? 0) - nextInt(prng, 0, 2)), 0);
     const byPrefix = { key: prefix, rangeEnd: prefixEnd(prefix) };
     return pick(prng, [{ key: bytes }, byPrefix, byPrefix, { key: bytes, rangeEnd: pick(prng, this.options.keys).bytes }]);
   }
 
   private put(key: Key): PutOperation {
-    return { kind: "put", key: key.bytes, value: this.bytesOf(`c${this.options.client}.${++this.values}`) };
+    return { kind: "put", key: key.bytes, value: this.bytesOf(this.options.newLabel()) };
   }
 
   /** Whether the key is as it was seen last. An absent key is one that was never created. */

@@ -2,18 +2,21 @@
  * One user's program. It logs in, writes, reads, watches and locks at any server, and tries what only root may. It goes on with tokens that
  * have ended, and without any, so that the checks see what a server makes of them.
  */
+
 import { toBase64 } from "../../src/base/base64.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
 import { utf8Encode } from "../../src/base/utf8.js";
 import { Admin } from "../../src/gen/admin_pb.js";
 import { Lock } from "../../src/gen/etcd/lock_pb.js";
-import { Auth, KV, Lease, Watch } from "../../src/gen/etcd/rpc_pb.js";
+import { Auth, Lease, Watch } from "../../src/gen/etcd/rpc_pb.js";
 import { KeyValueStore } from "../../src/gen/keyvaluestore_pb.js";
 import type { Metadata } from "../../src/grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
 import { errorText } from "../../src/kv/error.js";
-import { prefixEnd } from "../../src/kv/model.js";
+import { leaseId, type Operation, type OperationResult, prefixEnd } from "../../src/kv/model.js";
+import type { Command } from "../../src/kv/operations/command.js";
 import { type ApiClient, type Failure, type Options, type Result, revisionOf } from "../api/client.js";
+import { demandAnswer, show } from "../checkers/store/answers.js";
 import { type Replay, TENANT } from "../checkers/store/replay.js";
 import type { Asking, Proof, Right, RightsChecker } from "../checkers/store/rights.js";
 import { simPasswordHash } from "../engine/crypto.js";
@@ -21,9 +24,15 @@ import type { Tally } from "../engine/tally.js";
 import { nameOf } from "../model/versions.js";
 import { Violation } from "../observer.js";
 import { pick } from "../scenario/random.js";
-import { ALL_KEYS, DEADLINE_MS, KEYS, PASSWORDS, ROLES } from "./administrator.js";
+import { DEADLINE_MS, KEYS, PASSWORDS, ROLES } from "./administrator.js";
+import { callKv, type Request } from "./kv-messages.js";
+import { partsAnswered, partsAsked } from "./parts.js";
+import { Requests } from "./requests.js";
+import { labelOf } from "./texts.js";
 
 const PAUSE_MS = 150;
+const NAMED_KEYS = KEYS.map((bytes) => ({ name: nameOf(bytes), bytes }));
+const WRITE_KINDS = ["put", "put", "put", "cas", "delete"] as const;
 /** A stream gets this many requests, with a mean pause before each. */
 const STREAM_REQUESTS = 6;
 const STREAM_PAUSE_MS = 400;
@@ -46,6 +55,8 @@ export interface Setting {
   readonly rights: RightsChecker;
   readonly tally: Tally;
   readonly isStopped: boolean;
+  /** See `Workload`. */
+  readonly shape: number | undefined;
   /** A number that no other call has returned. */
   count(): number;
   pickServer(): number;
@@ -65,6 +76,7 @@ export class Tenant {
   private readonly prng: Prng;
   /** Of every login so far, the newest last. */
   private readonly proofs: Proof[];
+  private readonly requests: Requests;
   private isLoginDue = false;
   private session: string | undefined;
   private seq = 0;
@@ -74,6 +86,8 @@ export class Tenant {
     this.setting = setting;
     this.proofs = proofs;
     this.prng = prng;
+    const newLabel = (): string => `${TENANT} write ${setting.count()}`;
+    this.requests = new Requests({ newLabel, shape: setting.shape, keys: NAMED_KEYS, valueBytes: 0, mayReadStale: true }, splitPrng(prng));
   }
 
   start(): void {
@@ -140,52 +154,52 @@ export class Tenant {
     }
   }
 
-  private async read(asking: Asking, serializable = nextChance(this.prng, 0.5)): Promise<void> {
+  private async read(asking: Asking, prefersStale = nextChance(this.prng, 0.5)): Promise<void> {
     const { api, rights } = this.setting;
-    const keys = nextChance(this.prng, 0.2) ? ALL_KEYS : { key: pick(this.prng, KEYS) };
-    const right: Right = (users, id) => users.may(id, "read", keys);
-    const result = await api.call(asking.server, KV.method.range, { ...keys, serializable }, optionsOf(asking));
+    const drawn = this.requests.draw("get", pick(this.prng, NAMED_KEYS));
+    const request = { ...drawn, isStale: prefersStale || drawn.isStale === true };
+    const [what, right] = [show(request.operation), rightTo(request.operation)];
+    const result = await callKv(api, asking.server, request, optionsOf(asking));
     if (result.ok) {
-      const slot = serializable ? asking.known : asking.decided;
-      rights.allowed(`answers a read of ${nameOf(keys.key)}`, asking, { slot, revision: revisionOf(result.response) }, right);
+      const slot = request.isStale ? asking.known : asking.decided;
+      rights.allowed(`answers ${what}`, asking, { slot, revision: result.response.revision }, right);
+      this.onAnswer(asking, request, result.response);
       this.note("read");
-    } else if (this.isDenied(asking, result, "read") && !serializable) {
-      rights.denied(`a read of ${nameOf(keys.key)}`, asking, right);
+    } else if (this.isDenied(asking, result, "read") && !request.isStale) {
+      rights.denied(what, asking, right);
     }
   }
 
-  /** A put, or a transaction that begins with one. A repeat has the number of another write, as if the program had lost count. */
+  /** A repeat has the number of another write, as if the program had lost count. */
   private async write(asking: Asking, isRepeat = false): Promise<void> {
     const { prng, setting } = this;
     const { api, rights } = setting;
-    const value = `${TENANT} write ${setting.count()}`;
-    const [key, other] = [pick(prng, KEYS), pick(prng, KEYS)];
-    const put = { key, value: utf8Encode(value), prevKv: nextChance(prng, 0.3), lease: nextChance(prng, 0.2) ? SHARED_LEASE : 0n };
-    const second = nextChance(prng, 0.6) ? null : key !== other && nextChance(prng, 0.6) ? "write" : "read";
+    const drawn = this.requests.draw(pick(prng, WRITE_KINDS), pick(prng, NAMED_KEYS)).operation;
+    const operation = drawn.kind === "put" && nextChance(prng, 0.3) ? { ...drawn, lease: leaseId(SHARED_LEASE) } : drawn;
     const isNumbered = this.session !== undefined && (isRepeat || nextChance(prng, 0.4));
     const options = { ...optionsOf(asking), metadata: isNumbered ? this.number(isRepeat) : [], ...this.impatience() };
+    const value = firstValueOf(operation);
     const write: Write = { asking };
-    setting.sends(value, write);
-    const get = { request: { case: "requestRange", value: { key: other } } } as const;
-    const nested = { request: { case: "requestTxn" as const, value: { failure: [get] } } };
-    const remove = { request: { case: "requestDeleteRange", value: { key: other } } } as const;
-    const success = [{ request: { case: "requestPut", value: put } } as const, second === "read" ? nested : remove];
-    const result = await (second === null
-      ? api.call(asking.server, KV.method.put, put, options)
-      : api.call(asking.server, KV.method.txn, { success }, options));
+    value !== undefined && setting.sends(value, write);
+    const result = await callKv(api, asking.server, { operation }, options);
     if (!isNumbered) {
-      demandOutcome(value, write, result);
+      value !== undefined && demandOutcome(value, write, result);
+      result.ok && this.onAnswer(asking, { operation }, result.response);
     } else if (!isRepeat && nextChance(prng, 0.4)) {
       await this.write(setting.asking(setting.pickServer(), asking.proof), true);
     }
     if (result.ok) {
-      this.note(write.revision === undefined ? "number used twice" : "write");
+      this.note(value !== undefined && write.revision === undefined ? "number used twice" : "write");
     } else if (result.text === errorText("lease-not-found")) {
       await api.call(asking.server, Lease.method.leaseGrant, { ID: SHARED_LEASE, TTL: LEASE_SECONDS }, optionsOf(asking));
-    } else if (this.isDenied(asking, result, "write") && !isNumbered && put.lease === 0n) {
-      const mayPut: Right = (users, id) => users.may(id, "write", { key }) && (!put.prevKv || users.may(id, "read", { key }));
-      rights.denied(value, asking, (users, id) => mayPut(users, id) && (second === null || users.may(id, second, { key: other })));
+    } else if (this.isDenied(asking, result, "write") && !isNumbered) {
+      rights.denied(show(operation), asking, rightTo(operation));
     }
+  }
+
+  private onAnswer({ server }: Asking, request: Request, result: OperationResult): void {
+    demandAnswer(this.setting.replay, { ...request, client: 0, server, start: 0, result });
+    this.requests.note(partsAnswered(request, partsAsked(request, NAMED_KEYS), result, NAMED_KEYS), result.revision);
   }
 
   private async removeMember(asking: Asking): Promise<void> {
@@ -335,15 +349,26 @@ export class Tenant {
   }
 }
 
+/** The label by which a write is found in the log. Deletes have none. */
+export function firstValueOf(command: Command | Operation): string | undefined {
+  const put = command.kind === "txn" ? command.success[0] : command;
+  return put?.kind === "put" ? labelOf(put.value) : undefined;
+}
+
+/** A put with a lease may always be denied: that depends on the other keys of the lease. */
+function rightTo(operation: Operation): Right {
+  return (users, id) => users.allows(id, operation, () => false);
+}
+
 function optionsOf({ proof }: Asking): Options {
   return { token: proof?.token, deadlineMs: DEADLINE_MS };
 }
 
 /** An answer is that of the log, and a write that was said not to be applied never is. */
-function demandOutcome(value: string, write: Write, result: Result<object>): void {
+function demandOutcome(value: string, write: Write, result: Result<OperationResult>): void {
   write.isRefused = !result.ok && (result.outcome === "not-applied" || result.text === DENIED);
-  if (result.ok ? write.revision !== revisionOf(result.response) : write.isRefused && write.revision !== undefined) {
-    const told = result.ok ? `revision ${revisionOf(result.response)}` : result.text;
+  if (result.ok ? write.revision !== result.response.revision : write.isRefused && write.revision !== undefined) {
+    const told = result.ok ? `revision ${result.response.revision}` : result.text;
     throw new Violation("rights", `${value} got ${told}; the log says ${write.revision === undefined ? "nothing of it" : write.revision}`);
   }
 }

@@ -12,12 +12,11 @@ import type { Cluster } from "../cluster/cluster.js";
 import { MICROS_A_MILLI } from "../engine/engine.js";
 import type { Tally } from "../engine/tally.js";
 import type { Origin } from "../model/model.js";
-import { nameOf } from "../model/versions.js";
 import { type Observer, Violation } from "../observer.js";
 import { pick } from "../scenario/random.js";
 import type { UsersScenario } from "../scenario/scenario.js";
 import { administer, changePassword, ROLES } from "./administrator.js";
-import { type Setting, Tenant, type Write } from "./tenant.js";
+import { firstValueOf, type Setting, Tenant, type Write } from "./tenant.js";
 
 /** The mean pause of the administrator. */
 const ADMINISTER_MS = 250;
@@ -65,6 +64,10 @@ export class Tenants implements Observer, Setting {
 
   get api(): ApiClient {
     return new ApiClient(this.cluster, PLAIN_CALLER);
+  }
+
+  get shape(): number | undefined {
+    return this.options.users.shape;
   }
 
   get tally(): Tally {
@@ -180,8 +183,7 @@ export class Tenants implements Observer, Setting {
         this.trailOf(index)?.due.push(...ofAll);
       }
     }
-    const put = command.kind === "txn" ? command.success[0] : command;
-    const value = put?.kind === "put" && put.value.length < 64 ? nameOf(put.value) : "";
+    const value = firstValueOf(command) ?? "";
     const { write, trail } = this.writes.get(value) ?? {};
     if (write !== undefined && reply.kind === "error") {
       this.tally.add(`users: ${reply.error.kind} by the log`);

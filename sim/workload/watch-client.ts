@@ -40,7 +40,14 @@ export type WatchContext = {
 };
 
 /** `next` is 0 until a watcher from now on has begun. */
-type Watcher = Omit<WatchPosition, "next"> & { readonly keys: Keys; next: number };
+type Watcher = Omit<WatchPosition, "next" | "noticed"> & {
+  readonly keys: Keys;
+  readonly options: { readonly fragment: boolean; readonly progressNotify: boolean };
+  /** Whether the client chooses the id. */
+  readonly namesId: boolean;
+  next: number;
+  noticed: number;
+};
 
 /** One stream to one life of a server. */
 type Visit = {
@@ -49,7 +56,9 @@ type Visit = {
   /** The server's store when the stream began; a snapshot replaces it. */
   readonly store: unknown;
   /** The watchers that were asked for, in order, each with the revision that the server had shown by then. */
-  readonly asked: { readonly watcher: Watcher; readonly shown: number }[];
+  readonly asked: { readonly watcher: Watcher; readonly shown: number; readonly watchId: bigint }[];
+  /** The fragments of a response that is not complete yet. */
+  readonly fragments: WatchResponse[];
   readonly created: Map<bigint, Watcher>;
 };
 
@@ -61,6 +70,8 @@ export class SimWatchClient {
   private readonly watchers: readonly Watcher[];
   private visit: Visit | null = null;
   private stopped = true;
+  /** Far above the ids that servers choose. */
+  private nextId = 1n << 40n;
   /** The final server, and the revision that it must reach there. */
   private last: { readonly server: number; readonly revision: number } | null = null;
 
@@ -118,10 +129,17 @@ export class SimWatchClient {
   private go(server: number): void {
     const stream = this.api.open(server, Watch.method.watch, {
       windowBytes: pick(this.prng, WINDOWS_BYTES),
-      onMessage: (response) => this.onResponse(visit, response),
+      onMessage: (response) => this.onMessage(visit, response),
       onEnd: () => {},
     });
-    const visit: Visit = { server, stream, store: this.context.cluster.server(server)?.store, asked: [], created: new Map() };
+    const visit: Visit = {
+      server,
+      stream,
+      store: this.context.cluster.server(server)?.store,
+      asked: [],
+      fragments: [],
+      created: new Map(),
+    };
     this.visit = visit;
     // A watcher of a revision that never comes would keep the stream from reporting progress.
     for (const watcher of this.watchers.filter(({ next }) => this.last === null || next <= this.last.revision)) {
@@ -133,8 +151,31 @@ export class SimWatchClient {
     const { keys, next, kinds, withPrevious } = watcher;
     const filters = [...(kinds.includes("put") ? [] : [Filter.NOPUT]), ...(kinds.includes("delete") ? [] : [Filter.NODELETE])];
     const value = { key: keys.key, rangeEnd: keys.rangeEnd ?? EMPTY_BYTES, startRevision: BigInt(next), prevKv: withPrevious, filters };
-    asked.push({ watcher, shown: this.context.cluster.machines[server]?.port?.shownRevision ?? 0 });
-    stream.send({ requestUnion: { case: "createRequest", value } });
+    const watchId = watcher.namesId ? this.nextId++ : 0n;
+    asked.push({ watcher, watchId, shown: this.context.cluster.machines[server]?.port?.shownRevision ?? 0 });
+    stream.send({ requestUnion: { case: "createRequest", value: { ...value, ...watcher.options, watchId } } });
+  }
+
+  /** Joins fragments. Go's client takes whatever follows one for its rest, so nothing may come between them. */
+  private onMessage(visit: Visit, response: WatchResponse): void {
+    const { fragments, created } = visit;
+    if (fragments.some(({ watchId }) => watchId !== response.watchId || response.events.length === 0)) {
+      throw new Violation("48", `${this.name} gets another response between the fragments of one`);
+    }
+    fragments.push(response);
+    if (!response.fragment) {
+      this.onResponse(visit, { ...response, events: fragments.splice(0).flatMap(({ events }) => events) });
+    } else if (created.get(response.watchId)?.options.fragment === true) {
+      this.note("watch fragment");
+    } else {
+      throw new Violation("48", `${this.name} gets a fragment for watcher ${response.watchId}, which has not asked for fragments`);
+    }
+  }
+
+  private onProgress(watcher: Watcher, revision: number): void {
+    demandProgress(this.context.replay, watcher, revision);
+    watcher.next = revision + 1;
+    watcher.noticed = revision;
   }
 
   private onResponse(visit: Visit, response: WatchResponse): void {
@@ -145,12 +186,14 @@ export class SimWatchClient {
       this.onCreated(visit, response);
     } else if (response.watchId === NO_WATCHER) {
       for (const each of visit.created.values()) {
-        demandProgress(replay, each, revision);
-        each.next = revision + 1;
+        this.onProgress(each, revision);
       }
       this.note("watch progress");
     } else if (watcher !== undefined && response.canceled) {
       this.onCancelled(visit, watcher, response);
+    } else if (watcher !== undefined && response.events.length === 0) {
+      this.onProgress(watcher, revision);
+      this.note("watch progress unasked");
     } else if (watcher !== undefined) {
       demandExact(replay, watcher, response.events.map(eventOf), revision);
       watcher.next = revision + 1;
@@ -163,7 +206,7 @@ export class SimWatchClient {
 
   private onCreated({ server, stream, asked, created }: Visit, response: WatchResponse): void {
     const since = revisionOf(response);
-    const { watcher, shown = 0 } = asked.shift() ?? {};
+    const { watcher, shown = 0, watchId } = asked.shift() ?? {};
     if (watcher === undefined || created.has(response.watchId)) {
       throw new Violation("48", `${this.name} is told that watcher ${response.watchId} is created, which it has not asked for`);
     }
@@ -174,6 +217,9 @@ export class SimWatchClient {
     if (response.canceled) {
       stream.cancel();
       return;
+    }
+    if (watcher.namesId && response.watchId !== watchId) {
+      throw new Violation("48", `${watcher.who} asks for id ${watchId}, and gets ${response.watchId}`);
     }
     created.set(response.watchId, watcher);
     watcher.next ||= since + 1;
@@ -223,10 +269,21 @@ function drawWatcher(who: string, all: readonly Key[], prng: Prng): Watcher {
     [{ key: OPEN_END, rangeEnd: OPEN_END }, () => true],
   ]);
   const kinds: Watcher["kinds"] = nextChance(prng, 0.8) ? ["put", "delete"] : [pick(prng, ["put", "delete"] as const)];
-  return { who, keys, wants, kinds, withPrevious: nextChance(prng, 0.5), next: nextChance(prng, 0.5) ? 0 : nextInt(prng, 1, 30) };
+  const options = { fragment: nextChance(prng, 0.5), progressNotify: nextChance(prng, 0.5) };
+  return {
+    who,
+    keys,
+    wants,
+    kinds,
+    options,
+    namesId: nextChance(prng, 0.3),
+    noticed: 0,
+    withPrevious: nextChance(prng, 0.5),
+    next: nextChance(prng, 0.5) ? 0 : nextInt(prng, 1, 30),
+  };
 }
 
-function eventOf({ type, kv, prevKv }: WireEvent): HistoryEvent {
+export function eventOf({ type, kv, prevKv }: WireEvent): HistoryEvent {
   if (kv === undefined) {
     throw new Violation("48", "an event names no key");
   }

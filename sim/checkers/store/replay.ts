@@ -13,6 +13,8 @@ import { labelOf } from "../../workload/texts.js";
 export const LOCK = "lock";
 /** The prefix of the keys that users write. They have checks of their own. */
 export const TENANT = "tenant";
+/** The same for Kubernetes and the explorer. */
+const PATH = "/";
 
 /** One event of the history; `value` is null for a delete. */
 export type Change = { readonly revision: number; readonly key: string; readonly value: string | null };
@@ -111,7 +113,7 @@ export class Replay {
       this.onLeaseEnded(command.lease, at);
     }
     const { slot, session, seq } = origin;
-    for (const write of writes.filter(({ key }) => !key.startsWith(LOCK) && !key.startsWith(TENANT))) {
+    for (const write of writes.filter(({ key }) => ![LOCK, TENANT, PATH].some((prefix) => key.startsWith(prefix)))) {
       this.onExecution({ slot, session, seq, at, revision: reply.revision, ...write });
     }
   }

@@ -13,6 +13,8 @@ export type WatchPosition = {
   readonly kinds: readonly HistoryEvent["kind"][];
   readonly withPrevious: boolean;
   readonly next: number;
+  /** The revision of its last progress notice; 0 before the first. */
+  readonly noticed: number;
 };
 
 /** Checks that `events` are exactly the changes from `position` up to `revision`, with the right previous pairs. */
@@ -22,6 +24,10 @@ export function demandExact(replay: Replay, position: WatchPosition, events: rea
   }
   const due = changesDue(replay, position, revision);
   const told = events.map(changeOf);
+  const late = told.find((change) => change.revision <= position.noticed);
+  if (late !== undefined) {
+    throw new Violation("50", `${position.who} is told ${describe(late)} after a notice of progress up to ${position.noticed}`);
+  }
   for (let i = 0; i < Math.max(due.length, told.length); i++) {
     if (describe(due[i]) !== describe(told[i])) {
       const text = `next comes ${describe(told[i])}; the log says ${describe(due[i])}`;

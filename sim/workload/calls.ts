@@ -1,0 +1,29 @@
+/** Who makes each call of the clients' port. A new call falls to the explorer, and a batch of seeds fails unless it gets an answer. */
+import type { DescMethod } from "@bufbuild/protobuf";
+import { FILES, SERVICE_NAMES } from "../../src/api/rpc/catalog.js";
+import { Admin } from "../../src/gen/admin_pb.js";
+import { Lock } from "../../src/gen/etcd/lock_pb.js";
+import { Auth, Cluster, KV, Lease, Watch } from "../../src/gen/etcd/rpc_pb.js";
+import { Trial } from "../../src/gen/trial_pb.js";
+
+/** The calls that never succeed in a seed, each with the reason. */
+const EXCEPTIONS: ReadonlyMap<DescMethod, string> = new Map([
+  ...Trial.methods.map((method) => [method, "`synod up` answers it, which is not simulated."] as const),
+  [Admin.method.changeMembers, "The nemesis asks in the server's process, at the moment when the quorum can bear the change."],
+]);
+
+export const SIMULATED_CALLS: readonly DescMethod[] = FILES.flatMap(({ services }) => services)
+  .flatMap(({ typeName, methods }) => (SERVICE_NAMES.includes(typeName) ? methods : []))
+  .filter((method) => !EXCEPTIONS.has(method));
+
+/** These have clients with checks of their own: the workload, Kubernetes, watchers, holders, the administrator and the operator. */
+const OF_OTHERS: readonly DescMethod[] = [
+  ...KV.methods.filter((method) => method !== KV.method.rangeStream),
+  ...Lease.methods.filter((method) => method !== Lease.method.leaseLeases),
+  ...Cluster.methods.filter((method) => method !== Cluster.method.memberList),
+  ...Auth.methods.filter(({ name }) => !/(Get|List|Status)$/.test(name)),
+  ...Watch.methods,
+  ...Lock.methods,
+];
+
+export const EXPLORED_CALLS = SIMULATED_CALLS.filter((method) => !OF_OTHERS.includes(method));
