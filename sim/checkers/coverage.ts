@@ -215,9 +215,16 @@ const KUBERNETES = ["write", "conflict", "list in pages", "list too old", "event
 );
 
 /** Every runbook, and both probes. */
-const OPERATOR = [...RUNBOOKS, "grow", "learner added", "login", "stranger refused", "/readyz passes", "/health passes"].map(
-  (name) => `operator: ${name}`,
-);
+const OPERATOR = [
+  ...RUNBOOKS,
+  "grow",
+  "learner added",
+  "login",
+  "read by a token",
+  "stranger refused",
+  "/readyz passes",
+  "/health passes",
+].map((name) => `operator: ${name}`);
 
 /** Every kind of fault, and every case above. */
 export const COVERAGE_GATES: readonly string[] = [

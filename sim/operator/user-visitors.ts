@@ -24,8 +24,8 @@ const LOGIN_REFUSED: readonly number[] = [GRPC_STATUS.INVALID_ARGUMENT, GRPC_STA
 export class UserVisitors {
   private readonly site: Site;
   private readonly api: ApiClient;
-  /** The newest login, with the era of the history in which it was answered. */
-  private login: { readonly token: string; readonly era: number } | undefined;
+  /** Each with the era of the history in which it was answered. */
+  private readonly logins: { readonly token: string; readonly era: number }[] = [];
 
   constructor(site: Site) {
     this.site = site;
@@ -52,7 +52,7 @@ export class UserVisitors {
   private async logIn(server: number): Promise<void> {
     const result = await this.api.call(server, Auth.method.authenticate, ROOT, { deadlineMs: DEADLINE_MS });
     if (result.ok) {
-      this.login = { token: result.response.token, era: this.site.visitors.history.era };
+      this.logins.push({ token: result.response.token, era: this.site.visitors.history.era });
       this.site.cluster.tally.add("operator: login");
     } else if (LOGIN_REFUSED.includes(result.status)) {
       throw new Violation("rights", `n${server + 1} refuses root's login: ${result.text}`);
@@ -60,7 +60,7 @@ export class UserVisitors {
   }
 
   private async read(server: number, prng: Prng): Promise<void> {
-    const login = nextChance(prng, 0.5) ? this.login : undefined;
+    const login = this.logins.length > 0 && nextChance(prng, 0.5) ? pick(prng, this.logins) : undefined;
     const isValid = login?.era === this.site.visitors.history.era;
     const request = { key: utf8Encode(KEYS[0]), serializable: nextChance(prng, 0.7) };
     const result = await this.api.call(server, KV.method.range, request, { deadlineMs: DEADLINE_MS, token: login?.token });

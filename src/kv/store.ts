@@ -176,7 +176,7 @@ export class Store implements KvStore {
   }
 
   inUse(): Readonly<Record<string, number>> {
-    return { pinnedRevisions: this.mvcc.pins.revisions, readViews: this.mvcc.holds };
+    return { pinnedRevisions: this.mvcc.pins.revisions, rowHolds: this.mvcc.holds };
   }
 
   get busy(): boolean {
