@@ -60,4 +60,4 @@ export const SNAPSHOT_SERVED_KEEP_MS = 30_000;
 /** Less free space than this is low: no new values are accepted, promises still are. */
 export const SPACE_RESERVE_DEFAULT = 64 * MIB;
 /** How often free space is checked. */
-export const SPACE_POLL_MS = 2000;
+export const SPACE_POLL_MS = 500;

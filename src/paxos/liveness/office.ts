@@ -3,6 +3,7 @@
  * way when another voter can do better. A wrong guess here costs an election, never agreement.
  */
 import { nextInt } from "../../base/prng.js";
+import { watchedOf } from "../membership/autopilot.js";
 import { patienceWith, patienceWithBatches } from "../safety/patience.js";
 import { hasQuorum, isCounted, otherVoters, peerOf, quorumWithMe } from "../safety/peers.js";
 import { stepDown } from "../safety/proposer.js";
@@ -25,6 +26,9 @@ const STUCK_MS = 2000;
 const FASTER_BY = 4;
 /** A peer's disk counts as slow for this long after it has stalled, ms. */
 const STALL_MEMORY_MS = 30_000;
+
+/** Every server notices within this time that its disk is full (SPACE_POLL_MS, and a tick), ms. */
+const SPACE_NOTICED_MS = 600;
 
 /** The support of a voter that is still heard lasts this many grants. Under overload its Pongs wait behind batches. */
 const LATE_GRANTS = 3;
@@ -116,17 +120,30 @@ function isMerelyLate(state: ReplicaState, peer: Peer): boolean {
   return isHeard(state, peer) && state.now - peer.okSentAt <= LATE_GRANTS * patienceWith(state, peer, state.options.grantMs);
 }
 
-/** Hands over from a stalled disk to faster ones, and from a full disk to any that has room. */
+/** Hands over from a stalled disk to faster ones, and from a full disk to a quorum that has room. */
 function relieveDisk(state: ReplicaState, out: Outbox): void {
+  const own = watchedOf(state, state.durable.replica);
+  own.unfitSince = state.spaceLow ? (own.unfitSince ?? state.now) : null;
   if (!isDiskOk(state)) {
     const limit = unsyncedFor(state) / FASTER_BY;
     const successor = abler(state, (peer) => peer.disk === "ok" && answerTime(state, peer) <= limit);
     if (successor !== undefined) {
       beginHandover(state, out, { successor: successor.address, asked: false });
     }
-  } else if (state.spaceLow && quorumWithMe(state, (peer) => peer.disk === "ok") && hasSuccessor(state)) {
+  } else if (own.unfitSince !== null && othersHaveRoom(state, own.unfitSince) && hasSuccessor(state)) {
     beginHandover(state, out, { successor: null, asked: false }); // without a successor it would only hold up reads, at every tick
   }
+}
+
+/**
+ * Whether a quorum without us still had room well after our disk was full. Disks tend to fill together, and a successor that cannot log its
+ * take-over renews no lease (PROTOCOL §5.3, L3).
+ */
+function othersHaveRoom(state: ReplicaState, fullSince: Micros): boolean {
+  const hasRoom = (peer: Peer): boolean =>
+    isHeard(state, peer) && peer.disk === "ok" && peer.okSentAt >= fullSince + micros(SPACE_NOTICED_MS);
+  const roomy = otherVoters(state).filter(hasRoom);
+  return hasQuorum(state, (voter) => roomy.some(({ replica }) => replica === voter));
 }
 
 /** The longest that the peer has lately taken to accept a batch. Its round trip counts too: an overloaded peer is no better than we are. */

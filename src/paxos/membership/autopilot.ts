@@ -24,7 +24,7 @@ import { concludeSettling, newestEntrySlot } from "./settling.js";
 export const STABLE_MS_MAX = 300_000;
 const STABLE_DOUBLINGS_MAX = 16;
 
-function watchedOf({ membership }: ReplicaState, replica: ReplicaId): Watched {
+export function watchedOf({ membership }: ReplicaState, replica: ReplicaId): Watched {
   let watched = membership.watched.get(replica);
   if (watched === undefined) {
     watched = { absentSince: null, unfitSince: null, unfitDecided: SLOT_ZERO, fitSince: null };
