@@ -7,6 +7,7 @@
  * It differs in one point: Go waits from 1 to 120 s before it dials again, which would hide a server's start behind a random pause.
  */
 import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from "node:http2";
+import { createConnection, type Socket } from "node:net";
 import {
   create,
   type DescMessage,
@@ -16,6 +17,7 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
+import { splitAddress } from "../../src/base/address.js";
 import { KV } from "../../src/gen/etcd/rpc_pb.js";
 import { grpcMessage } from "./byte-stream.js";
 import { openCall } from "./http2-call.js";
@@ -44,7 +46,8 @@ export class BalancingClient {
   readonly failures: Record<string, number> = {};
   private readonly quorum: number;
   private readonly token: string;
-  private readonly sessions = new Set<ClientHttp2Session>();
+  /** After a GOAWAY, a destroyed session would leave its socket open until the server ends it. */
+  private readonly sockets = new Set<Socket>();
   private readonly ready = new Set<ClientHttp2Session>();
   private turn = 0;
   private isClosed = false;
@@ -87,17 +90,18 @@ export class BalancingClient {
 
   close(): void {
     this.isClosed = true;
-    for (const session of this.sessions) {
-      session.destroy();
+    for (const socket of this.sockets) {
+      socket.destroy();
     }
   }
 
   private async stayConnected(endpoint: string): Promise<void> {
     while (!this.isClosed) {
-      const session = connect(`http://${endpoint}`, { maxSessionMemory: 1024 });
-      const handshake = setTimeout(() => session.destroy(), HANDSHAKE_MS);
-      this.sessions.add(session);
-      session.once("close", () => this.sessions.delete(session));
+      const socket = createConnection(splitAddress(endpoint));
+      const session = connect(`http://${endpoint}`, { maxSessionMemory: 1024, createConnection: () => socket });
+      const handshake = setTimeout(() => socket.destroy(), HANDSHAKE_MS);
+      this.sockets.add(socket);
+      socket.once("close", () => this.sockets.delete(socket));
       session.once("remoteSettings", () => {
         clearTimeout(handshake);
         this.ready.add(session);
