@@ -90,7 +90,7 @@ async function wire(): Promise<Wiring> {
 
 /** No figures if the row's steps could not be taken. */
 async function measure(system: System, row: Row): Promise<Figures> {
-  const trio = await Trio.start(system, wiring, row.isDirect ?? false);
+  const trio = await Trio.start(system, wiring, row.roundTripMs);
   try {
     const figures = await row.measure(trio, { size, seconds });
     trio.servers.cluster.assertNoCrash();

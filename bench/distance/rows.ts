@@ -10,6 +10,7 @@ import { SIZE, type Trio } from "./trio.js";
 
 const JOIN_MS_MAX = 120_000;
 const REFUSED_PAUSE_MS = 50;
+const [NEAR_MS, FAR_MS] = [30, 100];
 const WRITERS = 128;
 /** The writers' open puts then take 2 s to cross a link of any speed. */
 const VALUE_BYTES_PER_MEGABIT = 2000;
@@ -19,8 +20,8 @@ export type Scale = { readonly size: number; readonly seconds: number };
 export type Figures = Readonly<Record<string, number>>;
 export type Row = {
   readonly name: string;
-  /** Whether it leaves the links perfect, and so needs no relay. */
-  readonly isDirect?: boolean;
+  /** The delay from the first start on, since TCP remembers a shorter one. Without it the servers need no relay. */
+  readonly roundTripMs?: number;
   readonly measure: (trio: Trio, scale: Scale) => Promise<Figures>;
 };
 
@@ -77,8 +78,8 @@ function flood(at: "coordinator" | "follower", megabits: number, followerMegabit
     const roles = await trio.roles();
     const term = await trio.servers.term();
     const valueBytes = megabits * VALUE_BYTES_PER_MEGABIT;
-    trio.reshape({ roundTripMs: 30, megabits });
-    trio.reshape({ roundTripMs: 30, megabits: followerMegabits }, roles.follower);
+    trio.reshape({ roundTripMs: NEAR_MS, megabits });
+    trio.reshape({ roundTripMs: NEAR_MS, megabits: followerMegabits }, roles.follower);
     const endsAt = performance.now() + seconds * 1000;
     let bytes = 0;
     const write = async (writer: number): Promise<void> => {
@@ -119,27 +120,27 @@ async function catchUp(trio: Trio, { size }: Scale): Promise<Figures> {
 
 /** 80 calls a second, 100 ms apart: the median of each kind, beyond its time without a delay. */
 async function roundTrips(trio: Trio, { seconds }: Scale): Promise<Figures> {
-  const roundTripMs = 100;
   const kinds = Object.entries(await trio.roles()).flatMap(([role, index]) => [
     { name: `put at the ${role}`, call: (turn: number) => trio.put(index, `key/${turn}`, 2048) },
     { name: `get at the ${role}`, call: () => trio.get(index) },
   ]);
   const mediansMs = (forMs: number): Promise<number[]> =>
     Promise.all(kinds.map(async ({ call }) => spread(await callDuring(pause(forMs), 20, call)).median));
-  const near = await mediansMs(2000);
-  trio.reshape({ ...PERFECT, roundTripMs });
+  trio.reshape({ ...PERFECT, roundTripMs: FAR_MS });
   const far = await mediansMs(seconds * 1000);
-  const trips = kinds.map(({ name }, at) => [name, ((far[at] ?? Number.NaN) - (near[at] ?? Number.NaN)) / roundTripMs]);
+  trio.wiring.links.reshape(PERFECT);
+  const near = await mediansMs(2000);
+  const trips = kinds.map(({ name }, at) => [name, ((far[at] ?? Number.NaN) - (near[at] ?? Number.NaN)) / FAR_MS]);
   return { ...Object.fromEntries(trips), "failed calls": trio.failed };
 }
 
 export const ROWS: readonly Row[] = [
-  { name: "replace", isDirect: true, measure: replace },
-  { name: "full-10", measure: flood("coordinator", 10) },
-  { name: "full-10-follower", measure: flood("follower", 10) },
-  { name: "full-100", measure: flood("coordinator", 100) },
-  { name: "full-100-follower", measure: flood("follower", 100) },
-  { name: "thin-follower", measure: flood("coordinator", 100, 10) },
-  { name: "catch-up", measure: catchUp },
-  { name: "round-trips", measure: roundTrips },
+  { name: "replace", measure: replace },
+  { name: "full-10", roundTripMs: NEAR_MS, measure: flood("coordinator", 10) },
+  { name: "full-10-follower", roundTripMs: NEAR_MS, measure: flood("follower", 10) },
+  { name: "full-100", roundTripMs: NEAR_MS, measure: flood("coordinator", 100) },
+  { name: "full-100-follower", roundTripMs: NEAR_MS, measure: flood("follower", 100) },
+  { name: "thin-follower", roundTripMs: NEAR_MS, measure: flood("coordinator", 100, 10) },
+  { name: "catch-up", roundTripMs: 0, measure: catchUp },
+  { name: "round-trips", roundTripMs: FAR_MS, measure: roundTrips },
 ];

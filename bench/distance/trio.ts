@@ -34,7 +34,7 @@ export class Trio {
   }
 
   /** The caller must close its `servers`. */
-  static async start({ kind, options }: System, wiring: Wiring, isDirect: boolean): Promise<Trio> {
+  static async start({ kind, options }: System, wiring: Wiring, roundTripMs: number | undefined): Promise<Trio> {
     const { links, network } = wiring;
     const etcdFlags = ["--peer-auto-tls", ...(kind === "etcd" ? [SNAPSHOT_FLAG] : [])];
     const advertised = (index: number): string => relays[index] ?? servers.cluster.server(index).paxosAddress;
@@ -46,8 +46,8 @@ export class Trio {
       advertised,
       ...(network && { network }),
     });
-    const relays = isDirect || network !== undefined ? [] : await relayStreams(servers.cluster.servers, links);
-    links.reshape(PERFECT);
+    const relays = roundTripMs === undefined || network !== undefined ? [] : await relayStreams(servers.cluster.servers, links);
+    links.reshape({ ...PERFECT, roundTripMs: roundTripMs ?? 0 });
     servers.cluster.start();
     return new Trio(servers, wiring);
   }
