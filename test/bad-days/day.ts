@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { addMember, awaitProbe, removeMember, type Step } from "../support/runbook.js";
+import type { ServerProcess } from "../support/server-process.js";
 import { type Kind, Servers, type StoreOptions } from "../support/stores.js";
 import { pause, until } from "../support/wait.js";
-import { firstAnswerAt, type Outcome, type Service, serviceOf } from "./outcome.js";
+import { failedSince, firstAnswerAt, type Outcome, type Service, serviceOf } from "./outcome.js";
 import { Writer } from "./writer.js";
 
 /** A store that has not answered for this long is blocked. */
@@ -16,9 +17,9 @@ const CALM_MS = 3000;
 /** A store of the table. Each gets the same flags of etcd after its `program`, and is called by the same `etcdctl`. */
 export type Contender = { readonly name: string; readonly kind: Kind; readonly program: readonly string[]; readonly etcdctl: string };
 
-type Founding = Pick<StoreOptions, "size" | "dataDirOf"> & {
+type Founding = Pick<StoreOptions, "size" | "dataDirOf" | "network"> & {
   /** Turns the addresses at which the servers listen for peers into those at which they are dialled. */
-  readonly advertise?: (addresses: readonly string[]) => Promise<readonly string[]>;
+  readonly advertise?: (addresses: readonly string[], servers: readonly ServerProcess[]) => Promise<readonly string[]>;
   /** The first server founds the cluster alone, and the others are added one by one, as kubeadm does it. */
   readonly grows?: boolean;
 };
@@ -27,8 +28,6 @@ export class Day {
   /** For the files of faults. */
   readonly folder: string;
   readonly contender: Contender;
-  /** The client leaves these servers alone, although they may run. */
-  readonly avoided = new Set<number>();
   private founded: { readonly servers: Servers; readonly writer: Writer } | undefined;
   private service: Service | undefined;
 
@@ -51,11 +50,13 @@ export class Day {
     const flags = { program, byEtcdFlags: true, etcdFlags: ["--peer-auto-tls"], advertised: (index: number) => addresses[index] ?? "" };
     const servers = await Servers.create(kind, { size: 3, ...flags, ...options });
     const { cluster } = servers;
-    const addresses = await advertise(cluster.servers.map(({ paxosAddress }) => paxosAddress));
+    const addresses = await advertise(
+      cluster.servers.map(({ paxosAddress }) => paxosAddress),
+      cluster.servers,
+    );
     await (grows ? grow(servers) : cluster.start());
     await servers.leader();
-    const targets = (): number[] => cluster.servers.flatMap(({ index, running }) => (running && !this.avoided.has(index) ? index : []));
-    this.founded = { servers, writer: new Writer(servers.endpoints, targets) };
+    this.founded = { servers, writer: new Writer(servers.endpoints) };
     assert.ok(await this.awaitAnswer(), "the new cluster serves");
     await pause(CALM_MS);
     const leader = await servers.leader();
@@ -68,10 +69,9 @@ export class Day {
     await Promise.all(indices.map((index) => this.servers.kill(index)));
   }
 
-  /** Kills a server and deletes its data. The client avoids it: etcd does not start again on an empty disk as a rule. */
+  /** Kills a server and deletes its data. */
   async wipe(index: number): Promise<void> {
     await this.kill(index);
-    this.avoided.add(index);
     rmSync(this.servers.cluster.server(index).dataDir, { recursive: true });
   }
 
@@ -96,7 +96,6 @@ export class Day {
       console.error(String(error));
       return false;
     }
-    this.avoided.delete(index);
     return true;
   }
 
@@ -130,7 +129,7 @@ export class Day {
     await pause(isBlocked ? 0 : afterMs);
     const end = performance.now();
     await this.writer.stop();
-    this.service = { ...serviceOf(this.writer.calls, from, end, servesFrom), isBlocked };
+    this.service = { ...serviceOf(this.writer.calls, from, end, servesFrom), failed: failedSince(this.writer.calls, from), isBlocked };
   }
 
   /** Counts the acknowledged writes that a read does not find. If the store is blocked, those that no data directory holds. */

@@ -1,7 +1,11 @@
 /** The rows of `npm run check -- bad-days`. Every store goes through the same steps, while one client writes all day. */
 import { SmallDisk } from "../campaign/disks.js";
+import { CutNetwork } from "../support/cut-network.js";
+import { Links } from "../support/links/links.js";
+import { relayStreams } from "../support/links/stream-relay.js";
 import { runProgram } from "../support/processes.js";
 import { pause } from "../support/wait.js";
+import { playCampaign } from "./campaign.js";
 import type { Day } from "./day.js";
 import { delayDisk, flood, NameServer, slowLinks, throttle } from "./faults.js";
 
@@ -47,6 +51,13 @@ async function starve(day: Day, runMs: number, periodMs: number): Promise<void> 
   await day.found();
   using _ = throttle(day.servers.cluster.servers, runMs, periodMs);
   await day.watch(DURING_MS);
+}
+
+/** No server fails meanwhile, so every election is needless. */
+async function watchFlood(day: Day, load?: Parameters<typeof flood>[2]): Promise<void> {
+  const term = await day.servers.term();
+  await day.watchThrough(0, () => flood(day.servers.endpoints, DURING_MS, load).then(() => true));
+  day.note({ elections: (await day.servers.term()) - term });
 }
 
 /** Whether the command succeeds at that server. */
@@ -210,7 +221,6 @@ export const BAD_DAYS: readonly BadDay[] = [
       await day.watch(2 * AFTER_MS, async () => {
         await day.servers.leader(); // before that, etcd too can found a second store, which would excuse Synod's
         day.start(0);
-        day.avoided.delete(0);
       });
     },
   },
@@ -222,10 +232,28 @@ export const BAD_DAYS: readonly BadDay[] = [
     },
   },
   {
+    name: "large-replacement",
+    async steps(day) {
+      const { first } = await day.found();
+      await day.writer.putLarge(200, 1_000_000);
+      await day.watchThrough(AFTER_MS, () => day.replace(first));
+    },
+  },
+  {
+    name: "firewalled-start",
+    needs: "namespaces",
+    async steps(day) {
+      const { first } = await day.found({ network: new CutNetwork(3) });
+      await day.kill(first);
+      day.servers.isolate(first, "peers");
+      day.start(first);
+      await day.watch(2 * AFTER_MS);
+    },
+  },
+  {
     name: "stalling-leader",
     async steps(day) {
       const { leader } = await day.found();
-      day.avoided.add(leader);
       await day.watchThrough(AFTER_MS, async () => {
         for (const stallMs of STALLS_MS) {
           day.servers.pause(leader);
@@ -236,15 +264,23 @@ export const BAD_DAYS: readonly BadDay[] = [
         day.servers.pause(leader);
         return true;
       });
+      await day.kill(leader); // or the last read would wait for it
     },
   },
   {
     name: "overload",
     async steps(day) {
       await day.found();
-      const term = await day.servers.term();
-      await day.watchThrough(0, () => flood(day.servers.endpoints, DURING_MS).then(() => true));
-      day.note({ elections: (await day.servers.term()) - term });
+      await watchFlood(day);
+    },
+  },
+  {
+    name: "thin-links",
+    async steps(day) {
+      const links = new Links(3);
+      links.reshape({ roundTripMs: 30, megabits: 10 });
+      await day.found({ advertise: (_, servers) => relayStreams(servers, links) });
+      await watchFlood(day, { writers: 128, valueBytes: 20_000 });
     },
   },
   {
@@ -252,7 +288,6 @@ export const BAD_DAYS: readonly BadDay[] = [
     needs: "etcdctl",
     async steps(day) {
       const { leader, first, second } = await day.found();
-      day.avoided.add(second);
       await day.kill(leader, first);
       const asked = PATIENT_AFTER_MS.flatMap((afterMs) => [
         askPatiently(day, second, afterMs, ["get", "patient"]),
@@ -260,9 +295,9 @@ export const BAD_DAYS: readonly BadDay[] = [
       ]);
       await pause(OUTAGE_MS);
       day.start(leader, first);
-      day.avoided.delete(second);
       await day.watch(1000);
       day.note({ servedPercent: (100 * (await Promise.all(asked)).filter(Boolean).length) / asked.length });
     },
   },
+  { name: "campaign", needs: "namespaces", steps: playCampaign },
 ];

@@ -65,14 +65,14 @@ export function throttle(servers: readonly ServerProcess[], runMs: number, perio
   };
 }
 
-const FLOOD = { writers: 192, valueBytes: 100_000, deadlineMs: 10_000, refusedPauseMs: 50 };
+const FLOOD = { deadlineMs: 10_000, refusedPauseMs: 50 };
 /** Half of the default quota: a fast machine must not run into that. */
 const FLOOD_PUTS_MAX = 10_000;
 
 /** Many writers put large values through all servers, each as fast as it is answered, for `forMs` at most. */
-export async function flood(endpoints: readonly string[], forMs: number): Promise<void> {
+export async function flood(endpoints: readonly string[], forMs: number, { writers = 192, valueBytes = 100_000 } = {}): Promise<void> {
   const calls = new ApiCalls(endpoints);
-  const value = Buffer.alloc(FLOOD.valueBytes, "flood");
+  const value = Buffer.alloc(valueBytes, "flood");
   const endsAt = performance.now() + forMs;
   let puts = 0;
   const write = async (writer: number): Promise<void> => {
@@ -84,7 +84,7 @@ export async function flood(endpoints: readonly string[], forMs: number): Promis
       }
     }
   };
-  await Promise.all(Array.from({ length: FLOOD.writers }, (_, writer) => write(writer)));
+  await Promise.all(Array.from({ length: writers }, (_, writer) => write(writer)));
   calls.close();
 }
 

@@ -1,7 +1,7 @@
 /** The figures of a bad day, from made-up calls, and the verdict on them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { serviceOf, summaryOf, worseIn } from "./outcome.js";
+import { failedSince, serviceOf, summaryOf, worseIn } from "./outcome.js";
 
 const answered = (sentAt: number, answeredAt: number) => ({ sentAt, answeredAt });
 
@@ -28,6 +28,12 @@ test("a lost write, a blocked store or a needless election is never noise", () =
   assert.deepEqual(worseIn({ ...GOOD, elections: 1 }, { ...GOOD, elections: 0 }), ["elections"]);
   assert.deepEqual(worseIn(blocked, GOOD), ["blocked"]);
   assert.deepEqual(worseIn({ ...GOOD, gapMs: 35_000 }, blocked), []);
+});
+
+test("failed calls count from the fault on, and a few more than etcd's are noise", () => {
+  assert.equal(failedSince([{ sentAt: 50 }, { sentAt: 200 }, answered(300, 900), { sentAt: 950 }], 100), 2);
+  const verdict = (ours: number, theirs: number) => worseIn({ ...GOOD, failed: ours }, { ...GOOD, failed: theirs }).join();
+  assert.deepEqual([verdict(2, 0), verdict(3, 0), verdict(52, 40), verdict(53, 40)], ["", "failed calls", "", "failed calls"]);
 });
 
 test("the median and the worst are taken of each figure, and the worst shows a single bad run", () => {

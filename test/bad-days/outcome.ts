@@ -2,10 +2,16 @@
 import type { Call } from "./writer.js";
 
 /** Noise: an election of etcd takes 1 to 2 s at random, and a few runs cannot average that out. */
-export const TOLERANCE = { gapMs: 2000, servedPercent: 10 } as const;
+export const TOLERANCE = { gapMs: 2000, servedPercent: 10, failedFactor: 1.25, failedCalls: 2 } as const;
 
-/** `elections` is counted only in a row where no server fails. */
-export type Service = { readonly isBlocked: boolean; readonly servedPercent: number; readonly gapMs: number; readonly elections?: number };
+/** `elections` is counted only in a row where no server fails. Runs that were recorded without a balancing client lack `failed`. */
+export type Service = {
+  readonly isBlocked: boolean;
+  readonly servedPercent: number;
+  readonly gapMs: number;
+  readonly failed?: number;
+  readonly elections?: number;
+};
 export type Outcome = Service & { readonly lost: number };
 
 /** When the first of the calls that were sent after `from` succeeded; Infinity if none has. */
@@ -24,6 +30,11 @@ export function serviceOf(calls: readonly Call[], from: number, end: number, ser
   return { servedPercent: later.length === 0 ? 0 : (100 * served.length) / later.length, gapMs };
 }
 
+/** How many of the calls that were sent after `from` have failed. All must have ended. */
+export function failedSince(calls: readonly Call[], from: number): number {
+  return calls.filter(({ sentAt, answeredAt }) => sentAt >= from && answeredAt === undefined).length;
+}
+
 /** The median and the worst of some runs. Each figure is taken by itself, so the two need not be runs that happened. */
 export function summaryOf(runs: readonly Outcome[]): { readonly median: Outcome; readonly worst: Outcome } {
   const by = (pick: (ascending: readonly number[]) => number): Outcome => {
@@ -33,6 +44,7 @@ export function summaryOf(runs: readonly Outcome[]): { readonly median: Outcome;
       servedPercent: Math.abs(of((run) => -run.servedPercent)),
       gapMs: of((run) => run.gapMs),
       ...(runs.some((run) => run.elections !== undefined) && { elections: of((run) => run.elections ?? 0) }),
+      ...(runs.some((run) => run.failed !== undefined) && { failed: of((run) => run.failed ?? 0) }),
       lost: of((run) => run.lost),
     };
   };
@@ -51,6 +63,7 @@ export function worseIn(ours: Outcome, theirs: Outcome): readonly string[] {
     "lost writes": ours.lost > theirs.lost,
     blocked: ours.isBlocked && !theirs.isBlocked,
     "calls served": bothServe && ours.servedPercent < theirs.servedPercent - TOLERANCE.servedPercent,
+    "failed calls": bothServe && (ours.failed ?? 0) > (theirs.failed ?? Infinity) * TOLERANCE.failedFactor + TOLERANCE.failedCalls,
     gap: bothServe && ours.gapMs > theirs.gapMs + TOLERANCE.gapMs,
     elections: (ours.elections ?? 0) > (theirs.elections ?? 0),
   };
@@ -58,9 +71,10 @@ export function worseIn(ours: Outcome, theirs: Outcome): readonly string[] {
 }
 
 /** A cell of the table. */
-export function outcomeText({ isBlocked, servedPercent, gapMs, elections, lost }: Outcome): string {
+export function outcomeText({ isBlocked, servedPercent, gapMs, failed, elections, lost }: Outcome): string {
   return [
     isBlocked ? "**blocked**" : `${Math.floor(servedPercent)} %, ${(gapMs / 1000).toFixed(1)} s`,
+    ...(isBlocked || failed === undefined ? [] : [`${failed} failed`]),
     lost === 0 ? "0 lost" : `**${lost} lost**`,
     ...(elections === undefined ? [] : [`${elections} ${elections === 1 ? "election" : "elections"}`]),
   ].join(", ");

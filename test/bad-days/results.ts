@@ -75,7 +75,7 @@ export function pageOf(results: readonly Measurement[]): string {
   const count = `Under \`majority\`, Synod is worse than etcd in ${worse.length} of ${verdicts.size} rows compared`;
   return [
     [`${count}${worse.length === 0 ? "." : ":"}`, ...worse].join("\n"),
-    "Each cell has the calls served, the longest gap, and the acknowledged writes that were lost.",
+    "Each cell has the calls served, the longest gap, the calls that failed, and the acknowledged writes that were lost.",
     tableOf(["row", "store", "median", "worst", "runs"], lines),
     ...machines.map((machine, at) => `Machine${machines.length > 1 ? ` ${at + 1}` : ""}: ${machine}`),
   ].join("\n\n");

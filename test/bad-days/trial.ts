@@ -59,6 +59,7 @@ if (process.argv[1] === PROGRAM) {
   const day = new Day(JSON.parse(contender), tmpdir());
   await row.steps(day);
   const outcome = await day.outcome();
+  console.error("Failed calls of the whole day:", day.writer.client.failures);
   await day.kill(...day.servers.endpoints.keys());
   process.stdout.write(JSON.stringify(outcome), () => process.exit(0));
 }

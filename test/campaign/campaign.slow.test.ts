@@ -58,6 +58,7 @@ test("a short campaign comes to its end, loses nothing, and leaves nothing behin
   assert.match(output(), /^writes of keys of their own: [1-9]\d* acknowledged/m);
   assert.match(output(), /^writes amid large reads: [1-9]\d* acknowledged, .* [1-9]\d* large reads$/m);
   assert.match(output(), /^events heard by followers: [1-9]\d* on [1-9]/m);
+  assert.match(output(), /^calls of a balancing client: [1-9]\d* served/m);
   assert.match(output(), /^locks taken: [1-9]/m);
   assert.match(output(), /^reads refused for lack of a right: [1-9]\d* without a login/m);
   assert.match(output(), /^faults: [1-9]/m, "a campaign in which nothing happened shows nothing");

@@ -12,6 +12,7 @@ import { CutNetwork, type Means } from "../support/cut-network.js";
 import type { Load } from "../support/load.js";
 import { SECRET } from "../support/processes.js";
 import { pause, until } from "../support/wait.js";
+import { Balanced } from "./balanced.js";
 import { SmallDisk } from "./disks.js";
 import { Followers } from "./followers.js";
 import { Locks } from "./locks.js";
@@ -56,6 +57,8 @@ export type Outcome = {
   readonly ownWrites: { readonly acknowledged: number; readonly unknown: number; readonly refused: number };
   /** Writes of clients that know nothing of Synod, by what they concluded, and their large reads. */
   readonly strangers: Readonly<Record<string, number>>;
+  /** Calls of a client that balances as Go's does: those that were served, and the others by their error. */
+  readonly balanced: Readonly<Record<string, number>>;
   /** Totals of all followers; `compactions`: how often the next revision of one was compacted. */
   readonly watched: { readonly events: number; readonly streams: number; readonly compactions: number };
   readonly locksTaken: number;
@@ -172,6 +175,7 @@ class Campaign {
   private readonly followers: Followers;
   private readonly locks: Locks;
   private readonly strangers: Strangers;
+  private readonly balanced: Balanced;
   private readonly outsiders: Outsiders | null;
   private readonly login: typeof APP | undefined;
   private readonly say: (text: string) => void;
@@ -208,6 +212,7 @@ class Campaign {
     this.recorders = new Recorders(cluster, { clients, keys: KEYS, seed, login, restMsMax: Math.ceil((2 * clients * 1000) / rate) });
     this.followers = new Followers(cluster.endpoints, revision + 1, tokens?.app);
     this.locks = new Locks(cluster.endpoints, tokens?.app);
+    this.balanced = new Balanced(cluster.endpoints, tokens?.app);
     this.strangers = new Strangers(cluster.endpoints, tokens?.app);
   }
 
@@ -221,7 +226,14 @@ class Campaign {
       this.violations.push(text);
     }
     const seconds = Math.round((performance.now() - this.began) / 1000);
-    await Promise.all([this.recorders.stop(), this.load.stop(), this.locks.stop(), this.strangers.stop(), this.watch.stop()]);
+    await Promise.all([
+      this.recorders.stop(),
+      this.load.stop(),
+      this.locks.stop(),
+      this.strangers.stop(),
+      this.balanced.stop(),
+      this.watch.stop(),
+    ]);
     await this.outsiders?.stop();
     this.violations.push(...(this.outsiders?.violations ?? []));
     this.followers.close();
@@ -279,7 +291,7 @@ class Campaign {
     const statuses = () => Promise.all(cluster.servers.map((server) => server.status()));
     await until("all servers to vote again", async () => (isWhole(await statuses()) ? true : null), WHOLE_MS);
     await cluster.awaitCoordinator();
-    await Promise.all([this.locks.awaitChanges(RECOVERY_MS), this.strangers.stop()]);
+    await Promise.all([this.locks.awaitChanges(RECOVERY_MS), this.strangers.stop(), this.balanced.stop()]);
     await Promise.all([this.recorders.stop(), this.load.stop(), this.locks.stop()]);
     await this.turn();
     for (const { index } of cluster.servers) {
@@ -316,6 +328,7 @@ class Campaign {
       operations: outcomes,
       ownWrites: { acknowledged: load.acknowledged.size, unknown: load.unknown.size, refused: load.refused.size },
       strangers: this.strangers.counts,
+      balanced: this.balanced.counts,
       watched: this.followers.counts,
       locksTaken: this.locks.taken,
       outsiders: this.outsiders?.refused ?? null,

@@ -28,6 +28,7 @@ function rows(outcome: Outcome): readonly (readonly [string, string])[] {
     ["recorded operations", `${operations}: ${counts(outcome.operations)}`],
     ["writes of keys of their own", counts(ownWrites)],
     ["writes amid large reads", counts(outcome.strangers)],
+    ["calls of a balancing client", counts(outcome.balanced)],
     ["events heard by followers", `${watched.events} on ${watched.streams} streams, ${watched.compactions} gaps by compaction`],
     ["locks taken", `${outcome.locksTaken}`],
     ["reads refused for lack of a right", outcome.outsiders === null ? "users are off" : counts(outcome.outsiders)],
