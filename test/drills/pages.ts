@@ -16,7 +16,11 @@ export const DRILLED = {
     systemd: "systemctl",
   },
   RECOVERY: {
-    recover: "synod recover",
+    recover: "$ synod recover",
+    learner: "--electable false",
+    lag: "synod_revision",
+    takeOver: "--from standby",
+    removeLost: "for lost in",
     pipe: "gzip",
     everyMember: "synod snapshot restore",
     oneServer: "synod restore",

@@ -8,6 +8,7 @@ import { networkTest } from "../support/own-network.js";
 import { until } from "../support/wait.js";
 import type { Host } from "./host.js";
 import { filled, Manual, transcriptOf } from "./pages.js";
+import { loseFirstSite } from "./second-site.js";
 import { type Contents, copy, ROOT_LOGIN, Site } from "./site.js";
 
 const LACKS_ETCDCTL = spawnSync("etcdctl", ["version"]).status !== 0 && "etcdctl is not installed (Debian: etcd-client)";
@@ -105,6 +106,11 @@ async function drill(site: Site): Promise<void> {
   await site.stopServers("SIGKILL");
   first.start(`${start} ${manual.inline("--force-new-cluster")}`);
   await site.judge(site.servers(2379).slice(0, 1), wanted);
+
+  await site.stopServers("SIGKILL");
+  await Promise.all(site.hosts.map((host) => host.run("rm -r synod-data")));
+  await site.found();
+  await loseFirstSite(site, manual);
   manual.assertAllTaken();
 }
 
