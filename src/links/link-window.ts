@@ -5,7 +5,7 @@
 import type { Micros } from "../paxos/terms/ids.js";
 
 const KIB = 1024;
-export const WINDOW_BYTES_FIRST = 128 * KIB;
+export const WINDOW_BYTES_FIRST = 64 * KIB;
 const WINDOW_BYTES_MIN = 16 * KIB;
 export const WINDOW_BYTES_MAX = 24 * KIB * KIB;
 /** The queue may take this long, or a round trip if that is longer. */
@@ -14,6 +14,8 @@ const QUEUE_TIME: Micros = 100_000;
 const GROWTH_MAX = 8;
 /** A receipt that is late by less than this share of the round trip has met no queue, and the window grows twice as fast. */
 const NO_QUEUE_SHARE = 1 / 8;
+/** A longer gap in the sending, such as a wait for a disk, does not count against the link's speed. */
+const PAUSE_TIME: Micros = 5000;
 /** After this time the round trip is measured again if the link is empty, and a window that was not needed is halved. */
 const FRESH_TIME: Micros = 1_000_000;
 /** After this time a full link is left to run empty for that measurement. */
@@ -30,7 +32,9 @@ export class LinkWindow {
   private readonly askReceipt: () => void;
   /** Unanswered, oldest first. */
   private readonly marks: Mark[] = [];
-  private receivedAt: Micros = 0;
+  /** Where the next measurement of the speed begins: at the last receipt, or after the last pause. */
+  private start = { from: 0, since: 0 };
+  private sentAt: Micros = 0;
   /** The shortest since `probedAt`. */
   private roundTrip: Micros = 0;
   private probedAt: Micros = Number.NEGATIVE_INFINITY;
@@ -60,6 +64,8 @@ export class LinkWindow {
 
   /** To be called before bytes are sent. */
   prepare(now: Micros): void {
+    const isAfterPause = this.marks.length === 0 && now - this.sentAt > PAUSE_TIME;
+    this.sentAt = now;
     if (now - this.neededAt > FRESH_TIME && this.bytes > WINDOW_BYTES_FIRST && this.marks.length === 0) {
       this.bytes = Math.max(WINDOW_BYTES_FIRST, this.bytes / 2 ** Math.floor((now - this.neededAt) / FRESH_TIME));
       this.neededAt = now;
@@ -72,7 +78,9 @@ export class LinkWindow {
     } else if (this.unmarked >= this.quarter) {
       this.mark(now);
     }
-    this.receivedAt = this.sent === this.received ? now : this.receivedAt;
+    if (isAfterPause) {
+      this.start = { from: this.sent, since: now };
+    }
   }
 
   /** Makes sure that a receipt will come for all that was sent. */
@@ -90,7 +98,7 @@ export class LinkWindow {
     }
     this.roundTrip = Math.min(this.roundTrip, now - mark.at);
     this.received = mark.end;
-    this.receivedAt = now;
+    this.start = { from: mark.end, since: now };
     const horizon = this.roundTrip + Math.max(QUEUE_TIME, this.roundTrip);
     const haste = now - mark.at < this.roundTrip * (1 + NO_QUEUE_SHARE) ? 2 : 1;
     const fitting = (mark.end - mark.from) * Math.min(GROWTH_MAX, (haste * horizon) / Math.max(1, now - mark.since));
@@ -100,7 +108,7 @@ export class LinkWindow {
   }
 
   private mark(now: Micros): void {
-    this.marks.push({ at: now, from: this.received, end: this.sent, since: this.receivedAt });
+    this.marks.push({ at: now, end: this.sent, ...this.start });
     this.askReceipt();
   }
 }

@@ -28,7 +28,7 @@ function streamAt(level: number, bytesMax = 32 * MIB) {
     encode: (header, message) => {
       const { length } = encodeEnvelope(header, message);
       const send = (from: number, end: number): void => {
-        ok(end - from <= PIECE_BYTES_MAX);
+        ok(from < end && end - from <= PIECE_BYTES_MAX);
         seen.bytes += end - from;
         seen.messages.push(...(end === length ? [message] : []));
       };
@@ -72,7 +72,7 @@ test("no batch that level 9 allows is cut into pieces there", () => {
 
 test("a resend is dropped until its first copy has a receipt", () => {
   const { take, drain, seen } = streamAt(12);
-  const message = propose(1, commandsBatch(new Uint8Array(100_000)));
+  const message = propose(1, commandsBatch(new Uint8Array(50_000)));
   take(message);
   equal(seen.messages.length, 1);
   equal(take(message), true);
@@ -92,12 +92,12 @@ test("a full queue drops batches, but not the parts of a Promise", () => {
   deepEqual([drain(), seen.dropped], [[part(0), part(1)], 1]);
 });
 
-test("a queue that is a second behind takes no Propose", () => {
+test("a queue that is seconds behind takes no Propose", () => {
   const { pacer, take, drain, seen } = streamAt(12);
   take(propose(1));
   equal(pacer.batchBytes, 0);
   for (const at of [2, 3]) {
-    seen.now += 1_100_000;
+    seen.now += 3_100_000;
     take(propose(at, SMALL));
   }
   deepEqual([drain().slice(1), seen.dropped], [[propose(2, SMALL)], 1]);

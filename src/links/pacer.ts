@@ -17,7 +17,9 @@ export const PIECE_BYTES_MAX = 256 * 1024;
 /** A Promise is of use only with all its parts, so it may fill the queue this many times over. */
 const PROMISE_SHARE = 16;
 /** A Propose does not join a queue that is this far behind. Either a quorum decides without this voter, or the Propose is resent. */
-const PROPOSE_WAIT_MAX: Micros = 1_000_000;
+const PROPOSE_WAIT_MAX: Micros = 3_000_000;
+/** Replies to Forwards up to this size pass the queue, so that their writes are not forwarded again. */
+const SHORT_REPLY_BYTES = 1024;
 /** The bytes that hold the session and number of a Forward's first write. */
 const FORWARD_HEAD_BYTES = 32;
 
@@ -125,6 +127,9 @@ export class Pacer {
       const now = options.clock.nowMicros();
       while (this.waiting.size > 0 && window.room > 0 && !window.mustDrain(now)) {
         window.prepare(now);
+        if (window.room <= 0) {
+          break; // a window that was not used has just shrunk
+        }
         this.sendPiece(Math.min(window.quarter, window.room, PIECE_BYTES_MAX));
       }
       window.flush(now);
@@ -160,6 +165,8 @@ function dataBytes(message: Message): number {
   switch (message.kind) {
     case "propose":
       return message.batch.payload.length + 1;
+    case "forwardReply":
+      return message.payload.length > SHORT_REPLY_BYTES ? message.payload.length : 0;
     case "leaseAsk":
     case "leaseAnswer":
       return 0;
