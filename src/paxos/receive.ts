@@ -85,6 +85,7 @@ function dispatch(state: ReplicaState, out: Outbox, { peer, header, message }: {
       onPromise(state, out, peer, message);
       return notePromise(state, peer, message);
     case "propose":
+      peer.proposedAt = state.now;
       return onPropose(state, out, peer, message) ? renewGrant(state, message.ballot) : undefined;
     case "accepted":
       onAccepted(state, peer, message);

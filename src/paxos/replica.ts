@@ -39,7 +39,7 @@ export { nextTieBreak } from "./membership/change-requests.js";
 export { bytesFrom, configurationAt, snapshotBase } from "./safety/log.js";
 export { currentLevel, hasIdentity } from "./safety/peers.js";
 export { canPropose } from "./safety/proposer.js";
-export { ownDisk, unsyncedFor } from "./safety/suspicion.js";
+export { longestDelay, ownDisk, unsyncedFor } from "./safety/suspicion.js";
 export { headerOf, isNamed } from "./terms/outbox.js";
 export { createReplica, type ReplicaOptions, type ReplicaState } from "./terms/state.js";
 export { fullDisksSentence } from "./views/disks.js";

@@ -50,22 +50,25 @@ function serveAhead(state: ReplicaState, out: Outbox, peer: Peer, replies: numbe
 /** Sends one reply, and returns the first slot of the next. */
 function sendEntries(state: ReplicaState, out: Outbox, peer: Peer, { from, slots }: { from: Slot; slots: readonly Slot[] }): Slot {
   const { decided, highestRound } = state;
-  const reply = { kind: "catchUpReply", from, decided, chain: chainAt(state, slots.at(-1) ?? decided), highestRound } as const;
+  const entries = slots
+    .filter((slot) => slot > state.evicted)
+    .map((slot) => present(valueAt(state, slot), "a decided batch is in memory until it is evicted"));
+  const reply = { kind: "catchUpReply", from, entries, decided, chain: chainAt(state, slots.at(-1) ?? decided), highestRound } as const;
   if (from <= state.evicted) {
-    const digests = slots.map((slot) => present(decidedDigest(state, slot), "a decided slot has a digest until it is trimmed"));
+    const digests = slots
+      .filter((slot) => slot <= state.evicted)
+      .map((slot) => present(decidedDigest(state, slot), "a decided slot has a digest until it is trimmed"));
     out.push({ kind: "sendEvicted", to: peer.address, header: headerOf(state), reply, digests });
   } else {
-    const entries = slots.map((slot) => present(valueAt(state, slot), "a decided batch is in memory until it is evicted"));
-    send(state, out, [peer.address], { ...reply, entries });
+    send(state, out, [peer.address], reply);
   }
   return slotAfter(slots.at(-1) ?? decided);
 }
 
-/** The decided slots from `from` on that fit one reply. Either all of them are evicted, or none. */
+/** The decided slots from `from` on that fit one reply. */
 function slotsOfReply(state: ReplicaState, from: Slot, maxBytes: number): readonly Slot[] {
-  const last = from <= state.evicted ? state.evicted : state.decided;
   const slots: Slot[] = [];
-  for (let next = from; next <= last && slots.length < CATCH_UP_ENTRIES; next = slotAfter(next)) {
+  for (let next = from; next <= state.decided && slots.length < CATCH_UP_ENTRIES; next = slotAfter(next)) {
     if (next > from && bytesFrom(state, from) - bytesFrom(state, slotAfter(next)) > Math.min(maxBytes, CATCH_UP_BYTES)) {
       break;
     }

@@ -182,7 +182,9 @@ function patienceWithProposes(state: ReplicaState): Micros {
 
 /** Whether the answer of `source` has taken longer than `wait`, and is not merely crossing a thin link. */
 function isLate(state: ReplicaState, source: Peer["address"], { at, wait }: { readonly at: Micros; readonly wait: Micros }): boolean {
-  return state.now - at > Math.max(wait, patienceWithLink(state, state.peers.get(source)));
+  const peer = state.peers.get(source);
+  const isPassed = peer !== undefined && peer.proposedAt - at > wait; // data keeps its order, so what moves is not the answer
+  return isPassed || state.now - at > Math.max(wait, patienceWithLink(state, peer));
 }
 
 /** Called when the stream to a peer is replaced. A request on the old stream is lost, and may be repeated at once. */
@@ -221,7 +223,10 @@ export function onCatchUpReply(state: ReplicaState, out: Outbox, peer: Peer, rep
   peer.asked = null;
   state.highestRound = Math.max(state.highestRound, reply.highestRound);
   const isAnswer = catchUp.asked?.peer === peer.address;
-  if (isAnswer) {
+  if (reply.entries.length > 0) {
+    peer.decided = asSlot(Math.max(peer.decided, reply.decided)); // newer Pings may have passed the reply
+    catchUp.failed = catchUp.failed.filter((address) => address !== peer.address); // it was merely late
+  } else if (isAnswer) {
     peer.decided = reply.decided; // may be lower than the peer reported before
   }
   const known = state.decided - reply.from + 1;

@@ -93,12 +93,12 @@ export type Effect =
   | { readonly kind: "dial"; readonly address: Address }
   /** Close the stream to a long-silent server that is not a member, and stop dialling it. */
   | { readonly kind: "forget"; readonly address: Address }
-  /** Read the batches with these digests from the log, from slot `reply.from` on, and send them to `to` as the entries of `reply`. */
+  /** Read the batches with these digests from the log, from slot `reply.from` on, and send them to `to` before the entries of `reply`. */
   | {
       readonly kind: "sendEvicted";
       readonly to: Destination;
       readonly header: Header;
-      readonly reply: Omit<CatchUpReply, "entries">;
+      readonly reply: CatchUpReply;
       readonly digests: readonly Hash64[];
     }
   /** A server that joins needs a snapshot, and this one has none yet: take one now. */

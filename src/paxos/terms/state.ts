@@ -121,6 +121,8 @@ export type Peer = {
   delay: Micros;
   /** When data that had to wait for the link last moved to or from it. */
   transferAt: Micros;
+  /** When its last Propose came. */
+  proposedAt: Micros;
   /** When an answer last came after its timeout. */
   overdueAt: Micros;
   /** The longest of the recent times from our Prepare or Propose to its answer, which waits for its disk. */
@@ -454,6 +456,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     roundTrip: 0,
     delay: 0,
     transferAt: NEVER,
+    proposedAt: NEVER,
     overdueAt: NEVER,
     diskTime: 0,
     acceptTime: 0,

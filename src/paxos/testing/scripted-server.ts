@@ -368,7 +368,7 @@ export class ScriptedServer {
       assert(batch?.digest === digest, `the evicted batch of slot ${slot} is on disk`);
       return batch;
     });
-    this.hooks.send(this, [to], header, { ...reply, entries });
+    this.hooks.send(this, [to], header, { ...reply, entries: [...entries, ...reply.entries] });
   }
 
   private sendChunk({ to, header, index, chunk }: Extract<Effect, { kind: "sendChunk" }>): void {

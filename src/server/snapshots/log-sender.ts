@@ -45,7 +45,7 @@ export class LogSender {
       if (entries === null) {
         break;
       }
-      life.guard(() => network.send([to], header, { ...reply, entries }));
+      life.guard(() => network.send([to], header, { ...reply, entries: [...entries, ...reply.entries] }));
       queue.shift();
     }
     this.queues.delete(first.to);
