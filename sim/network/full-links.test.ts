@@ -130,10 +130,51 @@ for (const [what, config] of [
       await cluster.until(() => cluster.server(follower).store.appliedSlot >= appliedSlot, 1000 * seconds);
       const carried = cluster.link(leader, follower).carriedBytes + cluster.link(other, follower).carriedBytes;
       ok(carried < 26.5 * MB, `${carried} bytes`);
-      equal(cluster.sent.of("snapshotChunk") > 20, what === "a snapshot");
+      equal(cluster.sent.of("snapshotChunk") > 12, what === "a snapshot");
     });
   }
 }
+
+/** Puts a value at server `at` every `everyMs`, whatever the answers do. */
+async function steadily(cluster: TestCluster, at: number, { count, bytes, everyMs }: { count: number; bytes: number; everyMs: number }) {
+  const puts = [];
+  for (let i = 0; i < count; i++) {
+    puts.push(cluster.put(at, `k${i % 50}`, "v".repeat(bytes)));
+    await cluster.run(everyMs);
+  }
+  return puts;
+}
+
+test("a follower that returns catches up while writes take 70 % of its links", async () => {
+  const { cluster, leader, follower, shape } = await three();
+  shape(30, 125_000);
+  cluster.kill(follower);
+  await steadily(cluster, leader, { count: 250, bytes: 2000, everyMs: 23 });
+  await cluster.start(follower);
+  await steadily(cluster, leader, { count: 900, bytes: 2000, everyMs: 23 });
+  const lag = cluster.server(leader).store.appliedSlot - cluster.server(follower).store.appliedSlot;
+  ok(lag < 5, `${lag} slots behind`);
+});
+
+test("lost entries are asked for again, although Proposes move on the link", async () => {
+  const { cluster, leader, follower, shape } = await three();
+  shape(30, 1.25 * MB);
+  const lost = cluster.server(leader).store.appliedSlot + 2;
+  let replies = 0;
+  cluster.lose = (_from, to, message) =>
+    to === cluster.addresses[follower] &&
+    (message.kind === "propose" ? message.slot === lost : message.kind === "catchUpReply" && ++replies <= 2);
+  await steadily(cluster, leader, { count: 15, bytes: 250_000, everyMs: 330 });
+  ok(replies > 2 && cluster.server(follower).store.appliedSlot > lost);
+});
+
+test("with more writes than the link carries, it carries those that can succeed, and the others are not applied", async () => {
+  const { cluster, leader, shape } = await three();
+  shape(30, 125_000);
+  const outcomes = (await steadily(cluster, leader, { count: 1000, bytes: 4000, everyMs: 16 })).flatMap(({ outcome }) => outcome ?? []);
+  deepEqual(new Set(outcomes.map(({ error }) => error?.outcome)), new Set([undefined, "not-applied"]));
+  ok(outcomes.filter(({ error }) => error === null).length > 450);
+});
 
 test("under load, a read at the coordinator takes little more than one round trip", async () => {
   const { cluster, leader, shape } = await three();

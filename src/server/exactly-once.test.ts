@@ -128,6 +128,7 @@ class Swarm {
   private boot(at: number): Host {
     const canPropose = (): boolean => this.coordinator === at && this.proposed.length < 4;
     const proposals = new Proposals({
+      delay: () => 0,
       batchBytes: () => Number.POSITIVE_INFINITY,
       caps: { bytes: 4096, commands: 3 },
       clock: { nowMicros: () => this.now },

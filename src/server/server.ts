@@ -19,6 +19,7 @@ import {
   CHECKPOINT_SLOTS,
   configurationAt,
   createReplica,
+  longestDelay,
   quorumBatchBytes,
   type ReplicaState,
   type ReplicaStatus,
@@ -161,7 +162,9 @@ export class Server {
     this.memberNews = new MemberNews({ ...loop, replica });
     const batchBytes = (to: Address | null): number =>
       to === null ? quorumBatchBytes(replica, given.network) : given.network.batchBytes(to);
+    const delay = (): number => longestDelay(replica);
     this.proposals = new Proposals({
+      delay,
       ...loop,
       batchBytes,
       notices: this.notices,

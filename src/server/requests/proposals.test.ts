@@ -41,6 +41,7 @@ function harness(nonce = 5n) {
   const state = { now: 0, room: 1000, turnsWanted: 0, batchBytes: Number.POSITIVE_INFINITY };
   const proposals = new Proposals({
     caps: { bytes: 1 << 20, commands: 4 },
+    delay: () => 0,
     batchBytes: () => state.batchBytes,
     clock: { nowMicros: () => state.now },
     random: randomOf(() => nonce),

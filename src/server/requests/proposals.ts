@@ -31,6 +31,10 @@ export const FORWARD_RETRY_MS = 1000;
 export const FORWARD_QUERY_MS = 300;
 /** A server repeats a forwarded write while its client waits. A write that was not repeated for this long is no longer proposed. */
 const ABANDONED_MS = 3 * FORWARD_RETRY_MS;
+/** On a full link a write takes about this many round trips: it waits in the queue, and both it and its answer behind a window. */
+const FULL_LINK_TRIPS = 4;
+/** A link counts as full for this long after it had no room. */
+const FULL_LINK_MS = 5000;
 /** Interval between checks for these timeouts. */
 const RETRY_CHECK_MS = 100;
 /** After a refusal nothing is forwarded for this long, unless another coordinator is named meanwhile. */
@@ -45,6 +49,8 @@ export type ProposalsOptions = {
   readonly caps: BatchCaps;
   /** `PeerNetwork.batchBytes` of the link to a server, or (null) of the links to a quorum. Finite only if the cluster has receipts. */
   readonly batchBytes: (to: Address | null) => number;
+  /** The longest recent round trip to a voter, with the wait behind data. */
+  readonly delay: () => Micros;
   readonly waitingBytesMax?: number;
   readonly config?: Pick<ServerConfig, "windowBytes">;
   readonly clock: Pick<Clock, "nowMicros">;
@@ -72,6 +78,9 @@ export class Proposals {
   /** As of the last check: our Forwards that are late, by id, and those of others whose writes we hold, by sender and id. */
   private readonly late = new Map<number, Sent>();
   private held: Map<string, ForwardedCall> | null = null;
+  /** When a link last had no room for queued writes, and whether that ended the last cut. */
+  private fullAt: Micros = Number.NEGATIVE_INFINITY;
+  private isCutShort = false;
   private newest: Sent | null = null;
 
   constructor(options: ProposalsOptions) {
@@ -92,7 +101,7 @@ export class Proposals {
   cut(mayCut: boolean): void {
     this.replies.flush();
     if (this.active) {
-      if (mayCut) {
+      if (mayCut || this.isCutShort) {
         this.proposeAll();
       }
     } else if (this.coordinator !== null && this.options.clock.nowMicros() >= this.pauseUntil) {
@@ -200,11 +209,15 @@ export class Proposals {
     if (now >= this.nextCheck) {
       this.nextCheck = now + RETRY_CHECK_MS * MICROS_A_MILLI;
       this.held = null;
+      const linkTime = now - this.fullAt <= FULL_LINK_MS * MICROS_A_MILLI ? FULL_LINK_TRIPS * this.options.delay() : 0;
+      if (now - this.fullAt <= RETRY_CHECK_MS * MICROS_A_MILLI) {
+        this.writes.refuseHopeless(now, linkTime);
+      }
       if (this.active) {
         this.writes.dropAbandoned(now - ABANDONED_MS * MICROS_A_MILLI);
       } else {
         this.queryLate(now);
-        const overdue = now - FORWARD_RETRY_MS * MICROS_A_MILLI;
+        const overdue = now - Math.max(FORWARD_RETRY_MS * MICROS_A_MILLI, linkTime);
         this.writes.requeue(({ sentIn }) => sentIn !== null && sentIn.at <= overdue);
       }
     }
@@ -236,6 +249,8 @@ export class Proposals {
   private fill(to: Address | null, sentIn: Sent | null): boolean {
     const { caps, batchBytes } = this.options;
     const bytes = this.writes.hasWork ? batchBytes(to) : 0;
+    this.isCutShort = bytes === 0 && this.writes.hasWork;
+    this.fullAt = this.isCutShort ? this.options.clock.nowMicros() : this.fullAt;
     if (bytes > 0) {
       this.writes.fill(this.builder, bytes < caps.bytes ? { bytes, commands: caps.commands } : caps, sentIn);
     }

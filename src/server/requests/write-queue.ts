@@ -331,6 +331,20 @@ export class WriteQueue implements ReplySink {
     this.dropSettled();
   }
 
+  /**
+   * A link is full: fails the unsent writes that have less than `needed` left, and have waited for most of their time.
+   * Otherwise it would carry only writes that expire on the way.
+   */
+  refuseHopeless(now: Micros, needed: Micros): void {
+    for (const write of this.unanswered()) {
+      const least = Math.min(needed, (now - (write.arrival?.at ?? now)) / 3);
+      if (!write.wasSent && write.waiters.every(({ deadline }) => deadline - now < least)) {
+        this.fail(write, write.waiters, "More is written than the links between the servers carry.", "overloaded");
+      }
+    }
+    this.dropSettled();
+  }
+
   /** Fails every call: the server stops. */
   failAll(why: string): void {
     for (const write of this.unanswered()) {
