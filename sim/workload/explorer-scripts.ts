@@ -1,4 +1,5 @@
 /** The explorer's requests, and the checks of their answers. A call without a script gets an empty request. */
+
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { nextChance, nextInt, nextU32, type Prng } from "../../src/base/prng.js";
 import { utf8Encode } from "../../src/base/utf8.js";
@@ -19,6 +20,7 @@ import type { Cluster } from "../cluster/cluster.js";
 import { nameOf } from "../model/versions.js";
 import { Violation } from "../observer.js";
 import { pick } from "../scenario/random.js";
+import { NEW_BUILD, OLD_BUILDS } from "../scenario/scenario.js";
 import { pairOf, rangeRequest, rangeResult } from "./kv-messages.js";
 
 export type Visit = {
@@ -60,7 +62,10 @@ export const SCRIPTS = new Map<DescMethod, (visit: Visit) => Promise<unknown>>([
   [Recording.method.trace, trace],
   [Auth.method.userGet, ({ call }) => call(Auth.method.userGet, { name: "ann" })],
   [Auth.method.roleGet, ({ call }) => call(Auth.method.roleGet, { role: "ann" })],
-  [Admin.method.backup, (visit) => visit.call(Admin.method.backup, { target: targetOf(visit) })],
+  [
+    Admin.method.backup,
+    (visit) => visit.call(Admin.method.backup, { target: targetOf(visit), levelMax: pick(visit.prng, [0, ...OLD_BUILDS, NEW_BUILD]) }),
+  ],
   [
     Admin.method.handover,
     (visit) => visit.call(Admin.method.handover, { target: targetOf(visit), successor: pick(visit.prng, visit.cluster.addresses) }),

@@ -2,10 +2,12 @@
  * Uses the store as Kubernetes' API servers do: updates guarded by `mod_revision`, a cache that lists in pages at one revision and watches
  * from there, and a compactor. Every answer is checked against the log, and so is the cache at each revision that it claims to have.
  */
+
 import { concatBytes } from "../../src/base/bytes.js";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
 import { utf8Encode } from "../../src/base/utf8.js";
 import { KV, Watch, type WatchResponse } from "../../src/gen/etcd/rpc_pb.js";
+import type { Metadata } from "../../src/grpc/terms/metadata.js";
 import { type Operation, type OperationResult, type Pair, prefixEnd } from "../../src/kv/model.js";
 import { ApiClient, type Options, revisionOf } from "../api/client.js";
 import { isEqual, show } from "../checkers/store/answers.js";
@@ -24,7 +26,12 @@ const POD_COUNT = 8;
 const COMPACT_KEY = utf8Encode("/compact_rev_key");
 /** The compactor's pause, in pauses of the writer. */
 const COMPACT_PAUSES = 8;
-const OPTIONS: Options = { deadlineMs: 1000, metadata: [["user-agent", "grpc-go"]] };
+/** A server that has not caught up sends such a client on. */
+const GO_CLIENT: Metadata = [
+  ["user-agent", "grpc-go"],
+  ["client-api-version", "3.5"],
+];
+const OPTIONS: Options = { deadlineMs: 1000, metadata: GO_CLIENT };
 /** Its number in reports. */
 const CLIENT = 800;
 const WATCHER = {
@@ -110,7 +117,7 @@ export class Kubernetes {
   /** The server may be behind the list. Afterwards the cache resumes elsewhere, or lists again. */
   private async watch({ next }: WatchPosition): Promise<void> {
     const stream = this.api.open(this.anyServer(), Watch.method.watch, {
-      metadata: [["hasleader", "true"]],
+      metadata: [...GO_CLIENT, ["hasleader", "true"]],
       onMessage: (response) => this.onResponse(response),
       onEnd: () => {},
     });
