@@ -15,6 +15,7 @@ const serve: Handler = (stream) => {
   stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": 0 })).end(Buffer.alloc(5));
 };
 const unavailable: Handler = (stream) => stream.respond({ "grpc-status": 14, "grpc-message": "no leader" }, { endStream: true });
+const giveUp: Handler = (stream) => stream.respond({ "grpc-status": 4 }, { endStream: true });
 const refuse: Handler = (stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM);
 /** Node cannot name stream 0 as the last, so the first call is served. */
 const goAway: Handler = (stream) => (stream.id === 1 ? serve(stream) : stream.session?.goaway(constants.NGHTTP2_NO_ERROR, 1));
@@ -41,6 +42,7 @@ async function failuresOf(t: TestContext, method: "put" | "range", handlers: rea
 for (const [title, method, handlers, failures] of [
   ["an unavailable server fails its share of the puts", "put", [serve, serve, unavailable], { "no leader": 2 }],
   ["a read is repeated at the next server", "range", [serve, unavailable], {}],
+  ["a put is repeated if the server's deadline came first", "put", [serve, giveUp], {}],
   ["a refused put is sent again", "put", [serve, refuse], {}],
   ["a put beyond a GOAWAY is sent again", "put", [serve, goAway], {}],
   ["a put that is refused twice fails", "put", [refuse, refuse], { "stream refused": 6 }],

@@ -3,8 +3,9 @@
  * - Calls go in turn over the connections whose server has sent its SETTINGS. While there is none, they wait.
  * - A stream that a server refused, by RST_STREAM or GOAWAY, is sent once more.
  * - A read is repeated after UNAVAILABLE. A write is not, unless a learner refused it.
+ * - Any call is repeated after a server's CANCELLED or DEADLINE_EXCEEDED, while its own deadline lasts.
  *
- * It differs in one point: Go waits from 1 to 120 s before it dials again, which would hide a server's start behind a random pause.
+ * It differs in one point: Go waits from 1 to 120 s after a failed dial, which would hide a server's start behind a random pause.
  */
 import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from "node:http2";
 import { createConnection, type Socket } from "node:net";
@@ -30,14 +31,14 @@ const HANDSHAKE_MS = 20_000;
 const ATTEMPTS_MAX = 100;
 const RETRY_PAUSE_MS = 25;
 
-const [OK, DEADLINE_EXCEEDED, UNAVAILABLE] = [0, 4, 14];
+const [OK, CANCELLED, DEADLINE_EXCEEDED, UNAVAILABLE] = [0, 1, 4, 14];
 const MESSAGE_PREFIX_BYTES = 5;
 const AT_LEARNER = "etcdserver: rpc not supported for learner";
 
 type Request = { readonly path: string; readonly body: Uint8Array; readonly endsAt: number };
 type Reply = { readonly code: number; readonly text: string; readonly bytes?: Uint8Array };
 
-const TOO_LATE: Reply = { code: DEADLINE_EXCEEDED, text: "deadline exceeded" };
+const TOO_LATE: Reply = { code: DEADLINE_EXCEEDED, text: "the client's deadline passed" };
 const REFUSED: Reply = { code: UNAVAILABLE, text: "stream refused" };
 const BROKEN: Reply = { code: UNAVAILABLE, text: "connection lost" };
 
@@ -79,7 +80,9 @@ export class BalancingClient {
       if (code === OK && bytes !== undefined) {
         return fromBinary(method.output, bytes);
       }
-      const mayRepeat = (code === UNAVAILABLE && method.name === KV.method.range.name) || (text === AT_LEARNER && this.quorum > 1);
+      const endedEarly = (code === CANCELLED || code === DEADLINE_EXCEEDED) && text !== TOO_LATE.text;
+      const mayRepeat =
+        endedEarly || (code === UNAVAILABLE && method.name === KV.method.range.name) || (text === AT_LEARNER && this.quorum > 1);
       if (!mayRepeat || attempt === ATTEMPTS_MAX) {
         this.failures[text] = (this.failures[text] ?? 0) + 1;
         return null;
@@ -108,8 +111,8 @@ export class BalancingClient {
       });
       await new Promise((resolve) => session.on("goaway", resolve).on("error", resolve).on("close", resolve));
       clearTimeout(handshake);
-      this.ready.delete(session);
-      await pause(REDIAL_MS);
+      const wasReady = this.ready.delete(session);
+      await pause(wasReady ? 0 : REDIAL_MS);
     }
   }
 
@@ -128,7 +131,7 @@ export class BalancingClient {
 
 function exchange(session: ClientHttp2Session, { path, body, endsAt }: Request, token: string): Promise<Reply> {
   const leftMs = Math.max(1, Math.ceil(endsAt - performance.now()));
-  const stream = openCall(session, path, { token, "grpc-timeout": `${leftMs}m` });
+  const stream = openCall(session, path, { token, "client-api-version": "3.5", "grpc-timeout": `${leftMs}m` });
   const chunks: Buffer[] = [];
   const fields: IncomingHttpHeaders = {};
   const note = (headers: IncomingHttpHeaders): void => void Object.assign(fields, headers);
