@@ -123,6 +123,9 @@ export function onHello(state: ReplicaState, out: Outbox, peer: Peer, header: He
     if (header.from === UNASSIGNED && state.founding.joining?.via === peer.address) {
       state.founding.joining = null; // the server that told us of a cluster now has an empty disk
     }
+    if (isNews && !wentBack && header.from !== UNASSIGNED && hello.decided > 0 && state.founding.joining === null) {
+      sayHello(state, out, [peer.address]); // the member may have had no stream to us when it answered our first Hello
+    }
     tryFound(state, out);
     return;
   }
