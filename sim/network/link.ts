@@ -61,6 +61,10 @@ export class Link implements PipeEnd {
     this.pipe = new Pipe(fabric.engine, this);
   }
 
+  get queueBytesMax(): number {
+    return this.fabric.queueBytesMax;
+  }
+
   get isClogged(): boolean {
     return this.trouble.isClogged;
   }

@@ -31,9 +31,6 @@ export const SILENCE_CHECKS = 4;
 /** After this many silent checks, a new stream from the peer means that ours is dead. */
 export const DEAF_CHECKS = 2;
 
-/** Bytes that wait for one stream above which messages are dropped, as in production. */
-export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
-
 /** The stream's process, its link and its callbacks. */
 export type PeerStreamOptions = {
   readonly engine: Engine;
@@ -150,7 +147,7 @@ export class PeerStream implements Dialler, ReturnStream {
     const { engine, host, link, tally, onTransfer } = this.options;
     const pacer: Pacer = new Pacer({
       clock: { nowMicros: () => engine.now },
-      bytesMax: PEER_QUEUE_BYTES_MAX,
+      bytesMax: link.queueBytesMax,
       encode: (header, message) => {
         tally.add("net paced");
         const bytes = encodeEnvelope(header, message);

@@ -14,8 +14,10 @@ import type { NetworkFault } from "../scenario/faults.js";
 import type { Speeds } from "../scenario/scenario.js";
 import { type Fabric, Link } from "./link.js";
 import { beginNetworkFault } from "./network-faults.js";
-import { PEER_QUEUE_BYTES_MAX } from "./peer-stream.js";
 import { SimPort } from "./port.js";
+
+/** Bytes under way on one stream above which messages are dropped, as in production. */
+export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
 
 /** The servers, latencies and limits of a network. */
 export type SimNetworkOptions = {
