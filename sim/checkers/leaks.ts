@@ -27,8 +27,8 @@ export async function demandNoLeak(cluster: Cluster, servers: readonly number[],
   }
 }
 
-function inUse({ server, ownListeners }: Machine): readonly string[] {
-  return Object.entries(server?.inUse() ?? {})
+function inUse({ server, port, ownListeners }: Machine): readonly string[] {
+  return Object.entries({ ...server?.inUse(), ...port?.services.gate.inUse() })
     .filter(([name, count]) => count !== (name === "rightsListeners" ? ownListeners : 0))
     .map(([name, count]) => `${name} ${count}`);
 }

@@ -114,7 +114,11 @@ const PEER_FIRST_BYTES_MS = 120_000;
 /** Twice the largest window of a link, because it is renewed when half is used. Peers' frames are read at once, so it holds no memory. */
 const PEER_STREAM_WINDOW_BYTES = 48 * 1024 * 1024;
 
-export type ClientServices = GrpcServices & { readonly counts: CallCounts; readonly rpcs: readonly Rpc[] };
+export type ClientServices = GrpcServices & {
+  readonly counts: CallCounts;
+  readonly rpcs: readonly Rpc[];
+  readonly gate: Pick<Gate, "inUse">;
+};
 
 /** The calls on my_addr. */
 export function clientRpcs({
@@ -160,8 +164,10 @@ export function clientServices(options: ServicesOptions): ClientServices {
   const heldBytesMax = Math.max(bufferBytes(config.maxMemoryBytes, 1 / 8, HELD_BYTES_MAX), REQUESTS_HELD_MIN * config.maxRequestBytes);
   fitLongAnswers(server, config.maxMemoryBytes);
   const forServers = elsewhere([MULTI_PAXOS], `this port is for clients (my_addr); servers use ${config.paxosAddress} (my_paxos)`);
+  const gate = new Gate({ server, logins, audit }, config, trafficOf(server));
   return {
-    ...new Gate({ server, logins, audit }, config, trafficOf(server)).handlersOf(rpcs),
+    ...gate.handlersOf(rpcs),
+    gate,
     rpcs,
     counts: new CallCounts(),
     intake: new SharedIntake(heldBytesMax / 8),

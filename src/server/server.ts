@@ -456,7 +456,7 @@ export class Server {
   /** What is in use for calls, by name. The simulator demands that all of it is given back when the clients have left. */
   inUse(): Readonly<Record<string, number>> {
     const calls = { reads: this.reads.count, earlyCalls: this.knowledge.count, rightsListeners: this.rights.listeners };
-    return { ...calls, ...this.writes.inUse(), ...this.watches.inUse(), ...this.store.inUse() };
+    return { ...calls, leaseCalls: this.leases.waitingCalls, ...this.writes.inUse(), ...this.watches.inUse(), ...this.store.inUse() };
   }
 
   replicaStatus(): ReplicaStatus {

@@ -73,6 +73,11 @@ export class Gate {
     this.deadlineOf = deadlines(guard.server, requestTimeoutMs);
   }
 
+  /** What is held for calls; all of it returns to zero when they have ended. */
+  inUse(): Readonly<Record<string, number>> {
+    return { gateBytes: this.waitingBytes, heldTokens: this.holders.checks.size };
+  }
+
   /** The handlers of `rpcs`, behind the gate. */
   handlersOf(rpcs: readonly Rpc[]): Handlers {
     return {

@@ -52,6 +52,10 @@ export class LeaseCalls {
     this.nextNumber = options.firstNumber;
   }
 
+  get count(): number {
+    return this.calls.size;
+  }
+
   add(lease: LeaseId, renews: boolean, waiter: LeaseWaiter): void {
     if (this.calls.size >= LEASE_CALLS_MAX) {
       waiter.fail(new StoreError("overloaded", "not-applied", `${LEASE_CALLS_MAX} calls about leases wait already, which is the limit`));

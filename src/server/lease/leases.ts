@@ -117,6 +117,10 @@ export class Leases {
     return this.office.hasWork;
   }
 
+  get waitingCalls(): number {
+    return this.calls.count;
+  }
+
   tick(now: Micros, reason: () => string): void {
     this.office.tick(now);
     this.calls.tick(now, reason);
