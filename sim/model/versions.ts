@@ -7,9 +7,16 @@ export type Version = { readonly revision: number; readonly key: Uint8Array; rea
 /** One key, or the keys from `key` up to `rangeEnd`. */
 export type Keys = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
 
+/** The arguments of one call must fit the stack. */
+const ARGUMENTS_MAX = 8192;
+
 /** One character per byte, so that names sort like their keys. */
 export function nameOf(bytes: Uint8Array): string {
-  return Reflect.apply(String.fromCharCode, null, bytes);
+  let name = "";
+  for (let at = 0; at < bytes.length; at += ARGUMENTS_MAX) {
+    name += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + ARGUMENTS_MAX));
+  }
+  return name;
 }
 
 /** Whether the range takes all keys from its first one on. */
