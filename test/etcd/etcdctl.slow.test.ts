@@ -72,7 +72,7 @@ test("synodctl beside etcdctl: the same output and exit status", { skip: SKIP },
   });
 });
 
-test("a lock is held, and a watch goes on, while the servers that they talk to are killed in turn", { skip: LACKS_ETCDCTL }, async () => {
+test("a lock is held, and a watch goes on, while the servers that they talk to are killed in turn", { skip: LACKS_ETCDCTL }, async (t) => {
   await withCluster({ size: 3 }, async (cluster) => {
     // Without a coordinator for long, etcdctl's watch would end, as it does with etcd. So that one lives, and is not told to the clients.
     const known = cluster.others(await cluster.awaitCoordinator());
@@ -80,6 +80,12 @@ test("a lock is held, and a watch goes on, while the servers that they talk to a
     const holder = etcdctl.start("lock hall --ttl 5");
     await holder.prints("hall/");
     const [waiting, watch] = [etcdctl.start("lock hall --ttl 5"), etcdctl.start("watch news")];
+    t.after(() => Promise.all([holder, waiting, watch].map((running) => running.end("SIGKILL"))));
+    // Go's client does not repeat a write that a kill has broken, so the second must be past its transaction: then it watches too.
+    await until("both to watch", async () => {
+      const pages = await Promise.all(known.map(async ({ clientAddress }) => (await fetch(`http://${clientAddress}/metrics`)).text()));
+      return pages.reduce((sum, page) => sum + Number(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(page)?.[1]), 0) >= 2 || null;
+    });
     for (const server of known) {
       await cluster.awaitCoordinator();
       await cluster.awaitVoters([0, 1, 2]);
