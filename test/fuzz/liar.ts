@@ -4,7 +4,7 @@
  */
 import { create, toBinary } from "@bufbuild/protobuf";
 import { NodeFileSystem } from "../../src/adapters/node-file-system.js";
-import { decodePeerFrame, encodePeerFrame } from "../../src/adapters/peer-frame.js";
+import { decodePeerFrame, encodePeerFrame, PieceJoiner } from "../../src/adapters/peer-frame.js";
 import { EXCHANGE_PATH } from "../../src/adapters/peer-link.js";
 import { splitAddress } from "../../src/base/address.js";
 import { concatBytes } from "../../src/base/bytes.js";
@@ -15,6 +15,7 @@ import { PeerFrameSchema } from "../../src/gen/keyvaluestore_pb.js";
 import { connect } from "../../src/grpc/client.js";
 import { secretOf } from "../../src/grpc/secret.js";
 import { GrpcServer } from "../../src/grpc/server.js";
+import type { ServerStream } from "../../src/grpc/terms/service.js";
 import { TlsServer } from "../../src/grpc/tls-server.js";
 import { decodeEnvelope, type Envelope, MESSAGE_KIND } from "../../src/paxos/codec/message-codec.js";
 import { ballot } from "../../src/paxos/terms/ballot.js";
@@ -69,7 +70,7 @@ export class Liar {
     const tlsServer = new TlsServer({ secrets: SECRETS, handshakeMsMax: HANDSHAKE_MS });
     this.ear = new GrpcServer({
       unary: new Map(),
-      streaming: new Map([[EXCHANGE_PATH, (stream) => stream.onMessage((frame) => this.hear(frame))]]),
+      streaming: new Map([[EXCHANGE_PATH, (stream) => this.serve(stream)]]),
       tls: () => tlsServer,
     });
   }
@@ -117,6 +118,20 @@ export class Liar {
 
   close(): void {
     this.ear.close();
+  }
+
+  /** Joins pieces, and sends a receipt too many for each that is asked for. */
+  private serve(stream: ServerStream): void {
+    const joiner = new PieceJoiner();
+    stream.onMessage((bytes) => {
+      const frame = joiner.take(bytes);
+      if (frame?.length === 0) {
+        stream.send(frame);
+        stream.send(frame);
+      } else if (frame !== null) {
+        this.hear(frame);
+      }
+    });
   }
 
   private hear(frame: Uint8Array): void {
