@@ -8,7 +8,7 @@ const MB = 1_000_000;
 
 async function three(config: Partial<ServerConfig> = {}) {
   const cluster = await TestCluster.started(3, config);
-  await cluster.run(1500);
+  await cluster.run(100); // less than the time to the next Hello: flow control must hold from the founding on
   const leader = cluster.coordinator() ?? 0;
   /** Sets the links from and to `servers`. */
   const shape = (roundTripMs: number, bytesASecond: number, servers = [0, 1, 2]): void => {

@@ -12,7 +12,7 @@ import { askEverythingAgain, hastenResend } from "../liveness/resend.js";
 import { hasForgotten, isContinued, isFormerLife, noteDisk, remind } from "../safety/disk-memory.js";
 import { currentConfiguration, recoverLog } from "../safety/log.js";
 import { allPeers, currentLevel, hasIdentity, isCounted, sameCluster } from "../safety/peers.js";
-import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, rosterEntry } from "../terms/configuration.js";
+import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, levelOf, rosterEntry } from "../terms/configuration.js";
 import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
 import type { DiskMemory, Genesis, Header, Hello } from "../terms/message.js";
@@ -255,11 +255,13 @@ export function takeIdentity(
   const to = allPeers(state);
   const entries = genesisRecords(state.durable, configuration);
   const isFounder = configuration.epoch === FOUNDING_EPOCH || entries.length > 0;
+  const before = ownHello(state);
+  const hello = { ...before, peerVersion: Math.max(before.peerVersion, levelOf(configuration)) };
   state.founding.identityLsn = persist(
     state,
     out,
     [{ kind: "identity", clusterId: cluster, lineage, replica, configuration }, ...entries],
-    [{ to, message: ownHello(state) }, ...(isFounder ? [{ to, message: { kind: "genesisAck", clusterId: cluster } as const }] : [])],
+    [{ to, message: hello }, ...(isFounder ? [{ to, message: { kind: "genesisAck", clusterId: cluster } as const }] : [])],
   );
   recoverLog(state, out);
   noteConfiguration(state, out);
