@@ -1,25 +1,34 @@
-/** Loads the state machine from a snapshot at start-up. No requests wait yet, so it does not work in slices. */
+/** Loads the state machine from a snapshot. */
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import { uncleared } from "../../base/native.js";
+import { LONG_SLICE_UNITS } from "../../base/slices.js";
 import type { KvStore, Restore } from "../../kv/kv-store.js";
 import { LARGE_PAGE_BYTES } from "../../kv/versions/slab.js";
 import type { SnapshotMeta } from "../../paxos/terms/message.js";
 import type { SnapshotStore } from "../../ports/snapshot-store.js";
 
+/** Lets requests in between two slices of work. A server that is starting has none, and needs no slices. */
+type Pause = () => Promise<void>;
+
 /** Fills `restore` with all chunks of the snapshot. Throws what the storage or the state machine finds wrong. */
-export async function loadStore(snapshots: Pick<SnapshotStore, "chunks">, meta: SnapshotMeta, restore: Restore): Promise<KvStore> {
+export async function loadStore(
+  snapshots: Pick<SnapshotStore, "chunks">,
+  meta: SnapshotMeta,
+  restore: Restore,
+  pause?: Pause,
+): Promise<KvStore> {
   const pages = meta.bytes > LARGE_PAGE_BYTES ? new ReadPages() : undefined;
-  return await loadChunks(snapshots.chunks(meta.index, pages?.roomFor), restore, pages);
+  return await loadChunks(snapshots.chunks(meta.index, pages?.roomFor), restore, pages, pause);
 }
 
 /** The same from any source. It is read one chunk ahead, so a chunk must stay valid while the next is made. */
-export async function loadChunks(source: AsyncIterable<Uint8Array>, restore: Restore, pages?: ReadPages): Promise<KvStore> {
+export async function loadChunks(source: AsyncIterable<Uint8Array>, restore: Restore, pages?: ReadPages, pause?: Pause): Promise<KvStore> {
   const chunks = source[Symbol.asyncIterator]();
   try {
     let next = await chunks.next();
     while (next.done !== true) {
       pages?.donateTo(restore);
-      [next] = await Promise.all([chunks.next(), consume(restore, next.value)]); // the disk reads ahead meanwhile
+      [next] = await Promise.all([chunks.next(), consume(restore, next.value, pause)]); // the disk reads ahead meanwhile
     }
   } finally {
     await chunks.return?.();
@@ -27,11 +36,10 @@ export async function loadChunks(source: AsyncIterable<Uint8Array>, restore: Res
   return restore.finish();
 }
 
-/** Asynchronous only so that its failure is awaited together with that of the read. */
-async function consume(restore: Restore, chunk: Uint8Array): Promise<void> {
+async function consume(restore: Restore, chunk: Uint8Array, pause: Pause | undefined): Promise<void> {
   restore.write(chunk);
-  while (!restore.step(Number.MAX_SAFE_INTEGER)) {
-    // A slice of this size ends only with the chunk.
+  while (!restore.step(pause === undefined ? Number.MAX_SAFE_INTEGER : LONG_SLICE_UNITS)) {
+    await pause?.();
   }
 }
 

@@ -21,6 +21,7 @@ import type { PeerNetwork } from "../../ports/peer-network.js";
 import type { SnapshotBase, SnapshotReceiver, SnapshotWriter } from "../../ports/snapshot-store.js";
 import { StorageFailure } from "../../storage/storage-failure.js";
 import type { Lifecycle } from "../lifecycle/lifecycle.js";
+import { loadStore } from "../lifecycle/load-store.js";
 import type { Logger } from "../logger.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.js";
@@ -344,14 +345,7 @@ export class Snapshots {
   /** Builds the received state. Null if its bytes are intact but do not form the state that the sender announced. */
   private async restore(meta: SnapshotMeta): Promise<KvStore | null> {
     try {
-      const restore = this.options.restore();
-      for await (const chunk of this.options.storage.snapshots.chunks(meta.index)) {
-        restore.write(chunk);
-        while (!restore.step(LONG_SLICE_UNITS)) {
-          await this.pause();
-        }
-      }
-      const store = restore.finish();
+      const store = await loadStore(this.options.storage.snapshots, meta, this.options.restore(), () => this.pause());
       if (store.appliedSlot === meta.index && store.stateHash() === meta.stateHash) {
         return store;
       }
