@@ -1,7 +1,8 @@
 /** Routes one event to the rules, which are in the folders beside this file. Must hold no rule of its own. */
 
 import { assert, unreachable } from "../base/assert.js";
-import { forgetQuestion, onChunkStored, onSnapshotLoaded, onSnapshotTaken, tickCatchUp } from "./liveness/catch-up.js";
+import { forgetQuestion, onChunkStored, onSnapshotLoaded, tickCatchUp } from "./liveness/catch-up.js";
+import { onSnapshotTaken, trimUnlessFetched } from "./liveness/catch-up-source.js";
 import { onCheckpoint } from "./liveness/checkpoint.js";
 import { onNominate, scheduleFirstNomination, tickElection } from "./liveness/election.js";
 import { voidGrantOfGone } from "./liveness/grant.js";
@@ -150,6 +151,7 @@ function onTick(state: ReplicaState, out: Outbox): void {
   tickPriority(state, out);
   tickReads(state, out);
   tickCatchUp(state, out);
+  trimUnlessFetched(state, out);
   pumpChanges(state, out);
   leaveWhenDue(state, out);
 }

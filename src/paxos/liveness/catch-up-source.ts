@@ -1,16 +1,19 @@
 /** Serves a peer that catches up (PROTOCOL §1.7): with decided entries, or with the chunks of a snapshot. */
 import { present } from "../../base/assert.js";
-import { bytesFrom, chainAt, decidedDigest, valueAt } from "../safety/log.js";
+import { bytesFrom, chainAt, decidedDigest, trimLog, valueAt } from "../safety/log.js";
+import { isHeard } from "../safety/suspicion.js";
 import { SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
-import type { CatchUp, SnapshotRequest } from "../terms/message.js";
-import { headerOf, type Outbox, send } from "../terms/outbox.js";
-import type { Peer, ReplicaState } from "../terms/state.js";
+import type { CatchUp, SnapshotMeta, SnapshotRequest } from "../terms/message.js";
+import { headerOf, type Outbox, persist, send } from "../terms/outbox.js";
+import { micros, type Peer, type ReplicaState } from "../terms/state.js";
 
 /** Payload bytes and entries of one CatchUpReply. */
 export const CATCH_UP_BYTES = 1024 * 1024;
 export const CATCH_UP_ENTRIES = 1000;
 /** The most replies or chunks that are under way to one peer. */
 export const PARTS_AHEAD_MAX = 32;
+/** A peer counts as fetching for this long after a request, which covers its loading of a snapshot. */
+const FETCHING_MS = 30_000;
 
 /** Serves decided entries from memory or from the disk. Below the trim point, it offers the snapshot. */
 export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, maxBytes }: CatchUp): void {
@@ -24,6 +27,7 @@ export function onCatchUp(state: ReplicaState, out: Outbox, peer: Peer, { from, 
     }
     return;
   }
+  peer.servedAt = state.now;
   const isSent = maxBytes > CATCH_UP_BYTES && peer.servedAhead[0] === from && peer.servedAhead.length > 1;
   peer.servedAhead = isSent
     ? peer.servedAhead.slice(1)
@@ -84,8 +88,38 @@ export function onSnapshotRequest(state: ReplicaState, out: Outbox, peer: Peer, 
   }
   const asked = [snapshot, state.previousSnapshot].find((held) => held?.index === index);
   if (asked != null && chunk < asked.chunks) {
+    peer.servedAt = state.now;
     out.push({ kind: "sendChunk", to: peer.address, header: headerOf(state), index, chunk });
   } else {
     send(state, out, [peer.address], { kind: "snapshotOffer", meta: snapshot });
   }
+}
+
+/** A snapshot of our own state is on disk and verified: the log before it may go. */
+export function onSnapshotTaken(state: ReplicaState, out: Outbox, meta: SnapshotMeta): void {
+  if (meta.index <= (state.durable.snapshot?.index ?? 0)) {
+    return;
+  }
+  state.previousSnapshot = state.durable.snapshot;
+  persist(state, out, [{ kind: "snapshot", meta }], []);
+  send(state, out, [...state.catchUp.waiting], { kind: "snapshotOffer", meta });
+  state.catchUp.waiting.clear();
+  if (state.catchUp.isTrimDue) {
+    trimLog(state, out); // a peer that is slower than the writes must not make the log grow without end
+  }
+  state.catchUp.isTrimDue = true;
+  trimUnlessFetched(state, out);
+}
+
+/** A peer that lost the entries which it is fetching, or those after the snapshot that it receives, would have to begin anew. */
+export function trimUnlessFetched(state: ReplicaState, out: Outbox): void {
+  const { catchUp, peers, spaceLow } = state;
+  if (catchUp.isTrimDue && (spaceLow || ![...peers.values()].some((peer) => isFetching(state, peer)))) {
+    catchUp.isTrimDue = false;
+    trimLog(state, out);
+  }
+}
+
+function isFetching(state: ReplicaState, peer: Peer): boolean {
+  return peer.decided < (state.durable.snapshot?.index ?? 0) && state.now - peer.servedAt <= micros(FETCHING_MS) && isHeard(state, peer);
 }

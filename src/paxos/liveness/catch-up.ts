@@ -8,13 +8,13 @@ import { crc32c } from "../../base/crc32c.js";
 import { rulesOf } from "../../base/levels.js";
 import { crc32 } from "../../base/native.js";
 import { installSnapshot, learnEntries } from "../safety/learner.js";
-import { isLoading, needsSnapshot, trimLog } from "../safety/log.js";
+import { isLoading, needsSnapshot } from "../safety/log.js";
 import { patienceWithLink } from "../safety/patience.js";
 import { isKin, peerOf, votes } from "../safety/peers.js";
-import { isHeard } from "../safety/suspicion.js";
+import { isDiskFarBehind, isHeard } from "../safety/suspicion.js";
 import { slot as asSlot, type Micros, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
 import type { CatchUpReply, SnapshotChunk, SnapshotMeta, SnapshotOffer } from "../terms/message.js";
-import { notice, type Outbox, persist, send } from "../terms/outbox.js";
+import { isNamed, notice, type Outbox, send } from "../terms/outbox.js";
 import { highestHeld } from "../terms/record.js";
 import { micros, type Peer, type Receiving, type ReplicaState } from "../terms/state.js";
 import { CATCH_UP_BYTES, PARTS_AHEAD_MAX } from "./catch-up-source.js";
@@ -51,7 +51,7 @@ export function catchUpAsCandidate(state: ReplicaState, out: Outbox, hasLearned:
 /** Asks a peer that is ahead for decided entries, if we are behind `target`. Does nothing while a request is open. */
 function askForEntries(state: ReplicaState, out: Outbox, target: Slot, continued?: Peer): void {
   const { catchUp } = state;
-  if (catchUp.asked !== null || catchUp.receiving !== null || target <= state.decided || isDiskFull(state)) {
+  if (catchUp.asked !== null || catchUp.receiving !== null || target <= state.decided || isDiskFarBehind(state) || !isNamed(state)) {
     return;
   }
   const peer = continued ?? choosePeer(state);
@@ -194,11 +194,6 @@ export function forgetQuestion({ catchUp }: ReplicaState, address: Peer["address
   }
 }
 
-/** Whether more than two windows of bytes are waiting for our disk. Catching up would only add to that backlog. */
-function isDiskFull(state: ReplicaState): boolean {
-  return state.unsyncedBytes > 2 * state.options.windowBytes;
-}
-
 function longestWait({ options }: ReplicaState): Micros {
   return micros(Math.max(ASK_TIMEOUT_MS_MAX, ASK_SUSPECTS_MAX * options.suspectMs));
 }
@@ -266,7 +261,7 @@ export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { 
   }
   const { receiving } = catchUp;
   const isSettled = receiving !== null && !receiving.stalled && receiving.source !== peer.address;
-  if (isSettled && receiving.meta.index >= meta.index && receiving.meta.hash !== meta.hash) {
+  if (isSettled && (receiving.meta.index >= meta.index || receiving.stored.size > 0) && receiving.meta.hash !== meta.hash) {
     return; // keep the current transfer, unless its source fails or no longer has that snapshot
   }
   if (receiving !== null && isLateOffer(state, receiving, peer, meta)) {
@@ -405,18 +400,6 @@ export function onChunkStored(state: ReplicaState, out: Outbox, { index, chunk }
   }
   receiving.loading = true;
   out.push({ kind: "loadSnapshot", meta: receiving.meta });
-}
-
-/** A snapshot of our own state is on disk and verified: the log before it may go. */
-export function onSnapshotTaken(state: ReplicaState, out: Outbox, meta: SnapshotMeta): void {
-  if (meta.index <= (state.durable.snapshot?.index ?? 0)) {
-    return;
-  }
-  state.previousSnapshot = state.durable.snapshot;
-  persist(state, out, [{ kind: "snapshot", meta }], []);
-  send(state, out, [...state.catchUp.waiting], { kind: "snapshotOffer", meta });
-  state.catchUp.waiting.clear();
-  trimLog(state, out);
 }
 
 /** The received snapshot is loaded into the state machine, or (ok = false) did not verify. */

@@ -151,6 +151,8 @@ export type Peer = {
   asked: Slot | null;
   /** The first slot of each CatchUpReply that it was sent ahead of its request, and then that of the next one to send. */
   servedAhead: Slot[];
+  /** When it was last sent entries or a chunk. */
+  servedAt: Micros;
   /** How many slots it lacked at its last Pong, of those decided here one Ping interval earlier. */
   lag: number;
   /** Its last announcement of a priority. */
@@ -383,6 +385,8 @@ export type ReplicaState = {
     failed: Address[];
     /** The peers that asked for a snapshot while this replica had none: the next one is offered to them. */
     readonly waiting: Set<Address>;
+    /** The log behind the newest snapshot is not trimmed yet, because a peer is fetching it. */
+    isTrimDue: boolean;
     receiving: Receiving | null;
     /** When the latest replies or chunks came. */
     arrivals: Micros[];
@@ -474,6 +478,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     hears: [],
     asked: null,
     servedAhead: [],
+    servedAt: NEVER,
     lag: Number.POSITIVE_INFINITY,
     claim: null,
     readySince: null,
@@ -532,7 +537,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     wakeAt: NOT_DUE,
     remembered: null,
     lagging: null,
-    catchUp: { asked: null, wait: 0, failed: [], waiting: new Set(), receiving: null, arrivals: [] },
+    catchUp: { asked: null, wait: 0, failed: [], waiting: new Set(), isTrimDue: false, receiving: null, arrivals: [] },
     reads: { local: new Map(), queue: [], rounds: new Map(), current: null },
     founding: { holders: new Set(), replaced: new Set(), callers: new Map(), startedAt: 0, identityLsn: null, joining: null },
     membership: {
