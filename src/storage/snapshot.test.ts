@@ -286,6 +286,23 @@ test("a chunk that found no space is taken when it comes again", async () => {
   assert.equal(await receiver.finish(), true);
 });
 
+test("a snapshot whose sync has failed once is never finished", async () => {
+  const disk = new TestDisk();
+  const { storage, clock } = await openWorld(disk, 1);
+  await clock.run(100);
+  const writer = await storage.snapshots.create(snapshotBase(3));
+  disk.refuse = (boundary) => (boundary === "sync" ? "ENOSPC" : null);
+  await assert.rejects(async () => {
+    for (let chunk = 0; chunk < 8; chunk++) {
+      await writer.push(new Uint8Array(2 ** 20));
+    }
+  }, isFull);
+  disk.refuse = () => null;
+  await assert.rejects(writer.finish(), isFull);
+  await writer.abort();
+  assert.deepEqual(await snapshotFiles(disk), []);
+});
+
 test("a full disk is survivable: the snapshot is given up, the log goes on", async () => {
   const disk = new TestDisk();
   const { storage, failures, clock } = await openWorld(disk, 1);

@@ -49,6 +49,7 @@ class TemporarySnapshot {
   private unsynced = SNAPSHOT_HEAD_BYTES;
   /** The operation under way: the next one waits for it, so that a file is never closed during a write. */
   private running: Promise<unknown> = Promise.resolve();
+  private syncs: Promise<void> = Promise.resolve();
   private ended = false;
 
   private constructor(site: SnapshotSite, path: string, file: File) {
@@ -83,7 +84,7 @@ class TemporarySnapshot {
       this.end += chunk.length;
       this.unsynced += chunk.length;
       if (this.unsynced >= SNAPSHOT_SYNC_BYTES) {
-        await (this.behind?.beginSync() ?? this.file.sync());
+        await (this.behind?.beginSync() ?? this.sync());
         this.unsynced = 0;
       }
       return place;
@@ -99,7 +100,7 @@ class TemporarySnapshot {
       assert(!this.ended, "a snapshot is finished once, or given up");
       await this.behind?.drain();
       await writeAt(this.file, this.end, end);
-      await this.file.sync();
+      await this.sync();
       await this.file.close();
       await fileSystem.rename(this.path, path);
       await fileSystem.syncDirectory(directory);
@@ -125,6 +126,12 @@ class TemporarySnapshot {
     if (discarded) {
       this.site.onEnd();
     }
+  }
+
+  /** Fails for good after one failure: the kernel may have dropped those pages, and would report success the next time. */
+  private sync(): Promise<void> {
+    this.syncs = this.syncs.then(() => this.file.sync());
+    return this.syncs;
   }
 
   private alone<T>(action: string, work: () => Promise<T>): Promise<T> {
