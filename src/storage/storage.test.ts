@@ -322,6 +322,18 @@ test("a share of the disk that is used up is a full disk: what is made ahead of 
   }
 });
 
+test("after one refusal, space counts as low for long enough to hand over", async () => {
+  const disk = new TestDisk();
+  disk.refuse = (boundary, path) => (boundary === "write" && path.includes("ballast") ? "EDQUOT" : null);
+  const { storage, clock } = await openWorld(disk, 1, { ballastBytes: SMALL_SEGMENT });
+  await clock.run(100);
+  disk.refuse = () => null;
+  await clock.run(1200);
+  assert.equal(storage.spaceLow(), true);
+  await clock.run(1000);
+  assert.equal(storage.spaceLow(), false);
+});
+
 test("on a full disk promises are kept for ever: segments that hold nothing else are used again", async () => {
   const disk = new TestDisk();
   const { storage, failures } = await openWorld(disk, 1, { ballastBytes: SMALL_SEGMENT });

@@ -23,9 +23,9 @@ export type Filter = {
   readonly to?: string | undefined;
   /** Of a Promise in parts, from 1 on. */
   readonly part?: number | undefined;
-  /** Of the snapshot that is offered. */
   /** The slot, chunk or seq of the message. */
   readonly number?: number | undefined;
+  /** Of the snapshot that is offered. */
   readonly index?: number | undefined;
 };
 

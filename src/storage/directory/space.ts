@@ -8,6 +8,9 @@ import { PREFILL_SLICE_BYTES, SPACE_POLL_MS } from "../limits.js";
 import { codeOf, failureOf, isNoSpace, type StorageFailure } from "../storage-failure.js";
 import { BALLAST_FILE, FORMAT_FILE, pathIn, removeIfThere, writeAt } from "./layout.js";
 
+/** After a refusal, space counts as low for this many checks. A coordinator needs that time to hand over. */
+const REFUSED_CHECKS = 4;
+
 export type SpaceOptions = {
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
@@ -25,7 +28,7 @@ export class SpaceKeeper {
   private readonly options: SpaceOptions;
   private free: number;
   private hasBallast: boolean;
-  private refused = false;
+  private refusedChecks = 0;
   private gone = false;
   private timer: TimerHandle | null = null;
   private looking: Promise<void> = Promise.resolve();
@@ -53,10 +56,10 @@ export class SpaceKeeper {
   }
 
   /**
-   * Whether new values should be refused: little is free, the disk refused space and has not been checked since, or the directory is gone.
+   * Whether new values should be refused: little is free, the disk has lately refused space, or the directory is gone.
    */
   get low(): boolean {
-    return this.gone || this.refused || this.free < this.options.reserveBytes;
+    return this.gone || this.refusedChecks > 0 || this.free < this.options.reserveBytes;
   }
 
   /** Starts the periodic checks, the first one at once. */
@@ -64,9 +67,9 @@ export class SpaceKeeper {
     this.looking = this.look();
   }
 
-  /** The disk refused a write. Space counts as low until the next check. */
+  /** The disk refused a write. A used-up quota shows in no other way. */
   markRefused(): void {
-    this.refused = true;
+    this.refusedChecks = REFUSED_CHECKS;
   }
 
   /** Deletes the ballast file. Returns whether there was one. */
@@ -124,7 +127,7 @@ export class SpaceKeeper {
     try {
       // Ask about a file that must exist, to detect deletion: an open log stays writable when deleted, but is lost with the process.
       this.free = await fileSystem.freeBytes(pathIn(directory, FORMAT_FILE));
-      this.refused = false;
+      this.refusedChecks = Math.max(0, this.refusedChecks - 1);
       this.gone = false;
       if (!this.low && !this.closed) {
         await this.keepBallast();
