@@ -7,7 +7,7 @@ import type { Micros } from "../paxos/terms/ids.js";
 const KIB = 1024;
 export const WINDOW_BYTES_FIRST = 64 * KIB;
 const WINDOW_BYTES_MIN = 16 * KIB;
-export const WINDOW_BYTES_MAX = 24 * KIB * KIB;
+const WINDOW_BYTES_MAX = 24 * KIB * KIB;
 /** The queue may take this long, or a round trip if that is longer. */
 const QUEUE_TIME: Micros = 100_000;
 /** The window is at most this multiple of the bytes that were measured, because a traffic shaper lets a short burst pass at any speed. */

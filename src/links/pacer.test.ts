@@ -20,7 +20,7 @@ function propose(at: number, batch = LARGE): Message {
 }
 
 function streamAt(level: number, bytesMax = 32 * MIB) {
-  const seen = { now: 0, dropped: 0, receipts: 0, bytes: 0, messages: [] as Message[] };
+  const seen = { now: 0, dropped: 0, receipts: 0, waits: 0, bytes: 0, messages: [] as Message[] };
   const owed: Array<() => void> = [];
   const pacer: Pacer = new Pacer({
     clock: { nowMicros: () => seen.now },
@@ -38,7 +38,10 @@ function streamAt(level: number, bytesMax = 32 * MIB) {
       seen.receipts++;
       owed.push(() => pacer.onReceipt());
     },
-    whenWritten: (then) => owed.push(then),
+    whenWritten: (then) => {
+      seen.waits++;
+      owed.push(then);
+    },
     onTransfer: () => {},
     onDropped: () => seen.dropped++,
   });
@@ -65,6 +68,14 @@ for (const level of [11, 12]) {
     equal(seen.receipts > 0, level === 12);
   });
 }
+
+test("without receipts, the small batches behind a large one leave together", () => {
+  const { take, drain, seen } = streamAt(11);
+  for (let at = 1; at <= 100; at++) {
+    take(propose(at, at === 1 ? LARGE : SMALL));
+  }
+  deepEqual([drain().length, seen.waits], [100, (5 * MIB) / PIECE_BYTES_MAX + 1]);
+});
 
 test("no batch that level 9 allows is cut into pieces there", () => {
   equal(streamAt(9).take(propose(1, commandsBatch(new Uint8Array(4 * MIB)))), false);

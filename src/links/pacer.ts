@@ -76,7 +76,7 @@ export class Pacer {
       return false;
     }
     const now = this.options.clock.nowMicros();
-    if (this.waiting.size + this.underWay.size > 0 && (this.waiting.has(nameOf(message)) || this.underWay.has(nameOf(message)))) {
+    if (this.waiting.size + this.underWay.size > 0 && this.holds(nameOf(message))) {
       return true;
     }
     if (this.waiting.size === 0 && bytes <= WHOLE_BYTES_MAX && (!this.hasReceipts || this.passes(bytes, now))) {
@@ -104,6 +104,10 @@ export class Pacer {
       this.pump();
       this.options.onTransfer();
     }
+  }
+
+  private holds(name: string): boolean {
+    return this.waiting.has(name) || this.underWay.has(name);
   }
 
   /** Counts a message as sent if it fits the window, and is too small to need pieces. */
@@ -135,7 +139,10 @@ export class Pacer {
       window.flush(now);
     } else if (this.waiting.size > 0 && !this.isWriting) {
       this.isWriting = true;
-      this.sendPiece(PIECE_BYTES_MAX);
+      const end = window.sent + PIECE_BYTES_MAX;
+      while (this.waiting.size > 0 && window.sent < end) {
+        this.sendPiece(end - window.sent);
+      }
       this.underWay.clear();
       options.whenWritten(() => {
         this.isWriting = false;
