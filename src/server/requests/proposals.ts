@@ -6,7 +6,7 @@
  * When the coordinator changes, unanswered writes are resent under the same numbers.
  * No write waits longer than the take-over, and none is applied twice.
  */
-import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
+import { MalformedBytes } from "../../base/bytes.js";
 import { MICROS_A_MILLI } from "../../base/time.js";
 import { BatchBuilder } from "../../kv/operations/batch.js";
 import { commandsBatch } from "../../paxos/terms/batch.js";
@@ -20,15 +20,14 @@ import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { RequestMeter } from "../meters/request-meter.js";
 import type { Notices } from "../monitors/notices.js";
 import type { Recorder } from "../recording/recorder.js";
+import { ForwardQueries } from "./forward-queries.js";
 import { ForwardReplies, readForward, readForwardedReplies } from "./forwards.js";
 import type { ReadWaiter } from "./reads.js";
-import type { ForwardedCall, Sent } from "./write.js";
+import type { Sent } from "./write.js";
 import { type BatchCaps, WRITES_WAITING_BYTES_MAX, WriteQueue } from "./write-queue.js";
 
 /** A Forward that nobody answered for this long is sent again. */
 export const FORWARD_RETRY_MS = 1000;
-/** After this time it is repeated without its writes. A coordinator that holds them says so, which puts off the resend. */
-export const FORWARD_QUERY_MS = 300;
 /** A server repeats a forwarded write while its client waits. A write that was not repeated for this long is no longer proposed. */
 const ABANDONED_MS = 3 * FORWARD_RETRY_MS;
 /** On a full link a write takes about this many round trips: it waits in the queue, and both it and its answer behind a window. */
@@ -68,6 +67,7 @@ export class Proposals {
   readonly writes: WriteQueue;
   private readonly options: ProposalsOptions;
   private readonly replies: ForwardReplies;
+  private readonly queries: ForwardQueries;
   private readonly builder = new BatchBuilder();
   private coordinator: Address | null = null;
   private active = false;
@@ -75,9 +75,6 @@ export class Proposals {
   private nextCheck: Micros = 0;
   /** Starts at a random number, so that a reply from before a restart or a lost disk matches no current Forward. */
   private nextForward: number;
-  /** As of the last check: our Forwards that are late, by id, and those of others whose writes we hold, by sender and id. */
-  private readonly late = new Map<number, Sent>();
-  private held: Map<string, ForwardedCall> | null = null;
   /** When a link last had no room for queued writes, and whether that ended the last cut. */
   private fullAt: Micros = Number.NEGATIVE_INFINITY;
   private isCutShort = false;
@@ -89,6 +86,7 @@ export class Proposals {
     const { driver, meter, random, waitingBytesMax = WRITES_WAITING_BYTES_MAX } = options;
     const windowBytes = options.config?.windowBytes ?? 0;
     this.writes = new WriteQueue({ nonce: drawNonce(random), driver, replies: this.replies, meter, waitingBytesMax, windowBytes });
+    this.queries = new ForwardQueries(this.writes, driver);
     this.nextForward = Number(BigInt.asUintN(FORWARD_ID_BITS, drawNonce(options.random)));
   }
 
@@ -141,7 +139,7 @@ export class Proposals {
   /** Handles writes that another server forwards for its clients. */
   onForward(from: Address, { id, payload }: Forward): void {
     if (payload.length === 0) {
-      return this.onQuery(from, id);
+      return this.queries.onQuery(from, id, this.options.clock.nowMicros());
     }
     const commands = this.active ? this.read(from, () => readForward(payload)) : NONE;
     if (commands === null) {
@@ -151,19 +149,6 @@ export class Proposals {
     const call = { from, id, at, askedAt: at, replies: null };
     if (!this.active || !this.writes.submitForwarded(commands, call)) {
       this.replies.refuse({ from, id });
-    }
-  }
-
-  /** Confirms a Forward whose writes wait here. Silence makes its sender repeat them. */
-  private onQuery(from: Address, id: number): void {
-    if (this.held === null) {
-      const calls = new Set(this.writes.numbered().flatMap(({ forwardedBy }) => forwardedBy ?? NONE));
-      this.held = new Map([...calls].map((call) => [`${call.from} ${call.id}`, call]));
-    }
-    const call = this.held.get(`${from} ${id}`);
-    if (call !== undefined) {
-      call.askedAt = this.options.clock.nowMicros();
-      this.options.driver.send(from, { kind: "forwardReply", id, refused: false, payload: EMPTY_BYTES });
     }
   }
 
@@ -178,9 +163,8 @@ export class Proposals {
       }
       return;
     }
-    const sent = this.late.get(id);
-    if (sent !== undefined && payload.length === 0) {
-      sent.at = this.options.clock.nowMicros();
+    if (payload.length === 0) {
+      return this.queries.onConfirmed(id, this.options.clock.nowMicros());
     }
     const replies = this.read(from, () => readForwardedReplies(payload)) ?? NONE;
     const unapplied = replies.flatMap((reply) => this.writes.onForwardedReply(reply) ?? NONE);
@@ -208,7 +192,7 @@ export class Proposals {
   tick(now: Micros): void {
     if (now >= this.nextCheck) {
       this.nextCheck = now + RETRY_CHECK_MS * MICROS_A_MILLI;
-      this.held = null;
+      this.queries.reset();
       const linkTime = now - this.fullAt <= FULL_LINK_MS * MICROS_A_MILLI ? FULL_LINK_TRIPS * this.options.delay() : 0;
       if (now - this.fullAt <= RETRY_CHECK_MS * MICROS_A_MILLI) {
         this.writes.refuseHopeless(now, linkTime);
@@ -234,15 +218,7 @@ export class Proposals {
     if (newest !== null && options.batchBytes(coordinator) === 0) {
       newest.at = now; // it still waits for the link
     }
-    this.late.clear();
-    for (const { state, sentIn } of this.writes.numbered()) {
-      if (state === "out" && sentIn !== null && now - sentIn.at >= FORWARD_QUERY_MS * MICROS_A_MILLI) {
-        this.late.set(sentIn.id, sentIn);
-      }
-    }
-    for (const id of this.late.keys()) {
-      options.driver.send(coordinator, { kind: "forward", id, payload: EMPTY_BYTES });
-    }
+    this.queries.queryLate(coordinator, now);
   }
 
   /** Fills the builder with a batch for the link to `to`. False if there is no write, or no room on the link. */
