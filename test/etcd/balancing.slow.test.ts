@@ -13,8 +13,8 @@ import { within } from "../support/wait.js";
 import { Etcdctl, LACKS_ETCDCTL } from "./etcdctl.js";
 
 const OPTIONS = { size: 3, settings: { quorum: "majority", request_timeout_ms: 1000 } };
-/** A PutRequest for the key `k`. */
-const PUT = Uint8Array.of(0x0a, 1, 0x6b);
+/** A PutRequest or RangeRequest for the key `k`. */
+const KEY_REQUEST = Uint8Array.of(0x0a, 1, 0x6b);
 
 /** Restarts the third server where its peers do not find it. */
 async function strand(cluster: Cluster, { isEmpty = false } = {}): Promise<string> {
@@ -40,12 +40,13 @@ async function demandPassedBy(cluster: Cluster, stranded: string): Promise<void>
 
   const session = await openSession(stranded);
   const goaway = once(session, "goaway");
-  const { grpc, text } = await finishCall(openCall(session, "/etcdserverpb.KV/Put", { "client-api-version": "3.5" }), PUT);
+  const { grpc, text } = await finishCall(openCall(session, "/etcdserverpb.KV/Put", { "client-api-version": "3.5" }), KEY_REQUEST);
   assert.deepEqual([grpc, text], ["4", "context deadline exceeded"], "the error after which Go repeats a write");
   await within("a GOAWAY", goaway);
   session.destroy();
 
   await using db = connect([stranded, cluster.server(0).clientAddress], { timeoutMs: 600_000 });
+  await db.get("k", { stale: true });
   await within("our client's write", db.put("own", "v"));
   const probe = await cluster.own(new RawChannel(stranded)).call("/grpc.health.v1.Health/Check", new Uint8Array());
   assert.equal(probe.code, "OK");
@@ -73,3 +74,18 @@ test("a member that restarts cut off is passed by, and its data can be rescued",
     }
   }),
 );
+
+test("reads that require a leader do not wait for their deadline when the quorum is lost", () =>
+  withCluster({ size: 3, settings: { quorum: "majority", request_timeout_ms: 60_000 } }, async (cluster) => {
+    await cluster.client().put("k", "v");
+    await cluster.awaitEqual();
+    const session = await openSession(cluster.server(2).clientAddress);
+    const read = (method: string) => finishCall(openCall(session, `/etcdserverpb.KV/${method}`, { hasleader: "true" }), KEY_REQUEST);
+    assert.equal((await read("Range")).grpc, "0");
+    await Promise.all([cluster.server(0).kill(), cluster.server(1).kill()]);
+    const ends = await within("the refusals", Promise.all(["Range", "RangeStream"].map(read))).finally(() => session.destroy());
+    assert.deepEqual(
+      ends.map(({ text }) => text),
+      ["etcdserver: no leader", "etcdserver: no leader"],
+    );
+  }));

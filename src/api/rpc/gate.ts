@@ -103,7 +103,7 @@ export class Gate {
         handler(message, responder, stream, found);
       } else if (found instanceof Who && this.waitingBytes + message.length > STRANGERS_BYTES_MAX && found.id === NOBODY) {
         fail({ responder, stream }, this.refusalOf({ door, message }, found) ?? TOO_MANY);
-      } else if (this.waitingBytes > WAITING_BYTES_MAX) {
+      } else if (this.waitingBytes > WAITING_BYTES_MAX && redirect?.waitMs !== 0) {
         fail({ responder, stream }, TOO_MANY);
       } else {
         const kept = new Uint8Array(message);

@@ -22,8 +22,6 @@ function withOthers(metadata: Metadata, { hasOthers }: AttemptBounds): Metadata 
 export class Connection {
   readonly endpoint: string;
   private readonly line: Line;
-  /** The channel of the last answer. Its server has started, so its calls save the header that asks about that. */
-  private answered: Channel | undefined;
 
   constructor(endpoint: string, settings: LineSettings) {
     this.endpoint = endpoint;
@@ -37,12 +35,10 @@ export class Connection {
         await this.line.wait(bounds);
       }
       const timeoutMs = Math.max(1, Math.round(bounds.endsAt - performance.now()));
-      const channel = this.line.ready;
-      const headers = channel === this.answered ? metadata : withOthers(metadata, bounds);
-      const reply = await channel.unary(method.path, request, { timeoutMs, signal: bounds.signal, metadata: headers });
+      const options = { timeoutMs, signal: bounds.signal, metadata: withOthers(metadata, bounds) };
+      const reply = await this.line.ready.unary(method.path, request, options);
       this.line.release();
       if (reply.message !== undefined) {
-        this.answered = channel;
         return this.decode(method, reply.message);
       }
       // Servers and proxies retire old connections while calls are on their way. The next connection takes those.

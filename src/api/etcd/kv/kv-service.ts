@@ -16,6 +16,7 @@ import type { Reply } from "../../../kv/operations/reply.js";
 import { checkDeleteRange, checkPut, checkTxn } from "../../../kv/operations/txn-check.js";
 import type { ServerConfig } from "../../../server/config.js";
 import { Arena } from "../../../server/requests/arena.js";
+import { REQUIRES_LEADER } from "../../../server/requests/cut-off.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
 import type { Server } from "../../../server/server.js";
@@ -25,6 +26,7 @@ import { ETCD_WORDING, ofKvError, ofStoreError, Refusal, refusal } from "../../r
 import { type CallOptions, fail, ReadCall, serverStream, unaryHandlers } from "../../rpc/handlers.js";
 import { type LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.js";
 import { decode, encode } from "../../rpc/messages.js";
+import { needsLeader } from "../../rpc/require-leader.js";
 import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
 import { SessionTokens } from "../../rpc/session-token.js";
 import type { CallBy, Who } from "../../rpc/who.js";
@@ -152,6 +154,7 @@ class KvService {
     const waiter: ReadWaiter = {
       deadline,
       needsCoordinator: true,
+      patience: needsLeader(stream.metadata) ? REQUIRES_LEADER : undefined,
       answer: () => {
         const refused = who.checkRead(range);
         if (refused !== undefined) {
