@@ -118,14 +118,14 @@ async function catchUp(trio: Trio, { size }: Scale): Promise<Figures> {
   return { [`seconds for ${megabytes} MB`]: ms / 1000, "MB sent": trio.wiring.links.carriedBytesMax / 1e6 };
 }
 
-/** 80 calls a second, 100 ms apart: the median of each kind, beyond its time without a delay. */
+/** 440 calls a second, 100 ms apart: the median of each kind, beyond its time without a delay. */
 async function roundTrips(trio: Trio, { seconds }: Scale): Promise<Figures> {
   const kinds = Object.entries(await trio.roles()).flatMap(([role, index]) => [
-    { name: `put at the ${role}`, call: (turn: number) => trio.put(index, `key/${turn}`, 2048) },
-    { name: `get at the ${role}`, call: () => trio.get(index) },
+    { name: `put at the ${role}`, perSecond: 20, call: (turn: number) => trio.put(index, `key/${turn}`, 2048) },
+    { name: `get at the ${role}`, perSecond: 200, call: () => trio.get(index) },
   ]);
   const mediansMs = (forMs: number): Promise<number[]> =>
-    Promise.all(kinds.map(async ({ call }) => spread(await callDuring(pause(forMs), 20, call)).median));
+    Promise.all(kinds.map(async ({ perSecond, call }) => spread(await callDuring(pause(forMs), perSecond, call)).median));
   trio.reshape({ ...PERFECT, roundTripMs: FAR_MS });
   const far = await mediansMs(seconds * 1000);
   trio.wiring.links.reshape(PERFECT);
