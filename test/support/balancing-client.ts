@@ -30,6 +30,7 @@ const PICK_AGAIN_MS = 10;
 const HANDSHAKE_MS = 20_000;
 const ATTEMPTS_MAX = 100;
 const RETRY_PAUSE_MS = 25;
+const GO_HEADERS = { "user-agent": "grpc-go/1.59.0", "client-api-version": "3.5" };
 
 const [OK, CANCELLED, DEADLINE_EXCEEDED, UNAVAILABLE] = [0, 1, 4, 14];
 const MESSAGE_PREFIX_BYTES = 5;
@@ -131,7 +132,7 @@ export class BalancingClient {
 
 function exchange(session: ClientHttp2Session, { path, body, endsAt }: Request, token: string): Promise<Reply> {
   const leftMs = Math.max(1, Math.ceil(endsAt - performance.now()));
-  const stream = openCall(session, path, { token, "client-api-version": "3.5", "grpc-timeout": `${leftMs}m` });
+  const stream = openCall(session, path, { ...GO_HEADERS, token, "grpc-timeout": `${leftMs}m` });
   const chunks: Buffer[] = [];
   const fields: IncomingHttpHeaders = {};
   const note = (headers: IncomingHttpHeaders): void => void Object.assign(fields, headers);
