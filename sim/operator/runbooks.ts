@@ -88,7 +88,7 @@ async function replace(site: Site): Promise<void> {
   }
 }
 
-/** `member update`, and the directory goes to a spare machine. All lists follow. */
+/** `member update`, and the directory and the settings go to a spare machine. All lists follow. */
 async function move(site: Site): Promise<void> {
   const from = pick(site.prng, site.members);
   const [to] = site.spares;
@@ -113,6 +113,7 @@ async function move(site: Site): Promise<void> {
     site.flags.set(index === from ? to : index, { replicas: moved(replicas), join: moved(join) });
   }
   site.flags.delete(from);
+  site.cluster.machine(to).rootPasswordHash = site.cluster.machine(from).rootPasswordHash;
   site.start(to);
   await site.awaitReady(to);
 }
