@@ -1,0 +1,73 @@
+/** Raises, reads and lifts the fence of an etcd or a Synod. It prints nothing, and must never call a store fenced that takes writes. */
+import { FENCE_ID } from "../../../../../src/base/fence.js";
+import type { Caller } from "../../calls/caller.js";
+import { hasCode, messageOf } from "../../checks.js";
+import { KV, Lease } from "../../wire/etcd.js";
+import { FIRST_KEY } from "../../wire/keys.js";
+import { ALARM_TYPES, DEACTIVATE, Upkeep } from "../etcdctl/wire.js";
+import { CliError, EXIT } from "../frame/errors.js";
+
+const FENCE = { memberID: FENCE_ID, alarm: ALARM_TYPES.indexOf("CORRUPT") };
+const ACTIVATE = 1;
+/** What etcd and Synod answer to a write behind the fence. */
+const FENCED = /etcdserver: corrupt cluster|The store is fenced/;
+
+/** Stops all writes, and gives the last revision. It may be repeated. */
+export async function raiseFence(caller: Caller): Promise<number> {
+  await checkNoOtherAlarm(caller);
+  // Sent once: a second copy could arrive after the fence was lifted.
+  await caller.writeOnce(Upkeep.alarm, { ...FENCE, action: ACTIVATE });
+  const revision = await readFence(caller);
+  if (revision === undefined) {
+    const hint = "synod fence --lift\nthen fence again, and pause the jobs that raise or disarm alarms";
+    throw new CliError("the fence does not hold: a change of alarms has opened it", { exitCode: EXIT.serverError, hint });
+  }
+  return revision;
+}
+
+/** The last revision, or undefined if no fence stands. A listed alarm is not enough: in etcd 3.5 any change of NOSPACE opens the fence. */
+export async function readFence(caller: Caller): Promise<number | undefined> {
+  const { alarms } = await caller.read(Upkeep.alarm, {});
+  if (!(alarms.some(isFence) && (await refusesWrites(caller)))) {
+    return undefined;
+  }
+  return (await caller.read(KV.range, { key: FIRST_KEY, countOnly: true })).header.revision;
+}
+
+/** Ends the fence and no other alarm. False if there was none. */
+export async function liftFence(caller: Caller): Promise<boolean> {
+  const { alarms } = await caller.writeOnce(Upkeep.alarm, { ...FENCE, action: DEACTIVATE });
+  return alarms.length > 0;
+}
+
+/** Throws if an alarm stands that is not the fence. Its end would open the fence of an etcd. */
+export async function checkNoOtherAlarm(caller: Caller): Promise<void> {
+  const other = (await caller.read(Upkeep.alarm, {})).alarms.find((alarm) => !isFence(alarm));
+  if (other !== undefined) {
+    throw new CliError(`member ${other.memberID.toString(16)} has the alarm ${ALARM_TYPES[other.alarm]}`, {
+      exitCode: EXIT.serverError,
+      hint: "synod alarm disarm\nafter you have removed the alarm's cause",
+    });
+  }
+}
+
+function isFence({ memberID, alarm }: typeof FENCE): boolean {
+  return memberID === FENCE.memberID && alarm === FENCE.alarm;
+}
+
+/**
+ * Asks each endpoint to revoke lease 0, which cannot exist. The request goes through the log, so a member that answers has applied the
+ * last revision. Learners and members that are down take no writes, and are left out.
+ */
+async function refusesWrites(caller: Caller): Promise<boolean> {
+  const answers = await Promise.all(caller.endpoints.map((at) => caller.at(at, Lease.revoke, { id: 0n }).catch((error: unknown) => error)));
+  if (answers.some((answer) => hasCode(answer, "lost"))) {
+    return false;
+  }
+  const failures = answers.filter((answer) => !FENCED.test(messageOf(answer)));
+  const doubt = failures.find((error) => !(hasCode(error, "connection") || messageOf(error).includes("not supported for learner")));
+  if (doubt !== undefined || failures.length === answers.length) {
+    throw doubt ?? failures[0];
+  }
+  return true;
+}
