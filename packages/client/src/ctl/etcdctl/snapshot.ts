@@ -1,4 +1,5 @@
 /** `snapshot save`. It must never replace a file with a snapshot that is incomplete or not yet on disk. */
+import type { Caller } from "../../calls/caller.js";
 import { streamFromAny } from "../../calls/read-stream.js";
 import { StoreError } from "../../error.js";
 import type { Group } from "../frame/command.js";
@@ -39,7 +40,7 @@ async function saveToFile(job: Job, file: string): Promise<void> {
   const signal = interruption();
   const part = `${file}.part`;
   try {
-    await writeFile(part, verifiedBlobs(job, signal), { mode: OWNER_ONLY, flush: true });
+    await writeFile(part, snapshotBlobs(job.caller, { signal }), { mode: OWNER_ONLY, flush: true });
     await rename(part, file);
   } catch (error) {
     await rm(part, { force: true }).catch(() => "the first error says more");
@@ -50,7 +51,7 @@ async function saveToFile(job: Job, file: string): Promise<void> {
 }
 
 async function saveToPipe(job: Job, pipe: Pipe): Promise<void> {
-  for await (const blob of verifiedBlobs(job)) {
+  for await (const blob of snapshotBlobs(job.caller)) {
     await pipe.write(blob);
   }
   note(`Snapshot written to ${pipe.name}`);
@@ -63,14 +64,20 @@ export const snapshot: Group = {
   commands: [save, missing("restore", "snapshot restore FILE"), missing("status", "snapshot status FILE")],
 };
 
+/** `onSize` learns the size before the first blob is given out. */
+type BlobOptions = { readonly signal?: AbortSignal; readonly onSize?: (bytes: number) => void };
+
 /** The last blob is the SHA-256 of all others. */
-async function* verifiedBlobs({ caller }: Job, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+export async function* snapshotBlobs(caller: Caller, { signal, onSize }: BlobOptions = {}): AsyncGenerator<Uint8Array> {
   const checksum = process.getBuiltinModule("node:crypto").createHash("sha256");
   let last: Uint8Array = new Uint8Array();
   const onProgress = progressLine("Saving");
   let bytes = 0;
   const limits = { silenceMs: caller.settings.timeoutMs, ...(signal && { signal }) };
   for await (const { blob, remainingBytes } of streamFromAny(caller, Upkeep.snapshot, {}, limits)) {
+    if (bytes === 0) {
+      onSize?.(blob.length + remainingBytes);
+    }
     checksum.update(last);
     last = blob;
     bytes += blob.length;

@@ -60,7 +60,7 @@ export const compare = storeCommand({
 });
 
 /** `where` ends a clause about the other store, as "here" does for this one. */
-async function compareWith({ caller, flags }: Job, there: Inventory, where: string): Promise<number> {
+export async function compareWith({ caller, flags }: Pick<Job, "caller" | "flags">, there: Inventory, where: string): Promise<number> {
   const [isValuesOnly, ignoresLater] = [isSet(flags, "valuesOnly"), isSet(flags, "ignoreLater")];
   const newest = await revisionOf(caller, there.prefix);
   const here = await takeInventory(caller, there.prefix, ignoresLater ? Math.min(newest, there.revision) : newest);
