@@ -11,6 +11,7 @@ import { alarm, defrag } from "./etcdctl/upkeep.js";
 import { watch } from "./etcdctl/watch.js";
 import type { Command } from "./frame/command.js";
 import { EXIT } from "./frame/errors.js";
+import { fence } from "./move/fence-command.js";
 import { print } from "./output/print.js";
 import { bench, check } from "./tools/bench.js";
 import { ls, tree } from "./tools/browse.js";
@@ -38,7 +39,7 @@ const version: Command = {
 export const COMMANDS = {
   use: [get, put, del, watch, txn, lease, lock, elect],
   browse: [ls, tree, history, diff, revert, edit, exportKeys, importKeys],
-  operate: [endpoint, moveLeader, alarm, compaction, defrag, snapshot, makeMirror, compare, auth, user, role],
+  operate: [endpoint, moveLeader, alarm, compaction, defrag, snapshot, fence, makeMirror, compare, auth, user, role],
   test: [bench, check],
   setUp: [context, completion, complete, version],
 };

@@ -2,9 +2,9 @@
 import { FENCE_ID } from "../../../../../src/base/fence.js";
 import type { Caller } from "../../calls/caller.js";
 import { hasCode, messageOf } from "../../checks.js";
-import { KV, Lease } from "../../wire/etcd.js";
+import { KV, Lease, Maintenance } from "../../wire/etcd.js";
 import { FIRST_KEY } from "../../wire/keys.js";
-import { ALARM_TYPES, DEACTIVATE, Upkeep } from "../etcdctl/wire.js";
+import { ALARM_TYPES, Authentication, DEACTIVATE, Upkeep } from "../etcdctl/wire.js";
 import { CliError, EXIT } from "../frame/errors.js";
 
 const FENCE = { memberID: FENCE_ID, alarm: ALARM_TYPES.indexOf("CORRUPT") };
@@ -49,6 +49,17 @@ export async function checkNoOtherAlarm(caller: Caller): Promise<void> {
       hint: "synod alarm disarm\nafter you have removed the alarm's cause",
     });
   }
+}
+
+/** What the operator must know before a fence. Up to 3.5, an alarm makes etcd drop the checks of rights on all that goes through its log. */
+export async function fenceWarning(caller: Caller): Promise<string | undefined> {
+  const { version } = await caller.read(Maintenance.status, {});
+  // Before 3.5 no call tells whether users are on.
+  const isAtRisk = version.startsWith("3.5.") ? (await caller.read(Authentication.status, {})).enabled : /^3\.[0-4]\./.test(version);
+  return isAtRisk
+    ? "while this etcd is fenced, anybody who can connect may change users and roles, and so become root, even without a login. " +
+        "Keep the fence short and untrusted clients away, and check the users and roles afterwards."
+    : undefined;
 }
 
 function isFence({ memberID, alarm }: typeof FENCE): boolean {

@@ -1,0 +1,29 @@
+/** `fence`: stops all writes to an etcd or a Synod, or lets them in again. */
+import { isSet } from "../frame/flags.js";
+import { type Job, storeCommand } from "../job.js";
+import { note, warn } from "../output/print.js";
+import { fenceWarning, liftFence, raiseFence } from "./fence.js";
+
+/** The last step on the old store before a move. */
+export const fence = storeCommand({
+  name: "fence",
+  summary: "stop all writes, and print the last revision",
+  flags: { "--lift": "let writes in again" },
+  formats: ["simple", "json"],
+  run: (job) => (isSet(job.flags, "lift") ? lift(job) : raise(job)),
+});
+
+async function raise({ caller, show }: Job): Promise<void> {
+  const warning = await fenceWarning(caller);
+  if (warning !== undefined) {
+    warn(warning);
+  }
+  const revision = await raiseFence(caller);
+  await show({ simple: () => [`Fenced at revision ${revision}.`], json: () => ({ fenced: true, revision }) });
+  note("Reads and lease renewals go on, so stop every member before clients write to another store. --lift ends the fence.");
+}
+
+async function lift({ caller, show }: Job): Promise<void> {
+  const lifted = await liftFence(caller);
+  await show({ simple: () => [lifted ? "The fence is lifted." : "There was no fence."], json: () => ({ fenced: false, lifted }) });
+}
