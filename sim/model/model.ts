@@ -218,6 +218,7 @@ export class Model {
         this.refusedBytes = 0;
         return { kind: "quotaSet", revision };
       case "setAlarm":
+      case "setFence":
         throw new Error("The model has no alarms, and no workload raises one.");
       case "auth":
         this.users.change(command.change, this.level);

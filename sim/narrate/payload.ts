@@ -58,6 +58,8 @@ function describeCommand(command: Command): string {
       return `close session ${command.session}`;
     case "setQuota":
       return `set the quota to ${command.bytes} bytes`;
+    case "setFence":
+      return `${command.isRaised ? "raise" : "lift"} the fence`;
     case "setAlarm":
       return `${command.isRaised ? "raise" : "end"} the alarm of member ${command.member}`;
     case "skipRevisions":

@@ -42,6 +42,8 @@ export type LevelRules = {
   readonly dropsReplaced: boolean;
   /** Whether a server confirms, when asked, that data has arrived and that it still holds a Forward. */
   readonly hasReceipts: boolean;
+  /** Whether an operator can raise the fence, which stops all writes. */
+  readonly hasFence: boolean;
 };
 
 /** The level of a configuration that names none. */
@@ -74,6 +76,7 @@ const LEVEL_9: LevelRules = {
   hasBeats: false,
   dropsReplaced: false,
   hasReceipts: false,
+  hasFence: false,
 };
 
 const LEVEL_10: LevelRules = {
@@ -102,7 +105,7 @@ const LEVEL_11: LevelRules = {
   hasBeats: true,
 };
 
-const LEVEL_12: LevelRules = { ...LEVEL_11, release: "0.4.0", format: 10, dropsReplaced: true, hasReceipts: true };
+const LEVEL_12: LevelRules = { ...LEVEL_11, release: "0.4.0", format: 10, dropsReplaced: true, hasReceipts: true, hasFence: true };
 
 const LEVELS: readonly LevelRules[] = [LEVEL_9, LEVEL_10, LEVEL_11, LEVEL_12];
 

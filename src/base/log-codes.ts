@@ -26,6 +26,7 @@ export const LOG_CODES = {
   "etcd-flags": "Some of etcd's flags are ignored or overridden. Check that you can do without them.",
   "etcd-ready": "A line in etcd's words, for launchers that wait for it (`log_etcd_ready`).",
   "fail-rate": "`fail_rate` made this server refuse or ignore a Prepare or Propose (level trace).",
+  fence: "An operator has stopped all writes, or let them in again. `synod fence --lift` ends a fence.",
   "forged-round": "This disk promised an impossible round. Reset the server.",
   founded: "This server founds a new cluster.",
   founding: "A new cluster has yet to form. Start the servers that it names, with equal lists.",

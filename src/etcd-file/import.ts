@@ -20,7 +20,7 @@ import {
   type BucketName,
   COMPACTION_MARKS,
   EtcdFileRefused,
-  isCorruptionAlarm,
+  readAlarm,
   readLease,
   readNumber,
   readRole,
@@ -65,13 +65,14 @@ export async function readDatabase(bolt: BoltReader, load: Load, options: Import
   const meta = new Map(await listOf(bolt, "meta", named));
   const marks = COMPACTION_MARKS.map((name) => meta.get(name)).map((mark) => (mark === undefined ? 0 : readStamp(mark).revision));
   const mark = checkRevision(Math.max(...marks));
-  await loadLeases(bolt, load);
+  const alarms = await listOf(bolt, "alarm", readAlarm);
+  await loadLeases(bolt, load, alarms.includes("fence"));
   const { lastRevision, missingRevision } = await loadHistory(bolt, load, { ...options, mark });
   const users = await usersOf(bolt);
   const version = byteString(meta.get(STORAGE_VERSION) ?? new Uint8Array());
   const foreign = bolt.bucketNames.filter((name) => !BUCKETS.some((known) => known === name));
   const warnings = [
-    (await listOf(bolt, "alarm", isCorruptionAlarm)).includes(true) &&
+    alarms.includes("corrupt") &&
       "etcd had raised its alarm CORRUPT, so its members disagreed. Make sure that this file is from one that was right.",
     !KNOWN_STORAGE_VERSION.test(version) && "The file is from an etcd after 3.7. Whatever that release has added to it is left out.",
     foreign.length > 0 && `Buckets that etcd 3.7 does not have are left out: ${foreign.map(encodeURIComponent).join(", ")}.`,
@@ -100,7 +101,8 @@ async function listOf<T>(bolt: BoltReader, bucket: BucketName, read: (entry: Ent
   return list;
 }
 
-async function loadLeases(bolt: BoltReader, load: Load): Promise<void> {
+/** The leases of a fenced store get their full time, because they may have been renewed there since. */
+async function loadLeases(bolt: BoltReader, load: Load, isFenced: boolean): Promise<void> {
   let count = 0;
   for await (const entries of bolt.leavesOf("lease")) {
     count += entries.length;
@@ -108,7 +110,7 @@ async function loadLeases(bolt: BoltReader, load: Load): Promise<void> {
       throw new EtcdFileRefused(`it has more than ${LEASES_MAX} leases`, "Revoke those that etcd does not need, and save a new snapshot.");
     }
     for (const { id, ttlSeconds, secondsPassed } of entries.map(readLease)) {
-      load.addLease(id, ttlSeconds, secondsPassed);
+      load.addLease(id, ttlSeconds, isFenced ? 0 : secondsPassed);
     }
   }
 }

@@ -1,5 +1,6 @@
 /** What etcd keeps in its buckets, in both directions (docs/STORAGE.md §3). Numbers in keys are big-endian. Readers throw MalformedBytes. */
 import { MalformedBytes } from "../base/bytes.js";
+import { FENCE_ID } from "../base/fence.js";
 import { utf8Decode, utf8Encode } from "../base/utf8.js";
 import type { Account, Permission, Role } from "../kv/auth/model.js";
 import type { PortableLease } from "../kv/kv-store.js";
@@ -150,8 +151,12 @@ function readPermission(bytes: Uint8Array): Permission {
   return { type, key: Uint8Array.from(fields.bytes(2)), rangeEnd: Uint8Array.from(fields.bytes(3)) };
 }
 
-export function isCorruptionAlarm({ key }: Entry): boolean {
-  return new Fields(key).int64(2) === ALARM_CORRUPT;
+export function readAlarm({ key }: Entry): "fence" | "corrupt" | "other" {
+  const fields = new Fields(key);
+  if (fields.int64(2) !== ALARM_CORRUPT) {
+    return "other";
+  }
+  return fields.int64(1) === FENCE_ID ? "fence" : "corrupt";
 }
 
 /** The file is whole, but holds what Synod cannot. */

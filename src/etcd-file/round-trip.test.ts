@@ -168,6 +168,8 @@ test("a key whose lease is missing stays, and a later lease with that id does no
   assert.deepEqual([copy.get(bytes("a"))?.lease, copy.get(bytes("b"))], [0n, undefined]);
 });
 
+const FENCE: Entry = { key: Buffer.from("08e5c6b9abe60c1002", "hex"), value: EMPTY_BYTES };
+
 test("what etcd 3.5 to 3.7 add is accepted, and what is left out is warned of", async () => {
   const entry = (key: string, value = ""): Entry => ({ key: bytes(key), value: bytes(value) });
   const warningsOf = async (version: string, more = {}, alarm: Entry[] = []): Promise<string> => {
@@ -178,6 +180,7 @@ test("what etcd 3.5 to 3.7 add is accepted, and what is left out is warned of", 
   assert.match(await warningsOf("3.10.0"), /an etcd after 3\.7/);
   assert.match(await warningsOf("", { "more\x1b": [] }), /left out: more%1B\./);
   assert.match(await warningsOf("", {}, [entry("\x08\x01\x10\x02")]), /alarm CORRUPT/);
+  assert.equal(await warningsOf("", {}, [FENCE]), "");
 });
 
 test("a gap in the history is found", async () => {
@@ -237,4 +240,9 @@ test("a long lease keeps its remaining time, rounded up to whole beats; a short 
   run(store, { kind: "beat", number: 3 }, 11);
   const file = fileOf(store, () => void run(store, { kind: "renewLease", lease: leaseId(300n) }, 11));
   assert.deepEqual(passedIn((await importOf(file)).store), [0, 140, 20, 490]);
+
+  run(store, { kind: "setFence", isRaised: true }, 12);
+  for (const fenced of [fileOf(store), boltOf({ alarm: [FENCE], key: [], lease, meta: [] })]) {
+    assert.deepEqual(passedIn((await importOf(fenced)).store), [0, 0, 0, 0], "behind a fence all begin anew");
+  }
 });

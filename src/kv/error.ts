@@ -27,7 +27,8 @@ export type KvErrorKind =
   | "lease-not-found"
   | "lease-exists"
   | "lease-ttl-too-large"
-  | "too-many-leases";
+  | "too-many-leases"
+  | "fenced";
 
 /** A refusal. If a limit was exceeded, `limit` and `size` give that limit and the actual size; otherwise both are 0. */
 export type KvError = { readonly kind: KvErrorKind; readonly limit: number; readonly size: number };
@@ -56,6 +57,7 @@ const KINDS: readonly KvErrorKind[] = [
   "lease-ttl-too-large",
   "too-many-leases",
   ...(Object.keys(AUTH_ERROR_TEXTS) as AuthErrorKind[]),
+  "fenced",
 ];
 
 const TEXTS: Readonly<Record<KvErrorKind, string>> = {
@@ -81,6 +83,7 @@ const TEXTS: Readonly<Record<KvErrorKind, string>> = {
   "lease-exists": "etcdserver: lease already exists",
   "lease-ttl-too-large": "etcdserver: too large lease TTL",
   "too-many-leases": "etcdserver: mvcc: database space exceeded",
+  fenced: "etcdserver: corrupt cluster",
 };
 
 export function kvError(kind: KvErrorKind, limit = 0, size = 0): KvError {

@@ -180,6 +180,8 @@ export type KvStats = {
   readonly isFull: boolean;
   /** The members in whose names an operator has raised the alarm NOSPACE. */
   readonly alarms: readonly bigint[];
+  /** Whether an operator has stopped all writes. */
+  readonly isFenced: boolean;
   readonly sessions: number;
   /** Bytes this process allocated for all of it; differs between replicas. */
   readonly memoryBytes: number;
@@ -193,6 +195,7 @@ export interface KvStore {
   readonly compactedRevision: Revision;
   /** As in `stats`, without the cost of the rest. */
   readonly liveBytes: number;
+  readonly isFenced: boolean;
 
   /** Applies a batch of commands to its end, however long that takes. Slots rise. Throws MalformedBytes on a corrupt payload. */
   applyBatch(slot: number, payload: Uint8Array, sink: ReplySink, level?: number): void;

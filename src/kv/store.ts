@@ -175,6 +175,10 @@ export class Store implements KvStore {
     return this.mvcc.liveBytes;
   }
 
+  get isFenced(): boolean {
+    return this.context.quota.isFenced;
+  }
+
   inUse(): Readonly<Record<string, number>> {
     return { pinnedRevisions: this.mvcc.pins.revisions, rowHolds: this.mvcc.holds };
   }
@@ -363,6 +367,9 @@ export class Store implements KvStore {
     for (const member of quota.alarms) {
       hasher.word(Number(BigInt.asUintN(32, member))).word(Number(BigInt.asUintN(32, member >> 32n)));
     }
+    if (quota.isFenced) {
+      hasher.word(COMMAND_TAG.setFence);
+    }
     if (!auth.isUnused) {
       hasher.word(auth.sum.high).word(auth.sum.low).number(auth.sum.count);
       hasher.word(Number(auth.isEnabled)).number(auth.revision).number(auth.nextUser);
@@ -384,6 +391,7 @@ export class Store implements KvStore {
       quotaCountsHistory: quota.countsHistory,
       isFull: quota.isFull,
       alarms: quota.alarms,
+      isFenced: quota.isFenced,
       sessions: this.sessions.size,
       memoryBytes: mvcc.memoryBytes,
     };
@@ -401,7 +409,7 @@ export class Store implements KvStore {
 
   openHistoryImage(): HistoryImage {
     assert(!this.busy, "an image is of the state between batches");
-    return openHistoryImage(this.mvcc, this.context.auth);
+    return openHistoryImage(this.mvcc, this.context.auth, this.isFenced);
   }
 
   private nextGroup(batch: Batch): boolean {
@@ -548,7 +556,15 @@ export class Store implements KvStore {
 }
 
 function isAboveLevel(tag: number | undefined, level: number): boolean {
-  return tag === COMMAND_TAG.setAlarm
-    ? !rulesOf(level).hasAlarms
-    : (tag === COMMAND_TAG.beat || tag === COMMAND_TAG.renewLease) && !rulesOf(level).hasBeats;
+  switch (tag) {
+    case COMMAND_TAG.setAlarm:
+      return !rulesOf(level).hasAlarms;
+    case COMMAND_TAG.setFence:
+      return !rulesOf(level).hasFence;
+    case COMMAND_TAG.beat:
+    case COMMAND_TAG.renewLease:
+      return !rulesOf(level).hasBeats;
+    default:
+      return false;
+  }
 }

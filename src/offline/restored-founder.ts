@@ -8,7 +8,7 @@ import { SERVER } from "../kv/auth/model.js";
 import type { KvStore } from "../kv/kv-store.js";
 import { NO_SESSION } from "../kv/model.js";
 import { BatchBuilder } from "../kv/operations/batch.js";
-import { encodeSigned } from "../kv/operations/command.js";
+import { type Command, encodeSigned } from "../kv/operations/command.js";
 import { foundersConfiguration } from "../paxos/membership/restored.js";
 import { type Batch, commandsBatch, NOOP_BATCH } from "../paxos/terms/batch.js";
 import { type Address, slot } from "../paxos/terms/ids.js";
@@ -51,6 +51,9 @@ export async function restoreFounder(options: FounderOptions): Promise<RestoredF
   takeOrigin(store, { trimmedConfiguration: meta?.configuration ?? null });
   // Also without a bump, so that even an empty store has a slot for its snapshot.
   applyEntries(store, [bump > 0 ? skipRevisions({ by: bump, warning: null }) : endTokens(store)], [level]);
+  if (store.isFenced) {
+    applyEntries(store, [ownBatch({ kind: "setFence", isRaised: false })], [level]);
+  }
   const stateHash = store.stateHash();
   const fingerprint = chainHash(stateHash, hashBytes(new ByteWriter().u64(store.appliedSlot).u64(store.revision).finish()));
   await createDirectory({ ...options, directory: to }, async ({ diskId, createSnapshot }) => {
@@ -70,8 +73,12 @@ function endTokens({ auth }: KvStore): Batch {
     return NOOP_BATCH;
   }
   const change = { kind: "endTokens", digests: [...auth.tokens.keys()] } as const;
+  return ownBatch({ kind: "auth", change });
+}
+
+function ownBatch(command: Command): Batch {
   const builder = new BatchBuilder();
-  builder.add(NO_SESSION, 0, 0, encodeSigned({ caller: SERVER, passwordStamp: 0 }, { kind: "auth", change }));
+  builder.add(NO_SESSION, 0, 0, encodeSigned({ caller: SERVER, passwordStamp: 0 }, command));
   return commandsBatch(builder.finish());
 }
 

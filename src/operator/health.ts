@@ -56,8 +56,10 @@ export function judge(rows: readonly ServerRow[]): Health {
     status !== undefined || (refusal === "refuses us" && coordinator.live.includes(paxosAddress));
   const isQuiet = differenceNotes(rows).length + blockedNotes(rows).length === 0;
   const isWell = rows.every(isThere) && isQuiet && able === voters && isWhole(coordinator);
-  const state = isWell && !coordinator.full ? "healthy" : "degraded";
-  return { state, summary: `${state}: ${servers}, ${coordinatorName(coordinator)} coordinates${spareText(coordinator)}`, members, notes };
+  const state = isWell && !coordinator.full && !coordinator.fenced ? "healthy" : "degraded";
+  const fence = coordinator.fenced ? `fenced at ${coordinator.revision}; ` : "";
+  const summary = `${state}: ${fence}${servers}, ${coordinatorName(coordinator)} coordinates${spareText(coordinator)}`;
+  return { state, summary, members, notes };
 }
 
 function coordinatorName({ role, replicaId, coordinator, members }: StatusResponse): string {

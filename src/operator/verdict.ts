@@ -73,6 +73,11 @@ export function explain(rows: readonly ServerRow[], health: Health): Verdict {
     return { ...verdict, clients: WAITS, urgency: "now", ...explainBlocked(rows, answers) };
   }
   const data = `${spareText(coordinator)} ${quotaText(coordinator)}`.trim();
+  if (coordinator.fenced) {
+    const headline = `The store is fenced at revision ${coordinator.revision}.`;
+    const remedy = "Finish the move to the other store, or let writes in again: synod fence --lift";
+    return { ...verdict, headline, clients: "Writes are refused. Reads work.", data, remedy, urgency: "now" };
+  }
   if (coordinator.full) {
     const clients = "Writes that add data are refused. Reads and deletes work.";
     return { ...verdict, headline: "The store is full.", clients, data, remedy: MAKE_ROOM, urgency: "now" };

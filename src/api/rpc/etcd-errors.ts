@@ -20,12 +20,13 @@ const STATUS_OF: Partial<Readonly<Record<KvErrorKind, GrpcStatus>>> = {
   "lease-exists": GRPC_STATUS.FAILED_PRECONDITION,
   "lease-ttl-too-large": GRPC_STATUS.OUT_OF_RANGE,
   "too-many-leases": GRPC_STATUS.RESOURCE_EXHAUSTED,
+  fenced: GRPC_STATUS.DATA_LOSS,
 };
 
 /** Refusals that only writes with sessions can get. etcd has no texts for them, and such clients know ours. */
 const OF_SESSIONS: ReadonlySet<KvErrorKind> = new Set(["session-expired", "stale-sequence", "too-many-outstanding", "reply-dropped"]);
-/** Refusals with a bound that an operator may know and set. */
-const WITH_DETAIL: ReadonlySet<KvErrorKind> = new Set(["quota-exceeded", "key-too-large", "value-too-large", "too-many-leases"]);
+/** Refusals whose remedy etcd's text does not tell. */
+const WITH_DETAIL: ReadonlySet<KvErrorKind> = new Set(["quota-exceeded", "key-too-large", "value-too-large", "too-many-leases", "fenced"]);
 
 /** For calls that require a leader. Go's client does not retry it, and returns it to its caller. */
 export const NO_LEADER: Failure = { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: no leader", trailers: [] };

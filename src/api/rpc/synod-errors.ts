@@ -7,6 +7,8 @@ import type { StoreError } from "../../server/requests/store-error.js";
 
 /** A quota of 0 in a refusal stands for this. */
 const ALARM_RAISED = "An operator has raised the alarm NOSPACE. Nothing was written. `synod alarm disarm` ends it.";
+/** `synod fence` relies on the first four words. */
+const FENCED = "The store is fenced: an operator has stopped all writes until `synod fence --lift`. Nothing was written.";
 
 export type ApiError = { readonly status: GrpcStatus; readonly text: string };
 
@@ -82,6 +84,8 @@ export function ofKvError(error: KvError, isDoubtful: boolean): Refused {
             : `The store is full: keys and values may take ${error.limit} bytes, and with this write they would take ${error.size}. Nothing was written. Delete keys, or raise quota_bytes on every server.`,
         outcome: "not-applied",
       };
+    case "fenced":
+      return { status: GRPC_STATUS.FAILED_PRECONDITION, text: FENCED, outcome: "not-applied" };
     case "key-too-large":
     case "value-too-large":
       return {

@@ -61,6 +61,7 @@ function responseOf(status: ServerStatus, { memoryBytes, isBreakable, isInMember
     keys: BigInt(store.keys),
     dataBytes: BigInt(store.liveBytes),
     full: store.isFull,
+    fenced: store.isFenced,
     quotaBytes: BigInt(store.quotaBytes),
     diskBytes: BigInt(status.diskBytes),
     memoryBytes: BigInt(memoryBytes()),

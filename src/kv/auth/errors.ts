@@ -1,4 +1,4 @@
-/** The refusals that concern users, with etcd's texts. Their order gives their numbers in the codec: only add at the end. */
+/** The refusals that concern users, with etcd's texts. Their order and count give numbers in the codec: add new ones in ../error.ts. */
 export const AUTH_ERROR_TEXTS = {
   "user-empty": "etcdserver: user name is empty",
   "invalid-auth-token": "etcdserver: invalid auth token",

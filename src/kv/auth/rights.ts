@@ -73,6 +73,7 @@ export function checkCommand(auth: Auth, caller: Caller, command: Command | Oper
     case "registerSession":
       return command.secret.length === 0 ? undefined : checkUser(auth, caller); // without a secret, it is a server's own
     case "setAlarm":
+    case "setFence":
     case "compact":
       return checkRoot(auth, caller);
     case "auth":

@@ -11,6 +11,7 @@ import { HashSum } from "../versions/state-hash.js";
 import type { Sliced } from "./budget.js";
 import type { Command } from "./command.js";
 import { type ApplyContext, refusal } from "./context.js";
+import { applyFence, isStoppedByFence } from "./fence.js";
 import type { Reply } from "./reply.js";
 import { runTxn } from "./txn.js";
 import { checkDeleteRange, checkPut, checkTxn } from "./txn-check.js";
@@ -18,7 +19,9 @@ import { checkExisting, checkLease, WriteSet } from "./write.js";
 
 /** Applies one command of a session that belongs to `owner`. Rights come first, because other refusals reveal the state. */
 export function applyCommand(context: ApplyContext, command: Command, owner: Caller): Sliced<Reply> {
-  return command.kind === "txn" && !context.auth.isEnabled ? applyTxn(context, command) : applyAny(context, command, owner);
+  return command.kind === "txn" && !context.auth.isEnabled && !context.quota.isFenced
+    ? applyTxn(context, command)
+    : applyAny(context, command, owner);
 }
 
 function* applyAny(context: ApplyContext, command: Command, owner: Caller): Sliced<Reply> {
@@ -26,6 +29,9 @@ function* applyAny(context: ApplyContext, command: Command, owner: Caller): Slic
   const denied = auth.isEnabled ? yield* checkApplied(context, command, owner) : undefined;
   if (denied !== undefined) {
     return refusal(mvcc, denied);
+  }
+  if (context.quota.isFenced && isStoppedByFence(command)) {
+    return refusal(mvcc, kvError("fenced"));
   }
   switch (command.kind) {
     case "put":
@@ -52,7 +58,10 @@ function* applyAny(context: ApplyContext, command: Command, owner: Caller): Slic
     case "setAlarm":
       context.quota.setAlarm(command.member, command.isRaised);
       return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
+    case "setFence":
+      return applyFence(context, command.isRaised);
     case "skipRevisions":
+      context.quota.isFenced = false;
       auth.endAllTokens(); // the old cluster may have ended some of them since
       mvcc.visibleRevision += command.by;
       mvcc.compact(mvcc.visibleRevision);

@@ -49,8 +49,10 @@ export type Command =
   | { readonly kind: "setQuota"; readonly bytes: number; readonly countsHistory?: true }
   /** An operator raises or ends the alarm NOSPACE in the name of `member`, which may be any 64 bits. */
   | { readonly kind: "setAlarm"; readonly member: bigint; readonly isRaised: boolean }
+  /** An operator raises or lifts the fence. */
+  | { readonly kind: "setFence"; readonly isRaised: boolean }
   /**
-   * Advances the revision by `by` (1 to SKIP_REVISIONS_MAX) and compacts all history.
+   * Advances the revision by `by` (1 to SKIP_REVISIONS_MAX), compacts all history and lifts the fence.
    * A recovery or a restore starts with this, so that no client mistakes the new state for the old one.
    */
   | { readonly kind: "skipRevisions"; readonly by: number }
@@ -89,6 +91,7 @@ export const COMMAND_TAG = {
   setAlarm: 17,
   beat: 18,
   renewLease: 19,
+  setFence: 20,
   auth: 32,
 } as const;
 
@@ -168,6 +171,9 @@ function writeCommand(writer: ByteWriter, command: Command): ByteWriter {
       break;
     case "setQuota":
       writer.varint(command.bytes);
+      break;
+    case "setFence":
+      writer.boolean(command.isRaised);
       break;
     case "setAlarm":
       writer.big64(command.member).boolean(command.isRaised);
@@ -267,6 +273,8 @@ function readBody(tag: number, reader: ByteReader): Command {
       return { kind: "setQuota", bytes: reader.varint(), countsHistory: true };
     case COMMAND_TAG.setQuota:
       return { kind: "setQuota", bytes: reader.varint() };
+    case COMMAND_TAG.setFence:
+      return { kind: "setFence", isRaised: reader.boolean() };
     case COMMAND_TAG.setAlarm:
       return { kind: "setAlarm", member: reader.big64(), isRaised: reader.boolean() };
     case COMMAND_TAG.closeSession:
@@ -344,6 +352,9 @@ function checkCommand(payload: Uint8Array, from: number, end: number): void {
 export function levelOfCommand(command: Command): number {
   if (command.kind === "put" || command.kind === "deleteRange") {
     return lowestLevel(({ keyBytesMax }) => command.key.length <= keyBytesMax) ?? LEVEL_MIN;
+  }
+  if (command.kind === "setFence") {
+    return lowestLevel(({ hasFence }) => hasFence) ?? LEVEL_MIN;
   }
   if (command.kind === "setAlarm") {
     return lowestLevel(({ hasAlarms }) => hasAlarms) ?? LEVEL_MIN;

@@ -23,6 +23,8 @@ export class Quota {
   wantedBytes = 0;
   /** The members in whose names an operator has raised NOSPACE, oldest first. While there are any, no put or grant is admitted. */
   alarms: readonly bigint[] = [];
+  /** Whether the fence stands (fence.ts). */
+  isFenced = false;
   private readonly mvcc: Mvcc;
 
   constructor(mvcc: Mvcc) {
@@ -52,7 +54,7 @@ export class Quota {
 
   /** Whether a command that adds at most `bytes` may skip `admit`, and with it the search for the versions that it replaces. */
   hasRoomFor(bytes: number): boolean {
-    return this.wantedBytes === 0 && this.alarms.length === 0 && this.usedBytes + bytes <= this.bytes;
+    return this.wantedBytes === 0 && this.alarms.length === 0 && !this.isFenced && this.usedBytes + bytes <= this.bytes;
   }
 
   /** Refuses a command that would take the store over the quota by adding `bytes`. */

@@ -14,7 +14,8 @@ import { NO_ROW, type Row } from "../versions/versions.js";
 /** Items, with undefined for each pause. */
 type Paced<T> = Generator<T | undefined, void>;
 
-export function openHistoryImage(mvcc: Mvcc, auth: Auth): HistoryImage {
+/** The leases of a fenced store get their full time, because their holders go on renewing them there until they move. */
+export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): HistoryImage {
   const { versions, log, compactedRevision, oldestRevision } = mvcc;
   const pin = mvcc.pin(compactedRevision + 1);
   const leaseImage = mvcc.leases.openImage();
@@ -45,7 +46,7 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth): HistoryImage {
       for (const at of leaseOrder) {
         const lease = leases[at] as Lease;
         const { id, ttlSeconds } = lease;
-        const age = ttlSeconds < LEASE_TIMING.longSeconds ? 0 : leaseImage.ageOf(lease);
+        const age = isFenced || ttlSeconds < LEASE_TIMING.longSeconds ? 0 : leaseImage.ageOf(lease);
         yield { id, ttlSeconds, secondsPassed: secondsPassed(age, LEASE_TIMING) };
       }
     },

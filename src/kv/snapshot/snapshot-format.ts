@@ -9,7 +9,7 @@
 /** First field of the header record. */
 export const SNAPSHOT_MAGIC = "synod-kv";
 /** Raise it with any change of layout; a reader refuses what is newer than itself, and reads what is older. */
-export const SNAPSHOT_VERSION = 7;
+export const SNAPSHOT_VERSION = 8;
 /** The first version in which sessions have secrets. */
 export const SECRETS_VERSION = 2;
 /** The first version with leases. */
@@ -22,6 +22,8 @@ export const USERS_VERSION = 5;
 export const ALARMS_VERSION = 6;
 /** The first version with beats and the ages of leases. It is written only once there was a beat. */
 export const BEATS_VERSION = 7;
+/** The first version with the fence. It is written only while that stands. */
+export const FENCE_VERSION = 8;
 
 /** First byte of a chunk. */
 export const CHUNK_KIND = {

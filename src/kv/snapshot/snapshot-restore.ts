@@ -22,6 +22,7 @@ import {
   ALARMS_VERSION,
   BEATS_VERSION,
   CHUNK_KIND,
+  FENCE_VERSION,
   LEASES_VERSION,
   LIVE_QUOTA_VERSION,
   RECORD_TAG,
@@ -57,6 +58,7 @@ type Header = {
   readonly auth: Pick<AuthTable, "isEnabled" | "revision" | "nextUser"> | undefined;
   readonly alarms: readonly bigint[];
   readonly beats: number;
+  readonly isFenced: boolean;
 };
 
 /** The state that a finished restore passes to the new store. */
@@ -99,6 +101,7 @@ function readHeader(reader: ByteReader): Header {
     auth: version < USERS_VERSION ? undefined : { isEnabled: reader.boolean(), revision: reader.varint(), nextUser: reader.varint() },
     alarms: version < ALARMS_VERSION ? [] : Array.from({ length: reader.u8() }, () => reader.big64()),
     beats: version < BEATS_VERSION ? 0 : reader.varint(),
+    isFenced: version >= FENCE_VERSION && reader.boolean(),
   };
 }
 
@@ -211,6 +214,7 @@ export class SnapshotRestore implements Restore {
     quota.set(header.quotaBytes, header.quotaCountsHistory);
     quota.wantedBytes = header.wantedBytes;
     quota.alarms = header.alarms;
+    quota.isFenced = header.isFenced;
     const store = this.makeStore({ mvcc, sessions, slot: header.slot, quota, auth: this.auth });
     if (this.tornSessions === 0) {
       expectEqual("state hash", store.stateHash(), header.stateHash);

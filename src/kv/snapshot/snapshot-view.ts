@@ -25,6 +25,7 @@ import {
   BEATS_VERSION,
   CHUNK_KIND,
   EVENTS_PER_RECORD,
+  FENCE_VERSION,
   RECORD_TAG,
   SNAPSHOT_MAGIC,
   USERS_VERSION,
@@ -106,8 +107,13 @@ export class SnapshotView implements ReadView {
     this.hasBeats = source.withBeats && this.leases.beats > 0;
     const { hasUsers, hasBeats } = this;
     this.levelMin =
-      lowestLevel((rules) => (rules.hasUsers || !hasUsers) && (rules.hasAlarms || !hasAlarms) && (rules.hasBeats || !hasBeats)) ??
-      LEVEL_MAX;
+      lowestLevel(
+        (rules) =>
+          (rules.hasUsers || !hasUsers) &&
+          (rules.hasAlarms || !hasAlarms) &&
+          (rules.hasBeats || !hasBeats) &&
+          (rules.hasFence || !source.quota.isFenced),
+      ) ?? LEVEL_MAX;
     this.authItems = source.auth.items();
     mvcc.holds++;
     this.writer.u8(CHUNK_KIND.records);
@@ -146,7 +152,8 @@ export class SnapshotView implements ReadView {
   private writeHeader(): void {
     const { mvcc, sessions, slot, quota, auth, stateHash } = this.source;
     const usual = this.hasUsers ? USERS_VERSION : USERS_VERSION - 1;
-    const version = this.hasBeats ? BEATS_VERSION : quota.alarms.length > 0 ? ALARMS_VERSION : usual;
+    const unfenced = this.hasBeats ? BEATS_VERSION : quota.alarms.length > 0 ? ALARMS_VERSION : usual;
+    const version = quota.isFenced ? FENCE_VERSION : unfenced;
     this.writer.u8(RECORD_TAG.header).text(SNAPSHOT_MAGIC).varint(version);
     this.writer.varint(slot).varint(mvcc.visibleRevision).varint(mvcc.compactedRevision);
     this.writer.varint(quota.bytes).varint(sessions.nextId);
@@ -164,7 +171,10 @@ export class SnapshotView implements ReadView {
       }
     }
     if (version >= BEATS_VERSION) {
-      this.writer.varint(this.leases.beats);
+      this.writer.varint(this.hasBeats ? this.leases.beats : 0);
+    }
+    if (version >= FENCE_VERSION) {
+      this.writer.boolean(quota.isFenced);
     }
   }
 

@@ -198,7 +198,7 @@ export class LeaseOffice {
     }
     office.ends.tick();
     this.claim(office);
-    if (office.isInForce) {
+    if (office.isInForce && !office.store.isFenced) {
       for (const lease of office.ends.takeOverdue()) {
         this.proposeEnd(office, lease);
       }

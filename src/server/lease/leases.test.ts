@@ -335,3 +335,16 @@ test("at level 10 there are no beats; a lease that was renewed there counts from
   await cluster.until(() => cluster.server(0).replicaStatus().level === 11);
   await demandEndOnTime(cluster);
 });
+
+test("behind the fence a lease that ran out stays and can be renewed; otherwise it ends at the lift", async () => {
+  for (const renews of [false, true]) {
+    const { cluster, at } = await withLease(3);
+    await submit(cluster, at, { kind: "setFence", isRaised: true });
+    await cluster.run(3 * TTL_MS);
+    equal(await answerTo(cluster, ask(cluster, at, renews)), renews ? TTL_MS / 1000 : 0);
+    ok(isHeld(cluster, at));
+    await submit(cluster, at, { kind: "setFence", isRaised: false });
+    await cluster.run(TTL_MS / 2);
+    equal(isHeld(cluster, at), renews);
+  }
+});

@@ -35,10 +35,15 @@ function fillingOf({ isFull, alarms, liveBytes, quotaBytes }: KvStats): Filling 
   return liveBytes >= quotaBytes * QUOTA_SHARE_HIGH ? "high" : "roomy";
 }
 
-/** Logs each change between a roomy, a nearly full and a full store. */
+function fencedText(revision: number): string {
+  return `The store is fenced at ${revision}: writes are refused and no lease expires until \`synod fence --lift\`.`;
+}
+
+/** Logs each change between a roomy, a nearly full and a full store, and each change of the fence. */
 export class QuotaMonitor {
   private readonly options: QuotaMonitorOptions;
   private logged: Filling = "roomy";
+  private wasFenced = false;
   private nextCheck: Micros = 0;
 
   constructor(options: QuotaMonitorOptions) {
@@ -46,11 +51,17 @@ export class QuotaMonitor {
   }
 
   get warnings(): readonly string[] {
-    const filling = fillingOf(this.options.applier.store.stats());
-    return filling === "roomy" ? [] : [NOTICES[filling].text];
+    const stats = this.options.applier.store.stats();
+    const filling = fillingOf(stats);
+    return [...(stats.isFenced ? [fencedText(stats.revision)] : []), ...(filling === "roomy" ? [] : [NOTICES[filling].text])];
   }
 
   tick(now: Micros): void {
+    const { isFenced, revision } = this.options.applier.store;
+    if (isFenced !== this.wasFenced) {
+      this.wasFenced = isFenced;
+      this.options.log.log(isFenced ? "warn" : "info", "fence", isFenced ? fencedText(revision) : "The fence is lifted.");
+    }
     if (now < this.nextCheck) {
       return;
     }

@@ -19,6 +19,7 @@ const REPLIES: Readonly<Record<keyof typeof COMMAND_TAG, Reply["kind"]>> = {
   setQuotaWithHistory: "quotaSet",
   setQuota: "quotaSet",
   setAlarm: "quotaSet",
+  setFence: "quotaSet",
   skipRevisions: "compact",
   grantLease: "leaseGranted",
   revokeLease: "leaseEnded",

@@ -113,6 +113,9 @@ export class Housekeeping {
   }
 
   private compact(now: Micros, store: KvStore): void {
+    if (store.isFenced) {
+      return;
+    }
     const { retention } = this.options;
     const expired = Math.max(this.targetByAge(now), retention.targetByRevisions(now, store));
     const byBytes = this.compactingTo <= store.compactedRevision ? retention.targetByBytes(now, store, expired) : 0;

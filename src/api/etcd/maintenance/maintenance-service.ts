@@ -1,5 +1,6 @@
 /** Status, Alarm and Defragment of etcd's Maintenance service. They answer without a quorum, unless they change an alarm. */
 
+import { FENCE_ID } from "../../../base/fence.js";
 import { AlarmRequest_AlarmAction as Action, type AlarmRequest, AlarmType, Maintenance } from "../../../gen/etcd/rpc_pb.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { checkRoot } from "../../../kv/auth/rights.js";
@@ -43,26 +44,35 @@ export function maintenanceService(options: LocalOptions & { readonly server: Ma
 async function setAlarm(server: MaintenanceBackend, { action, memberID, alarm }: AlarmRequest, client: LocalClient): Promise<Alarm[]> {
   await client.require(checkRoot, { key: new Uint8Array() });
   const isRaised = action === Action.ACTIVATE;
-  if (isRaised && alarm === AlarmType.CORRUPT) {
-    const text = "Only NOSPACE can be raised by hand. Servers raise CORRUPT when their data differs.";
+  const isFence = alarm === AlarmType.CORRUPT && memberID === FENCE_ID;
+  if (isRaised && alarm === AlarmType.CORRUPT && !isFence) {
+    const text = "Only NOSPACE can be raised by hand. Servers raise CORRUPT when their data differs. To stop writes, run `synod fence`.";
     throw new Refusal({ status: GRPC_STATUS.UNIMPLEMENTED, text });
   }
-  if (alarm !== AlarmType.NOSPACE || !(isRaised || (action === Action.DEACTIVATE && server.store.stats().alarms.includes(memberID)))) {
+  if (isFence && !isRaised) {
+    await client.catchUp(); // a server that is cut off must not answer that there was no fence
+  }
+  const stands = isFence ? server.store.isFenced : server.store.stats().alarms.includes(memberID);
+  if (!(isFence || alarm === AlarmType.NOSPACE) || !(isRaised || (action === Action.DEACTIVATE && stands))) {
     return [];
   }
-  const reply = await client.write({ kind: "setAlarm", member: memberID, isRaised });
+  const reply = await client.write(isFence ? { kind: "setFence", isRaised } : { kind: "setAlarm", member: memberID, isRaised });
   if (reply.kind === "error") {
     throw new Refusal(ofKvError(reply.error));
   }
   return [{ memberID, alarm }];
 }
 
-/** CORRUPT: a member holds other data than this server. NOSPACE: the store of every member is full, or the disk of one, or an operator says so. */
+/**
+ * CORRUPT: a member holds other data than this server, or the fence stands.
+ * NOSPACE: the store of every member is full, or the disk of one, or an operator says so.
+ */
 export function alarmsOf({ replica, store }: ServerStatus): Alarm[] {
   const full = replica.members.filter(({ kind, disk }) => (kind === "voter" || kind === "observer") && (store.isFull || disk === "full"));
   const lacking = new Set([...full.map((member) => memberIdOf(replica.clusterId, member.replica)), ...store.alarms]);
   return [
     ...(replica.divergence?.replicas ?? []).map((id) => ({ memberID: memberIdOf(replica.clusterId, id), alarm: AlarmType.CORRUPT })),
+    ...(store.isFenced ? [{ memberID: FENCE_ID, alarm: AlarmType.CORRUPT }] : []),
     ...Array.from(lacking, (memberID) => ({ memberID, alarm: AlarmType.NOSPACE })),
   ];
 }

@@ -40,7 +40,8 @@ export function audited(
   const outline = isOperation(command) ? outlineOf(command) : undefined;
   const target = targetOf(command);
   const writes = (): readonly Span[] => spansOf(outline).filter(({ op }) => ACCESS_OF[op] === "write");
-  const isWanted = command.kind === "setAlarm" || (wantsWrites && (target !== undefined || writes().length > 0));
+  const isWanted =
+    command.kind === "setAlarm" || command.kind === "setFence" || (wantsWrites && (target !== undefined || writes().length > 0));
   const record = (result: string, about: About): void =>
     who.record(result, { target, ...about, session: number?.session, seq: number?.seq });
   let success = "ok";
@@ -126,6 +127,8 @@ function targetOf(command: Command): string | undefined {
       return `lease ${hexOf(command.lease)}`;
     case "compact":
       return `history up to revision ${command.revision}`;
+    case "setFence":
+      return `${command.isRaised ? "raise" : "lift"} the fence`;
     case "setAlarm":
       return `${command.isRaised ? "raise" : "end"} NOSPACE of member ${hexOf(command.member)}`;
     default:

@@ -1,0 +1,31 @@
+/** The fence: while it stands, keys, history and the set of leases must not change. Logins, users, sessions and renewals go on. */
+import { revision } from "../model.js";
+import type { Command } from "./command.js";
+import type { ApplyContext } from "./context.js";
+import type { Reply } from "./reply.js";
+import { mayWrite } from "./txn.js";
+
+export function applyFence({ mvcc, quota }: ApplyContext, isRaised: boolean): Reply {
+  quota.isFenced = isRaised;
+  if (isRaised) {
+    // This voids the Ends that are under way. Questions about their leases would otherwise wait for the lift (PROTOCOL §5.3, rule L3).
+    mvcc.leases.takeOver(mvcc.leases.office);
+  }
+  return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
+}
+
+export function isStoppedByFence(command: Command): boolean {
+  switch (command.kind) {
+    case "txn":
+      return mayWrite(command);
+    case "put":
+    case "deleteRange":
+    case "compact":
+    case "grantLease":
+    case "revokeLease":
+    case "endLease":
+      return true;
+    default:
+      return false;
+  }
+}
