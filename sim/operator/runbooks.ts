@@ -12,6 +12,7 @@ import type { Fault } from "../scenario/faults.js";
 import { OPERATOR_MEMBERS } from "../scenario/operator.js";
 import { pick, range, shuffled } from "../scenario/random.js";
 import type { Runbook } from "../scenario/scenario.js";
+import { fence } from "./fence.js";
 import type { Site } from "./site.js";
 import { KEYS } from "./visitors.js";
 
@@ -25,7 +26,7 @@ const UNPLUGGED_MS = 4000;
 const SNAPSHOT_MS = 10_000;
 const BUMP = 1_000_000_000;
 
-export const RUNBOOK: Readonly<Record<Runbook, (site: Site) => Promise<void>>> = { wipe, replace, move, restore, force, alarm };
+export const RUNBOOK: Readonly<Record<Runbook, (site: Site) => Promise<void>>> = { wipe, replace, move, restore, force, alarm, fence };
 
 /** Starts the founders. Sometimes one loses its directory before the last has started. */
 export async function found(site: Site): Promise<void> {

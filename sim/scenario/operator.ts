@@ -16,6 +16,8 @@ export const OPERATOR_FAULTS: readonly FaultKind[] = [
 export const OPERATOR_MEMBERS = 3;
 const MACHINES = 5;
 const RUNBOOK_CHANCE = 0.45;
+/** The fence comes last, and brings crashes of its own. */
+const IN_ANY_ORDER = RUNBOOKS.filter((runbook) => runbook !== "fence");
 const QUOTA_BYTES = 1024 * 1024 * 1024;
 /** The chance that one machine stalls again and again before anything else happens; when that begins, and its longest duration. */
 const STALLS = { chance: 0.5, fromMs: 4000, forMs: 40_000 } as const;
@@ -24,9 +26,10 @@ const STALLS = { chance: 0.5, fromMs: 4000, forMs: 40_000 } as const;
 export function addOperator(prng: Prng, swarm: Scenario): Scenario {
   const { settings } = swarm;
   const servers = pick(prng, [1, OPERATOR_MEMBERS]);
-  const runbooks = shuffled(prng, RUNBOOKS).filter((_, i) => i === 0 || nextChance(prng, RUNBOOK_CHANCE));
+  const runbooks = shuffled(prng, IN_ANY_ORDER).filter((_, i) => i === 0 || nextChance(prng, RUNBOOK_CHANCE));
   const stalls = servers > 1 && nextChance(prng, STALLS.chance) ? drawStalls(prng, settings.grantMs) : [];
   const beginMs = Math.max(0, ...stalls.map(({ at, forMs }) => at + forMs));
+  const probe = pick(prng, ["/readyz", "/health"] as const);
   return {
     ...swarm,
     name: "operator",
@@ -43,7 +46,7 @@ export function addOperator(prng: Prng, swarm: Scenario): Scenario {
     core: range(servers),
     left: [],
     policies: only(modeOf(swarm) === "shrinking" ? "shrinking" : "majority"),
-    operator: { runbooks, beginMs, probe: pick(prng, ["/readyz", "/health"]) },
+    operator: { runbooks: nextChance(prng, RUNBOOK_CHANCE) ? [...runbooks, "fence"] : runbooks, beginMs, probe },
   };
 }
 

@@ -130,7 +130,7 @@ export type Sickness = { readonly server: number; readonly at: number; readonly 
 export type Priorities = { readonly byMachine: readonly number[]; readonly sick?: Sickness };
 
 /** What an operator may do to a cluster that has grown. sim/operator/runbooks.ts has the steps. */
-export const RUNBOOKS = ["wipe", "replace", "move", "restore", "force", "alarm"] as const;
+export const RUNBOOKS = ["wipe", "replace", "move", "restore", "force", "alarm", "fence"] as const;
 export type Runbook = (typeof RUNBOOKS)[number];
 
 /** The runbooks in their order, the time before which none begins, and the probe that the operator trusts. */
