@@ -7,6 +7,7 @@ import { flagOf, SETTINGS } from "../settings/settings.js";
 import { ETCD_FLAGS, spellingsOf } from "../settings/sources/etcd/flags.js";
 import { archive } from "./archive/group.js";
 import { DEFAULT_DATA_DIR } from "./local-cluster.js";
+import { migrateCommand } from "./migrate/command.js";
 import { STORE_PROGRAM } from "./store-program.js";
 import { du, top } from "./top/commands.js";
 
@@ -384,6 +385,7 @@ export const SYNOD: Program = {
       member,
       handover,
       upgrade,
+      migrateCommand(SETTING_FLAGS),
       backup,
       restore,
       archive,

@@ -12,6 +12,8 @@ export const MEMBER = "member";
 const EXPECTED = "member.expected";
 /** The same for the guards `snap` and `wal` in the folder `member`. */
 export const GUARDS_EXPECTED = "snap.expected";
+/** Present while `synod migrate` exchanges the files of the two stores. */
+export const SWITCHING = "member.switching";
 /** Names that appear only beside a store, and after it. */
 const SIGN_OF_FORMER_STORE = /^((member|snap)\.expected|ballast|force-new-cluster\.used|before-force-\d+)$/;
 const SIGN_OF_STORE = /^(synod-(format|unfinished)|wal-\d{8,}\.log|snapshot-\d{16}\.snap|forced\.(built|cleared))$/;
@@ -37,6 +39,11 @@ export function holdsStore(names: readonly string[] | null | undefined): boolean
   return names?.some((name) => SIGN_OF_STORE.test(name)) === true;
 }
 
+/** Whether a name in a flat directory belongs to its store, beside `member`. */
+export function isOfFlatStore(name: string): boolean {
+  return SIGN_OF_STORE.test(name) || SIGN_OF_FORMER_STORE.test(name);
+}
+
 /** The folder of the store's files. `layout` counts only for a new directory. */
 export async function findStore(fileSystem: FileSystem, dataDir: string, layout: Layout): Promise<string> {
   const member = `${dataDir}/${MEMBER}`;
@@ -57,7 +64,9 @@ export async function refuseMistaken(fileSystem: FileSystem, dataDir: string): P
     throw new StorageFailure("foreign", problem, { path: dataDir, remedy });
   };
   const names = await namesIn(fileSystem, dataDir);
-  if (holdsStore(names) && names?.includes(EXPECTED) && !names.includes(MEMBER)) {
+  if (names?.includes(SWITCHING)) {
+    refuse("`synod migrate` was interrupted while it switched the files", "Run that step again.");
+  } else if (holdsStore(names) && names?.includes(EXPECTED) && !names.includes(MEMBER)) {
     const remedy = `To wipe this server, empty the whole directory. To go on with its data, delete ${dataDir}/${EXPECTED}.`;
     refuse(`${MEMBER} was deleted, but this directory has its data outside it`, remedy);
   } else if (!holdsStore(await inside(MEMBER)) && holdsStore(await inside(`${MEMBER}/${MEMBER}`))) {

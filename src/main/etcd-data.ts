@@ -50,7 +50,8 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
   if (own === undefined || founders.length !== members?.length) {
     throw new StorageFailure("foreign", "this directory holds the data of etcd, which Synod cannot read", {
       path: dataDir,
-      remedy: "Nothing was changed. Make a new directory from a snapshot of etcd with `synod snapshot restore`: see docs/MIGRATING.md.",
+      remedy:
+        "Nothing was changed. Move a running etcd with `synod migrate` (docs/MIGRATING.md), or its snapshot with `synod snapshot restore`.",
     });
   }
   const { restoreFounder } = await import("../offline/restored-founder.js");

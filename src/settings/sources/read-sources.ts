@@ -18,6 +18,8 @@ export type Sources = {
   /** The layers once the data directory is open; `owner` is that of `Disk`, and `alias` that of `findAlias`. Throws `SettingError`. */
   readonly layersFor: (owner: string | null, alias?: string, discoveredUrls?: readonly string[]) => readonly RawSettings[];
   readonly discovery: Discovery;
+  /** The values of etcd's flags, from all of its sources. None if the server has Synod's own addresses. */
+  readonly etcdFlags: Given;
   /** Sentences about ignored flags and variables of etcd. They are logged once, while `warnings` stay in the status. */
   readonly notes: readonly string[];
   readonly warnings: readonly string[];
@@ -94,11 +96,12 @@ function gather({ text, flags, environment }: Input, reading: Reading, files: Ma
   }
   const readEtcdFile = (file: Value): Given => reading.yaml(textAt(file.text, file.origin.where), file.text, warn);
   const translate = etcdTranslator(merge(layers), flags, environment, readEtcdFile);
-  const { settings, notes, discovery } = translate(undefined);
+  const { settings, notes, discovery, given } = translate(undefined);
   return {
     layers: [withPaths(settings, warn)],
     layersFor: (...known) => [withPaths(translate(...known).settings, warn)],
     discovery,
+    etcdFlags: given,
     notes,
     warnings: [...warnings],
     secret: variable(environment, SECRET_VARIABLE),

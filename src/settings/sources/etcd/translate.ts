@@ -19,7 +19,12 @@ import { type Owner, translateClientUrls, translateMetricsUrls, translatePeerUrl
 import { translateUsers } from "./users.js";
 
 /** All settings of a server, and sentences for the log about the values that were ignored. */
-export type Translated = { readonly settings: RawSettings; readonly notes: readonly string[]; readonly discovery: Discovery };
+export type Translated = {
+  readonly settings: RawSettings;
+  readonly notes: readonly string[];
+  readonly discovery: Discovery;
+  readonly given: Given;
+};
 
 /** A start with one of these settings is Synod's own. ETCD_* variables around it are meant for another program. */
 const OWN_ADDRESSES = ["my_addr", "my_paxos", "replica", "join"];
@@ -78,7 +83,7 @@ function untranslated(to: Translation, address: string | undefined): Translated 
     );
   }
   to.ignore(foreign, `because ${address} is set`);
-  return { ...to, discovery: discoveryOf(new Map()) };
+  return { ...to, discovery: discoveryOf(new Map()), given: new Map() };
 }
 
 function applyRules(to: Translation): void {

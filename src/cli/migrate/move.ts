@@ -1,0 +1,181 @@
+/**
+ * The files of one move, in `member.migrate/N`. It must never delete a file that a server has written.
+ *
+ *   move.json    what `check` and `copy` have found
+ *   keys         the old store's last state, as `compare --save` writes it
+ *   new/member   the new store's files until the switch; new/wal is etcd's log for --wal-dir
+ *   old/member   the old store's files after it
+ *
+ * One rename makes the switch: that of new/member. A switch that was killed before it is taken back, and one killed after it is finished.
+ */
+import { constants, copyFileSync, existsSync, readFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { isOfFlatStore, MEMBER, SWITCHING } from "../../main/data-directory.js";
+import type { Summary } from "../../offline/state-summary.js";
+import { handOver, makeFolder, moveAll, namesIn, remove, sync, writeWhole } from "./files.js";
+import type { Folders } from "./folders.js";
+import { refusal } from "./refusal.js";
+
+/** The old cluster at its fence. `fencedAt` is an index of this member's log. */
+export type Copy = {
+  readonly summary: Summary;
+  readonly fencedAt: number;
+  readonly clusterId: string;
+  readonly peers: ReadonlyArray<{ readonly name: string; readonly address: string; readonly clientUrls: readonly string[] }>;
+};
+
+export type Findings = {
+  readonly to: "etcd" | "Synod";
+  readonly walDir?: string | undefined;
+  /** The state before the fence. */
+  readonly checked: Summary;
+  /** Present only while new/member is whole, or in use. */
+  readonly copy?: Copy | undefined;
+  readonly isUndone?: boolean;
+};
+
+export class Move {
+  private readonly folders: Folders;
+  private readonly number: number;
+  readonly folder: string;
+
+  private constructor(folders: Folders, number: number) {
+    this.folders = folders;
+    this.number = number;
+    this.folder = join(folders.moves, String(number));
+  }
+
+  static latest(folders: Folders): Move {
+    return new Move(folders, Math.max(1, ...namesIn(folders.moves).map(Number).filter(Number.isInteger)));
+  }
+
+  /** This move, or the next if this one holds a server's files. */
+  orNext(): Move {
+    const isSpent = this.isSwitched || this.record?.isUndone === true || namesIn(this.path("old")).length > 0;
+    return isSpent ? new Move(this.folders, this.number + 1) : this;
+  }
+
+  path(...names: readonly string[]): string {
+    return join(this.folder, ...names);
+  }
+
+  get record(): Findings | undefined {
+    const path = this.path("move.json");
+    try {
+      return existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : undefined;
+    } catch (error) {
+      throw error instanceof SyntaxError ? refusal(`${path} is damaged`, `moving ${this.folder} away; it may hold old files`) : error;
+    }
+  }
+
+  save(record: Findings): void {
+    makeFolder(this.folder, this.folders.owner);
+    writeWhole(this.path("move.json"), `${JSON.stringify(record)}\n`);
+    handOver(this.path("move.json"), this.folders.owner);
+  }
+
+  get isSwitched(): boolean {
+    const { record } = this;
+    return record?.copy !== undefined && !existsSync(this.path("new", MEMBER)) && this.folders.kind === record.to;
+  }
+
+  /** Whether a switch or its undoing was killed. Synod does not start then. */
+  get isInterrupted(): boolean {
+    return existsSync(this.sign);
+  }
+
+  switchOver(): void {
+    const { member, dataDir, store, owner } = this.folders;
+    const old = makeFolder(this.path("old"), owner);
+    writeWhole(this.sign, "");
+    if (this.record?.to === "etcd") {
+      this.placeLog(this.path("new", "wal"));
+    }
+    const flat = store === dataDir ? namesIn(dataDir).filter(isOfFlatStore) : [];
+    moveAll([
+      ...flat.map((name) => [join(dataDir, name), join(old, name)] as const),
+      [member, join(old, MEMBER)],
+      [this.path("new", MEMBER), member],
+    ]);
+    this.settle();
+  }
+
+  /** The new store's files go back to new/member, and stay there. */
+  switchBack(record: Findings): void {
+    writeWhole(this.sign, "");
+    this.save({ ...record, isUndone: true });
+    if (record.to === "Synod") {
+      this.placeLog(this.oldLog);
+    }
+    moveAll([[this.folders.member, this.path("new", MEMBER)], ...this.returns()]);
+    this.settle();
+  }
+
+  /** Leaves the files of exactly one store in place, from any point of a switch or its undoing. */
+  settle(): void {
+    const { member, kind } = this.folders;
+    if (!this.isSwitched) {
+      if (existsSync(member) && existsSync(this.path("old", MEMBER))) {
+        const problem = `a server was started in the middle of the switch, and has made ${member} without the cluster's data`;
+        throw refusal(problem, "stopping it, and moving that folder away");
+      }
+      moveAll(this.returns());
+    }
+    // Only now, because an etcd that finds its database without a log founds a new cluster.
+    if (kind === "Synod") {
+      this.setLogAside(this.isSwitched ? this.oldLog : undefined);
+    }
+    remove(this.sign);
+  }
+
+  /** The folders that hold the old store's files after the switch. */
+  get oldFiles(): readonly string[] {
+    return this.folders.walDir !== undefined && this.record?.to === "Synod" ? [this.folder, this.oldLog] : [this.folder];
+  }
+
+  /** Where the files of --wal-dir are after a move to Synod. They stay on their disk. */
+  private get oldLog(): string {
+    return join(this.folders.log, `before-migrate-${this.number}`);
+  }
+
+  private get sign(): string {
+    return join(this.folders.dataDir, SWITCHING);
+  }
+
+  /** `member` is first, because as a plain file it keeps etcd from starting. */
+  private returns(): ReadonlyArray<readonly [string, string]> {
+    const { member, dataDir } = this.folders;
+    return namesIn(this.path("old"))
+      .toSorted((a, b) => Number(b === MEMBER) - Number(a === MEMBER))
+      .map((name) => [this.path("old", name), name === MEMBER ? member : join(dataDir, name)]);
+  }
+
+  /** Fills --wal-dir while Synod's files keep etcd from starting. etcd would replay any other log over its database. */
+  private placeLog(from: string): void {
+    const { walDir, owner } = this.folders;
+    if (walDir !== undefined) {
+      makeFolder(walDir, owner);
+      this.setLogAside();
+      for (const path of logFilesIn(from)) {
+        copyFileSync(path, join(walDir, basename(path)), constants.COPYFILE_EXCL);
+        handOver(join(walDir, basename(path)), owner);
+      }
+      sync(walDir);
+    }
+  }
+
+  private setLogAside(folder?: string): void {
+    const { walDir, owner } = this.folders;
+    const files = walDir === undefined ? [] : logFilesIn(walDir);
+    if (files.length > 0) {
+      const isFree = folder !== undefined && this.record?.isUndone !== true;
+      const to = makeFolder(isFree ? folder : `${this.oldLog}-${Date.now()}`, owner);
+      moveAll(files.map((path) => [path, join(to, basename(path))]));
+    }
+  }
+}
+
+/** The files of etcd's log, oldest first. */
+export function logFilesIn(folder: string): readonly string[] {
+  return namesIn(folder).flatMap((name) => (name.endsWith(".wal") ? join(folder, name) : []));
+}

@@ -1,0 +1,6 @@
+import { CliError, EXIT } from "#client";
+
+/** The error of a step that must not go on. */
+export function refusal(problem: string, hint: string): CliError {
+  return new CliError(problem, { exitCode: EXIT.error, hint });
+}

@@ -1,0 +1,74 @@
+/** Tries a server's certificates and secret as its start would, so that a mistake shows while the old store still serves. */
+import { spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { messageOf, warn } from "#client";
+import { NodeRandom } from "../../adapters/node-random.js";
+import { splitAddress } from "../../base/address.js";
+import { SECRET_BYTES } from "../../grpc/secret.js";
+import { openSocket } from "../../grpc/tls-client.js";
+import { Credentials } from "../../main/credentials.js";
+import type { ServerConfig } from "../../server/config.js";
+import { SILENT_LOGGER } from "../../server/logger.js";
+import { usualSecretFile } from "../../settings/secret-file.js";
+import type { Owner } from "./files.js";
+import { refusal } from "./refusal.js";
+
+/** A server would make a missing secret, and its self-signed certificate. This must not. */
+function credentialsOf(config: ServerConfig, readsSecret: boolean): Credentials {
+  const secret = readsSecret ? config.secret : randomBytes(SECRET_BYTES).toString("hex");
+  const clientCertificate = config.selfSigned === "true" ? null : config.clientCertificate;
+  return new Credentials({ config: { ...config, secret, clientCertificate }, random: new NodeRandom(), log: SILENT_LOGGER });
+}
+
+/** Throws if a file cannot be used, and warns of one that expires. */
+export function checkCertificateFiles(config: ServerConfig): void {
+  for (const warning of credentialsOf(config, false).warnings) {
+    warn(warning);
+  }
+}
+
+/** The fingerprint of the secret that the service will have. Undefined if it has none, and `isNeeded` is false. */
+export function checkSecret(config: ServerConfig, { uid, gid }: Owner, isNeeded: boolean): string | undefined {
+  const { secret, secretFile } = config;
+  const isOtherUser = (process.getuid?.() ?? uid) !== uid;
+  // The default file is in the home of this command's user.
+  if (secret === null && (!existsSync(secretFile) || (isOtherUser && secretFile === usualSecretFile()))) {
+    if (!isNeeded) {
+      return undefined;
+    }
+    throw refusal(
+      `without peer certificates the servers need a shared secret, and the user ${uid} has none in ${secretFile}`,
+      "(umask 077; openssl rand -hex 32 > FILE)\ncopy FILE to each member, and set SYNOD_SECRET_FILE=FILE for this command and for the service",
+    );
+  }
+  if (secret === null && isOtherUser && spawnSync("test", ["-r", secretFile], { uid, gid }).status !== 0) {
+    throw refusal(`the user ${uid}, who owns the data, may not read ${secretFile}`, "giving the file to that user");
+  }
+  return credentialsOf(config, true).secrets[0]?.fingerprint;
+}
+
+/** Lets the server call itself, as the other members will call it at `address` and it will call them. */
+export async function checkPeerCertificate(config: ServerConfig, address: string): Promise<void> {
+  const { paxos, security } = credentialsOf(config, false);
+  const listener = createServer().listen(0, "127.0.0.1");
+  await once(listener, "listening");
+  const named = security.kind === "certificate" ? { ...security, serverName: splitAddress(address).host } : security;
+  const socket = openSocket("127.0.0.1", (listener.address() as AddressInfo).port, named);
+  const admitted = new Promise<string | undefined>((resolve) => {
+    listener.on("connection", (accepted) => {
+      accepted.on("error", () => accepted.destroy());
+      accepted.once("data", (first: Buffer) => paxos.handshake(accepted, first, (secure, { flaw }) => secure.end(flaw ?? "")));
+    });
+    socket.on("data", (flaw) => resolve(`its certificate ${flaw}`)).on("end", () => resolve(undefined));
+    socket.on("error", (error) => resolve(messageOf(error)));
+  });
+  const problem = await admitted;
+  socket.destroy();
+  listener.close();
+  if (problem !== undefined) {
+    throw refusal(`the other servers would refuse ${address}: ${problem}`, "a peer certificate as docs/SECURITY.md describes it");
+  }
+}

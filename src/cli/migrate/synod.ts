@@ -1,0 +1,76 @@
+/** Synod's part in a move. */
+import { existsSync, realpathSync } from "node:fs";
+import { progressLine, reasonOf, warn } from "#client";
+import { NodeFileSystem } from "../../adapters/node-file-system.js";
+import { formatBytes } from "../../base/quantities.js";
+import { freeMemoryBytes } from "../../grpc/machine-memory.js";
+import { restoreAsFounder } from "../../main/last-resort.js";
+import { openUserParts } from "../../main/user-parts.js";
+import { differenceOf, summaryOfStore } from "../../offline/state-summary.js";
+import { lastStateOf } from "../../offline/stopped-state.js";
+import { SILENT_LOGGER } from "../../server/logger.js";
+import { dataBytesWithin } from "../../server/memory.js";
+import type { Store } from "./member.js";
+import { refusal } from "./refusal.js";
+import { checkCertificateFiles, checkPeerCertificate, checkSecret } from "./start-checks.js";
+
+export const SYNOD: Store = {
+  name: "Synod",
+  program: "synod server",
+
+  async checkFiles(member) {
+    if (!(await this.holdsFiles(member))) {
+      throw refusal(`no server runs on ${member.folders.store}`, "the --data-dir that Synod runs with");
+    }
+  },
+
+  async checkStart({ config, notes, folders }, { own, peers }) {
+    const { log, member, walDir } = folders;
+    const isLinked = walDir === undefined && existsSync(log) && !realpathSync(log).startsWith(realpathSync(member));
+    for (const warning of [...notes, ...config.warnings, ...(isLinked ? [`${log} is a link. Synod keeps its log in ${member}.`] : [])]) {
+      warn(warning);
+    }
+    if (peers.length === 1 && config.replicas.length + config.join.length > 1) {
+      throw refusal("--initial-cluster lists other members, but the cluster has only this one", "listing only this member");
+    }
+    checkCertificateFiles(config);
+    await openUserParts({ ...config, auditLog: null }, SILENT_LOGGER, false);
+    const sharesSecret = peers.length > 1 && config.peerCertificate === null;
+    const fingerprint = checkSecret(config, folders.owner, sharesSecret);
+    if (peers.length > 1 && !sharesSecret) {
+      await checkPeerCertificate(config, own.address);
+    }
+    return sharesSecret ? String(fingerprint) : "";
+  },
+
+  async build({ config }, { own, peers }, { path }, to) {
+    // The old server still runs, and must not be starved.
+    const memoryBytesMax = Math.min(config.maxMemoryBytes, freeMemoryBytes());
+    const members = { address: own.address, founders: peers.map(({ address }) => address), isListed: true };
+    const progress = { onProgress: progressLine("Loading"), onWritten: progressLine("Writing") };
+    const { store, warnings } = await restoreAsFounder({ path, to, bump: 0, memoryBytesMax, ...members, ...progress }, {});
+    const room = Math.min(config.quotaBytes, dataBytesWithin(config.maxMemoryBytes));
+    if (store.liveBytes >= room) {
+      const problem = `the data take ${formatBytes(store.liveBytes)}, and Synod would refuse writes above ${formatBytes(room)}`;
+      throw refusal(problem, "a larger --quota-backend-bytes, or more memory: see docs/LIMITS.md");
+    }
+    for (const warning of warnings) {
+      warn(warning);
+    }
+    return summaryOfStore(store);
+  },
+
+  async holdsFiles({ folders }) {
+    try {
+      await (await new NodeFileSystem().lock(folders.store)).release();
+      return false;
+    } catch (error) {
+      return reasonOf(error) === "ELOCKED" || Promise.reject(error);
+    }
+  },
+
+  async changeSince({ folders }, summary, fencedAt) {
+    const store = await lastStateOf(new NodeFileSystem(), folders.store);
+    return differenceOf(summary, summaryOfStore(store)) ?? (fencedAt === undefined || store.isFenced ? undefined : "its fence was lifted");
+  },
+};

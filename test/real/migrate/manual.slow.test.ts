@@ -1,0 +1,40 @@
+/** Runs the commands of docs/MIGRATING.md, as they stand there, on real servers of both stores. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ONLY_IN_FULL, sized } from "../../../src/base/testing/run-settings.js";
+import { LACKS_ETCD } from "../../support/etcd.js";
+import { ROOT } from "../../support/processes.js";
+import { commandOf, Site, skip } from "./site.js";
+
+const FILL = String.raw`etcdctl put city Rome; etcdctl put city Paris; printf '\377\000' | etcdctl put binary
+  etcdctl put lock held --lease $(etcdctl lease grant 600 | cut -d ' ' -f 2)
+  etcdctl user add root:secret; etcdctl auth enable`;
+
+async function roundTrip(site: Site): Promise<void> {
+  const first = site.at(0);
+  await site.start("etcd");
+  await first.run(FILL);
+  site.set({ ETCDCTL_USER: "root:secret" });
+  await first.refuses("synod server $FLAGS", /holds the data of etcd.*synod migrate/s);
+  for (const to of ["Synod", "etcd"] as const) {
+    await first.run(`etcdctl put city before-${to}`);
+    assert.match(await site.move(to, "SIGTERM"), /^Identical: 3 keys and 1 lease /);
+    assert.equal(await first.run("etcdctl get city; etcdctl get city --rev=2; etcdctl alarm list"), `city\nbefore-${to}\ncity\nRome\n`);
+    assert.match(await first.run("etcdctl lease timetolive --keys $(etcdctl lease list | tail -n +2)"), /TTL\(600s\).*\[lock\]/);
+    await first.refuses("etcdctl get city", /user name is empty/, { ETCDCTL_USER: "" });
+  }
+  await first.run("etcdctl put city Oslo; cd data/member.migrate; test -f 1/old/member/snap/db; test -f 2/old/member/synod-format");
+  await first.run("sed -i s/city/citz/ data/member.migrate/2/keys");
+  await first.refuses(commandOf("verify", "etcd"), /^key city: only here\nkey citz: only in Synod\nNOT identical/);
+}
+
+test("the manual moves keys, history, leases and users to Synod, and back", { skip }, async () => {
+  await using site = await Site.create({ size: sized({ short: 1, full: 3 }) });
+  await roundTrip(site);
+});
+
+test("the same with the etcd on the PATH, which may be 3.4", { skip: ONLY_IN_FULL || LACKS_ETCD }, async () => {
+  await using site = await Site.create({ size: 1 });
+  site.set({ PATH: `${ROOT}/bin:${process.env["PATH"]}` });
+  await roundTrip(site);
+});

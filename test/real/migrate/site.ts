@@ -1,0 +1,181 @@
+/** An operator's machines: members that run either store with the same flags, and a shell on each that runs the text of docs/MIGRATING.md. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
+import { type ConnectOptions, connect } from "../../../packages/client/src/index.js";
+import { Running } from "../../ctl/user.js";
+import type { CutNetwork } from "../../support/cut-network.js";
+import { etcdFlags, etcdWithAllChecks } from "../../support/etcd.js";
+import { freePorts, ROOT, runProgram, spawnProgram } from "../../support/processes.js";
+import type { Kind } from "../../support/stores.js";
+import { pause, until } from "../../support/wait.js";
+
+const PAGE = readFileSync(join(ROOT, "docs", "MIGRATING.md"), "utf8");
+const ETCD = etcdWithAllChecks()?.program;
+export const skip = ETCD === undefined && "etcd 3.5.30 is not installed (scripts/fetch-etcd.sh)";
+
+type Variables = Record<string, string>;
+type Options = { readonly size: number; readonly flags?: readonly string[]; readonly network?: CutNetwork };
+
+/** The page's command for a step. */
+export function commandOf(step: string, to: Kind = "Synod", more = ""): string {
+  const command = new RegExp(`\`\`\`sh\n(synod migrate ${step} .*)\n\`\`\``).exec(PAGE)?.[1];
+  assert.ok(command !== undefined, `the page has a command for ${step}`);
+  return command.replace(" -- ", ` ${to === "etcd" ? "--to etcd" : ""} ${more} -- `);
+}
+
+export class Machine {
+  readonly cwd: string;
+  readonly endpoint: string;
+  readonly env: Variables;
+  server: Running | undefined;
+  private readonly shell: readonly string[];
+
+  constructor(cwd: string, endpoint: string, flags: readonly string[], shell: readonly string[]) {
+    mkdirSync(cwd);
+    this.cwd = cwd;
+    this.endpoint = endpoint;
+    this.shell = shell;
+    const PATH = [join(ROOT, "bin"), dirname(ETCD ?? ""), process.env["PATH"]].join(delimiter);
+    this.env = {
+      PATH,
+      HOME: cwd,
+      FLAGS: flags.join(" "),
+      ETCDCTL_ENDPOINTS: endpoint,
+      ETCDCTL_COMMAND_TIMEOUT: "30s",
+      ETCDCTL_DIAL_TIMEOUT: "30s",
+    };
+  }
+
+  async attempt(commands: string, env: Variables = {}) {
+    const [program = "", ...words] = this.shell;
+    const result = await runProgram(program, [...words, commands], { cwd: this.cwd, env: { ...this.env, ...env } });
+    return { ...result, output: result.stdout + result.stderr };
+  }
+
+  /** Runs commands that must succeed, and gives their stdout. */
+  async run(commands: string, env?: Variables): Promise<string> {
+    const { status, stdout, output } = await this.attempt(commands, env);
+    assert.equal(status, 0, `${commands}\n${output}\n${this.server?.output.slice(-2000)}`);
+    return stdout;
+  }
+
+  async refuses(commands: string, reason: RegExp, env?: Variables): Promise<void> {
+    const { status, output } = await this.attempt(commands, env);
+    assert.notEqual(status, 0, `${commands}\n${output}`);
+    assert.match(output, reason);
+  }
+
+  start(command: string): Running {
+    const [program = "", ...words] = this.shell;
+    return new Running(spawnProgram(program, [...words, `exec ${command}`], { cwd: this.cwd, env: this.env }));
+  }
+}
+
+export class Site {
+  readonly folder = mkdtempSync(join(tmpdir(), "synod-test-"));
+  readonly machines: Machine[] = [];
+
+  static async create({ size, flags = [], network }: Options): Promise<Site> {
+    const site = new Site();
+    const ports = await freePorts(2 * size);
+    const addresses = ports.map((port, at) => `${network?.addressOf(at % size) ?? "127.0.0.1"}:${port}`);
+    const advertised = addresses.slice(size);
+    for (const [index, peerAddress] of advertised.entries()) {
+      const clientAddress = addresses[index] ?? "";
+      const own = etcdFlags({ index, dataDir: "data", clientAddress, peerAddress, advertised }, ["--bcrypt-cost=4", ...flags]);
+      const shell = network?.commandOn(index, ["sh", "-ec"]) ?? ["sh", "-ec"];
+      site.machines.push(new Machine(join(site.folder, `m${index}`), clientAddress, own, shell));
+    }
+    return site;
+  }
+
+  at(index: number): Machine {
+    return this.machines[index] ?? assert.fail(`no machine ${index}`);
+  }
+
+  each(commands: string): Promise<string[]> {
+    return Promise.all(this.machines.map((machine) => machine.run(commands)));
+  }
+
+  set(variables: Variables): void {
+    for (const { env } of this.machines) {
+      Object.assign(env, variables);
+    }
+  }
+
+  async start(kind: Kind): Promise<void> {
+    for (const machine of this.machines) {
+      machine.server = machine.start(`${kind === "etcd" ? "etcd" : "synod server"} $FLAGS`);
+    }
+    await until(kind, () => this.each("etcdctl get any"));
+  }
+
+  async stop(signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
+    await Promise.all(this.machines.map(({ server }) => server?.status(signal)));
+  }
+
+  /** The steps while the old store runs. */
+  async prepare(to: Kind): Promise<void> {
+    await this.each(commandOf("check", to));
+    await this.each(commandOf("copy", to));
+  }
+
+  /** All steps. Gives what the first member's last one prints. */
+  async move(to: Kind, signal?: NodeJS.Signals): Promise<string> {
+    await this.prepare(to);
+    await this.stop(signal);
+    await this.each(commandOf("switch", to));
+    await this.start(to);
+    return (await this.each(commandOf("verify", to)))[0] ?? "";
+  }
+
+  /** Moves to Synod and back while a program writes that nobody has stopped. */
+  async thereAndBack(options: ConnectOptions = {}, between = async (): Promise<unknown> => undefined): Promise<void> {
+    const endpoints = this.machines.map(({ endpoint }) => endpoint);
+    const acknowledged = new Map<string, number>();
+    let isWriting = true;
+    let refused = 0;
+    await using client = connect(endpoints, { ...options, timeoutMs: 2000 });
+    const writing = (async () => {
+      for (let n = 0; isWriting; n++) {
+        await client.put(`w/${n}`, "x").then(
+          ({ revision }) => acknowledged.set(`w/${n}`, revision),
+          () => refused++,
+        );
+        await pause(20);
+      }
+    })();
+    const moreWrites = (count = acknowledged.size) => until("more writes", () => acknowledged.size > count + 3 || null);
+    try {
+      for (const to of ["Synod", "etcd"] as const) {
+        await moreWrites();
+        await this.at(0).run(`etcdctl put last before-${to}`);
+        const refusedBefore = refused;
+        assert.match(await this.move(to), /^Identical: /);
+        assert.ok(refused > refusedBefore, "the writer has met the fence");
+        assert.deepEqual(new Set(await this.each("etcdctl get last")), new Set([`last\nbefore-${to}\n`]));
+        await between();
+      }
+      await moreWrites();
+    } finally {
+      isWriting = false;
+      await writing;
+    }
+    for (const text of await this.each("etcdctl get --prefix w/ -w json")) {
+      const found = new Map(JSON.parse(text).kvs.map((pair: { key: string; mod_revision: number }) => [atob(pair.key), pair.mod_revision]));
+      assert.deepEqual(
+        [...acknowledged].filter(([key, revision]) => found.get(key) !== revision),
+        [],
+        "lost writes",
+      );
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
+    await runProgram("sh", ["-c", "umount m*/data"], { cwd: this.folder });
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}
