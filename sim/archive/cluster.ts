@@ -1,11 +1,10 @@
 /** A cluster behind the archiver's port. It answers from the model, late, and not at all while it is down. */
 import { createHash } from "node:crypto";
-import { StoreError } from "#client";
+import { Compacted, type RevisionEvents, type Source, type SourceCluster, StoreError } from "#client";
 import { usersVersion } from "../../src/archive/format/object.js";
-import { type Cluster, Compacted, type RevisionEvents, type Source } from "../../src/archive/record/cluster.js";
 import { encodeFields } from "../../src/etcd-file/fields.js";
 import { fileOf } from "../../src/etcd-file/testing/files.js";
-import { NO_LEASE, type Pair } from "../../src/kv/model.js";
+import { leaseId, NO_LEASE, type Pair } from "../../src/kv/model.js";
 import { Store } from "../../src/kv/store.js";
 import type { History } from "./history.js";
 import type { World } from "./world.js";
@@ -34,13 +33,13 @@ export class SimCluster {
     }
   }
 
-  portFor(caller: Caller): Cluster {
+  portFor(caller: Caller): SourceCluster {
     return {
       find: async () => {
         await this.answer(caller, () => {});
         return this.sourceFor(caller);
       },
-      ttlOf: (id) => this.answer(caller, ({ liveLeases, ttls }) => (liveLeases.has(id) ? ttls.get(id) : undefined)),
+      ttlOf: (id) => this.answer(caller, ({ liveLeases, ttls }) => (liveLeases.has(leaseId(id)) ? ttls.get(leaseId(id)) : undefined)),
     };
   }
 

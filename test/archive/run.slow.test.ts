@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { Caller } from "#client";
+import { Caller, etcdCluster, serveMetrics } from "#client";
 import { NodeClock } from "../../src/adapters/node-clock.js";
 import { NodeRandom } from "../../src/adapters/node-random.js";
 import { BucketFailure } from "../../src/archive/bucket/failure.js";
@@ -13,8 +13,7 @@ import { readCatalog } from "../../src/archive/format/catalog.js";
 import { HEAD, manifestName, pieceName } from "../../src/archive/format/names.js";
 import { encodeObject, type Header } from "../../src/archive/format/object.js";
 import { Archiver, type RunOptions } from "../../src/archive/record/archiver.js";
-import { etcdCluster } from "../../src/archive/record/etcd-cluster.js";
-import { serveMetrics } from "../../src/archive/record/metrics.js";
+import { metricsText } from "../../src/archive/record/metrics.js";
 import { Auth, KV } from "../../src/gen/etcd/rpc_pb.js";
 import { ApiClient } from "../support/api-client.js";
 import { ArchiverProcess } from "../support/archiver.js";
@@ -216,7 +215,7 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     assert.match(listed.stderr, /in the future/);
     assert.equal(listed.status, 5);
     const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-    const server = await serveMetrics(address, { ...status, completeMs: future.timeMs });
+    const server = await serveMetrics(address, () => metricsText({ ...status, completeMs: future.timeMs }));
     const page = await (await fetch(`http://${address}/metrics`)).text().finally(() => server.close().closeAllConnections());
     assert.match(page, /^synod_archive_lag_seconds \d{6}/m);
   },

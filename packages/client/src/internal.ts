@@ -21,6 +21,17 @@ export { sizeText } from "./ctl/etcdctl/cluster.js";
 export { snapshotBlobs } from "./ctl/etcdctl/snapshot.js";
 export { readableLine } from "./ctl/etcdctl/watch.js";
 export { Authentication } from "./ctl/etcdctl/wire.js";
+export {
+  Compacted,
+  type Position,
+  type RevisionEvents,
+  type Source,
+  type SourceCluster,
+  UNKNOWN_USERS,
+  usersVersion,
+} from "./ctl/follow/cluster.js";
+export { etcdCluster } from "./ctl/follow/etcd-cluster.js";
+export { metricsPage, serveMetrics } from "./ctl/follow/metrics.js";
 export { asTyped, shellWord } from "./ctl/frame/as-typed.js";
 export type { Command, Group, Program, Terms } from "./ctl/frame/command.js";
 export { badArgument, badInput, CliError, EXIT, reasonOf, renderError, renderHint } from "./ctl/frame/errors.js";

@@ -111,13 +111,7 @@ export class NewerFormat extends Error {
 /** `compress` gives gzip. */
 export type Packing = { readonly compress?: (content: Uint8Array) => Promise<Uint8Array>; readonly encrypt?: Encrypt | undefined };
 
-/** The version of the users of etcd 3.4, which does not tell it. */
-export const UNKNOWN_USERS = 0;
-
-/** It only rises: turning authentication on is the one change that etcd does not count in `authRevision`. */
-export function usersVersion(authRevision: number, hasAuth = false): number {
-  return 2 * authRevision + Number(hasAuth);
-}
+export { UNKNOWN_USERS, usersVersion } from "#client";
 
 export function hasAuth(version: number): boolean {
   return version % 2 === 1;

@@ -2,7 +2,18 @@
  * The archiver: one recording after another, until it is stopped. It remembers nothing that matters, since each recording finds its start
  * in the bucket. So a lost server, a crash and a second archiver are all the same case. It sees the world only through its options.
  */
-import { badArgument, CliError, EXIT, explainRequest, hasCode, messageOf, StoreError } from "#client";
+import {
+  badArgument,
+  CliError,
+  Compacted,
+  EXIT,
+  explainRequest,
+  hasCode,
+  messageOf,
+  type Source,
+  type SourceCluster,
+  StoreError,
+} from "#client";
 import type { LeaseId } from "../../kv/model.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Random } from "../../ports/random.js";
@@ -11,7 +22,6 @@ import { listTimelines, NEWER_RELEASE, readHead, readTail } from "../format/cata
 import { rivalName } from "../format/names.js";
 import { NewerFormat, type Packing } from "../format/object.js";
 import { ArchiveClock } from "./clock.js";
-import { type Cluster, Compacted, type Source } from "./cluster.js";
 import { Diverged, UsersWentBack } from "./follower.js";
 import { saltOf } from "./log-writer.js";
 import { isRefusal, ObjectWriter } from "./object-writer.js";
@@ -39,7 +49,7 @@ const SIZES = { objectBytes: 8 * 2 ** 20, logBytesMin: 256 * 2 ** 20 };
 export type RunOptions = StartOptions &
   Packing &
   Pick<RecordingOptions, "everyMs" | "baseEveryMs" | "stop" | "note" | "warn" | "onProgress"> & {
-    readonly cluster: Cluster;
+    readonly cluster: SourceCluster;
     readonly clock: Clock;
     readonly random: Random;
     /** Infinity deletes nothing. */

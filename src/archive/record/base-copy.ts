@@ -1,11 +1,10 @@
 /** Copies a snapshot into the archive piece by piece, so that it is never whole in memory, nor in the clear on a disk. */
 import { createHash } from "node:crypto";
-import { CliError, EXIT, StoreError } from "#client";
+import { CliError, EXIT, type Source, StoreError } from "#client";
 import { isBolt } from "../../etcd-file/bolt-reader.js";
 import { type Extent, pieceName } from "../format/names.js";
 import { hasAuth, type ManifestHeader } from "../format/object.js";
 import type { ArchiveClock } from "./clock.js";
-import type { Source } from "./cluster.js";
 import type { ObjectWriter } from "./object-writer.js";
 
 /** A base that lacks only its manifest. */

@@ -1,4 +1,5 @@
 /** Knows the base on which a recording's log rests: takes new ones, and trusts none that it has not read back. */
+import type { Source } from "#client";
 import { formatBytes } from "../../base/quantities.js";
 import type { Bucket } from "../bucket/bucket.js";
 import { BucketFailure } from "../bucket/failure.js";
@@ -7,7 +8,6 @@ import type { Timeline } from "../format/catalog.js";
 import { type Extent, manifestName } from "../format/names.js";
 import { usersVersion } from "../format/object.js";
 import { type CopyOptions, copySnapshot } from "./base-copy.js";
-import type { Source } from "./cluster.js";
 import type { LogWriter } from "./log-writer.js";
 import { type KnownBase, logReaches, readsBack } from "./read-back.js";
 import type { BaseState } from "./schedule.js";

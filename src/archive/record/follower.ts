@@ -2,11 +2,10 @@
  * One unbroken watch at one server, and the reads beside it that tell times and users. The log gets nothing before the watch has shown
  * that the cluster has the timeline's history.
  */
-import { hasCode, StoreError } from "#client";
+import { Compacted, hasCode, type Source, StoreError } from "#client";
 import { hasAuth, type Link } from "../format/object.js";
 import { frameEvents, nextDigest } from "../format/part.js";
 import type { ArchiveClock } from "./clock.js";
-import { Compacted, type Source } from "./cluster.js";
 import type { LogWriter } from "./log-writer.js";
 import { hasOlderUsers, otherCluster, type Reading, readCluster } from "./reading.js";
 import type { Start } from "./start.js";

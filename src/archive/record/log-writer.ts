@@ -1,11 +1,12 @@
 /** Gathers the revisions of a timeline into parts, and writes those in order. What it has taken stays until it is written. */
+
 import { createHash } from "node:crypto";
-import type { LeaseId } from "../../kv/model.js";
+import type { RevisionEvents } from "#client";
+import { type LeaseId, leaseId } from "../../kv/model.js";
 import { partName } from "../format/names.js";
 import type { Cause, Link, PartHeader, Totals, UsersMark } from "../format/object.js";
 import { encodePart, frameEvents, type Mark, nextDigest } from "../format/part.js";
 import type { ArchiveClock, Moment } from "./clock.js";
-import type { RevisionEvents } from "./cluster.js";
 import type { ObjectWriter } from "./object-writer.js";
 
 /** With this many full parts unwritten, the archiver takes no more. */
@@ -136,7 +137,7 @@ export class LogWriter {
     draft.bytes += framed.length + REVISION_BYTES;
     this.logBytes += framed.length;
     // Each part asks anew, since an id may be granted again with another time.
-    for (const lease of leases) {
+    for (const lease of leases.map(leaseId)) {
       if (!draft.leases.has(lease)) {
         draft.leases.set(lease, this.options.ttlOf(lease));
         draft.bytes += LEASE_BYTES;

@@ -1,8 +1,7 @@
 /** Asks a server for its revision and the version of its users, and notes when. */
-import { StoreError } from "#client";
+import { type Position, type Source, StoreError } from "#client";
 import { UNKNOWN_USERS, type UsersMark } from "../format/object.js";
 import type { ArchiveClock, Moment } from "./clock.js";
-import type { Position, Source } from "./cluster.js";
 
 /** The cluster was at `revision` at some moment after `asked`. */
 export type Reading = Position & { readonly asked: Moment; readonly users: UsersMark };

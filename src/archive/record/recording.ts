@@ -1,11 +1,11 @@
 /** All that rests on one watch: runs the jobs that `nextStep` asks for, which write parts, bases and the head. */
 
+import type { Source } from "#client";
 import type { Manifests } from "../format/bases.js";
 import { listTimelines, readBases, readTail } from "../format/catalog.js";
 import { CAUSES } from "../format/causes.js";
 import { parseTimeline, rivalName } from "../format/names.js";
 import { BaseKeeper, type KeeperOptions } from "./base-keeper.js";
-import type { Source } from "./cluster.js";
 import { Follower } from "./follower.js";
 import { type LogOptions, LogWriter } from "./log-writer.js";
 import { readUsers } from "./reading.js";

@@ -1,12 +1,23 @@
 /** `synod archive run`. */
-import { badArgument, Caller, clearProgress, EXIT, type Flags, interruption, note, progressLine, textFlag } from "#client";
+import {
+  badArgument,
+  Caller,
+  clearProgress,
+  EXIT,
+  etcdCluster,
+  type Flags,
+  interruption,
+  note,
+  progressLine,
+  serveMetrics,
+  textFlag,
+} from "#client";
 import { NodeClock } from "../../adapters/node-clock.js";
 import { NodeRandom } from "../../adapters/node-random.js";
 import { openBucket } from "../../archive/bucket/open.js";
 import { encryptTo } from "../../archive/format/encryption.js";
 import { Archiver } from "../../archive/record/archiver.js";
-import { etcdCluster } from "../../archive/record/etcd-cluster.js";
-import { serveMetrics } from "../../archive/record/metrics.js";
+import { metricsText } from "../../archive/record/metrics.js";
 import { clientOptions } from "../client-options.js";
 import { durationFlag } from "./options.js";
 
@@ -43,7 +54,7 @@ export async function runArchive(url: string, flags: Flags): Promise<number> {
   const ports = { bucket, cluster: etcdCluster(caller), clock: new NodeClock(), random: new NodeRandom(), encrypt };
   const archiver = new Archiver({ ...settings, ...ports, stop, note: log, warn, onProgress: progressLine("Saving a base") });
   const address = textFlag(flags, "metrics");
-  const server = address === undefined ? undefined : await serveMetrics(address, archiver.status);
+  const server = address === undefined ? undefined : await serveMetrics(address, () => metricsText(archiver.status));
   try {
     await archiver.run();
     log(`Stopped. ${bucket.url} reaches revision ${archiver.status.revision}.`);

@@ -1,21 +1,15 @@
-/** The archiver's view of a cluster, by etcd's API. */
-import {
-  type Caller,
-  codeOfText,
-  hasCode,
-  header,
-  KV,
-  Lease,
-  type Method,
-  message,
-  method,
-  NEEDS_LEADER,
-  readStream,
-  StoreError,
-} from "#client";
-import { UNKNOWN_USERS, usersVersion } from "../format/object.js";
-import { pairOf } from "../format/part.js";
-import { type Cluster, Compacted, type Position, type RevisionEvents, type Source } from "./cluster.js";
+/** A `SourceCluster` by etcd's API. */
+import { codeOfText } from "../../calls/call-error.js";
+import type { Caller } from "../../calls/caller.js";
+import { readStream } from "../../calls/read-stream.js";
+import { NEEDS_LEADER } from "../../calls/session.js";
+import { hasCode } from "../../checks.js";
+import { StoreError } from "../../error.js";
+import { header, KeyValue, KV, Lease } from "../../wire/etcd.js";
+import { FIRST_KEY } from "../../wire/keys.js";
+import { decode, type Method, message, method } from "../../wire/protobuf.js";
+import { Authentication } from "../etcdctl/wire.js";
+import { Compacted, type Position, type RevisionEvents, type Source, type SourceCluster, UNKNOWN_USERS, usersVersion } from "./cluster.js";
 
 /** Its events stay encoded. With `fragment`, a server splits what would be too large for one message. */
 const WATCH = method(
@@ -30,19 +24,14 @@ const WATCH = method(
   }),
 );
 const SNAPSHOT = method("/etcdserverpb.Maintenance/Snapshot", message({}), message({ header, blob: [3, "bytes"] }));
-const AUTH_STATUS = method(
-  "/etcdserverpb.Auth/AuthStatus",
-  message({}),
-  message({ header, enabled: [2, "bool"], authRevision: [3, "number"] }),
-);
-const LOWEST_KEY = Uint8Array.of(0);
+const EventHead = message({ kv: [2, message({ modRevision: KeyValue.fields.modRevision, lease: KeyValue.fields.lease })] });
 /** A snapshot is given up after this long without a message. */
 const SILENCE_MS = 60_000;
 
-export function etcdCluster(caller: Caller): Cluster {
+export function etcdCluster(caller: Caller): SourceCluster {
   return {
     async find(signal) {
-      await caller.read(KV.range, { key: LOWEST_KEY, countOnly: true }, { signal });
+      await caller.read(KV.range, { key: FIRST_KEY, countOnly: true }, { signal });
       return new EtcdSource(caller);
     },
     ttlOf: async (id) => (await caller.read(Lease.timeToLive, { id })).grantedTtl || undefined,
@@ -69,12 +58,12 @@ class EtcdSource implements Source {
   }
 
   async read(): Promise<Position> {
-    return positionOf(await this.caller.at(this.endpoint, KV.range, { key: LOWEST_KEY, countOnly: true }, { signal: this.signal }));
+    return positionOf(await this.caller.at(this.endpoint, KV.range, { key: FIRST_KEY, countOnly: true }, { signal: this.signal }));
   }
 
   async users(): Promise<Position & { readonly version: number }> {
     try {
-      const answer = await this.caller.at(this.endpoint, AUTH_STATUS, {}, {});
+      const answer = await this.caller.at(this.endpoint, Authentication.status, {}, {});
       return { ...positionOf(answer), version: usersVersion(answer.authRevision, answer.enabled) };
     } catch (error) {
       if (hasCode(error, "unsupported")) {
@@ -86,7 +75,7 @@ class EtcdSource implements Source {
 
   async *changes(startRevision: number): AsyncGenerator<RevisionEvents, void> {
     const { endpoint } = this;
-    const create = { key: LOWEST_KEY, rangeEnd: LOWEST_KEY, startRevision, fragment: true };
+    const create = { key: FIRST_KEY, rangeEnd: FIRST_KEY, startRevision, fragment: true };
     let change: RevisionEvents | undefined;
     for await (const response of this.stream(WATCH, { create }, Number.POSITIVE_INFINITY)) {
       if (response.compactRevision > 0) {
@@ -97,7 +86,7 @@ class EtcdSource implements Source {
         throw new StoreError(`${endpoint} ended the watch: ${response.cancelReason}`, { code, endpoint });
       }
       for (const event of response.events) {
-        const { modRevision, lease } = pairOf(event);
+        const { modRevision, lease } = decode(EventHead, event).kv;
         if (change !== undefined && change.revision !== modRevision) {
           yield change;
           change = undefined;
