@@ -13,6 +13,7 @@ const DETAIL_TRAILER = "synod-detail";
 const CODE_BY_TEXT: ReadonlyArray<readonly [RegExp, StoreErrorCode]> = [
   [/^SESSION_EXPIRED\b/, "session-expired"],
   [/required revision has been compacted/, "compacted"],
+  [/etcdserver: corrupt cluster/, "refused"],
   [/requested lease not found/, "lost"],
   [/database space exceeded|The store is full|No write can be stored/, "no-space"],
   [/(is|would be) too large|too many operations|larger than max|is above the limit|max_request_bytes|fewer keys at a time/, "too-large"],
@@ -45,7 +46,7 @@ const SYNOD_DID_NOTHING = /(Nothing was written|This server is (starting|stoppin
 const SYNOD_MAY_HAVE = /may (have been|still be) applied\.$/;
 /** etcd says these before it proposes a write. "Database space exceeded" is not among them: etcd may say that after applying one. */
 const ETCD_DID_NOTHING =
-  /^(etcdserver: (no leader|too many requests|rpc not supported for learner)|raft proposal dropped|auth: revision in header is old)$|^grpc: received message larger/;
+  /^(etcdserver: (no leader|corrupt cluster|too many requests|rpc not supported for learner)|raft proposal dropped|auth: revision in header is old)$|^grpc: received message larger/;
 
 /** The error for a call to `endpoint` that did not end with OK. Its cause is `end`. */
 export function fromCallStatus(end: CallStatus, endpoint: string): StoreError {

@@ -11,17 +11,19 @@ const FIRST_PAGE_KEYS = 128;
 /** About the size of a pair without its key and value. */
 const PAIR_BYTES = 32;
 
+type Reader = Pick<Caller, "read">;
+
 /** Some pairs of a range, and the revision at which they were read. */
 export type Page = { readonly pairs: readonly KeyValue[]; readonly revision: number };
 
 /** One Range call with the user's options. */
-export function readRange(caller: Caller, request: RangeRequest, options: ReadOptions & CallOptions): Promise<RangeResponse> {
+export function readRange(caller: Reader, request: RangeRequest, options: ReadOptions & CallOptions): Promise<RangeResponse> {
   return caller.read(KV.range, { revision: checkWhole("at", options.at, 1), serializable: options.stale === true, ...request }, options);
 }
 
 /** The wanted pairs of a range, page by page. Yields at least one page unless `limit` is 0. */
 export async function* readPages(
-  caller: Caller,
+  caller: Reader,
   range: Required<Span> & Pick<RangeRequest, "keysOnly">,
   options: ListOptions & CallOptions,
   isWanted: (pair: KeyValue) => boolean = () => true,
@@ -45,7 +47,7 @@ export async function* readPages(
 }
 
 /** Asks for fewer keys for as long as the answer would be too large. */
-async function readPage(caller: Caller, request: RangeRequest, keysMax: number, options: ReadOptions): Promise<RangeResponse> {
+async function readPage(caller: Reader, request: RangeRequest, keysMax: number, options: ReadOptions): Promise<RangeResponse> {
   for (let limit = keysMax; ; limit = Math.ceil(limit / 8)) {
     try {
       return await readRange(caller, { ...request, limit }, options);

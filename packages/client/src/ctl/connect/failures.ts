@@ -23,6 +23,8 @@ export const HINTS: Hints = {
     [/no certificate to show|no TLS|not speak TLS/, "the same without https:// and --cacert, or set cert and key on the server"],
     [/^tls\b/, "--cacert, --cert and --key with files in PEM form that belong together"],
     [/--(cacert|cert|secret-file)\b/, undefined], // the server has named the remedy
+    [/The store is fenced/, undefined],
+    [/corrupt cluster/, "synod alarm list\nafter 'synod fence', 'synod fence --lift' lets writes in again"],
     [/key is not provided/, "a key; --prefix with an empty one means all keys"],
     [/key not found/, "the same without --ignore-value and --ignore-lease, which need an existing key"],
     [/requested lease not found/, "synod lease list"],

@@ -1,39 +1,34 @@
 /** `make-mirror`: copies keys to another cluster, then follows their changes. It must never skip a change or reorder two revisions. */
-import { splitAddress } from "../../../../../src/base/address.js";
-import { Caller } from "../../calls/caller.js";
 import { readPages } from "../../store/reads.js";
-import { EVENT_TYPE, type Event, type KeyValue, Lease } from "../../wire/etcd.js";
+import { EVENT_TYPE, type Event, type KeyValue } from "../../wire/etcd.js";
 import { prefixSpan } from "../../wire/keys.js";
 import { readPairs, writeInBatches } from "../changes.js";
-import { connectionOptions, flagLookup, type Lookup } from "../connect/options.js";
+import { DESTINATION_FLAGS, destinationOf, isSameCluster } from "../connect/destination.js";
 import { badArgument } from "../frame/errors.js";
 import { type Flags, isSet, numberFlag, textFlag } from "../frame/flags.js";
-import { type Job, storeCommand } from "../job.js";
+import { storeCommand } from "../job.js";
 import { type Change, DRY_RUN_FLAG, showDryRun } from "../output/change.js";
 import { print } from "../output/print.js";
 import { bytesOf, textOf } from "../output/text.js";
 
 /** How often the number of written keys is printed, as in etcdctl. Milliseconds. */
 const REPORT_MS = 30_000;
-const PROBE_TTL_SECONDS = 60;
 
-/** The flags of `destinationOf`. */
-export const DESTINATION_FLAGS = {
-  "--dest-cacert <file>": "--cacert for the destination",
-  "--dest-cert <file>": "--cert for the destination",
-  "--dest-key <file>": "--key for the destination",
-  "--dest-user <name[:password]>": "--user for the destination",
-  "--dest-password <password>": "--password for the destination",
-  "--dest-insecure-transport": "",
-};
+const NOTES = `
+Without --exact, leases are not copied, and the number of written keys is printed every 30 seconds.
 
-/** Ends only by a signal or an error. */
+With --exact it moves a running cluster. When the backlog is short, run synod fence, and stop the old servers when
+the mirror says so. Exit status 0 means that the destination has everything: switch the clients to it.`;
+
+/** Without --exact it ends only by a signal or an error. */
 export const makeMirror = storeCommand({
   name: "make-mirror",
   summary: "copy keys to another cluster and keep them up to date",
   isPatient: true,
   args: { "<destination>": "host:port of its servers, separated by commas" },
   flags: {
+    "--exact": "keep revisions and leases too, in a destination that was restored from a snapshot",
+    "--metrics <address>": "with --exact: serve /metrics at HOST:PORT",
     "--prefix <prefix>": "mirror only the keys that begin with this",
     "--dest-prefix <prefix>": "replace --prefix by this at the destination",
     "--no-dest-prefix": "remove --prefix at the destination",
@@ -41,9 +36,15 @@ export const makeMirror = storeCommand({
     ...DESTINATION_FLAGS,
     ...DRY_RUN_FLAG,
   },
-  notes: "Leases are not copied. The number of written keys is printed every 30 seconds.",
+  notes: NOTES,
   async run(job) {
     const { flags, caller, client } = job;
+    if (isSet(flags, "exact")) {
+      return await (await import("../move/exact-command.js")).runExactMirror(job);
+    }
+    if (textFlag(flags, "metrics") !== undefined) {
+      throw badArgument("--metrics needs --exact", "the command with both, or with neither");
+    }
     const prefix = textFlag(flags, "prefix") ?? "";
     const newPrefix = destinationPrefix(flags) ?? prefix;
     const span = prefixSpan(bytesOf(prefix));
@@ -88,22 +89,6 @@ function destinationPrefix(flags: Flags): string | undefined {
     throw badArgument("--dest-prefix and --no-dest-prefix exclude each other", "the command with one of them");
   }
   return isSet(flags, "noDestPrefix") ? "" : given;
-}
-
-/** The destination shares the timeouts of the source, but never its certificates or its login. */
-export async function destinationOf({ args: [text = ""], flags, caller, connection }: Job): Promise<Caller> {
-  const { timeoutMs, dialTimeoutMs, waitForStartMs } = connection;
-  const lookup: Lookup = (name) => (name === "endpoints" ? { text, where: "the destination" } : flagLookup(flags, "dest-")(name));
-  const options = await connectionOptions(lookup, splitAddress(caller.endpoint).port);
-  return new Caller(options.endpoints, { ...options, timeoutMs, dialTimeoutMs, waitForStartMs });
-}
-
-/** Looks for a new lease of the destination at the source. Cluster ids prove nothing: etcd clusters with equal flags have equal ids. */
-async function isSameCluster(source: Caller, destination: Caller): Promise<boolean> {
-  const { id } = await destination.write(Lease.grant, { ttl: PROBE_TTL_SECONDS });
-  const { grantedTtl } = await source.read(Lease.timeToLive, { id });
-  await destination.write(Lease.revoke, { id });
-  return grantedTtl > 0;
 }
 
 function byRevision(events: readonly Event[]): ReadonlyArray<readonly Event[]> {

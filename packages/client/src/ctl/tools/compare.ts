@@ -1,14 +1,14 @@
 /** `compare`: whether two stores hold the same. It reads page by page, so the size of a store does not matter. It must never write to one. */
-import { DESTINATION_FLAGS, destinationOf } from "../etcdctl/mirror.js";
+import { DESTINATION_FLAGS, destinationOf } from "../connect/destination.js";
 import { badArgument, EXIT } from "../frame/errors.js";
 import { isSet, textFlag } from "../frame/flags.js";
 import { type Job, storeCommand } from "../job.js";
 import { keyCount, note, print } from "../output/print.js";
 import { printable, textOf } from "../output/text.js";
-import { type Inventory, type Item, loadInventory, revisionOf, saveInventory, takeInventory } from "./inventory.js";
+import { contrast, differenceOf, paired } from "./differences.js";
+import { type Inventory, loadInventory, revisionOf, saveInventory, takeInventory } from "./inventory.js";
 
 const DIFFERENCES_SHOWN = 100;
-const FIELDS = { createRevision: "create revision", modRevision: "mod revision", version: "version", lease: "lease" } as const;
 
 const NOTES = `
 It compares each key's value, revisions, version and lease; without --prefix also the store's revision and its leases.
@@ -98,31 +98,6 @@ export async function compareWith({ caller, flags }: Pick<Job, "caller" | "flags
     differences === 0 ? `Identical: ${same}` : `NOT identical: ${counted(differences, "difference")} in ${keyCount(keys)}${shown}`,
   ]);
   return differences === 0 ? EXIT.ok : EXIT.error;
-}
-
-/** Each key of either list, with its item in each. */
-async function* paired(left: Inventory["items"], right: Inventory["items"]) {
-  const next = async (items: Inventory["items"]): Promise<Item | undefined> => (await items.next()).value ?? undefined;
-  let [a, b] = [await next(left), await next(right)];
-  for (;;) {
-    const key = a !== undefined && (b === undefined || a.key <= b.key) ? a.key : b?.key;
-    if (key === undefined) {
-      return;
-    }
-    yield [key, a?.key === key ? a : undefined, b?.key === key ? b : undefined] as const;
-    a = a?.key === key ? await next(left) : a;
-    b = b?.key === key ? await next(right) : b;
-  }
-}
-
-function differenceOf(ours: Item, theirs: Item, isValuesOnly: boolean, where: string): string | undefined {
-  const fields = isValuesOnly ? [] : (Object.keys(FIELDS) as Array<keyof typeof FIELDS>);
-  const others = fields.flatMap((field) => contrast(FIELDS[field], ours[field], theirs[field], where) ?? []);
-  return [...(ours.value === theirs.value ? [] : ["the values differ"]), ...others].join("; ") || undefined;
-}
-
-function contrast<T>(name: string, ours: T, theirs: T, where: string): string | undefined {
-  return ours === theirs ? undefined : `${name} ${ours} here, ${theirs} ${where}`;
 }
 
 function summaryOf({ prefix, leases, revision }: Inventory, keys: number): string {

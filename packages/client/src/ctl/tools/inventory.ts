@@ -45,7 +45,8 @@ export async function takeInventory(caller: Caller, prefix: string, revision: nu
   return { prefix, revision, leases, items: itemsOf(caller, prefix, revision) };
 }
 
-async function* itemsOf(caller: Caller, prefix: string, at: number): AsyncGenerator<Item, void> {
+/** The keys of a prefix at the revision `at`. */
+export async function* itemsOf(caller: Pick<Caller, "read">, prefix: string, at: number): AsyncGenerator<Item, void> {
   const { createHash } = process.getBuiltinModule("node:crypto");
   for await (const { pairs } of readPages(caller, prefixSpan(bytesOf(prefix)), { at })) {
     for (const { key, value, lease, ...revisions } of pairs) {
@@ -54,7 +55,8 @@ async function* itemsOf(caller: Caller, prefix: string, at: number): AsyncGenera
   }
 }
 
-function hexId(id: bigint): string {
+/** The id of a lease as commands show it. */
+export function hexId(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16);
 }
 

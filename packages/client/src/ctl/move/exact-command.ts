@@ -1,0 +1,42 @@
+/** `make-mirror --exact`: its flags, signals and metrics. */
+import { destinationOf } from "../connect/destination.js";
+import { serveMetrics } from "../follow/metrics.js";
+import { badArgument } from "../frame/errors.js";
+import { camelCase, textFlag } from "../frame/flags.js";
+import { interruption } from "../frame/processes.js";
+import type { Job } from "../job.js";
+import { note, print } from "../output/print.js";
+import { mirrorExactly } from "./exact.js";
+import { PACE } from "./mirror.js";
+import { type MirrorStatus, mirrorMetrics, newMirrorStatus } from "./status.js";
+import { stop } from "./stops.js";
+
+const PLAIN_FLAGS = ["prefix", "dest-prefix", "no-dest-prefix", "rev", "dry-run"];
+
+export async function runExactMirror(job: Job): Promise<void> {
+  const other = PLAIN_FLAGS.find((name) => job.flags[camelCase(name)]);
+  if (other !== undefined) {
+    throw badArgument(`--exact copies every revision of the whole store, and excludes --${other}`, "the command with one of them");
+  }
+  // The mirror waits by itself.
+  await using target = await destinationOf({ ...job, connection: { ...job.connection, waitForStartMs: 0 } });
+  const status = newMirrorStatus();
+  const address = textFlag(job.flags, "metrics");
+  const server = address === undefined ? undefined : await serveMetrics(address, () => mirrorMetrics(status));
+  const signal = interruption();
+  const say = (line: string): void => (/^(Warning|Waiting)/.test(line) ? note(line) : void print([line]));
+  try {
+    await mirrorExactly({ source: job.caller, target, status, pace: PACE, signal, say });
+  } catch (error) {
+    throw error === signal.reason ? stop("interrupted", standingOf(status)) : error;
+  } finally {
+    server?.close().closeAllConnections();
+  }
+}
+
+function standingOf({ revision, isIdentical }: MirrorStatus): string {
+  if (isIdentical) {
+    return `the stores were identical at revision ${revision}, but the old servers were not seen to stop`;
+  }
+  return revision === 0 ? "the stores were not compared yet" : `the target has revision ${revision}, and the source may have later ones`;
+}

@@ -1,0 +1,155 @@
+/**
+ * The exact mirror. A store that is restored from a snapshot, and then gets each later revision as one transaction, has the source's
+ * revisions. This file has the steps of a move in their order, and what runs beside them.
+ */
+import type { Caller } from "../../calls/caller.js";
+import { hasCode } from "../../checks.js";
+import { keepAlive, linkedTo, NEVER, within } from "../../waiting.js";
+import { KV } from "../../wire/etcd.js";
+import { isSameCluster } from "../connect/destination.js";
+import { keyCount } from "../output/print.js";
+import { hexId, revisionOf } from "../tools/inventory.js";
+import { checkAlarms, checkAtFence, checkTargetRevision, compareKeys, pinUsers } from "./checks.js";
+import { Feed } from "./feed.js";
+import { Handover } from "./handover.js";
+import { Leases, type LeaseTimes, readLeases } from "./leases.js";
+import { CHECK_MS, every, type Mirror, pause } from "./mirror.js";
+import { Side } from "./side.js";
+import { statusLine } from "./status.js";
+import { stop } from "./stops.js";
+import { Writer } from "./writer.js";
+
+const REPORT_MS = 5000;
+
+/** Runs work beside the move. Its failure ends the mirror. */
+type Beside = (work: Promise<unknown>) => void;
+
+/** Resolves when the target has all of the fenced source, and the old servers have stopped. Otherwise it rejects with a stop. */
+export async function mirrorExactly(options: Omit<Mirror, "source" | "target"> & Record<"source" | "target", Caller>): Promise<void> {
+  const ending = linkedTo(options.signal);
+  const { signal } = ending;
+  const say = (line: string): void => (signal.aborted ? undefined : options.say(line));
+  const sideOf = (name: Side["name"]): Side => new Side(name, options[name], signal, say);
+  const mirror = { ...options, signal, say, source: sideOf("source"), target: sideOf("target") };
+  const beside: Beside = (work) => void work.catch((error: unknown) => ending.abort(error));
+  try {
+    await keepAlive(within(move(mirror, beside), { endsAt: NEVER, signal }, "the move"));
+  } finally {
+    ending.abort();
+  }
+}
+
+async function move(mirror: Mirror, beside: Beside): Promise<void> {
+  const { source, target, status, signal, say } = mirror;
+  // Without a source it fails at once. Started again after the switch, it would otherwise keep the locks of dead clients alive.
+  await revisionOf(source.caller, "");
+  const [leases, handover] = [new Leases(mirror), new Handover(mirror)];
+  await checkAlarms(mirror);
+  beside(leases.keepAlive());
+  await leases.adopt();
+  const feed = new Feed(mirror, await compareAtStart(mirror));
+  const checkUsers = await pinUsers(mirror);
+  await handover.findServers();
+  beside(feed.run());
+  beside(handover.watchFence());
+  beside(every(CHECK_MS, signal, () => checkUsers(source)));
+  beside(every(CHECK_MS, signal, () => Promise.all([checkTargetRevision(mirror), status.isIdentical || checkUsers(target)])));
+  for (const chore of [report, compareAgain, compact]) {
+    beside(chore(mirror));
+  }
+
+  const fence = await follow(mirror, new Writer(mirror, feed, leases), leases, beside);
+  const matched = readLeases(source).then((wanted) => leases.match(wanted, true));
+  await Promise.all([matched, handover.findServers(), checkAlarms(mirror), checkUsers(source), checkUsers(target)]);
+  await Promise.all([checkAtFence(mirror, fence), handover.checkFence()]);
+  [status.isIdentical, source.isLeaving] = [true, true];
+  say(`Identical at ${fence}: stop the old servers`);
+
+  await handover.awaitEnd(fence, feed);
+  await leases.renewAll();
+  if (leases.lapsed !== undefined) {
+    throw stop("target-written", `the lease ${hexId(leases.lapsed)} ran out in the target before the mirror could renew it`);
+  }
+  await checkTargetRevision(mirror);
+  const seconds = status.shortestLeaseSeconds;
+  say(`The old servers have stopped at revision ${fence}: switch the clients${seconds === undefined ? "" : ` within ${seconds} s`}`);
+}
+
+/** Sets the revision from which the mirror goes on, and gives the source's cluster id. */
+async function compareAtStart(mirror: Mirror): Promise<string> {
+  const { source, target, status, say } = mirror;
+  if (await target.insist((caller) => isSameCluster(source, caller))) {
+    throw stop("same-store", "the target is the source");
+  }
+  const revision = await target.revision();
+  const now = await source.atOneServer((server) => server.read());
+  if (revision > now.revision) {
+    throw stop("not-a-copy", `the target is at revision ${revision}, and the source only at ${now.revision}`);
+  }
+  const keys = await compareKeys(mirror, revision, false);
+  if (keys === undefined) {
+    throw stop("compacted", `the target is at revision ${revision}, which the source no longer has`);
+  }
+  [status.revision, status.sourceRevision] = [revision, now.revision];
+  say(`Both stores have the same ${keyCount(keys)} at revision ${revision}`);
+  return now.clusterId;
+}
+
+/** Writes until the target has reached the fence, and gives its revision. Leases are matched between two writes. */
+async function follow({ source, status, pace, signal, say }: Mirror, writer: Writer, leases: Leases, beside: Beside): Promise<number> {
+  let listed: { readonly times: LeaseTimes; readonly revision: number } | undefined;
+  const list = async (afterMs: number): Promise<void> => {
+    await pause(afterMs, signal);
+    listed = { times: await readLeases(source), revision: await source.revision() };
+  };
+  beside(list(0));
+  for (let hasCaughtUp = false; !(writer.isSettled && status.revision === status.fence); await writer.step()) {
+    if (listed !== undefined && writer.isSettled && status.revision >= listed.revision) {
+      await leases.match(listed.times, false);
+      listed = undefined;
+      beside(list(pace.matchLeasesMs));
+      if (!hasCaughtUp) {
+        hasCaughtUp = true;
+        say("Following the source: fence it when the backlog is short");
+      }
+    }
+  }
+  return status.revision;
+}
+
+async function report({ status, signal, say }: Mirror): Promise<void> {
+  for (let last = ""; status.fence === undefined || status.revision < status.fence; await pause(REPORT_MS, signal)) {
+    if (statusLine(status) !== last) {
+      last = statusLine(status);
+      say(last);
+    }
+  }
+}
+
+function compareAgain(mirror: Mirror): Promise<never> {
+  const { status, pace, signal, say } = mirror;
+  return every(pace.compareMs, signal, async () => {
+    if (status.fence === undefined) {
+      const { revision } = status;
+      const keys = await compareKeys(mirror, revision, true);
+      say(
+        keys === undefined
+          ? `Warning: revision ${revision} was compacted before all its keys were compared`
+          : `Both stores have the same ${keyCount(keys)} at revision ${revision}`,
+      );
+    }
+  });
+}
+
+/** Compactions make no events, and the program that compacts the source does not know the target. */
+function compact({ target, status, pace, signal }: Mirror): Promise<never> {
+  let { revision } = status;
+  return every(pace.historyMs, signal, async () => {
+    if (status.fence === undefined) {
+      await target.insist((caller) =>
+        caller.writeIdempotent(KV.compact, { revision }).catch((error: unknown) => hasCode(error, "compacted") || Promise.reject(error)),
+      );
+    }
+    revision = status.revision;
+  });
+}

@@ -1,0 +1,107 @@
+/** The end of a move: notices the source's fence, sees that it holds, and waits until every old server has stopped. */
+import { Maintenance } from "../../wire/etcd.js";
+import type { Feed } from "./feed.js";
+import { readFence } from "./fence.js";
+import { CHECK_MS, every, GLANCE_MS, type Mirror, pause } from "./mirror.js";
+import { findServers, lookAt, type OldServer, type Sighting } from "./old-servers.js";
+import { stop } from "./stops.js";
+
+const FENCED_CHECK_MS = 250;
+const REPORT_MS = 3000;
+
+export class Handover {
+  private readonly mirror: Mirror;
+  private servers: readonly OldServer[] = [];
+  /** Up to this moment the source is known to have taken no write behind its fence. */
+  private seenAt = 0;
+
+  constructor(mirror: Mirror) {
+    this.mirror = mirror;
+  }
+
+  /** Learns where the members answer, and warns once of each that does not. */
+  async findServers(): Promise<void> {
+    const known = this.servers;
+    this.servers = await findServers(this.mirror.source, known);
+    for (const { name } of this.servers.filter(({ id, address }) => address === undefined && !known.some((one) => one.id === id))) {
+      this.mirror.say(
+        `Warning: the member ${name} does not answer, so its end cannot be seen. Start it, remove it, or add its address to --endpoints.`,
+      );
+    }
+  }
+
+  /** A list of alarms is a write to etcd's log. So between checks it asks for the status, and only while no revision comes. */
+  watchFence(): Promise<never> {
+    const { source, status, signal } = this.mirror;
+    let [revision, checkAt] = [0, 0];
+    return every(GLANCE_MS, signal, async () => {
+      const isQuiet = status.fence === undefined && revision === status.sourceRevision;
+      revision = status.sourceRevision;
+      if (
+        performance.now() >= checkAt ||
+        (isQuiet && (await source.read(Maintenance.status, {})).errors.some((text) => /CORRUPT/.test(text)))
+      ) {
+        await this.checkFence();
+        checkAt = performance.now() + (status.fence === undefined ? CHECK_MS : FENCED_CHECK_MS);
+      }
+    });
+  }
+
+  /** Throws if a fence that was seen no longer stands. */
+  async checkFence(): Promise<void> {
+    const { source, status, say } = this.mirror;
+    const [askedAt, fence] = await source.insist(async (caller) => [performance.now(), await readFence(caller)] as const);
+    if (status.fence === undefined && fence !== undefined) {
+      status.fence = fence;
+      status.sourceRevision = Math.max(status.sourceRevision, fence);
+      say(`The source is fenced at revision ${fence}; backlog ${fence - status.revision}`);
+    }
+    if (status.fence !== undefined && (fence !== status.fence || status.sourceRevision > fence)) {
+      throw stop("fence-lifted", `the fence at revision ${status.fence} was lifted`);
+    }
+    this.seenAt = Math.max(this.seenAt, askedAt);
+  }
+
+  /** Resolves when all members have stopped, and none can have taken a write above `fence`. */
+  async awaitEnd(fence: number, feed: Feed): Promise<void> {
+    const { source, target, signal, pace, say } = this.mirror;
+    let [reportAt, reported, targetRevision] = [performance.now() + REPORT_MS, "", fence];
+    // Apart from the loop, so that a slow target does not take the source out of sight.
+    every(GLANCE_MS, signal, async () => {
+      targetRevision = await target.revision();
+    }).catch(() => "the regular check of the target meets the same failure");
+    for (; ; await pause(GLANCE_MS, signal)) {
+      const [askedAt, isWritten] = [performance.now(), targetRevision > fence];
+      const sightings = await Promise.all(this.servers.map((server) => lookAt(source, server)));
+      const left = sightings.filter(({ state }) => state !== "stopped");
+      const names = left.map(describe).join(", ");
+      if (left.some(({ revision = 0 }) => revision > fence)) {
+        throw stop("fence-lifted", `the source made a revision after its fence at ${fence}`);
+      }
+      // A minority can take no write without the others.
+      const unseen = left.filter(({ state }) => state === "silent" || state === "never reached");
+      const isInSight = 2 * unseen.length <= sightings.length && performance.now() - this.seenAt <= pace.unseenMsMax;
+      this.seenAt = isInSight ? Math.max(this.seenAt, askedAt) : this.seenAt;
+      if (left.length === 0) {
+        if (!isInSight) {
+          throw stop("end-unseen", `the source was out of sight before it stopped, so it may have taken writes after revision ${fence}`);
+        }
+        return;
+      }
+      if (isWritten) {
+        throw stop("early-write", `the target was written after revision ${fence}, before the end of ${names}`);
+      }
+      if (left.some(({ state }) => state === "closing")) {
+        feed.server?.close(); // etcd waits for open watches
+      }
+      if (askedAt >= reportAt && names !== reported) {
+        [reportAt, reported] = [askedAt + REPORT_MS, names];
+        say(`Waiting for the end of ${names}`);
+      }
+    }
+  }
+}
+
+function describe({ name, address, state }: Sighting): string {
+  return `${name}${address === undefined ? "" : ` at ${address}`} (${state})`;
+}

@@ -1,0 +1,45 @@
+/** What the parts of an exact mirror share. None of it outlives the process: the target's revision is the only checkpoint. */
+import { waitFor } from "../../waiting.js";
+import type { Side } from "./side.js";
+import type { MirrorStatus } from "./status.js";
+
+/** How often the mirror does what. */
+export const PACE = {
+  matchLeasesMs: 60_000,
+  compareMs: 3_600_000,
+  /** The target keeps at least this much history. */
+  historyMs: 300_000,
+  /** Longer than etcd works on a request, which is 7 s by default. */
+  lostAnswerMs: 8000,
+  /** The fenced source may be out of sight for this long before it ends. */
+  unseenMsMax: 3000,
+};
+
+export type Mirror = {
+  readonly source: Side;
+  readonly target: Side;
+  readonly status: MirrorStatus;
+  readonly pace: Readonly<typeof PACE>;
+  /** Aborts with the stop, or when the move is done. */
+  readonly signal: AbortSignal;
+  readonly say: (line: string) => void;
+};
+
+/** How soon the fence and the end of the source are noticed. Writes are paused meanwhile. */
+export const GLANCE_MS = 50;
+/** The time between checks that cost the servers a round among their members. */
+export const CHECK_MS = 1000;
+
+/** Waits for `ms`, or until `subscribe` calls back. Throws when `signal` aborts. */
+export async function pause(ms: number, signal: AbortSignal, subscribe?: (wake: () => void) => void): Promise<void> {
+  await waitFor({ endsAt: performance.now() + ms, signal }, subscribe);
+  signal.throwIfAborted();
+}
+
+/** Runs `work` after each pause, until it throws or `signal` aborts. */
+export async function every(ms: number, signal: AbortSignal, work: () => unknown): Promise<never> {
+  for (;;) {
+    await pause(ms, signal);
+    await work();
+  }
+}

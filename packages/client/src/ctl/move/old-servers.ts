@@ -1,0 +1,81 @@
+/**
+ * Tells which members of the source have stopped. Silence proves nothing, and neither does an address at which the member never answered:
+ * it has stopped only if its own address now refuses connections.
+ */
+import { connect } from "node:net";
+import { parseAddress, socketPathOf, splitAddress } from "../../../../../src/base/address.js";
+import { Cluster, Maintenance } from "../../wire/etcd.js";
+import { printable } from "../output/text.js";
+import type { Side } from "./side.js";
+
+const ANSWER_MS = 1000;
+/** A firewall may drop what is sent to the port for peers. */
+const PEER_ANSWER_MS = 200;
+
+/** `address`: where it has answered. */
+export type OldServer = {
+  readonly id: bigint;
+  readonly name: string;
+  readonly address: string | undefined;
+  readonly peers: readonly string[];
+};
+/** `closing`: it takes no new clients, but may still serve the watches and renewals of others. */
+export type Sighting = OldServer & {
+  readonly state: "serves" | "closing" | "stopped" | "silent" | "never reached";
+  readonly revision?: number;
+};
+
+/** All members, each with its advertised address or else a given one. A member that is down keeps its address from `known`. */
+export async function findServers(source: Side, known: readonly OldServer[]): Promise<readonly OldServer[]> {
+  const { members, header } = await source.read(Cluster.memberList, {});
+  const addressOf = (id: bigint): string | undefined => known.find((server) => server.id === id)?.address;
+  const sought = members.filter(({ id }) => addressOf(id) === undefined);
+  const candidates = new Set(
+    sought.flatMap(({ clientUrls }) => addressesOf(clientUrls)).concat(sought.length > 0 ? source.caller.endpoints : []),
+  );
+  // A balancer must not stand for one member after another.
+  const free = [...candidates].filter((address) => !members.some(({ id }) => addressOf(id) === address));
+  const answers = await Promise.all(free.map((address) => statusAt(source, address)));
+  return members.map(({ id, name, peerUrls }) => ({
+    id,
+    name: printable(name) || id.toString(16),
+    address: addressOf(id) ?? free[answers.findIndex((answer) => answer?.memberId === id && answer.clusterId === header.clusterId)],
+    peers: addressesOf(peerUrls),
+  }));
+}
+
+export async function lookAt(source: Side, server: OldServer): Promise<Sighting> {
+  const { address, id, peers } = server;
+  if (address === undefined) {
+    return { ...server, state: "never reached" };
+  }
+  const answer = await statusAt(source, address);
+  if (answer?.memberId === id) {
+    return { ...server, state: "serves", revision: answer.revision };
+  }
+  if ((await knock(address, ANSWER_MS)) !== "refused") {
+    return { ...server, state: "silent" };
+  }
+  // An etcd that is told to stop closes the port for clients first, and that for peers last.
+  const ports = await Promise.all(peers.map((peer) => knock(peer, PEER_ANSWER_MS)));
+  return { ...server, state: ports.includes("open") ? "closing" : "stopped" };
+}
+
+async function statusAt({ caller }: Side, address: string) {
+  return (await caller.at(address, Maintenance.status, {}, { timeoutMs: ANSWER_MS }).catch(() => undefined))?.header;
+}
+
+function knock(address: string, timeout: number): Promise<"open" | "refused" | "unknown"> {
+  const { host, port } = splitAddress(address);
+  const path = socketPathOf(host);
+  const socket = connect(path === undefined ? { host, port, timeout } : { path, timeout });
+  return new Promise<"open" | "refused" | "unknown">((resolve) => {
+    socket.on("connect", () => resolve("open"));
+    socket.on("timeout", () => resolve("unknown"));
+    socket.on("error", ({ code }: NodeJS.ErrnoException) => resolve(code === "ECONNREFUSED" || code === "ENOENT" ? "refused" : "unknown"));
+  }).finally(() => socket.destroy());
+}
+
+function addressesOf(urls: readonly string[]): string[] {
+  return urls.map((url) => parseAddress(url, { allowScheme: true })).flatMap((address) => ("problem" in address ? [] : address.canonical));
+}

@@ -1,0 +1,97 @@
+/** The source or the target of an exact mirror. It waits out the failures that pass, and gives every other one the name of a stop. */
+import type { Caller } from "../../calls/caller.js";
+import { hasCode, isPassing, messageOf } from "../../checks.js";
+import { StoreError } from "../../error.js";
+import { backOff, NEVER } from "../../waiting.js";
+import type { Method } from "../../wire/protobuf.js";
+import { Compacted, type Source } from "../follow/cluster.js";
+import { etcdCluster } from "../follow/etcd-cluster.js";
+import { revisionOf } from "../tools/inventory.js";
+import { stop } from "./stops.js";
+
+const WARN_EVERY_MS = 10_000;
+
+export class Side {
+  readonly name: "source" | "target";
+  readonly caller: Caller;
+  /** Its failures are expected, and get no warning. */
+  isLeaving = false;
+  private readonly signal: AbortSignal;
+  private readonly say: (line: string) => void;
+  private warnAt = 0;
+
+  constructor(name: Side["name"], caller: Caller, signal: AbortSignal, say: (line: string) => void) {
+    this.name = name;
+    this.caller = caller;
+    this.signal = signal;
+    this.say = say;
+  }
+
+  /** Repeats `work` until it succeeds, or the mirror ends. */
+  async insist<T>(work: (caller: Caller) => Promise<T>): Promise<T> {
+    for (let round = 0; ; round++) {
+      this.signal.throwIfAborted();
+      try {
+        return await work(this.caller);
+      } catch (error) {
+        this.bear(error);
+        await backOff(round, { endsAt: NEVER, signal: this.signal });
+      }
+    }
+  }
+
+  /** As `insist`, for calls that must all go to one server. */
+  atOneServer<T>(work: (server: Source) => Promise<T>): Promise<T> {
+    return this.insist(async (caller) => {
+      const server = await etcdCluster(caller).find(this.signal);
+      try {
+        return await work(server);
+      } catch (error) {
+        server.avoid();
+        throw error;
+      } finally {
+        server.close();
+      }
+    });
+  }
+
+  read<I, O>(method: Method<I, O>, request: I): Promise<O> {
+    return this.insist((caller) => caller.read(method, request));
+  }
+
+  revision(): Promise<number> {
+    return this.insist((caller) => revisionOf(caller, ""));
+  }
+
+  /** Returns if `error` may pass, and throws its stop otherwise. */
+  bear(error: unknown): void {
+    this.signal.throwIfAborted();
+    if (!mayPass(error)) {
+      throw this.stopOf(error);
+    }
+    if (!this.isLeaving && performance.now() >= this.warnAt) {
+      this.warnAt = performance.now() + WARN_EVERY_MS;
+      this.say(`Waiting for the ${this.name}: ${messageOf(error)}`);
+    }
+  }
+
+  private stopOf(error: unknown): unknown {
+    if (error instanceof Compacted || hasCode(error, "compacted")) {
+      return stop("compacted", `the ${this.name} no longer has a revision that the mirror needs`, error);
+    }
+    if (!(error instanceof StoreError) || error.code === "too-large") {
+      return error; // `readPages` then asks for less
+    }
+    const reason = `the ${this.name} refuses: ${error.message}`;
+    if (hasCode(error, "permission-denied", "unauthenticated")) {
+      return stop("denied", reason, error);
+    }
+    return stop(this.name === "target" && error.code === "no-space" ? "target-full" : "refused", reason, error);
+  }
+}
+
+/** A server that is stopping fails in many ways, and a token that has expired is replaced by the next call. */
+function mayPass(error: unknown): boolean {
+  const isOldToken = hasCode(error, "unauthenticated") && /token|is old/.test(messageOf(error));
+  return isPassing(error) || isOldToken || hasCode(error, "cancelled", "internal", "session-expired");
+}
