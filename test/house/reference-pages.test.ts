@@ -1,6 +1,7 @@
 /** The tables of docs/METRICS.md and docs/LOG-CODES.md are made from the program. To write them anew, run this file with `--rewrite`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { mirrorMetrics, newMirrorStatus } from "../../packages/client/src/ctl/move/status.js";
 import { metricsText } from "../../src/archive/record/metrics.js";
 import { newStatus } from "../../src/archive/record/status.js";
 import { LOG_CODES } from "../../src/base/log-codes.js";
@@ -29,7 +30,7 @@ function rowsOf(scrape: string): ReadonlyArray<readonly [string, string, string]
   return metrics.map(([, name, help = "", type = ""]) => [`\`${name}\``, type, help]);
 }
 
-test("the page on metrics has those that a server and an archiver serve", { skip: LACKS_FILE_METRICS }, async () => {
+test("the page on metrics has those that a server, an archiver and a mirror serve", { skip: LACKS_FILE_METRICS }, async () => {
   await using server = await startServer({ inMemory: true, metricsDetail: "extensive" });
   const served = rowsOf((await askHttp(server.endpoint, "/metrics", "", { method: "GET" })).text);
   const isOwn = ([name]: readonly [string, string, string]): boolean => name.startsWith("`synod_");
@@ -37,6 +38,7 @@ test("the page on metrics has those that a server and an archiver serve", { skip
     synod: served.filter(isOwn),
     etcd: served.filter((row) => !isOwn(row)),
     archiver: rowsOf(metricsText({ ...newStatus(), timeline: 1 })),
+    mirror: rowsOf(mirrorMetrics({ ...newMirrorStatus(), shortestLeaseSeconds: 1 })),
   };
   for (const [name, rows] of Object.entries(tables)) {
     checkTable("METRICS", name, tableOf(["Metric", "Type", "Meaning"], rows));
