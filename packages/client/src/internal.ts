@@ -65,7 +65,7 @@ export { bytesOf, harmless, printable, strayAt, textOf } from "./ctl/output/text
 export { withinRights } from "./ctl/readable.js";
 export { levelLines, narrowedText, readLevel } from "./ctl/tools/browse.js";
 export { compareWith } from "./ctl/tools/compare.js";
-export { type Inventory, loadInventory, saveInventory, takeInventory } from "./ctl/tools/inventory.js";
+export { type Inventory, loadInventory, revisionOf, saveInventory, takeInventory } from "./ctl/tools/inventory.js";
 export { type Outcome, StoreError, type StoreErrorCode } from "./error.js";
 export { readPages } from "./store/reads.js";
 export { keepAlive, NEVER, within } from "./waiting.js";

@@ -1,6 +1,6 @@
 /** The running cluster, as seen through the member that is moved. */
 import { once } from "node:events";
-import { Caller, Cluster, type ConnectionOptions, Maintenance, StoreError } from "#client";
+import { Caller, Cluster, type ConnectionOptions, Maintenance, messageOf } from "#client";
 import { isWildcard, joinAddress, lowestAddress, urlOf } from "../../base/address.js";
 import { openSocket } from "../../grpc/tls-client.js";
 import { findAlias } from "../../main/alias.js";
@@ -66,14 +66,16 @@ export async function takenAddresses({ config }: Member): Promise<readonly strin
 
 /** The names of the old cluster's members that still answer. They would serve stale reads beside the new cluster. */
 export async function stillServing(connection: ConnectionOptions, { clusterId, peers }: Copy): Promise<readonly string[]> {
+  const isOld = async (urls: readonly string[], login: ConnectionOptions["login"]): Promise<boolean> => {
+    await using caller = new Caller(urls, { ...connection, login, timeoutMs: PROBE_MS, waitForStartMs: 0 });
+    return String((await caller.read(Maintenance.status, {})).header.clusterId) === clusterId;
+  };
+  // A login needs a quorum, which the last member lacks. So a server that asks for one counts, unless it then names another cluster.
   const probes = peers.map(async ({ name, clientUrls }) => {
-    // A login needs a quorum, which the last member lacks.
-    await using caller = new Caller(clientUrls, { ...connection, login: undefined, timeoutMs: PROBE_MS, waitForStartMs: 0 });
-    const isOld = await caller.read(Maintenance.status, {}).then(
-      ({ header }) => String(header.clusterId) === clusterId,
-      (error: unknown) => error instanceof StoreError && error.message.includes("etcdserver:"),
+    const isServing = await isOld(clientUrls, undefined).catch(
+      (error: unknown) => messageOf(error).includes("etcdserver:") && isOld(clientUrls, connection.login).catch(() => true),
     );
-    return isOld ? [name] : [];
+    return isServing ? [name] : [];
   });
   return (await Promise.all(probes)).flat();
 }

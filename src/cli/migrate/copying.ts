@@ -1,8 +1,7 @@
-/** The steps that talk to a running store: `check` and `copy` to the old one, `verify` to the new one. */
-import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import {
   Authentication,
+  asTyped,
   Caller,
   type ConnectionOptions,
   checkNoOtherAlarm,
@@ -10,56 +9,53 @@ import {
   EXIT,
   fenceWarning,
   hasCode,
-  type Inventory,
   keyCount,
   loadInventory,
   Maintenance,
   note,
-  progressLine,
   raiseFence,
   readFence,
-  saveInventory,
-  snapshotBlobs,
-  takeInventory,
   warn,
 } from "#client";
-import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { AdminClient } from "../../client/admin-client.js";
-import { differenceOf, type Summary, summaryOfFile } from "../../offline/state-summary.js";
+import type { Summary } from "../../offline/state-summary.js";
 import { connectionTo, readRoster } from "./cluster.js";
-import { checkSpace, handOver, makeFolder, remove } from "./files.js";
-import { clearMarks, marksOf, setMark, unchecked } from "./marks.js";
-import type { Roster, Task } from "./member.js";
+import { convert, type Source } from "./convert.js";
+import { handOver, makeFolder, remove, sync } from "./files.js";
+import { clearMarks, setMark, unchecked } from "./marks.js";
+import type { Task } from "./member.js";
+import type { Converted } from "./move.js";
 import { refusal } from "./refusal.js";
 
 /** Rehearses all but the fence and the switch. */
 export async function check(task: Task): Promise<readonly string[]> {
   const { member, to, isDry, commandFor } = task;
-  const { folders } = member;
-  await using caller = await oldStore(task);
-  const roster = await readRoster(caller, member);
+  const source = await openSource(task);
+  await using caller = source.caller;
+  const { roster } = source;
   if (!isDry) {
     if ((await readFence(caller)) !== undefined) {
-      throw refusal(
-        "the store is fenced already",
-        `${commandFor("copy")}\nto go on; to begin again, lift the fence with synod fence --lift`,
-      );
+      throw refusal("the store is fenced already", `${commandFor("copy")}\nto go on; to begin again, first run synod fence --lift`);
     }
     await clearMarks(caller, { ...roster, peers: [roster.own] });
   }
-  const shared = await checkMember(task, caller, roster);
-  const trial = makeFolder(join(folders.moves, "trial"), folders.owner);
+  const security = await checkMember(task, source);
+  const trial = makeFolder(join(member.folders.moves, "trial"));
   const startMs = performance.now();
-  const checked = await convert(task, caller, roster, trial).finally(() => remove(trial));
+  const checked = await convert(task, source, trial).finally(() => remove(trial));
   const seconds = Math.ceil((performance.now() - startMs) / 1000);
-  const found = `${roster.own.name} can move to ${to.name}: a trial copy of ${describe(checked)} took ${seconds} s.`;
+  const found = `${roster.own.name} can move to ${to.name}: a trial copy of ${describe(checked.made)} took ${seconds} s.`;
   if (isDry) {
     return [found, `Nothing was changed. Next, on every member: ${commandFor("check")}`];
   }
+  const { record } = task.move;
+  if (record?.to === to.name && record.checked.own.users !== checked.own.users) {
+    warn("users or roles have changed since the last check. If the store was fenced in between, review them.");
+  }
   task.move.orNext().save({ to: to.name, checked });
-  await setMark(caller, roster, shared);
-  const missing = await unchecked(caller, roster, shared);
+  await setMark(caller, roster, sharedText(security, checked));
+  const missing = await unchecked(caller, roster, sharedText(security, checked));
   return missing.length > 0
     ? [found, `Next, on ${missing.join(", ")}: ${commandFor("check")}`]
     : [found, `All members are checked. Next, on all at once, which stops all writes: ${commandFor("copy")}`];
@@ -68,53 +64,58 @@ export async function check(task: Task): Promise<readonly string[]> {
 /** Fences the old store, and makes the new store's files from its last state. */
 export async function copy(task: Task): Promise<readonly string[]> {
   const { member, from, to, commandFor } = task;
-  await using caller = await oldStore(task);
-  const roster = await readRoster(caller, member);
-  const missing = await unchecked(caller, roster, await checkMember(task, caller, roster));
+  const source = await openSource(task);
+  await using caller = source.caller;
   const move = task.move.orNext();
-  const { record } = move;
-  if (missing.length > 0 || record?.to !== to.name) {
-    throw refusal(`no check has passed in the last hour on ${missing.join(", ") || roster.own.name}`, `${commandFor("check")}\nthere`);
-  }
-  const { checked } = record;
-  // A fenced etcd lets anybody change its users. etcd 3.4 does not tell their revision, so the snapshot is compared too.
-  const newUsers = refusal(
-    "users or roles have changed since the check",
-    "synod fence --lift\nthen review them, and check every member again",
-  );
-  const auth = await caller
-    .read(Authentication.status, {})
-    .catch((error) => (hasCode(error, "unsupported") ? undefined : Promise.reject(error)));
-  if (auth?.enabled === true && auth.authRevision !== checked.authRevision) {
-    throw newUsers;
-  }
+  const checked = await checkReady({ ...task, move }, source);
   if (task.isDry) {
     return [`All members are checked. Without --dry-run this stops all writes to ${from.name}, and copies it into ${move.folder}.`];
   }
   move.save({ to: to.name, checked });
   const revision = await raiseFence(caller);
-  note(`Fenced at revision ${revision}: ${from.name} refuses writes. To give up: synod fence --lift`);
+  note(asTyped(`Fenced at revision ${revision}: ${from.name} refuses writes. To give up: synod fence --lift`));
   const { raftAppliedIndex: fencedAt } = await caller.read(Maintenance.status, {});
-  await saveKeys(caller, roster, revision, move.path("keys"));
-  const summary = await convert(task, caller, roster, move.folder);
-  if (summary.revision !== revision || (await readFence(caller)) !== revision) {
+  const { own, made } = await convert(task, source, move.folder);
+  if (own.revision !== revision || (await readFence(caller)) !== revision) {
     throw refusal("the fence was opened during the copy", `${commandFor("copy")}\non every member, after pausing jobs that disarm alarms`);
   }
-  if (summary.users !== checked.users) {
-    throw newUsers;
+  if (made.revision !== revision || made.keys !== own.keys) {
+    throw refusal(
+      `the members of ${from.name} hold different keys`,
+      "synod fence --lift\nthen find the wrong one with endpoint hashkv --cluster",
+    );
   }
-  handOver(move.folder, member.folders.owner);
-  const peers = roster.peers.map(({ name, address, clientUrls }) => ({ name, address, clientUrls }));
-  move.save({
-    to: to.name,
-    checked,
-    walDir: member.folders.walDir,
-    copy: { summary, fencedAt, clusterId: String(roster.clusterId), peers },
-  });
+  if (own.users !== checked.own.users || made.users !== checked.made.users) {
+    throw usersChanged();
+  }
+  handOver(move.path("new"), member.folders.owner);
+  sync(move.path("keys"));
+  const peers = source.roster.peers.map(({ name, address, clientUrls }) => ({ name, address, clientUrls }));
+  const clusterId = String(source.roster.clusterId);
+  move.save({ to: to.name, checked, copy: { own, made, fencedAt, clusterId, peers, walDir: member.folders.walDir } });
   return [
-    `Copied ${describe(summary)}.`,
+    `Copied ${describe(made)}.`,
     `Next, when every member has its copy: stop ${from.name} on all, then on each: ${commandFor("switch")}`,
   ];
+}
+
+/** Throws unless the checks of all members still hold. Gives this member's. */
+async function checkReady(task: Task, source: Source): Promise<Converted> {
+  const { caller, roster } = source;
+  const { record } = task.move;
+  const checked = record?.to === task.to.name ? record.checked : undefined;
+  const missing = checked ? await unchecked(caller, roster, sharedText(await checkMember(task, source), checked)) : [roster.own.name];
+  if (checked === undefined || missing.length > 0) {
+    throw refusal(`no check has passed in the last hour on ${missing.join(", ")}`, `${task.commandFor("check")}\nthere`);
+  }
+  // etcd 3.4 cannot tell. There a change shows only in the copy.
+  const auth = await caller
+    .read(Authentication.status, {})
+    .catch((error: unknown) => (hasCode(error, "unsupported") ? undefined : Promise.reject(error)));
+  if (auth?.enabled === true && auth.authRevision !== checked.own.authRevision) {
+    throw usersChanged();
+  }
+  return checked;
 }
 
 /** Compares what this member serves with what the old store served behind its fence. */
@@ -125,7 +126,14 @@ export async function verify({ member, from, to, move, isDry, commandFor }: Task
   }
   const connection = await connectionTo(member);
   await using caller = new Caller(connection.endpoints, connection);
-  const status = await compareWith({ caller, flags: { ignoreLater: true } }, await loadInventory(move.path("keys")), `in ${from.name}`);
+  const status = await compareWith(
+    { caller, flags: { ignoreLater: true } },
+    await loadInventory(move.path("keys")),
+    `in ${from.name}`,
+  ).catch((error: unknown) => {
+    const hint = "going on without it: copy and switch have compared the files of both stores";
+    throw hasCode(error, "compacted") ? refusal("the revision of the move is compacted, and cannot be read any more", hint) : error;
+  });
   const { clusterId, peers } = await readRoster(caller, member);
   const lost = record.copy.peers.filter((old) => !peers.some(({ address }) => address === old.address));
   if (status !== EXIT.ok || String(clusterId) === record.copy.clusterId || lost.length > 0) {
@@ -141,7 +149,7 @@ export async function verify({ member, from, to, move, isDry, commandFor }: Task
   return [`This member has moved to ${to.name}. Delete ${move.oldFiles.join(" and ")} when you no longer need the old files.`];
 }
 
-async function oldStore({ member, from }: Task): Promise<Caller> {
+async function openSource({ member, from }: Task): Promise<Source> {
   const { kind, dataDir } = member.folders;
   if (kind !== from.name) {
     const hint =
@@ -152,7 +160,8 @@ async function oldStore({ member, from }: Task): Promise<Caller> {
   if (kind === "Synod") {
     await checkLevel(connection);
   }
-  return new Caller(connection.endpoints, connection);
+  const caller = new Caller(connection.endpoints, connection);
+  return { connection, caller, roster: await readRoster(caller, member) };
 }
 
 async function checkLevel(connection: ConnectionOptions): Promise<void> {
@@ -163,8 +172,8 @@ async function checkLevel(connection: ConnectionOptions): Promise<void> {
   }
 }
 
-/** The quick checks. Gives the text that all members must share. */
-async function checkMember({ member, from, to }: Task, caller: Caller, roster: Roster): Promise<string> {
+/** The quick checks. Gives the text of `checkStart`. */
+async function checkMember({ member, from, to }: Task, { caller, roster }: Source): Promise<string> {
   await checkNoOtherAlarm(caller);
   await from.checkFiles(member, roster);
   const shared = await to.checkStart(member, roster);
@@ -175,36 +184,14 @@ async function checkMember({ member, from, to }: Task, caller: Caller, roster: R
   return shared;
 }
 
-/** Makes `folder`/new from a snapshot, and checks that it holds the same. */
-async function convert({ member, to }: Task, caller: Caller, roster: Roster, folder: string): Promise<Summary> {
-  const [path, directory] = [join(folder, "snapshot.db"), join(folder, "new")];
-  remove(directory);
-  try {
-    await writeFile(path, snapshotBlobs(caller, { onSize: (bytes) => checkSpace(folder, 2 * bytes) }), { mode: 0o600 });
-    const summary = await summaryOfFile(new NodeFileSystem(), path, progressLine("Reading"));
-    const difference = differenceOf(summary, await to.build(member, roster, { path, summary }, directory));
-    if (difference !== undefined) {
-      throw refusal(`the copy for ${to.name} is not the same as the snapshot: ${difference}`, "reporting this as a bug");
-    }
-    return summary;
-  } finally {
-    remove(path);
-  }
+/** What all members must agree on: how they authenticate each other, and the users of their copies. */
+function sharedText(security: string, { made }: Converted): string {
+  return [security, made.users, made.authRevision].join();
 }
 
-/** Reads the keys as a client does, so that `verify` relies on no code that has made the copy. */
-async function saveKeys(caller: Caller, roster: Roster, revision: number, path: string): Promise<void> {
-  const inventory = await takeInventory(caller, "", revision);
-  const marks = (await marksOf(caller, roster)).map((id) => id.toString(16));
-  const leases = Object.fromEntries(Object.entries(inventory.leases).filter(([id]) => !marks.includes(id)));
-  await saveInventory({ ...inventory, leases, items: withoutLostLeases(inventory) }, path);
-}
-
-/** etcd can have keys whose lease is gone. Synod's copy of them has none. */
-async function* withoutLostLeases({ items, leases }: Inventory): Inventory["items"] {
-  for await (const item of items) {
-    yield item.lease in leases ? item : { ...item, lease: "0" };
-  }
+/** A fenced etcd lets anybody change its users. */
+function usersChanged(): Error {
+  return refusal("users or roles have changed since the check", "synod fence --lift\nthen review them, and check every member again");
 }
 
 function describe({ keyCount: count, revision }: Summary): string {

@@ -33,12 +33,25 @@ export const ETCD: Store = {
     accessSync(folders.log, constants.W_OK);
   },
 
-  async checkStart({ config, serverFlags, folders: { walDir } }) {
+  async checkStart({ config, serverFlags, etcdFlags, folders: { walDir } }) {
     const unknown = ["--config", ...SETTINGS.map(flagOf)].filter(
       (flag) => camelCase(flag.slice(2)) in serverFlags && !ETCD_FLAGS.some(({ name }) => flag === `--${name}`),
     );
     if (unknown.length > 0) {
       throw refusal(`etcd would not start with ${unknown.join(", ")}`, "the flags that etcd will get, without Synod's own");
+    }
+    const { clientCertificate: client, peerCertificate: peer } = config;
+    const inUse = {
+      "cert-file": config.selfSigned !== "true" && client?.cert,
+      "trusted-ca-file": client?.ca,
+      "peer-trusted-ca-file": peer?.ca,
+    };
+    const [missing] = Object.entries(inUse).find(([flag, file]) => file && !etcdFlags.has(flag)) ?? [];
+    if (missing !== undefined) {
+      throw refusal(
+        "etcd does not read Synod's settings for TLS, and would be open",
+        `https URLs, --${missing} and the flags that go with it`,
+      );
     }
     checkCertificateFiles(config);
     if (walDir !== undefined) {

@@ -20,19 +20,21 @@ export function sync(path: string): void {
   }
 }
 
-/** Makes a folder in one that exists. It is closed to other users, because it gets all the data. */
-export function makeFolder(path: string, owner: Owner): string {
-  if (!fs.existsSync(path)) {
+/** Makes a folder in one that exists. It must be closed to all others: it gets all data, and root must not follow links that they plant. */
+export function makeFolder(path: string): string {
+  const found = fs.lstatSync(path, { throwIfNoEntry: false });
+  if (found === undefined) {
     fs.mkdirSync(path, { mode: 0o700 });
-    handOver(path, owner);
     sync(dirname(path));
+  } else if (!found.isDirectory() || found.uid !== (process.getuid?.() ?? found.uid)) {
+    throw refusal(`${path} is not a folder of this user`, "running all steps as the same user, or moving it away if its move is over");
   }
   return path;
 }
 
 /** Gives a file, or a folder with all that is in it, to the user of the service, and syncs it. */
 export function handOver(path: string, { uid, gid }: Owner): void {
-  const inside = fs.statSync(path).isDirectory() ? fs.readdirSync(path, { recursive: true, encoding: "utf8" }) : [];
+  const inside = fs.lstatSync(path).isDirectory() ? fs.readdirSync(path, { recursive: true, encoding: "utf8" }) : [];
   for (const one of [...inside.map((name) => join(path, name)), path]) {
     if (process.getuid?.() === 0) {
       fs.lchownSync(one, uid, gid);
@@ -61,7 +63,8 @@ export function remove(path: string): void {
 
 /** The file is whole or missing, whenever the process is killed. */
 export function writeWhole(path: string, text: string): void {
-  fs.writeFileSync(`${path}.part`, text, { mode: 0o600, flush: true });
+  fs.rmSync(`${path}.part`, { force: true });
+  fs.writeFileSync(`${path}.part`, text, { flag: "wx", mode: 0o600, flush: true });
   fs.renameSync(`${path}.part`, path);
   sync(dirname(path));
 }

@@ -42,13 +42,13 @@ export class Folders {
 
   /** The user of the service. */
   get owner(): Owner {
-    return statSync([this.member, this.moves].find(existsSync) ?? this.dataDir);
+    return statSync(existsSync(this.member) ? this.member : this.dataDir);
   }
 
   /** Throws if a switch would fail, or leave files that the service cannot use. */
   checkMovable(): void {
     const { member, walDir, owner } = this;
-    if (![0, owner.uid, undefined].includes(process.getuid?.())) {
+    if (existsSync(member) && ![0, owner.uid, undefined].includes(process.getuid?.())) {
       throw refusal(`${member} belongs to the user ${owner.uid}`, "running this as that user, or as root");
     }
     const [mount] = mountsIn(member);

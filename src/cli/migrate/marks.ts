@@ -3,9 +3,8 @@
  * lease with an id that the others can work out. Unlike a key, that makes no revision and wakes no watcher.
  */
 import { createHash } from "node:crypto";
-import { type Caller, hasCode, Lease } from "#client";
+import { type Caller, hasCode, Lease, warn } from "#client";
 import type { Peer, Roster } from "./member.js";
-import { refusal } from "./refusal.js";
 
 /** How long a check counts. */
 const MARK_SECONDS = 3600;
@@ -37,17 +36,15 @@ export async function setMark(caller: Caller, { clusterId, own }: Roster, shared
   await caller.writeOnce(Lease.grant, { id: markOf(clusterId, own.address, shared), ttl: MARK_SECONDS });
 }
 
-/** The names of the members without a mark. Throws if one does not share what it must. */
+/** The names of the members without a mark for `shared`. */
 export async function unchecked(caller: Caller, roster: Roster, shared: string): Promise<readonly string[]> {
   const marks = await marksOf(caller, roster);
   return roster.peers.flatMap(({ name, address }) => {
     const expected = markOf(roster.clusterId, address, shared);
     const found = marks.find((id) => id >> SHARED_BITS === expected >> SHARED_BITS);
     if (found !== undefined && found !== expected) {
-      const hint =
-        "the same secret on all members, or peer certificates on all\nthen repeat the check on each member that you have changed";
-      throw refusal(`${name} was checked with another secret, or another kind of TLS between members`, hint);
+      warn(`${name} was checked with another secret, other TLS between members, or other users. All members need the same.`);
     }
-    return found === undefined ? name : [];
+    return found === expected ? [] : name;
   });
 }

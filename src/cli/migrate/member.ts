@@ -5,7 +5,7 @@ import { readVersion } from "../../main/package.js";
 import type { Summary } from "../../offline/state-summary.js";
 import type { ServerConfig } from "../../server/config.js";
 import { resolveServerConfig } from "../../settings/server-config.js";
-import { loadSources } from "../../settings/sources/read-sources.js";
+import { loadSources, type Sources } from "../../settings/sources/read-sources.js";
 import { Folders } from "./folders.js";
 import type { Move } from "./move.js";
 
@@ -14,6 +14,8 @@ export type Member = {
   /** The flags of its server, and those of this command. */
   readonly serverFlags: Flags;
   readonly flags: Flags;
+  /** The flags of etcd that are set, in any of its ways. */
+  readonly etcdFlags: Sources["etcdFlags"];
   /** Sentences about the flags that Synod ignores. */
   readonly notes: readonly string[];
   readonly folders: Folders;
@@ -59,7 +61,14 @@ export async function readMember(flags: Flags, serverFlags: Flags): Promise<Memb
     throw badArgument("--force-new-cluster would make this member a cluster of its own", "taking it out of the service's flags");
   }
   const walDir = sources.etcdFlags.get("wal-dir")?.text;
-  return { config, serverFlags, flags, notes: sources.notes, folders: new Folders(config.dataDir, walDir && resolve(walDir)) };
+  return {
+    config,
+    serverFlags,
+    flags,
+    etcdFlags: sources.etcdFlags,
+    notes: sources.notes,
+    folders: new Folders(config.dataDir, walDir && resolve(walDir)),
+  };
 }
 
 /** What a step works with. A step gives the lines to print, the last of which names the next step. */

@@ -16,9 +16,12 @@ import { handOver, makeFolder, moveAll, namesIn, remove, sync, writeWhole } from
 import type { Folders } from "./folders.js";
 import { refusal } from "./refusal.js";
 
+/** What this member of the old store holds, and what the new files do. */
+export type Converted = { readonly own: Summary; readonly made: Summary };
+
 /** The old cluster at its fence. `fencedAt` is an index of this member's log. */
-export type Copy = {
-  readonly summary: Summary;
+export type Copy = Converted & {
+  readonly walDir: string | undefined;
   readonly fencedAt: number;
   readonly clusterId: string;
   readonly peers: ReadonlyArray<{ readonly name: string; readonly address: string; readonly clientUrls: readonly string[] }>;
@@ -26,9 +29,8 @@ export type Copy = {
 
 export type Findings = {
   readonly to: "etcd" | "Synod";
-  readonly walDir?: string | undefined;
   /** The state before the fence. */
-  readonly checked: Summary;
+  readonly checked: Converted;
   /** Present only while new/member is whole, or in use. */
   readonly copy?: Copy | undefined;
   readonly isUndone?: boolean;
@@ -69,14 +71,33 @@ export class Move {
   }
 
   save(record: Findings): void {
-    makeFolder(this.folder, this.folders.owner);
+    makeFolder(this.folder);
     writeWhole(this.path("move.json"), `${JSON.stringify(record)}\n`);
-    handOver(this.path("move.json"), this.folders.owner);
+  }
+
+  /** The check stays, so that the next one can tell whether the users have changed. */
+  dropCopy(): void {
+    const { record } = this;
+    if (record !== undefined) {
+      this.save({ ...record, copy: undefined });
+      remove(this.path("new"));
+      remove(this.path("keys"));
+    }
   }
 
   get isSwitched(): boolean {
     const { record } = this;
     return record?.copy !== undefined && !existsSync(this.path("new", MEMBER)) && this.folders.kind === record.to;
+  }
+
+  /** Whether new/member can be put in place. After an undo, new/wal is older than the database that etcd has run on. */
+  get hasCopy(): boolean {
+    return existsSync(this.path("new", MEMBER)) && !(this.record?.isUndone === true && existsSync(this.path("new", "wal")));
+  }
+
+  get hasOldFiles(): boolean {
+    const [, log] = this.oldFiles;
+    return existsSync(this.path("old", MEMBER)) && (log === undefined || logFilesIn(log).length > 0);
   }
 
   /** Whether a switch or its undoing was killed. Synod does not start then. */
@@ -85,8 +106,8 @@ export class Move {
   }
 
   switchOver(): void {
-    const { member, dataDir, store, owner } = this.folders;
-    const old = makeFolder(this.path("old"), owner);
+    const { member, dataDir, store } = this.folders;
+    const old = makeFolder(this.path("old"));
     writeWhole(this.sign, "");
     if (this.record?.to === "etcd") {
       this.placeLog(this.path("new", "wal"));
@@ -113,7 +134,7 @@ export class Move {
 
   /** Leaves the files of exactly one store in place, from any point of a switch or its undoing. */
   settle(): void {
-    const { member, kind } = this.folders;
+    const { member } = this.folders;
     if (!this.isSwitched) {
       if (existsSync(member) && existsSync(this.path("old", MEMBER))) {
         const problem = `a server was started in the middle of the switch, and has made ${member} without the cluster's data`;
@@ -122,7 +143,7 @@ export class Move {
       moveAll(this.returns());
     }
     // Only now, because an etcd that finds its database without a log founds a new cluster.
-    if (kind === "Synod") {
+    if (this.folders.kind === "Synod") {
       this.setLogAside(this.isSwitched ? this.oldLog : undefined);
     }
     remove(this.sign);
@@ -133,9 +154,9 @@ export class Move {
     return this.folders.walDir !== undefined && this.record?.to === "Synod" ? [this.folder, this.oldLog] : [this.folder];
   }
 
-  /** Where the files of --wal-dir are after a move to Synod. They stay on their disk. */
+  /** Where the files of --wal-dir are after a move to Synod. They stay on their disk, where they may outlast `member.migrate`. */
   private get oldLog(): string {
-    return join(this.folders.log, `before-migrate-${this.number}`);
+    return join(this.folders.log, `before-migrate-${this.number}-${this.record?.copy?.fencedAt}`);
   }
 
   private get sign(): string {
@@ -154,7 +175,9 @@ export class Move {
   private placeLog(from: string): void {
     const { walDir, owner } = this.folders;
     if (walDir !== undefined) {
-      makeFolder(walDir, owner);
+      if (!existsSync(walDir)) {
+        handOver(makeFolder(walDir), owner);
+      }
       this.setLogAside();
       for (const path of logFilesIn(from)) {
         copyFileSync(path, join(walDir, basename(path)), constants.COPYFILE_EXCL);
@@ -165,11 +188,11 @@ export class Move {
   }
 
   private setLogAside(folder?: string): void {
-    const { walDir, owner } = this.folders;
+    const { walDir } = this.folders;
     const files = walDir === undefined ? [] : logFilesIn(walDir);
     if (files.length > 0) {
       const isFree = folder !== undefined && this.record?.isUndone !== true;
-      const to = makeFolder(isFree ? folder : `${this.oldLog}-${Date.now()}`, owner);
+      const to = makeFolder(isFree ? folder : `${this.oldLog}-${Date.now()}`);
       moveAll(files.map((path) => [path, join(to, basename(path))]));
     }
   }

@@ -28,13 +28,13 @@ export async function runStep(step: keyof typeof STEPS, flags: Flags, serverFlag
   const member = await readMember(flags, serverFlags);
   const { folders } = member;
   folders.checkMovable();
-  const lock = await new NodeFileSystem().lock(makeFolder(folders.moves, folders.owner));
+  const lock = await new NodeFileSystem().lock(makeFolder(folders.moves));
   try {
     const move = Move.latest(folders);
     const { record } = move;
-    if (record?.copy !== undefined && (step === "switch" || step === "undo") && record.walDir !== folders.walDir) {
+    if (record?.copy !== undefined && (step === "switch" || step === "undo") && record.copy.walDir !== folders.walDir) {
       throw refusal(
-        `the copy was made ${record.walDir === undefined ? "without --wal-dir" : `with --wal-dir ${record.walDir}`}`,
+        `the copy was made ${record.copy.walDir === undefined ? "without --wal-dir" : `with --wal-dir ${record.copy.walDir}`}`,
         "the same flags",
       );
     }

@@ -1,21 +1,15 @@
-/** The steps that work on the files of a stopped server: `switch` and `undo`. */
-import { existsSync } from "node:fs";
 import { asTyped } from "#client";
-import { MEMBER } from "../../main/data-directory.js";
 import { connectionTo, stillServing, takenAddresses } from "./cluster.js";
-import { remove } from "./files.js";
 import type { Member, Store, Task } from "./member.js";
 import { refusal } from "./refusal.js";
 
 /** Puts the copy in place, if it is still the old store's last state. */
 export async function switchOver({ member, from, to, move, isDry, commandFor }: Task): Promise<readonly string[]> {
   const { record, isSwitched } = move;
-  const again = `starting ${from.name} again; if a member has switched, run undo there first\nthen lift the fence, and begin again with check`;
-  const hasCopy = isSwitched || (record?.isUndone !== true && existsSync(move.path("new", MEMBER)));
-  if (record?.to !== to.name || record.copy === undefined || !hasCopy) {
+  if (record?.to !== to.name || record.copy === undefined || !(isSwitched || move.hasCopy)) {
     throw refusal(`this member has no copy for ${to.name}`, `${commandFor("copy")}\nwhile ${from.name} runs`);
   }
-  const { summary, fencedAt } = record.copy;
+  const { own: summary, fencedAt } = record.copy;
   if (!isSwitched) {
     await checkStopped(member, from);
     const serving = await stillServing(await connectionTo(member), record.copy);
@@ -24,6 +18,7 @@ export async function switchOver({ member, from, to, move, isDry, commandFor }: 
     }
     const change = await from.changeSince(member, summary, fencedAt);
     if (change !== undefined) {
+      const again = `${commandFor("undo")}\non every member; then begin again with check, which moves the later changes too`;
       throw refusal(`${from.name} may have changed after the copy: ${change}. Nothing was switched. Start ${to.name} on no member`, again);
     }
     if (isDry) {
@@ -44,9 +39,12 @@ export async function undo({ member, from, to, move, isDry }: Task): Promise<rea
   const wayBack = `synod migrate check --to ${from.name.toLowerCase()} -- FLAGS\nwhile ${to.name} runs; that way back keeps all writes`;
   if (record?.to === to.name && record.copy !== undefined && move.isSwitched) {
     await checkStopped(member, to);
-    const change = existsSync(move.path("old", MEMBER)) ? await to.changeSince(member, record.copy.summary) : "the old files are gone";
+    const change = move.hasOldFiles ? await to.changeSince(member, record.copy.made) : "the old files are gone";
     if (change !== undefined) {
-      throw refusal(`${to.name} has been in use: ${change}. Nothing was undone`, wayBack);
+      throw refusal(
+        `the move to ${to.name} cannot be undone: ${change}`,
+        `${wayBack}\nif another member has undone it, run switch there again`,
+      );
     }
     if (!isDry) {
       await checkStopped(member, to);
@@ -55,12 +53,12 @@ export async function undo({ member, from, to, move, isDry }: Task): Promise<rea
   } else if (member.folders.kind !== from.name) {
     throw refusal(`found no move to ${to.name} that can be undone`, wayBack);
   } else if (!isDry && move.orNext() === move) {
-    remove(move.folder);
+    move.dropCopy();
   }
   return isDry
     ? ["The move can be undone without losing a write."]
     : [
-        `The files of ${from.name} are in place.`,
+        `The files of ${from.name} are in place.${from.name === "etcd" ? " Review its users: a fence lets anybody change them." : ""}`,
         asTyped(`Next, when every member says so: start ${from.name} where it is stopped, then once: synod fence --lift`),
       ];
 }

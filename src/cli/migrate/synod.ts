@@ -24,11 +24,14 @@ export const SYNOD: Store = {
     }
   },
 
-  async checkStart({ config, notes, folders }, { own, peers }) {
+  async checkStart({ config, etcdFlags, notes, folders }, { own, peers }) {
     const { log, member, walDir } = folders;
     const isLinked = walDir === undefined && existsSync(log) && !realpathSync(log).startsWith(realpathSync(member));
     for (const warning of [...notes, ...config.warnings, ...(isLinked ? [`${log} is a link. Synod keeps its log in ${member}.`] : [])]) {
       warn(warning);
+    }
+    if (etcdFlags.get("enable-v2")?.text === "true") {
+      throw refusal("the keys of the v2 API are neither fenced nor moved", "leaving out --enable-v2, once no program uses that API");
     }
     if (peers.length === 1 && config.replicas.length + config.join.length > 1) {
       throw refusal("--initial-cluster lists other members, but the cluster has only this one", "listing only this member");

@@ -9,7 +9,7 @@ const LIMITS = { timeout: 600_000, skip };
 
 /** `before` and `holds` are commands in each member's folder. `holds` must succeed after each move. */
 const LAYOUTS: Readonly<Record<string, { flags?: string[]; before: string; holds: string }>> = {
-  "a log in --wal-dir": { flags: ["--wal-dir=log"], before: "true", holds: "ls log/before-migrate-1/*.wal; ! ls data/member/wal/*.wal" },
+  "a log in --wal-dir": { flags: ["--wal-dir=log"], before: "true", holds: "ls log/before-migrate-1-*/*.wal; ! ls data/member/wal/*.wal" },
   "a data directory that is a mount point": {
     before: "mkdir data; mount -t tmpfs none data; mkdir data/lost+found",
     holds: "mountpoint data",

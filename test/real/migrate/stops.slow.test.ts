@@ -73,7 +73,7 @@ for (const to of KINDS) {
       await site.start(to);
       await one.run(`etcdctl ${use}`);
       await site.stop();
-      await (use === "get late" ? one.run(commandOf("undo", to)) : one.refuses(commandOf("undo", to), /has been in use/));
+      await (use === "get late" ? one.run(commandOf("undo", to)) : one.refuses(commandOf("undo", to), /cannot be undone: it/));
     }
   });
 
@@ -107,6 +107,10 @@ for (const to of KINDS) {
       });
     }
     await reset("switched");
+    if (to === "Synod") {
+      await one.run(`${commandOf("undo")}; ${commandOf("switch")}; rm -r log/before-migrate-*`);
+      await one.refuses(commandOf("undo"), /the old files are gone/);
+    }
     await site.start(to);
     assert.match(await one.run(commandOf("verify", to)), /^Identical: 1 key /);
   });
@@ -134,7 +138,7 @@ test("wrong set-ups are refused while etcd still takes writes, and a dry run lea
   await one.run(commandOf("check", "Synod", "--dry-run"));
   assert.equal(await one.run("etcdctl lease list; ls -A data"), "found 0 leases\nmember\n");
   await one.run(check);
-  await site.at(1).refuses(check, /member0 was checked with another secret/, { SYNOD_SECRET: "another".repeat(9) });
+  assert.match(await site.at(1).run(check, { SYNOD_SECRET: "another".repeat(9) }), /Next, on member0: synod migrate check/);
   await one.refuses(commandOf("copy"), /member1 was checked with another secret/);
   await site.at(1).run(`${check}; ${commandOf("copy", "Synod", "--dry-run")}; etcdctl put still open`);
 });
@@ -153,11 +157,15 @@ test("a Synod with its files flat in the data directory moves to etcd", { skip }
 test("root gives the new files to the user of the service", { skip: skip || (process.getuid?.() !== 0 && "needs root") }, async () => {
   await using site = await Site.create({ size: 1, flags: ["--wal-dir=log"] });
   await site.start("etcd");
+  for (const plant of ["ln -s .. data/member.migrate", "install -d -o 12345 data/member.migrate"]) {
+    await site.at(0).refuses(`${plant}; ${commandOf("check")}`, /is not a folder of this user/);
+    await site.each("rm -d data/member.migrate");
+  }
   for (const to of KINDS) {
-    await site.each("chown -R 12345:54321 data log");
+    await site.each("chown -R 12345:54321 data/member");
     await site.prepare(to);
     await site.stop();
-    assert.doesNotMatch(await site.at(0).run(`${commandOf("switch", to)} >&2; find data log ! -path '*/old/*' ! -uid 12345`), /./);
+    assert.doesNotMatch(await site.at(0).run(`${commandOf("switch", to)} >&2; find data/member $(ls log/*.wal) ! -uid 12345`), /./);
     await site.start(to);
   }
 });

@@ -1,0 +1,86 @@
+/** Makes the new store's files from a snapshot of the running one: as a trial, and again behind the fence. */
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import {
+  Caller,
+  type ConnectionOptions,
+  type Inventory,
+  KV,
+  progressLine,
+  revisionOf,
+  StoreError,
+  saveInventory,
+  snapshotBlobs,
+  takeInventory,
+} from "#client";
+import { NodeFileSystem } from "../../adapters/node-file-system.js";
+import { differenceOf, type Summary, summaryOfFile } from "../../offline/state-summary.js";
+import { checkSpace, remove } from "./files.js";
+import { marksOf } from "./marks.js";
+import type { Roster, Task } from "./member.js";
+import type { Converted } from "./move.js";
+import { refusal } from "./refusal.js";
+
+/** The old store, through this member. */
+export type Source = { readonly connection: ConnectionOptions; readonly caller: Caller; readonly roster: Roster };
+
+/** Makes `new` and `keys` in the folder. */
+export async function convert({ member, from, to }: Task, source: Source, folder: string): Promise<Converted> {
+  const { caller, roster } = source;
+  const [path, directory, keys] = [join(folder, "snapshot.db"), join(folder, "new"), join(folder, "keys")];
+  const download = async (server: Caller): Promise<Summary> => {
+    remove(path);
+    await writeFile(path, snapshotBlobs(server, { onSize: (bytes) => checkSpace(folder, 2 * bytes) }), { mode: 0o600, flag: "wx" });
+    return await summaryOfFile(new NodeFileSystem(), path, progressLine("Reading"));
+  };
+  remove(directory);
+  remove(keys);
+  try {
+    const own = await download(caller);
+    await saveKeys(caller, roster, keys);
+    await using donor = from.name === "etcd" ? await donorOf(source) : undefined;
+    const made = donor === undefined ? own : await download(donor);
+    const difference = differenceOf(made, await to.build(member, roster, { path, summary: made }, directory));
+    if (difference !== undefined) {
+      throw refusal(`the copy for ${to.name} is not the same as the snapshot: ${difference}`, "reporting this as a bug");
+    }
+    return { own, made };
+  } finally {
+    remove(path);
+  }
+}
+
+/**
+ * The first member, unless that is this one or cannot be reached. All take its snapshot, because founders need the same bytes, and
+ * healthy members of etcd can differ: before 3.5, each hashed a new password with a salt of its own.
+ */
+async function donorOf({ connection, roster: { clusterId, own, peers } }: Source): Promise<Caller | undefined> {
+  const [first = own] = peers;
+  for (const url of first === own ? [] : first.clientUrls) {
+    const caller = new Caller([url], { ...connection, waitForStartMs: 0 });
+    // The read also makes it catch up.
+    const answer = await caller
+      .read(KV.range, { key: Uint8Array.of(0), countOnly: true })
+      .catch((error: unknown) => (error instanceof StoreError ? undefined : Promise.reject(error)));
+    if (answer?.header.memberId === first.id && answer.header.clusterId === clusterId) {
+      return caller;
+    }
+    await caller.close();
+  }
+  return undefined;
+}
+
+/** Reads the keys as a client does, so that `verify` relies on no code that has made the copy. */
+async function saveKeys(caller: Caller, roster: Roster, path: string): Promise<void> {
+  const inventory = await takeInventory(caller, "", await revisionOf(caller, ""));
+  const marks = (await marksOf(caller, roster)).map((id) => id.toString(16));
+  const leases = Object.fromEntries(Object.entries(inventory.leases).filter(([id]) => !marks.includes(id)));
+  await saveInventory({ ...inventory, leases, items: withoutLostLeases(inventory) }, path);
+}
+
+/** etcd can have keys whose lease is gone. Synod's copy of them has none. */
+async function* withoutLostLeases({ items, leases }: Inventory): Inventory["items"] {
+  for await (const item of items) {
+    yield item.lease in leases ? item : { ...item, lease: "0" };
+  }
+}
