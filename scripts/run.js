@@ -13,6 +13,7 @@ const PROGRAMS = {
     users: ["dist/bench/users.js", "the cost of users and logins"],
     lease: ["dist/bench/long-lease.js", "a long lease under failovers"],
     snapshot: ["dist/bench/snapshot-file.js", "moving a snapshot from etcd and back"],
+    move: ["dist/test/real/move-pause.js", "the pause of writes when a mirror moves a cluster"],
     waits: ["dist/bench/waits.js", "a restart with a long log, and a restore"],
     archive: ["dist/bench/archive.js", "continuous backup"],
     "archive-memory": ["dist/bench/archive-memory.js", "its memory after a long log, and with a year of parts"],

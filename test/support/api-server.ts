@@ -10,6 +10,8 @@ import { ending, startLogged } from "./processes.js";
 import { Hopeless, until } from "./wait.js";
 
 const START_MS_MAX = 180_000;
+/** The last line of a watch that is over. */
+export const WATCH_ENDED = "ERROR the API server ended the watch";
 
 /** The fields of a Kubernetes object or list that the scenario reads. */
 export type Resource = {
@@ -91,6 +93,7 @@ export class ApiServer {
     const input = await openHttp(...this.request("GET", `${kind}?watch=1&resourceVersion=${resourceVersion}`));
     const events: string[] = [];
     const lines = createInterface({ input }).on("error", () => events.push("ERROR the connection broke"));
+    lines.on("close", () => events.push(WATCH_ENDED));
     lines.on("line", (line) => {
       const { type, object } = JSON.parse(line) as { type: string; object: Resource };
       events.push(`${type} ${type === "ERROR" ? line : object.metadata.name}`);

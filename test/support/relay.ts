@@ -4,6 +4,8 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 
 /** Clients dial `endpoint` in place of the server's address. */
 export class Relay {
+  /** Where new connections go: `host:port`. */
+  address = "";
   /** The number of connections that clients have opened until now. */
   accepted = 0;
   /** Bytes from the server wait this long. Set it before clients connect, so that none overtake others. */
@@ -18,8 +20,11 @@ export class Relay {
   /** Starts a relay to `address`, which is `host:port`. */
   static async to(address: string): Promise<Relay> {
     const relay = new Relay();
-    const [host = "", port] = address.split(":");
-    relay.server.on("connection", (client) => relay.join(client, connect({ host, port: Number(port), noDelay: true })));
+    relay.address = address;
+    relay.server.on("connection", (client) => {
+      const [host = "", port] = relay.address.split(":");
+      relay.join(client, connect({ host, port: Number(port), noDelay: true }));
+    });
     await once(relay.server.listen(0, "127.0.0.1"), "listening");
     return relay;
   }
