@@ -64,7 +64,7 @@ export function hexId(id: bigint): string {
 export async function saveInventory({ items, ...head }: Inventory, path: string): Promise<number> {
   const { rename, rm, stat, writeFile } = process.getBuiltinModule("node:fs/promises");
   const existing = await stat(path).catch(() => undefined);
-  if (existing !== undefined && !(existing.isFile() && (existing.size === 0 || (await loadInventory(path).catch(() => undefined))))) {
+  if (existing !== undefined && !(existing.isFile() && (existing.size === 0 || (await isInventory(path).catch(() => false))))) {
     throw badInput(`${path} exists, and was not written by compare --save`, "another file name");
   }
   let count = 0;
@@ -91,13 +91,42 @@ export async function saveInventory({ items, ...head }: Inventory, path: string)
   return count;
 }
 
+async function isInventory(path: string): Promise<boolean> {
+  const { next, close } = await openLines(path);
+  return (await next().finally(close))?.format === FORMAT;
+}
+
 /** Throws a `CliError` if the file is of another kind. Its items throw one if it is damaged or cut short. */
 export async function loadInventory(path: string): Promise<Inventory> {
-  const file = await process
-    .getBuiltinModule("node:fs/promises")
-    .open(path)
+  const { next, close } = await openLines(path);
+  const head = await next();
+  if (head?.format !== FORMAT) {
+    close();
+    throw badInput(`${path} was not written by compare --save`, "synod compare --save FILE\non the first store");
+  }
+  async function* items(): AsyncGenerator<Item, void> {
+    try {
+      for (let item = await next(); item !== "end"; item = await next()) {
+        if (typeof item?.key !== "string") {
+          throw badInput(`${path} is damaged or cut short`, "a new copy of the file");
+        }
+        yield item;
+      }
+    } finally {
+      close();
+    }
+  }
+  return { prefix: String(head.prefix), revision: Number(head.revision), leases: { ...head.leases }, items: items() };
+}
+
+/** It uses no FileHandle: a command that fails may never read the items, and Node ends a process that drops an open one. */
+async function openLines(path: string) {
+  const stream = process.getBuiltinModule("node:fs").createReadStream(path);
+  await process
+    .getBuiltinModule("node:events")
+    .once(stream, "open")
     .catch((error: unknown) => Promise.reject(fileFailure(`${path} cannot be read`, error)));
-  const lines = decodeLines(file.createReadStream(), path);
+  const lines = decodeLines(stream, path);
   const next = async () => {
     try {
       return JSON.parse((await lines.next()).value ?? "");
@@ -105,19 +134,7 @@ export async function loadInventory(path: string): Promise<Inventory> {
       return undefined; // the callers say what was expected
     }
   };
-  const head = await next();
-  if (head?.format !== FORMAT) {
-    throw badInput(`${path} was not written by compare --save`, "synod compare --save FILE\non the first store");
-  }
-  async function* items(): AsyncGenerator<Item, void> {
-    for (let item = await next(); item !== "end"; item = await next()) {
-      if (typeof item?.key !== "string") {
-        throw badInput(`${path} is damaged or cut short`, "a new copy of the file");
-      }
-      yield item;
-    }
-  }
-  return { prefix: String(head.prefix), revision: Number(head.revision), leases: { ...head.leases }, items: items() };
+  return { next, close: (): void => void stream.destroy() };
 }
 
 function fileFailure(what: string, cause: unknown): CliError {
