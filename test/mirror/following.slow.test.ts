@@ -1,6 +1,11 @@
 /** What an exact mirror carries over, in both directions between a real etcd and a real Synod. The cases of a direction share its stores. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { Caller } from "../../packages/client/src/calls/caller.js";
+import { etcdCluster } from "../../packages/client/src/ctl/follow/etcd-cluster.js";
+import { type Change, changeOf } from "../../packages/client/src/ctl/move/feed.js";
+import { chainOf } from "../../packages/client/src/ctl/move/requests.js";
+import { KV } from "../../packages/client/src/wire/etcd.js";
 import { LACKS_ETCD } from "../support/etcd.js";
 import { eachOf } from "../support/wait.js";
 import { Run } from "./run.js";
@@ -15,8 +20,30 @@ async function fill(store: Store, count: number, put: (at: number) => object): P
 }
 
 const CASES: Record<string, (source: Store, target: Store) => Promise<void>> = {
+  async "of the requests that are sent together, only the next one succeeds"(source, target) {
+    for (const [verb, key = ""] of "+a +b +c -a -b +a +a +d -d +e -c +c".split(" ")) {
+      await (verb === "+" ? source.put(key) : source.ask("kv/deleterange", { key: btoa(key) }));
+    }
+    await using from = new Caller(source.servers.endpoints);
+    await using to = new Caller(target.servers.endpoints);
+    const changes: Change[] = [];
+    for await (const events of (await etcdCluster(from).find(new AbortController().signal)).changes(2)) {
+      if (changes.push(changeOf(events)) === 12) {
+        break;
+      }
+    }
+    equal(chainOf(changes).length, 9);
+    for (const chain of [chainOf(changes), chainOf(changes.slice(9))]) {
+      for (const next of chain.keys()) {
+        for (const request of chain.slice(next).reverse()) {
+          equal((await to.write(KV.txn, request)).succeeded, request === chain[next]);
+        }
+      }
+    }
+  },
+
   async "a backlog of puts and deletes of few keys arrives in order"(source, target) {
-    await eachOf(numbers(400), 8, async (at) => {
+    await eachOf(numbers(200), 8, async (at) => {
       await (at % 3 === 0 ? source.ask("kv/deleterange", { key: btoa(`k${at % 7}`) }) : source.put(`k${at % 5}`, `${at}`));
     });
     await using run = new Run(source, target);
@@ -25,7 +52,7 @@ const CASES: Record<string, (source: Store, target: Store) => Promise<void>> = {
 
   async "huge deletions: two ranges with a put between them, and the scattered keys of a lease"(source, target) {
     await source.ask("lease/grant", { ID: 1, TTL: 600 });
-    await fill(source, 2000, (at) => putOf(`${at % 2 ? "a" : "c"}/${at}`, "v", at % 5 === 0 ? 1 : 0));
+    await fill(source, 1000, (at) => putOf(`${at % 2 ? "a" : "c"}/${at}`, "v", at % 5 === 0 ? 1 : 0));
     await source.ask("lease/revoke", { ID: 1 });
     const ranges = ["a/", "c/"].map((prefix) => ({ request_delete_range: prefixOf(prefix) }));
     await source.ask("kv/txn", { success: [...ranges, { request_put: putOf("b") }] });

@@ -88,6 +88,7 @@ describe("the end of an exact mirror", { skip: LACKS_ETCD, concurrency: 4 }, () 
       await target.ask("lease/grant", { ID: 2, TTL: 100 });
       relay.reset();
       await run.ends("done");
+      match(run.output, /^Warning: clients have written/m);
       deepEqual(await target.leases(), { 2: 100 });
     }));
 

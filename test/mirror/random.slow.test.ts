@@ -1,6 +1,6 @@
 /** Random requests go to a source of three members, while the mirror and the leaders of both stores are killed. */
 import { equal, match, ok } from "node:assert/strict";
-import { test } from "node:test";
+import { describe, test } from "node:test";
 import { nextInt, type Prng, seedPrng, splitPrng } from "../../src/base/prng.js";
 import { SEED } from "../../src/base/testing/run-settings.js";
 import { Running } from "../ctl/user.js";
@@ -92,15 +92,17 @@ async function run(prng: Prng, source: Store, target: Store): Promise<string> {
   }
 }
 
-for (const kinds of DIRECTIONS) {
-  test(`each run ends identical or with a named stop, and one identical: ${kinds.join(" to ")}`, { skip: LACKS_ETCD }, async (t) => {
-    let ending = "";
-    for (let seed = SEED; !ending.startsWith("Identical"); seed++) {
-      ok(seed < SEED + RUNS_MAX, "no run ended identical");
-      await withStores(kinds, { source: { size: 3 }, target: { size: 3 } }, async (source, target) => {
-        ending = await run(seedPrng(seed), source, target);
-      });
-      t.diagnostic(`seed ${seed}: ${ending}`);
-    }
-  });
-}
+describe("each run ends identical or with a named stop, and one identical", { skip: LACKS_ETCD, concurrency: true }, () => {
+  for (const kinds of DIRECTIONS) {
+    test(kinds.join(" to "), async (t) => {
+      let ending = "";
+      for (let seed = SEED; !ending.startsWith("Identical"); seed++) {
+        ok(seed < SEED + RUNS_MAX, "no run ended identical");
+        await withStores(kinds, { source: { size: 3 }, target: { size: 3 } }, async (source, target) => {
+          ending = await run(seedPrng(seed), source, target);
+        });
+        t.diagnostic(`seed ${seed}: ${ending}`);
+      }
+    });
+  }
+});

@@ -22,6 +22,9 @@ describe("the exact mirror stops", { skip: LACKS_ETCD, concurrency: 3 }, () => {
     test(`at a target that is the source, fenced, newer, different or too old: ${way}`, () =>
       withStores(kinds, {}, async (source, target) => {
         await new Run(source, (await source.servers.relay()).endpoint).ends("same-store");
+        for (const old of [source.servers.endpoint(0), (await source.servers.relay()).endpoint]) {
+          await new Run(source, `${target.servers.endpoint(0)},${old}`).ends("same-store");
+        }
         await target.fence();
         await new Run(source, target).ends("target-fenced");
         await target.fence("DEACTIVATE");

@@ -3,6 +3,7 @@ import { FENCE_ID } from "../../../../../src/base/fence.js";
 import { hasCode } from "../../checks.js";
 import { KV } from "../../wire/etcd.js";
 import { FIRST_KEY } from "../../wire/keys.js";
+import { isSameCluster } from "../connect/destination.js";
 import { ALARM_TYPES, Upkeep } from "../etcdctl/wire.js";
 import { UNKNOWN_USERS } from "../follow/cluster.js";
 import { printable, textOf } from "../output/text.js";
@@ -24,6 +25,23 @@ export async function checkAlarms({ target }: Mirror): Promise<void> {
   if (first !== undefined) {
     const name = ALARM_TYPES[first.alarm];
     throw stop(name === "NOSPACE" ? "target-full" : "refused", `the target has the alarm ${name}`);
+  }
+}
+
+/** One old member among the target's addresses would get the mirror's writes after a failover. */
+export async function checkApart({ source, target }: Mirror): Promise<void> {
+  const shared = target.caller.endpoints.find((address) => source.caller.endpoints.includes(address));
+  if (shared !== undefined) {
+    throw stop("same-store", `${shared} is given for both stores`);
+  }
+  for (const side of [source, target]) {
+    const headers = await Promise.all(side.caller.endpoints.map((address) => side.headerAt(address)));
+    if (new Set(headers.flatMap((header) => header?.clusterId || [])).size > 1) {
+      throw stop("same-store", `the addresses of the ${side.name} lead to more than one cluster`);
+    }
+  }
+  if (await target.insist((caller) => isSameCluster(source, caller))) {
+    throw stop("same-store", "the target is the source");
   }
 }
 
@@ -70,8 +88,8 @@ export async function pinUsers({ source, target, say }: Mirror): Promise<(side: 
   };
 }
 
-/** Notices a write to the target also while the source is idle or away. */
-export async function checkTargetRevision({ target, status }: Mirror): Promise<void> {
+/** Notices a write to the target also while the source is idle or away. Gives the target's revision. */
+export async function checkTargetRevision({ target, status }: Mirror): Promise<number> {
   const confirmed = status.revision;
   const revision = await target.revision();
   if (revision < confirmed) {
@@ -80,6 +98,7 @@ export async function checkTargetRevision({ target, status }: Mirror): Promise<v
   if (revision > status.sourceRevision && !status.isIdentical) {
     throw stop("target-written", `the mirror did not make the target's revision ${revision}: a client wrote there, or a lease ran out`);
   }
+  return revision;
 }
 
 /** Both stores must be at the fence, with as many keys. Writes are paused, so the keys are not read again. */

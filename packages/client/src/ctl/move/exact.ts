@@ -6,10 +6,9 @@ import type { Caller } from "../../calls/caller.js";
 import { hasCode } from "../../checks.js";
 import { keepAlive, linkedTo, NEVER, within } from "../../waiting.js";
 import { KV } from "../../wire/etcd.js";
-import { isSameCluster } from "../connect/destination.js";
 import { keyCount } from "../output/print.js";
 import { hexId, revisionOf } from "../tools/inventory.js";
-import { checkAlarms, checkAtFence, checkTargetRevision, compareKeys, pinUsers } from "./checks.js";
+import { checkAlarms, checkApart, checkAtFence, checkTargetRevision, compareKeys, pinUsers } from "./checks.js";
 import { Feed } from "./feed.js";
 import { Handover } from "./handover.js";
 import { Leases, type LeaseTimes, readLeases } from "./leases.js";
@@ -47,6 +46,7 @@ async function move(mirror: Mirror, beside: Beside): Promise<void> {
   await checkAlarms(mirror);
   beside(leases.keepAlive());
   await leases.adopt();
+  await checkApart(mirror);
   const feed = new Feed(mirror, await compareAtStart(mirror));
   const checkUsers = await pinUsers(mirror);
   await handover.findServers();
@@ -70,7 +70,9 @@ async function move(mirror: Mirror, beside: Beside): Promise<void> {
   if (leases.lapsed !== undefined) {
     throw stop("target-written", `the lease ${hexId(leases.lapsed)} ran out in the target before the mirror could renew it`);
   }
-  await checkTargetRevision(mirror);
+  if ((await checkTargetRevision(mirror)) > fence) {
+    say(`Warning: clients have written to the target already, after revision ${fence}`);
+  }
   const seconds = status.shortestLeaseSeconds;
   say(`The old servers have stopped at revision ${fence}: switch the clients${seconds === undefined ? "" : ` within ${seconds} s`}`);
 }
@@ -78,9 +80,6 @@ async function move(mirror: Mirror, beside: Beside): Promise<void> {
 /** Sets the revision from which the mirror goes on, and gives the source's cluster id. */
 async function compareAtStart(mirror: Mirror): Promise<string> {
   const { source, target, status, say } = mirror;
-  if (await target.insist((caller) => isSameCluster(source, caller))) {
-    throw stop("same-store", "the target is the source");
-  }
   const revision = await target.revision();
   const now = await source.atOneServer((server) => server.read());
   if (revision > now.revision) {

@@ -4,11 +4,10 @@
  */
 import { connect } from "node:net";
 import { parseAddress, socketPathOf, splitAddress } from "../../../../../src/base/address.js";
-import { Cluster, Maintenance } from "../../wire/etcd.js";
+import { Cluster } from "../../wire/etcd.js";
 import { printable } from "../output/text.js";
-import type { Side } from "./side.js";
+import { ANSWER_MS, type Side } from "./side.js";
 
-const ANSWER_MS = 1000;
 /** A firewall may drop what is sent to the port for peers. */
 const PEER_ANSWER_MS = 200;
 
@@ -35,7 +34,7 @@ export async function findServers(source: Side, known: readonly OldServer[]): Pr
   );
   // A balancer must not stand for one member after another.
   const free = [...candidates].filter((address) => !members.some(({ id }) => addressOf(id) === address));
-  const answers = await Promise.all(free.map((address) => statusAt(source, address)));
+  const answers = await Promise.all(free.map((address) => source.headerAt(address)));
   return members.map(({ id, name, peerUrls }) => ({
     id,
     name: printable(name) || id.toString(16),
@@ -49,7 +48,7 @@ export async function lookAt(source: Side, server: OldServer): Promise<Sighting>
   if (address === undefined) {
     return { ...server, state: "never reached" };
   }
-  const answer = await statusAt(source, address);
+  const answer = await source.headerAt(address);
   if (answer?.memberId === id) {
     return { ...server, state: "serves", revision: answer.revision };
   }
@@ -59,10 +58,6 @@ export async function lookAt(source: Side, server: OldServer): Promise<Sighting>
   // An etcd that is told to stop closes the port for clients first, and that for peers last.
   const ports = await Promise.all(peers.map((peer) => knock(peer, PEER_ANSWER_MS)));
   return { ...server, state: ports.includes("open") ? "closing" : "stopped" };
-}
-
-async function statusAt({ caller }: Side, address: string) {
-  return (await caller.at(address, Maintenance.status, {}, { timeoutMs: ANSWER_MS }).catch(() => undefined))?.header;
 }
 
 function knock(address: string, timeout: number): Promise<"open" | "refused" | "unknown"> {

@@ -3,6 +3,7 @@ import type { Caller } from "../../calls/caller.js";
 import { hasCode, isPassing, messageOf } from "../../checks.js";
 import { StoreError } from "../../error.js";
 import { backOff, NEVER } from "../../waiting.js";
+import { Maintenance, type ResponseHeader } from "../../wire/etcd.js";
 import type { Method } from "../../wire/protobuf.js";
 import { Compacted, type Source } from "../follow/cluster.js";
 import { etcdCluster } from "../follow/etcd-cluster.js";
@@ -10,6 +11,8 @@ import { revisionOf } from "../tools/inventory.js";
 import { stop } from "./stops.js";
 
 const WARN_EVERY_MS = 10_000;
+/** A server that takes longer over its status counts as silent. */
+export const ANSWER_MS = 1000;
 
 export class Side {
   readonly name: "source" | "target";
@@ -61,6 +64,11 @@ export class Side {
 
   revision(): Promise<number> {
     return this.insist((caller) => revisionOf(caller, ""));
+  }
+
+  /** Who answers at `address`, if anybody. It needs no quorum. */
+  async headerAt(address: string): Promise<ResponseHeader | undefined> {
+    return (await this.caller.at(address, Maintenance.status, {}, { timeoutMs: ANSWER_MS }).catch(() => undefined))?.header;
   }
 
   /** Returns if `error` may pass, and throws its stop otherwise. */

@@ -6,7 +6,7 @@ const AGAIN = "start the mirror again; it goes on where it was";
 
 /** By the name that the error shows. */
 export const REMEDIES = {
-  "same-store": "the addresses of another cluster, restored from a snapshot of this one",
+  "same-store": "only the old members in --endpoints, and only the new ones as the destination",
   "not-a-copy": ANEW,
   "target-written": `${ANEW}\nKeep clients off the target, and never pause the mirror for longer than the shortest lease.`,
   "target-fenced": `synod fence --lift --endpoints TARGET\nif it was restored from the snapshot of a fenced store; then ${AGAIN}`,
