@@ -80,6 +80,11 @@ export class Caller {
     return this.servers.endpoints;
   }
 
+  /** Whether writes go in a session now, which only Synod gives. */
+  get hasSession(): boolean {
+    return this.sessions.isOpen;
+  }
+
   /** A call that changes no data. Any server may be asked, any number of times. */
   read<I, O>(method: Method<I, O>, request: I, options: CallOptions = {}): Promise<O> {
     return this.call("read", method, request, options);

@@ -73,6 +73,10 @@ export class SessionWriter {
     this.token = token;
   }
 
+  get isOpen(): boolean {
+    return this.session.value instanceof Session;
+  }
+
   /** The first write registers the session. */
   async write<T>(attempt: WriteAttempt<T>, bounds: Bounds): Promise<T> {
     for (let renewals = 0; ; renewals++) {

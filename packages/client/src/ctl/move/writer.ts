@@ -2,10 +2,12 @@
  * Makes the source's revisions in the target. A revision counts only if the answer to its request names it, or the target's history shows
  * the same events. It must never repair a difference.
  */
+import type { Caller } from "../../calls/caller.js";
 import { hasCode, messageOf } from "../../checks.js";
 import { StoreError } from "../../error.js";
 import { within } from "../../waiting.js";
-import { KV, type TxnRequest, type TxnResponse } from "../../wire/etcd.js";
+import { Empty, KV, type TxnRequest, type TxnResponse } from "../../wire/etcd.js";
+import { method } from "../../wire/protobuf.js";
 import type { Source } from "../follow/cluster.js";
 import { type Change, changeOf, type Feed, isPut, isSamePair } from "./feed.js";
 import type { Leases } from "./leases.js";
@@ -13,15 +15,16 @@ import { GLANCE_MS, type Mirror, pause } from "./mirror.js";
 import { chainOf, leaseEndedBy, mergedOf } from "./requests.js";
 import { stop } from "./stops.js";
 
-/** Requests that are sent together. etcd reorders them, and all after a late one fail, so their number follows what succeeds. */
-const WINDOW = { min: 4, max: 128 };
+/** The most requests that wait for their answers. */
+const WINDOW = 128;
+/** The cheapest call of an etcd: it needs no lock, disk or peer. */
+const HEALTH = method("/grpc.health.v1.Health/Check", Empty, Empty);
 const READ_BACK_MS = 30_000;
 
 export class Writer {
   private readonly mirror: Mirror;
   private readonly feed: Feed;
   private readonly leases: Leases;
-  private window = WINDOW.min;
   /**
    * Set while the target may have revisions that no answer has named. Requests up to `revisionLast` may take effect until `endsAt`.
    * At the start, those of an earlier process may have.
@@ -43,7 +46,7 @@ export class Writer {
 
   /** Writes some revisions, or waits a moment for one. */
   async step(): Promise<void> {
-    const changes = this.feed.pending.slice(0, this.window);
+    const changes = this.feed.pending.slice(0, WINDOW);
     const [first] = changes;
     if (this.doubt !== undefined) {
       await this.settle(this.doubt);
@@ -74,11 +77,10 @@ export class Writer {
     const { target, status, pace, signal } = this.mirror;
     const { pending } = this.feed;
     signal.throwIfAborted();
-    const results = await Promise.allSettled(chain.map((request) => target.caller.write(KV.txn, request)));
+    const results = await sendInOrder(target.caller, chain);
     const isMade = results.map((result, at) => result.status === "fulfilled" && hasMade(result.value, pending[at] as Change));
     const made = [...isMade, false].indexOf(false);
     this.feed.confirm(made);
-    this.window = Math.min(WINDOW.max, Math.max(WINDOW.min, 2 * made, made === chain.length ? this.window : 0));
     const rest = results.slice(made);
     const [next] = rest;
     if (next?.status === "rejected") {
@@ -131,6 +133,30 @@ export class Writer {
       await pause(GLANCE_MS, signal);
     }
   }
+}
+
+/**
+ * etcd reorders requests that arrive together, and all after a late one fail their guards. So there each request follows a round trip,
+ * which is much shorter than a write. None follows a failure.
+ */
+async function sendInOrder(target: Caller, chain: readonly TxnRequest[]): Promise<ReadonlyArray<PromiseSettledResult<TxnResponse>>> {
+  const answers: Array<Promise<TxnResponse>> = [];
+  let hasFailed = false;
+  const fail = (): void => {
+    hasFailed = true;
+  };
+  for (const request of chain) {
+    if (answers.length > 0 && !target.hasSession) {
+      await target.at(target.endpoint, HEALTH, {}).catch(() => "a refusal is a round trip too");
+    }
+    if (hasFailed) {
+      break;
+    }
+    const answer = target.write(KV.txn, request);
+    answer.then(({ succeeded }) => succeeded || fail(), fail);
+    answers.push(answer);
+  }
+  return await Promise.allSettled(answers);
 }
 
 function hasMade({ succeeded, header, responses }: TxnResponse, { revision, events }: Change): boolean {
