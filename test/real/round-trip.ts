@@ -22,8 +22,9 @@ const CLIENTS = 8;
 const WRITES_A_SECOND = 50;
 
 const MOVES = {
-  migrate: moveInPlace,
-  "mirror, with a lock held,": (trip: Trip, to: Programs) => holdingLock(trip, () => moveByMirror(trip, to)),
+  migrate: (trip: Trip, to: Programs) => amidWrites(trip, WRITES_A_SECOND, () => moveInPlace(trip, to)),
+  "mirror, with a lock held,": (trip: Trip, to: Programs) =>
+    holdingLock(trip, () => amidWrites(trip, WRITES_A_SECOND, () => moveByMirror(trip, to))),
 };
 
 /** Creates objects, changes one and deletes another. Adds the events of the Secrets to `events`. */
@@ -87,9 +88,9 @@ async function play(trip: Trip): Promise<void> {
       const expected: string[] = [];
       await write(trip, `before-${since}`, expected);
       const before = await pairsOf(trip, 0);
-      await step(`${title} to ${to.name}`, async () => seenText(await amidWrites(trip, WRITES_A_SECOND, () => move(trip, to))));
+      await step(`${title} to ${to.name}`, async () => seenText(await move(trip, to)));
       await step("compare the stores", () => compare(trip, before));
-      if (move === moveInPlace && to === trip.synod) {
+      if (move === MOVES.migrate && to === trip.synod) {
         await step("upgrade as kubeadm does", () => upgrade(trip, to));
       }
       await step(`write on ${to.name}`, () => write(trip, `after-${since}`, expected));

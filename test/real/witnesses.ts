@@ -143,15 +143,15 @@ export async function amidWrites({ api, plane, relays }: Trip, rate: number, mov
 }
 
 /** Runs `move` while `etcdctl lock` holds a lock. It must still do so when only its own renewals can have kept the lease. */
-export async function holdingLock<T>(trip: Trip, move: () => Promise<T>): Promise<T> {
+export async function holdingLock(trip: Trip, move: () => Promise<Seen>): Promise<Seen> {
   const name = `app/lock-${names}`;
-  const command = [...trip.plane.etcdctlOf(switchUrls(trip.relays)), "lock", `--ttl=${LOCK_SECONDS}`, name];
+  const command = [...trip.plane.etcdctlOf(switchUrls(trip.relays)), "--debug", "lock", `--ttl=${LOCK_SECONDS}`, name];
   const holder = startLogged(command, join(trip.folder, "lock.log"));
   const holders = async () => JSON.parse(await trip.plane.etcdctl(0, "get", name, "--prefix", "-w", "json")).kvs ?? null;
   const before = await until("the lock", holders);
   const result = await move();
   await pause(1.3 * LOCK_SECONDS * 1000);
-  assert.deepEqual([holder.exitCode, await holders()], [null, before], "etcdctl holds its lock");
+  assert.deepEqual([holder.exitCode, await holders()], [null, before], `etcdctl has lost its lock; ${seenText(result)}`);
   await (holder.kill("SIGTERM") && ending(holder));
   return result;
 }
