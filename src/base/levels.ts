@@ -44,6 +44,11 @@ export type LevelRules = {
   readonly hasReceipts: boolean;
   /** Whether an operator can raise the fence, which stops all writes. */
   readonly hasFence: boolean;
+  /**
+   * Whether a letter precedes the slot in a simple token. etcd takes a bare number for an index of its log, and waits for that index:
+   * after a move to etcd, the client would hang and never log in again.
+   */
+  readonly marksTokens: boolean;
 };
 
 /** The level of a configuration that names none. */
@@ -77,6 +82,7 @@ const LEVEL_9: LevelRules = {
   dropsReplaced: false,
   hasReceipts: false,
   hasFence: false,
+  marksTokens: false,
 };
 
 const LEVEL_10: LevelRules = {
@@ -105,7 +111,15 @@ const LEVEL_11: LevelRules = {
   hasBeats: true,
 };
 
-const LEVEL_12: LevelRules = { ...LEVEL_11, release: "0.4.0", format: 10, dropsReplaced: true, hasReceipts: true, hasFence: true };
+const LEVEL_12: LevelRules = {
+  ...LEVEL_11,
+  release: "0.4.0",
+  format: 10,
+  dropsReplaced: true,
+  hasReceipts: true,
+  hasFence: true,
+  marksTokens: true,
+};
 
 const LEVELS: readonly LevelRules[] = [LEVEL_9, LEVEL_10, LEVEL_11, LEVEL_12];
 

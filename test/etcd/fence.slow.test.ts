@@ -4,7 +4,7 @@ import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { FENCE_ID } from "../../src/base/fence.js";
-import { etcdWithAllChecks } from "../support/etcd.js";
+import { etcdWithAllChecks, LACKS_ETCD } from "../support/etcd.js";
 import { type RunResult, synod } from "../support/processes.js";
 import { CHEAP_LOGINS, KINDS, ROOT_PASSWORD, type Servers, withServers } from "../support/stores.js";
 import { until } from "../support/wait.js";
@@ -126,3 +126,17 @@ test("Synod tells of its fence, and a restore of either format starts without it
       assert.match(await output(run(servers, "put", "a", "d", "-w", "json")), /"revision":3\b/);
     }
   }));
+
+test("a new etcd refuses a token of Synod without waiting for its slot, so that clients log in again", { skip: LACKS_ETCD }, () =>
+  withServers("etcd", { ...CHEAP_LOGINS, program: [ETCD?.program ?? "etcd"] }, (etcd) =>
+    withServers("Synod", CHEAP_LOGINS, async (old) => {
+      for (let slot = 0; slot < 50; slot++) {
+        await old.ask(0, "kv/put", { key });
+      }
+      await Promise.all([old.enableUsers(), etcd.enableUsers()]);
+      await old.ask(0, "kv/range", { key });
+      etcd.token = old.token;
+      await assert.rejects(etcd.ask(0, "kv/range", { key }), /invalid auth token/);
+    }),
+  ),
+);

@@ -4,6 +4,7 @@
  */
 
 import { toBase64Url } from "../../../base/base64.js";
+import { rulesOf } from "../../../base/levels.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import type { Caller, Secret } from "../../../grpc/terms/caller.js";
 import { type Metadata, metadataGet } from "../../../grpc/terms/metadata.js";
@@ -27,13 +28,13 @@ const TOO_MANY = ofStoreError(new StoreError("overloaded", "not-applied", "Too m
 export const PENDING_MAX = 4096;
 const RANDOM_BYTES = 24;
 /** The random part, and the slot of the login. */
-const SIMPLE_TOKEN = /^([\w-]{32})\.([1-9]\d{0,14})$/;
+const SIMPLE_TOKEN = /^([\w-]{32})\.s?([1-9]\d{0,14})$/;
 /** Room for a JWT with a key of 16,384 bits and many claims. Bounds what is verified and remembered. */
 const TOKEN_LENGTH_MAX = 8192;
 const BEARER = /^Bearer +/i;
 
 export type LoginsOptions = {
-  readonly server: Pick<Server, "store" | "submit" | "read" | "nowMicros" | "coordinator" | "identity" | "clock">;
+  readonly server: Pick<Server, "store" | "submit" | "read" | "nowMicros" | "coordinator" | "identity" | "clock" | "replicaStatus">;
   readonly config: Pick<ServerConfig, "certUsers" | "tokenTtlMs" | "paxosAddress" | "requestTimeoutMs">;
   readonly jwt: Pick<TokenSigner, "verify"> | null;
   readonly random: Random;
@@ -91,7 +92,8 @@ export class Logins {
   /** A new simple token: its digest for the log, and its text once the slot of the login is known. */
   drawToken(): { readonly digest: string; readonly textAt: (slot: number) => string } {
     const random = toBase64Url(this.options.random.bytes(RANDOM_BYTES));
-    return { digest: this.digestOf(random), textAt: (slot) => `${random}.${slot}` };
+    const mark = rulesOf(this.options.server.replicaStatus().level).marksTokens ? "s" : "";
+    return { digest: this.digestOf(random), textAt: (slot) => `${random}.${mark}${slot}` };
   }
 
   /** For an open stream: its token counts as used until the result is called. */
