@@ -50,6 +50,7 @@ spec:
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
       {{- include "synod.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: 35 # preStop, and the usual 30
       affinity: {{ include "synod.affinity" . }}
       topologySpreadConstraints:
         {{- range $key, $otherwise := dict "kubernetes.io/hostname" "DoNotSchedule" "topology.kubernetes.io/zone" "ScheduleAnyway" }}
@@ -92,6 +93,8 @@ spec:
           startupProbe: { httpGet: {{ $alive }}, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 900 }
           livenessProbe: { httpGet: {{ $alive }}, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: metrics }, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 3 }
+          # The Service still sends clients to a pod for a moment after its deletion, and a stopped server would refuse them.
+          lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
           volumeMounts:
             - { name: data, mountPath: /var/lib/synod }
             - { name: secret, mountPath: /etc/synod/secret, readOnly: true }
