@@ -30,7 +30,7 @@ const PROGRAMS = {
     kubernetes: ["dist/test/real/kubernetes.js", "a real kube-apiserver"],
     patroni: ["dist/test/real/patroni.js", "PostgreSQL under Patroni"],
     "round-trip": ["dist/test/real/round-trip.js", "Kubernetes' data from etcd to Synod and back"],
-    deploy: ["dist/test/deploy/main.js", "the image, the compose file and the chart"],
+    deploy: ["dist/test/deploy/main.js", "the image under podman, and the chart and kubeadm under a kubelet"],
     chart: ["dist/test/deploy/controllers.js", "the chart under Kubernetes' controllers"],
   },
   release: {

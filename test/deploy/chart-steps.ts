@@ -1,25 +1,37 @@
-/** The life of a cluster under the chart, with TLS, client certificates and users. Each step does what docs/DEPLOYING.md says. */
+/**
+ * The life of a cluster under the chart and a real kubelet, with TLS, client certificates and users. Each step does what
+ * docs/DEPLOYING.md says.
+ */
 import assert from "node:assert/strict";
-import { chmodSync, copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Client, connect } from "../../packages/client/src/index.js";
-import { runProgram, SYNOD } from "../support/processes.js";
-import { pause, until } from "../support/wait.js";
-import type { Containers } from "./containers.js";
-import { Release } from "./release.js";
-import { CHART, output, step } from "./tools.js";
+import { SYNOD } from "../support/processes.js";
+import { pause } from "../support/wait.js";
+import { IMAGE } from "./image.js";
+import { addVolumes, create, eventually, field, folderOf, killContainer, kubectl } from "./node.js";
+import { CHART, output, run, step } from "./tools.js";
 
-const FOUNDERS = [0, 1, 2];
+const FOUNDERS = ["synod-0", "synod-1", "synod-2"];
+const SERVICE = "synod.default.svc.cluster.local";
+const HOSTS = FOUNDERS.map((pod) => `${pod}.synod-peers.default.svc.cluster.local`);
+const SERVERS = "app.kubernetes.io/instance=synod,app.kubernetes.io/component=server";
+const ONE_SMALL_NODE = [`image=${IMAGE}`, "shareNodes=true", "resources.requests.cpu=100m", "resources.requests.memory=256Mi"];
 const UNKNOWN_IDS = ["runAsUser", "runAsGroup", "fsGroup"].map((name) => `podSecurityContext.${name}=12345`);
-const VALUES = ["image=synod", "tls.secretName=tls", "tls.clientCertificates=true", "backup.schedule=@hourly", "backup.keep=2"];
+const VALUES = ["tls.secretName=tls", "tls.clientCertificates=true", "backup.schedule=@yearly", "backup.keep=2"];
+
+/** Installs or upgrades, and keeps the earlier values. */
+const set = (release: string, ...values: readonly string[]): Promise<string> =>
+  run(`helm upgrade --install --reuse-values ${release}`, CHART, ...values.map((value) => `--set=${value}`));
+const exec = (pod: string, line: string): Promise<string> => kubectl(`exec ${pod} -- ${line}`);
+const uids = (): Promise<readonly string[]> => Promise.all(FOUNDERS.map((pod) => field(`pod/${pod}`, "metadata.uid")));
 
 /** Makes the Secret `tls`, and returns what a client needs. */
-async function makeCertificates({ folder, network }: Containers) {
-  await output([SYNOD, "certs", "--server", ["db", ...FOUNDERS.map((host) => network.addressOf(host))].join(",")], { cwd: folder });
-  const path = (name: string): string => join(folder, "synod-certs", name);
+async function makeCertificates() {
+  await output([SYNOD, "certs", "--server", ["db", SERVICE, ...HOSTS].join(",")]);
+  const path = (name: string): string => join("synod-certs", name);
   const keys = { "tls.crt": "server-db.crt", "tls.key": "server-db.key", "ca.crt": "client-ca.crt" };
-  const files = Object.entries(keys).map(([key, name]) => `--from-file=${key}=${path(name)}`);
-  await output(["kubectl", "create", "secret", "generic", "tls", ...files]);
+  await kubectl("create secret generic tls", ...Object.entries(keys).map(([key, name]) => `--from-file=${key}=${path(name)}`));
   return { ca: readFileSync(path("ca.crt")), cert: readFileSync(path("user-root.crt")), key: readFileSync(path("user-root.key")) };
 }
 
@@ -31,7 +43,7 @@ async function underWrites(db: Client, prefix: string, work: () => Promise<void>
       const begun = performance.now();
       await db.put(`${prefix}/${written++}`, "x");
       longestMs = Math.max(longestMs, performance.now() - begun);
-      await pause(5);
+      await pause(50);
     }
   };
   await Promise.all([write(), work().finally(() => (isOver = true))]);
@@ -39,130 +51,150 @@ async function underWrites(db: Client, prefix: string, work: () => Promise<void>
   return `${written} writes, none failed or lost, the slowest ${longestMs.toFixed(0)} ms`;
 }
 
-/** Waits until `synod status` finds the cluster healthy, with this many voters. */
-async function awaitVoters(release: Release, count: number): Promise<void> {
-  await until(`${count} voters`, async () => {
-    const status = await release.exec(0, "synod", "status");
-    assert.match(status, new RegExp(`voters( \\d+){${count}} \\(quorum majority\\)`));
-    return true;
+/** Waits until all pods are current and ready, and `synod status` finds the cluster healthy, with this many voters. */
+async function awaitVoters(count: number, release = "synod"): Promise<void> {
+  await eventually(`${count} voters`, async () => {
+    const { metadata, status } = JSON.parse(await kubectl(`get statefulset ${release} -o json`));
+    const { observedGeneration, replicas, updatedReplicas, readyReplicas } = status;
+    assert.deepEqual([observedGeneration, replicas, updatedReplicas, readyReplicas], [metadata.generation, count, count, count]);
+    assert.match(await exec(`${release}-0`, "synod status"), new RegExp(`voters( \\d+){${count}} \\(quorum majority\\)`));
   });
 }
 
-export async function chartSteps(containers: Containers): Promise<void> {
-  const release = new Release("synod", containers);
-  const tls = await makeCertificates(containers);
-  await step("the API server judges the chart", async () => {
-    await output(["kubectl", "label", "namespace", "default", "pod-security.kubernetes.io/warn=restricted"]);
-    const input = await output(["helm", "template", CHART, ...VALUES.map((value) => `--set=${value}`)]);
-    const apply = ["apply", "--dry-run=server", "--validate=strict", "--warnings-as-errors", "-f", "-"];
-    const accepted = await output(["kubectl", ...apply], { input });
-    assert.notEqual((await runProgram("kubectl", apply, { input: input.replace("drop: [ALL]", "drop: []") })).status, 0);
-    return `${accepted.trim().split("\n").length} objects, under the Pod Security Standard "restricted"`;
-  });
-  await release.set(...VALUES, ...UNKNOWN_IDS);
-  const { data: secret } = await release.read("secret");
-  const endpoints = FOUNDERS.map((host) => `${containers.network.addressOf(host)}:2379`);
-  const db = connect(endpoints, { tls, login: { user: "root", password: atob(secret["root-password"]) }, timeoutMs: 30_000 });
-  await step("form", async () => {
-    await release.start(...FOUNDERS);
-    await awaitVoters(release, 3);
-    assert.match(await release.exec(0, "synod", "auth", "status", "--secret-file=/etc/synod/secret/secret"), /true/);
-    return "three voters, with users on";
-  });
+export async function chartSteps(): Promise<void> {
+  const tls = await makeCertificates();
+  await step("install the chart", install);
+  const secret = await field("secret/synod", "data");
+  const login = { user: "root", password: atob(JSON.parse(secret)["root-password"]) };
+  const clientOf = (hosts: readonly string[]): Client =>
+    connect(
+      hosts.map((host) => `${host}:2379`),
+      { tls, login, timeoutMs: 60_000 },
+    );
+  const db = clientOf([SERVICE]);
+  // The Service learns of a process that has ended only afterwards.
+  const direct = clientOf(HOSTS);
   await step("upgrade, and restart in turn", () =>
     underWrites(db, "upgrade", async () => {
-      await release.set("settings.history_max_bytes=100000000");
-      assert.deepEqual((await release.read("secret")).data, secret);
-      for (const ordinal of FOUNDERS.toReversed()) {
-        await release.stop(ordinal);
-        await release.start(ordinal);
-      }
+      const before = await uids();
+      await set("synod", "settings.history_max_bytes=100000000");
+      await awaitVoters(3);
+      assert.equal(new Set([...before, ...(await uids())]).size, 6);
+      assert.equal(await field("secret/synod", "data"), secret);
     }),
   );
-  await step("pod 0 loses its volume", () =>
-    underWrites(db, "volume", async () => {
-      await release.loseVolume(0);
-      await release.start(0);
-      await awaitVoters(release, 3);
-    }),
-  );
-  await step("grow to five", () => underWrites(db, "grow", () => grow(release)));
-  await step("shrink to three", () => underWrites(db, "shrink", () => shrink(release, containers)));
-  await step("back up three times", () => backUp(release));
+  await step("kill a server", () => underWrites(direct, "kill", () => killContainer("pod/synod-1").then(() => awaitVoters(3))));
+  await step("pod 0 loses its volume", () => underWrites(db, "volume", loseVolume));
+  await step("grow to five", () => underWrites(db, "grow", grow));
+  await step("shrink to three", () => underWrites(direct, "shrink", shrink));
+  await step("back up three times", backUp);
   await step("restore the newest", async () => {
     const keys = await db.count();
     await db.put("after the backup", "x");
-    await restore(release);
+    await restore();
     assert.deepEqual([await db.get("after the backup"), await db.count()], [undefined, keys]);
     return `${keys} keys, and the password of root still holds`;
   });
-  await db.close();
-  await containers.endAll();
-  await step("another release grows from one to three", () => growFromOne(new Release("synod-small", containers)));
+  await step("archive to a volume", archive);
+  await Promise.all([db.close(), direct.close()]);
+  await run("helm uninstall synod");
+  await step("another release grows from one to three", () => growFromOne("synod-small"));
 }
 
-async function restore(release: Release): Promise<void> {
-  const folder = release.claim("synod-backups");
-  for (const ordinal of FOUNDERS) {
-    const copy = join(release.claim(`data-synod-${ordinal}`), "backup");
-    copyFileSync(join(folder, readdirSync(folder).sort().at(-1) ?? ""), copy);
-    chmodSync(copy, 0o644); // kubectl cp gives it to the pod's user
-    const flags = ["--data-dir=restored", "--bump-revision=1000000000", "--mark-compacted"];
-    await release.exec(ordinal, "etcdutl", "snapshot", "restore", "backup", ...flags);
+async function install(): Promise<string> {
+  await addVolumes();
+  await kubectl("label namespace default pod-security.kubernetes.io/enforce=restricted");
+  await assert.rejects(kubectl(`run unconfined --image=${IMAGE}`), /violates PodSecurity/);
+  await set("synod", ...ONE_SMALL_NODE, ...VALUES, ...UNKNOWN_IDS);
+  await awaitVoters(3);
+  assert.match(await exec("synod-0", "synod auth status --secret-file=/etc/synod/secret/secret"), /true/);
+  for (const pod of FOUNDERS) {
+    assert.equal(await field(`pod/${pod}`, "status.containerStatuses[0].restartCount"), "0");
+    assert.equal(await exec(pod, "id -u"), "12345");
+    await assert.rejects(exec(pod, "touch /tmp/file"), /Read-only file system/);
+    const metrics = await fetch(`http://${await field(`pod/${pod}`, "status.podIP")}:2381/metrics`);
+    assert.match(await metrics.text(), new RegExp(`^etcd_server_quota_backend_bytes ${962 * 2 ** 20}$`, "m"));
   }
-  await release.set("replicas=0");
-  await Promise.all(FOUNDERS.map((ordinal) => release.stop(ordinal)));
-  await release.set("replicas=3", "settings.data_dir=/var/lib/synod/restored");
-  await release.start(...FOUNDERS);
-  await awaitVoters(release, 3);
+  return 'three voters with users, under the Pod Security Standard "restricted", and with the quota of 2 GiB of memory';
 }
 
-async function growFromOne(release: Release): Promise<string> {
-  await release.set("image=synod", "replicas=1", "users=false");
-  await release.start(0);
-  await release.exec(0, "etcdctl", "put", "city", "Paris");
-  await release.set("replicas=3");
-  const promote = async (): Promise<void> => {
-    for (const name of ["synod-small-1", "synod-small-2"]) {
-      await until(`${name} to be promoted`, () => release.exec(0, "synod", "member", "promote", name));
-    }
-  };
-  await Promise.all([release.start(1, 2), promote()]);
-  await release.stop(0);
-  await release.start(0);
-  await awaitVoters(release, 3);
-  assert.match(await release.exec(2, "etcdctl", "get", "city"), /Paris/);
-  return "without users or TLS";
+async function loseVolume(): Promise<void> {
+  const lost = await folderOf("data-synod-0");
+  await kubectl("delete pvc data-synod-0 --wait=false");
+  await kubectl("delete pod synod-0");
+  await awaitVoters(3);
+  assert.notEqual(await folderOf("data-synod-0"), lost);
 }
 
-async function grow(release: Release): Promise<void> {
-  const { template } = (await release.read("statefulset")).spec;
-  await release.set("replicas=5");
-  assert.deepEqual((await release.read("statefulset")).spec.template, template, "no pod restarts");
-  await release.start(3, 4);
-  await awaitVoters(release, 5);
+async function grow(): Promise<void> {
+  const before = await uids();
+  await set("synod", "replicas=5");
+  await awaitVoters(5);
+  assert.deepEqual(await uids(), before, "no pod restarts");
 }
 
-async function shrink(release: Release, containers: Containers): Promise<void> {
-  for (const name of ["synod-4", "synod-3"]) {
-    await release.exec(0, "synod", "member", "remove", name);
-    assert.equal((await containers.end(name)).status, 78);
+async function shrink(): Promise<void> {
+  for (const pod of ["synod-4", "synod-3"]) {
+    await exec("synod-0", `synod member remove ${pod}`);
+    await eventually(`${pod} to exit`, async () => assert.match(await field(`pod/${pod}`, "status.containerStatuses"), /"exitCode":78/));
   }
-  await release.set("replicas=3");
-  await awaitVoters(release, 3);
+  await set("synod", "replicas=3");
+  await kubectl("delete pvc data-synod-3 data-synod-4");
+  await awaitVoters(3);
 }
 
-async function backUp(release: Release): Promise<string> {
-  const folder = release.claim("synod-backups");
+/** Runs a CronJob now, and returns its output. The first attempt must succeed. */
+async function runJob(cronJob: string): Promise<string> {
+  await kubectl(`create job now --from=cronjob/${cronJob}`);
+  await kubectl("wait --for=condition=complete --timeout=2m job/now");
+  assert.equal(await field("job/now", "status.failed"), "");
+  const log = await kubectl("logs job/now");
+  await kubectl("delete job now");
+  return log;
+}
+
+async function backUp(): Promise<string> {
+  const folder = await folderOf("synod-backups");
   const made: string[] = [];
-  for (let run = 0; run < 3; run++) {
-    made.push(/synod-\w+\.backup/.exec(await release.runBackupJob())?.[0] ?? "");
-    if (run === 0) {
+  for (let round = 0; round < 3; round++) {
+    made.push(/synod-\w+\.backup/.exec(await runJob("synod-backup"))?.[0] ?? "");
+    if (round === 0) {
       writeFileSync(join(folder, `${made[0]}.tmp`), "of a job that was killed");
     }
-    await pause(1000); // the names count seconds
   }
-  assert.deepEqual(readdirSync(folder).sort(), made.slice(1));
+  assert.deepEqual(readdirSync(folder).sort(), ["lost+found", ...made.slice(1)]);
   await output([SYNOD, "backup", "--verify", join(folder, made[2] ?? "")]);
   return "the newest two are kept";
+}
+
+async function restore(): Promise<void> {
+  const folder = await folderOf("synod-backups");
+  for (const pod of FOUNDERS) {
+    await kubectl(`cp ${folder}/${readdirSync(folder).sort().at(-1)} ${pod}:backup`);
+    await exec(pod, "synod snapshot restore backup --data-dir restored --bump-revision 1000000000 --mark-compacted");
+  }
+  await set("synod", "replicas=0");
+  await kubectl(`wait --for=delete pod -l ${SERVERS} --timeout 2m`);
+  await set("synod", "replicas=3", "settings.data_dir=/var/lib/synod/restored");
+  await awaitVoters(3);
+}
+
+async function archive(): Promise<string> {
+  const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+  await create({ apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "archive" }, spec });
+  await set("synod", "archive.url=/archive", "archive.existingClaim=archive", "archive.verify.schedule=@yearly");
+  await eventually("a base", async () => output([SYNOD, "archive", "verify", await folderOf("archive")]));
+  return `its job says "${(await runJob("synod-verify")).split("\n").at(-1)}"`;
+}
+
+async function growFromOne(release: string): Promise<string> {
+  await set(release, ...ONE_SMALL_NODE, "replicas=1", "users=false");
+  await eventually("a put", () => exec(`${release}-0`, "etcdctl put city Paris"));
+  await set(release, "replicas=3");
+  for (const pod of [`${release}-1`, `${release}-2`]) {
+    await eventually(`${pod} to be promoted`, () => exec(`${release}-0`, `synod member promote ${pod}`));
+  }
+  await awaitVoters(3, release);
+  assert.equal(await run(`etcdctl --endpoints=${release}.default.svc.cluster.local:2379 get city`), "city\nParis");
+  return "without users or TLS";
 }

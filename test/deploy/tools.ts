@@ -11,16 +11,28 @@ export const ARCHIVE_ALERTS = join(CHART, "archive-alerts.yaml");
 
 const SOURCES = {
   buildah: "Debian: buildah",
-  umoci: "Debian: umoci",
+  mmdebstrap: "Debian: mmdebstrap",
+  catatonit: "Debian: catatonit",
+  podman: "Debian: podman",
+  "/usr/lib/podman/aardvark-dns": "Debian: netavark and aardvark-dns",
+  runc: "Debian: runc",
+  containerd: "Debian: containerd",
+  "/usr/lib/cni/bridge": "Debian: containernetworking-plugins",
+  ip: "Debian: iproute2",
+  iptables: "Debian: iptables",
+  etcd: "Debian: etcd-server",
+  etcdctl: "Debian: etcd-client",
   promtool: "Debian: prometheus",
   "systemd-analyze": "Debian: systemd",
   helm: "conda-forge: kubernetes-helm",
   kubectl: "conda-forge: kubernetes-client",
   "kube-apiserver": "conda-forge: kubernetes-server",
+  kubelet: "conda-forge: kubernetes-node",
+  kubeadm: "conda-forge: kubernetes-node",
+  coredns: "conda-forge: coredns",
   "docker-compose": "conda-forge: docker-compose",
 };
 export type Tool = keyof typeof SOURCES;
-export const TOOLS = Object.keys(SOURCES) as readonly Tool[];
 
 /** A sentence that says where to get the program, or false if it is there. */
 export function missing(tool: Tool): string | false {
@@ -32,6 +44,11 @@ export async function output([command = "", ...args]: readonly string[], options
   const { status, stdout, stderr } = await runProgram(command, args, { withinMs: 600_000, ...options });
   assert.equal(status, 0, `${command} ${args.join(" ")}\n${stdout}${stderr}`);
   return stdout;
+}
+
+/** The same, trimmed, for the words of `line` and then arguments that may hold spaces. */
+export async function run(line: string, ...args: readonly string[]): Promise<string> {
+  return (await output([...line.split(" "), ...args])).trim();
 }
 
 /** Runs one step of a check, and prints its time and what it found. */
