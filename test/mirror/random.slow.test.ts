@@ -10,8 +10,8 @@ import { pause, until } from "../support/wait.js";
 import { assertIdentical, DIRECTIONS, prefixOf, putOf, type Store, withStores } from "./stores.js";
 
 const RUNS_MAX = 3;
-const WRITERS = 4;
-/** A kill of the mirror can outlast a lease, or leave a request on its way. */
+const WRITERS = 3;
+/** A kill of the mirror can outlast a lease, which then ends in the target. Nothing else may set the stores apart. */
 const FAIR_STOPS = /\((target-written|not-a-copy)\).*\ntry: /;
 
 /** Each lease is granted once. Some requests name one that has ended, and fail. */
@@ -61,7 +61,7 @@ async function run(prng: Prng, source: Store, target: Store): Promise<string> {
   const write = async (own: Prng): Promise<void> => {
     while (isWriting) {
       await source.servers.ask(nextInt(own, 0, 3), ...requestOf(own, leases)).catch(() => "a server is down, or a lease has ended");
-      await pause(nextInt(own, 0, 30));
+      await pause(nextInt(own, 0, 80));
     }
   };
   const writers = Array.from({ length: WRITERS }, () => write(splitPrng(prng)));
@@ -84,6 +84,8 @@ async function run(prng: Prng, source: Store, target: Store): Promise<string> {
     } else {
       equal(await mirror.status(), 1);
       match(mirror.output, FAIR_STOPS);
+      const [ours, theirs] = [await source.history(), await target.history()];
+      match(theirs.find((event, at) => event !== ours[at]) ?? "", /^1 /, `the first difference is a deletion: ${mirror.output}`);
     }
     return mirror.output.match(/^(Identical|Error).*/m)?.[0] ?? "";
   } finally {

@@ -108,6 +108,13 @@ describe("the exact mirror stops", { skip: LACKS_ETCD, concurrency: 3 }, () => {
       await new Run(source, target).ends("key-twice", /revision 2 writes the key a twice/);
     }));
 
+  test("at a lease that is shorter than the target allows", () =>
+    withStores(TO_ETCD, { target: { etcdFlags: ["--election-timeout=4000"] } }, async (source, target) => {
+      await source.ask("lease/grant", { ID: 1, TTL: 5 });
+      await source.fence();
+      await new Run(source, target).ends("lease-too-short", /none below 6 s/);
+    }));
+
   test("after a pause that was longer than a lease", () =>
     withStores(TO_ETCD, {}, async (source, target) => {
       await using run = await following(source, target);

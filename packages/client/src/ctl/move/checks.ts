@@ -30,10 +30,6 @@ export async function checkAlarms({ target }: Mirror): Promise<void> {
 
 /** One old member among the target's addresses would get the mirror's writes after a failover. */
 export async function checkApart({ source, target }: Mirror): Promise<void> {
-  const shared = target.caller.endpoints.find((address) => source.caller.endpoints.includes(address));
-  if (shared !== undefined) {
-    throw stop("same-store", `${shared} is given for both stores`);
-  }
   for (const side of [source, target]) {
     const headers = await Promise.all(side.caller.endpoints.map((address) => side.headerAt(address)));
     if (new Set(headers.flatMap((header) => header?.clusterId || [])).size > 1) {

@@ -7,7 +7,7 @@ import { hasCode } from "../../checks.js";
 import { keepAlive, linkedTo, NEVER, within } from "../../waiting.js";
 import { KV } from "../../wire/etcd.js";
 import { keyCount } from "../output/print.js";
-import { hexId, revisionOf } from "../tools/inventory.js";
+import { revisionOf } from "../tools/inventory.js";
 import { checkAlarms, checkApart, checkAtFence, checkTargetRevision, compareKeys, pinUsers } from "./checks.js";
 import { Feed } from "./feed.js";
 import { Handover } from "./handover.js";
@@ -19,6 +19,9 @@ import { stop } from "./stops.js";
 import { Writer } from "./writer.js";
 
 const REPORT_MS = 5000;
+/** In revisions. */
+const LONG_BACKLOG = 1000;
+const RISES_TO_WARN = 3;
 
 /** Runs work beside the move. Its failure ends the mirror. */
 type Beside = (work: Promise<unknown>) => void;
@@ -40,6 +43,10 @@ export async function mirrorExactly(options: Omit<Mirror, "source" | "target"> &
 
 async function move(mirror: Mirror, beside: Beside): Promise<void> {
   const { source, target, status, signal, say } = mirror;
+  const shared = target.caller.endpoints.find((address) => source.caller.endpoints.includes(address));
+  if (shared !== undefined) {
+    throw stop("same-store", `${shared} is given for both stores`);
+  }
   // Without a source it fails at once. Started again after the switch, it would otherwise keep the locks of dead clients alive.
   await revisionOf(source.caller, "");
   const [leases, handover] = [new Leases(mirror), new Handover(mirror)];
@@ -65,11 +72,8 @@ async function move(mirror: Mirror, beside: Beside): Promise<void> {
   [status.isIdentical, source.isLeaving] = [true, true];
   say(`Identical at ${fence}: stop the old servers`);
 
-  await handover.awaitEnd(fence, feed);
+  await handover.awaitEnd(fence, feed, leases);
   await leases.renewAll();
-  if (leases.lapsed !== undefined) {
-    throw stop("target-written", `the lease ${hexId(leases.lapsed)} ran out in the target before the mirror could renew it`);
-  }
   if ((await checkTargetRevision(mirror)) > fence) {
     say(`Warning: clients have written to the target already, after revision ${fence}`);
   }
@@ -117,10 +121,16 @@ async function follow({ source, status, pace, signal, say }: Mirror, writer: Wri
 }
 
 async function report({ status, signal, say }: Mirror): Promise<void> {
-  for (let last = ""; status.fence === undefined || status.revision < status.fence; await pause(REPORT_MS, signal)) {
+  let [last, backlog, rises] = ["", 0, 0];
+  for (; status.fence === undefined || status.revision < status.fence; await pause(REPORT_MS, signal)) {
     if (statusLine(status) !== last) {
       last = statusLine(status);
       say(last);
+    }
+    const now = status.sourceRevision - status.revision;
+    [backlog, rises] = [now, now > Math.max(backlog, LONG_BACKLOG) ? rises + 1 : 0];
+    if (rises === RISES_TO_WARN) {
+      say("Warning: the backlog grows, and a fence would pause writes until it is gone. Wait for a time with fewer writes.");
     }
   }
 }

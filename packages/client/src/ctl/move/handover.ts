@@ -2,18 +2,23 @@
 import { Maintenance } from "../../wire/etcd.js";
 import type { Feed } from "./feed.js";
 import { readFence } from "./fence.js";
+import type { Leases } from "./leases.js";
 import { CHECK_MS, every, GLANCE_MS, type Mirror, pause } from "./mirror.js";
 import { findServers, lookAt, type OldServer, type Sighting } from "./old-servers.js";
 import { stop } from "./stops.js";
 
 const FENCED_CHECK_MS = 250;
 const REPORT_MS = 3000;
+/** Twice the time for which an etcd waits for its clients when it stops. */
+const CLOSING_MS_MAX = 15_000;
 
 export class Handover {
   private readonly mirror: Mirror;
   private servers: readonly OldServer[] = [];
   /** Up to this moment the source is known to have taken no write behind its fence. */
   private seenAt = 0;
+  /** When a voter last answered. */
+  private servedAt = 0;
 
   constructor(mirror: Mirror) {
     this.mirror = mirror;
@@ -60,11 +65,12 @@ export class Handover {
       throw stop("fence-lifted", `the fence at revision ${status.fence} was lifted`);
     }
     this.seenAt = Math.max(this.seenAt, askedAt);
+    this.servedAt = performance.now();
   }
 
   /** Resolves when all members have stopped, and none can have taken a write above `fence`. */
-  async awaitEnd(fence: number, feed: Feed): Promise<void> {
-    const { source, target, signal, pace, say } = this.mirror;
+  async awaitEnd(fence: number, feed: Feed, leases: Leases): Promise<void> {
+    const { source, target, signal, say } = this.mirror;
     let [reportAt, reported, targetRevision] = [performance.now() + REPORT_MS, "", fence];
     // Apart from the loop, so that a slow target does not take the source out of sight.
     every(GLANCE_MS, signal, async () => {
@@ -78,10 +84,7 @@ export class Handover {
       if (left.some(({ revision = 0 }) => revision > fence)) {
         throw stop("fence-lifted", `the source made a revision after its fence at ${fence}`);
       }
-      // A minority can take no write without the others.
-      const unseen = left.filter(({ state }) => state === "silent" || state === "never reached");
-      const isInSight = 2 * unseen.length <= sightings.length && performance.now() - this.seenAt <= pace.unseenMsMax;
-      this.seenAt = isInSight ? Math.max(this.seenAt, askedAt) : this.seenAt;
+      const isInSight = this.keepsInSight(sightings, askedAt);
       if (left.length === 0) {
         if (!isInSight) {
           throw stop("end-unseen", `the source was out of sight before it stopped, so it may have taken writes after revision ${fence}`);
@@ -89,6 +92,7 @@ export class Handover {
         return;
       }
       if (isWritten) {
+        await leases.renewAll(); // it throws if the write was an expiry
         throw stop("early-write", `the target was written after revision ${fence}, before the end of ${names}`);
       }
       if (left.some(({ state }) => state === "closing")) {
@@ -99,6 +103,18 @@ export class Handover {
         say(`Waiting for the end of ${names}`);
       }
     }
+  }
+
+  /** A minority of the voters can take no write. Once the source was out of sight, only a new reading of its fence brings it back. */
+  private keepsInSight(sightings: readonly Sighting[], askedAt: number): boolean {
+    const [now, voters] = [performance.now(), sightings.filter(({ isLearner }) => !isLearner)];
+    this.servedAt = voters.some(({ state }) => state === "serves") ? now : this.servedAt;
+    const seen = voters.filter(
+      ({ state }) => state === "serves" || state === "stopped" || (state === "closing" && now - this.servedAt < CLOSING_MS_MAX),
+    );
+    const isInSight = 2 * seen.length >= voters.length && Math.max(askedAt - this.seenAt, now - askedAt) <= this.mirror.pace.unseenMsMax;
+    this.seenAt = isInSight ? now : this.seenAt;
+    return isInSight;
   }
 }
 

@@ -27,7 +27,7 @@ export async function readLeases(side: Side): Promise<LeaseTimes> {
 
 export class Leases {
   /** A lease that has ended in the target since the last `match`, and was not renewed in time. */
-  lapsed: bigint | undefined;
+  private lapsed: bigint | undefined;
   private readonly mirror: Mirror;
   private readonly held = new Map<bigint, Held>();
 
@@ -58,8 +58,15 @@ export class Leases {
     }
   }
 
+  /** The shortest come last, so that they keep most of their time. Throws if a lease has run out. */
   async renewAll(): Promise<void> {
-    await inGroups([...this.held.values()], (lease) => this.renew(lease));
+    await inGroups(
+      [...this.held.values()].sort((a, b) => b.ttl - a.ttl),
+      (lease) => this.renew(lease),
+    );
+    if (this.lapsed !== undefined) {
+      throw stop("target-written", `the lease ${hexId(this.lapsed)} ran out in the target before the mirror could renew it`);
+    }
   }
 
   /** Grants the leases that these revisions are the first to name. */
@@ -118,6 +125,9 @@ export class Leases {
         .write(Lease.grant, { id, ttl })
         .catch((error: unknown) => (/already exists/.test(messageOf(error)) ? undefined : Promise.reject(error))),
     );
+    if (granted !== undefined && granted.ttl > ttl) {
+      throw stop("lease-too-short", `the source has a lease of ${ttl} s, and the target grants none below ${granted.ttl} s`);
+    }
     const lease = this.hold(id, granted?.ttl ?? 0, sentAt);
     if (granted === undefined) {
       await this.renew(lease);

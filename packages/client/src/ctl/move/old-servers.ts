@@ -15,6 +15,7 @@ const PEER_ANSWER_MS = 200;
 export type OldServer = {
   readonly id: bigint;
   readonly name: string;
+  readonly isLearner: boolean;
   readonly address: string | undefined;
   readonly peers: readonly string[];
 };
@@ -35,8 +36,9 @@ export async function findServers(source: Side, known: readonly OldServer[]): Pr
   // A balancer must not stand for one member after another.
   const free = [...candidates].filter((address) => !members.some(({ id }) => addressOf(id) === address));
   const answers = await Promise.all(free.map((address) => source.headerAt(address)));
-  return members.map(({ id, name, peerUrls }) => ({
+  return members.map(({ id, name, isLearner, peerUrls }) => ({
     id,
+    isLearner,
     name: printable(name) || id.toString(16),
     address: addressOf(id) ?? free[answers.findIndex((answer) => answer?.memberId === id && answer.clusterId === header.clusterId)],
     peers: addressesOf(peerUrls),

@@ -2,7 +2,7 @@
 import { CliError, EXIT } from "../frame/errors.js";
 
 const ANEW = "a new snapshot of the source: restore the target from it, and start the mirror again";
-const AGAIN = "start the mirror again; it goes on where it was";
+const AGAIN = "start the mirror again\nIf a lease has run out in the target by then, it needs a new snapshot.";
 
 /** By the name that the error shows. */
 export const REMEDIES = {
@@ -18,10 +18,11 @@ export const REMEDIES = {
   "source-changed": ANEW,
   "key-twice": ANEW,
   "lease-differs": `start the mirror again when that lease has ended, or take ${ANEW}`,
+  "lease-too-short": `give the target the source's --election-timeout, and ${AGAIN}`,
   "users-changed": `${ANEW}\nFirst make sure that the change was meant: anybody can change the users of a fenced etcd.`,
-  "fence-lifted": "keep the clients on the source, start the mirror again, and fence again",
-  "early-write": "stop every old server now: they serve stale reads, and renew locks that the target gives away",
-  "end-unseen": "start the old servers and the mirror again, and keep clients off the target meanwhile",
+  "fence-lifted": `keep the clients on the source, and ${AGAIN}`,
+  "early-write": `if you have switched the clients, stop every old server now: they serve stale reads, and renew locks\nIf not, lift the fence, and take ${ANEW}`,
+  "end-unseen": `keep clients off the target, start the old servers, and ${AGAIN}`,
   interrupted: "start the mirror again before the shortest lease runs out, unless you have switched the clients",
 } as const;
 
