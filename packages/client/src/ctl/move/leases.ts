@@ -17,7 +17,7 @@ const RENEW_TIMEOUT_MS = 2000;
 /** The granted seconds of each lease. */
 export type LeaseTimes = ReadonlyMap<bigint, number>;
 /** `renewedAt`: when the last successful renewal was sent. */
-type Held = { readonly id: bigint; ttl: number; renewedAt: number };
+type Held = { readonly id: bigint; readonly ttl: number; renewedAt: number };
 
 /** The leases of a store, with those that have run out behind a fence. */
 export async function readLeases(side: Side): Promise<LeaseTimes> {
@@ -35,7 +35,7 @@ export class Leases {
     this.mirror = mirror;
   }
 
-  /** Takes over the leases that the target has. Their first renewal tells their times. */
+  /** Takes over the leases that the target has. */
   async adopt(): Promise<void> {
     const ids = new Set(await listLeases(this.mirror.target));
     for (const id of this.held.keys()) {
@@ -43,14 +43,14 @@ export class Leases {
         this.held.delete(id);
       }
     }
-    await inGroups([...ids], (id) => this.renew(this.hold(id, 0, performance.now())));
+    await inGroups([...ids], (id) => this.takeOver(id));
   }
 
   /** Renews each lease after a third of its time, the most urgent first. */
   async keepAlive(): Promise<never> {
     const endOf = ({ ttl, renewedAt }: Held, share = 1): number => renewedAt + ttl * 1000 * share;
     for (;;) {
-      const [now, all] = [performance.now(), [...this.held.values()].filter(({ ttl }) => ttl > 0)];
+      const [now, all] = [performance.now(), [...this.held.values()]];
       this.mirror.status.shortestLeaseSeconds = all.reduce<number | undefined>((min, { ttl }) => Math.min(min ?? ttl, ttl), undefined);
       const due = all.filter((lease) => endOf(lease, 1 / 3) <= now).sort((a, b) => endOf(a) - endOf(b));
       await Promise.all(due.slice(0, CALLS_AT_ONCE).map((lease) => this.renew(lease)));
@@ -128,26 +128,30 @@ export class Leases {
     if (granted !== undefined && granted.ttl > ttl) {
       throw stop("lease-too-short", `the source has a lease of ${ttl} s, and the target grants none below ${granted.ttl} s`);
     }
-    const lease = this.hold(id, granted?.ttl ?? 0, sentAt);
     if (granted === undefined) {
-      await this.renew(lease);
+      await this.takeOver(id);
+    } else {
+      this.held.set(id, { id, ttl, renewedAt: sentAt });
     }
   }
 
-  private hold(id: bigint, ttl: number, renewedAt: number): Held {
-    const lease = { id, ttl, renewedAt };
-    this.held.set(id, lease);
-    return lease;
+  /** A renewal does not tell the granted time: Synod may answer with less. */
+  private async takeOver(id: bigint): Promise<void> {
+    const lease = { id, ttl: await ttlOf(this.mirror.target, id), renewedAt: performance.now() };
+    if (lease.ttl > 0) {
+      this.held.set(id, lease);
+      await this.renew(lease);
+    }
   }
 
   private async renew(lease: Held): Promise<void> {
     const [{ id }, sentAt] = [lease, performance.now()];
     const { ttl } = await this.mirror.target.insist((caller) => caller.read(Lease.keepAlive, { id }, { timeoutMs: RENEW_TIMEOUT_MS }));
     if (ttl > 0) {
-      Object.assign(lease, { ttl, renewedAt: sentAt });
+      lease.renewedAt = sentAt;
     } else if (this.held.get(id) === lease) {
       this.held.delete(id);
-      this.lapsed = lease.ttl > 0 && performance.now() >= lease.renewedAt + lease.ttl * 1000 ? id : this.lapsed;
+      this.lapsed = performance.now() >= lease.renewedAt + lease.ttl * 1000 ? id : this.lapsed;
     }
   }
 
