@@ -66,8 +66,11 @@ export class Servers {
     this.order = this.order.toSorted((a, b) => Number(a === endpoint) - Number(b === endpoint));
   }
 
-  /** Asks one server after another, and all again after a pause, until one answers or it is of no use to go on. */
-  async ask<T>(kind: RequestKind, attempt: Attempt<T>, bounds: Bounds): Promise<T> {
+  /**
+   * Asks one server after another, and all again after a pause, until one answers or it is of no use to go on.
+   * `beforeRepeat` must succeed at a server before it gets a write that may have been applied.
+   */
+  async ask<T>(kind: RequestKind, attempt: Attempt<T>, bounds: Bounds, beforeRepeat?: Attempt<void>): Promise<T> {
     let failures: readonly StoreError[] = [];
     let outcome: Outcome = "not-applied";
     for (let round = 0; ; round++) {
@@ -78,6 +81,9 @@ export class Servers {
         try {
           const { endsAt, signal } = kind === "once" ? bounds : this.shareOf(bounds);
           const hasOthers = failures.length + 1 < this.order.length && !this.settings.failsFast;
+          if (outcome === "unknown") {
+            await beforeRepeat?.(this.connectionTo(endpoint), { endsAt, signal, hasOthers });
+          }
           return await attempt(this.connectionTo(endpoint), { endsAt, signal, hasOthers });
         } catch (error) {
           if (!(error instanceof StoreError) || error === bounds.signal?.reason) {

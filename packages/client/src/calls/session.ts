@@ -8,7 +8,7 @@ import { StoreError } from "../error.js";
 import { type Bounds, backOff } from "../waiting.js";
 import { Sessions } from "../wire/sessions.js";
 import type { Connection } from "./connection.js";
-import type { Servers } from "./servers.js";
+import type { Attempt, Servers } from "./servers.js";
 import { Shared } from "./shared.js";
 
 /** One attempt of a write, with the metadata that it has to carry. */
@@ -85,8 +85,9 @@ export class SessionWriter {
         return await this.servers.ask("once", (connection, share) => attempt(connection, share, NEEDS_LEADER), bounds);
       }
       const seq = session.take() ?? (await waitForNumber(session, bounds));
+      const send: Attempt<T> = (connection, share) => attempt(connection, share, session.metadataOf(seq));
       try {
-        return await this.servers.ask("repeatable", (connection, share) => attempt(connection, share, session.metadataOf(seq)), bounds);
+        return await this.servers.ask("repeatable", send, bounds, this.requireSessions);
       } catch (error) {
         if (!(error instanceof StoreError && error.code === "session-expired")) {
           throw error;
@@ -110,6 +111,21 @@ export class SessionWriter {
       await this.servers.ask("read", (connection, share) => connection.unary(Sessions.close, request, share, this.token()), bounds);
     }
   }
+
+  /** An etcd may have taken over Synod's address, and would apply a repeated write again. Closing no session tells the two apart. */
+  private readonly requireSessions: Attempt<void> = async (connection, bounds) => {
+    try {
+      await connection.unary(Sessions.close, Sessions.close.encode({}), bounds, this.token());
+    } catch (error) {
+      if (hasCode(error, "unsupported")) {
+        const { endpoint } = connection;
+        throw new StoreError(`${endpoint} no longer has sessions, so the write was not repeated`, { code: "session-expired", endpoint });
+      }
+      if (!hasCode(error, "invalid-argument")) {
+        throw error;
+      }
+    }
+  };
 
   private async register(bounds: Bounds): Promise<Session | "none"> {
     const request = Sessions.register.encode({});

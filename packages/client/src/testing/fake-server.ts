@@ -134,6 +134,9 @@ export async function startFakeServer(
         return create(RegisterSessionResponseSchema, { session: sessions.register(), outstandingMax: FAKE_OUTSTANDING_MAX });
       }),
       closeSession: handler(async ({ session }: CloseSessionRequest) => {
+        if (session.length === 0) {
+          throw new FakeFailure(status.INVALID_ARGUMENT, "That is no session. Nothing was written.", "not-applied");
+        }
         calls.push("close");
         sessions.open.delete(session.join());
         return create(EmptyMessageSchema);
