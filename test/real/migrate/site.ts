@@ -141,7 +141,7 @@ export class Site {
     const writing = (async () => {
       for (let n = 0; isWriting; n++) {
         await client.put(`w/${n}`, "x").then(
-          ({ revision }) => acknowledged.set(`w/${n}`, revision),
+          (revision) => acknowledged.set(`w/${n}`, revision),
           () => refused++,
         );
         await pause(20);

@@ -133,7 +133,8 @@ test("wrong set-ups are refused while etcd still takes writes, and a dry run lea
   await one.refuses(`${check} --force-new-cluster`, /a cluster of its own/);
   await one.refuses(`${check} --quota-backend-bytes 100000`, /would refuse writes above/);
   await one.refuses(`${check} --max-memory-bytes 1MiB`, /memory/);
-  await one.refuses(`${check} ${peerTls}`, /would refuse .*is for DNS:elsewhere.test/);
+  await one.refuses(`${check} ${peerTls} --peer-cert-allowed-cn other`, /the other servers would refuse .*its certificate/);
+  await one.refuses(`${check} ${peerTls} --peer-trusted-ca-file certs/client-ca.crt`, /the other servers would refuse .*its certificate/);
   await one.refuses(commandOf("check", "etcd"), /holds the data of etcd already/);
   await one.run(commandOf("check", "Synod", "--dry-run"));
   assert.equal(await one.run("etcdctl lease list; ls -A data"), "found 0 leases\nmember\n");
