@@ -30,11 +30,12 @@ await runTrip(flags.keep, async (trip) => {
   for (const to of Array.from({ length: rounds }, () => [trip.synod, trip.etcd]).flat()) {
     await step(`mirror to ${to.name}`, async () => {
       const seen = await holdingLock(trip, () => amidWrites(trip, to === trip.etcd ? rateBack : rate, () => moveByMirror(trip, to)));
-      rows.push([`to ${to.name}`, seen.direct.rate.toFixed(0), secondsText(seen.direct), secondsText(seen.api)]);
+      const untilSwitch = ((seen.movedAt - seen.direct.pausedAt) / 1000).toFixed(2);
+      rows.push([`to ${to.name}`, seen.direct.rate.toFixed(0), untilSwitch, secondsText(seen.direct), secondsText(seen.api)]);
       return seenText(seen);
     });
   }
-  const table = tableOf(["move", "writes a second", "pause, s", "pause through the API server, s"], rows);
+  const table = tableOf(["move", "writes a second", "last write to switch, s", "pause, s", "pause through the API server, s"], rows);
   const text = `${table}\n\n${MACHINE_TEXT}\nThe load was ${load} before the run.`;
   console.log(`\n${text}`);
   if (flags.write) {

@@ -16,9 +16,9 @@ const TICK_MS = 5;
 const LOCK_SECONDS = 10;
 const LISTINGS = "apiserver_watch_cache_initializations_total";
 
-/** `pauseMs`: the longest gap between two acknowledged writes. `rate`: those of each second before that gap. */
-export type Writes = { readonly count: number; readonly pauseMs: number; readonly rate: number };
-export type Seen = { readonly direct: Writes; readonly api: Writes; readonly caches: number };
+/** `pauseMs`: the longest gap between two acknowledged writes, which began at `pausedAt`. `rate`: those of each second before that gap. */
+export type Writes = { readonly count: number; readonly pauseMs: number; readonly pausedAt: number; readonly rate: number };
+export type Seen = { readonly direct: Writes; readonly api: Writes; readonly caches: number; readonly movedAt: number };
 
 let names = 0;
 
@@ -64,7 +64,8 @@ class Writer {
     const gaps = this.times.slice(1).map((at, i) => at - (this.times[i] ?? 0));
     const pauseMs = gaps.reduce((most, gap) => Math.max(most, gap));
     const before = gaps.slice(0, gaps.indexOf(pauseMs));
-    return { count: this.times.length, pauseMs, rate: (1000 * before.length) / before.reduce((sum, gap) => sum + gap, 0) };
+    const pausedAt = this.times[before.length] ?? 0;
+    return { count: this.times.length, pauseMs, pausedAt, rate: (1000 * before.length) / before.reduce((sum, gap) => sum + gap, 0) };
   }
 
   /** `stored` and `events` may also have writes whose answer was lost. */
@@ -121,9 +122,10 @@ export async function amidWrites({ api, plane, relays }: Trip, rate: number, mov
   assert.ok(caches > 0, `the API server has no ${LISTINGS}`);
 
   await move();
+  const movedAt = performance.now();
 
   await Promise.all([direct.awaitMore(), indirect.awaitMore()]);
-  const seen = { direct: await direct.stop(), api: await indirect.stop(), caches };
+  const seen = { direct: await direct.stop(), api: await indirect.stop(), caches, movedAt };
   await direct.verify(new Map((await app.list().toArray()).map((entry) => [entry.key, entry.revision])), async () => events);
   // The API server would answer from its cache, which could hide a loss.
   const prefix = "/registry/configmaps/default/";
