@@ -37,7 +37,7 @@ export async function convert({ member, from, to }: Task, source: Source, folder
   remove(keys);
   try {
     const own = await download(caller);
-    await saveKeys(caller, roster, keys);
+    await saveKeys(source, keys, own.keyCount);
     await using donor = from.name === "etcd" ? await donorOf(source) : undefined;
     const made = donor === undefined ? own : await download(donor);
     const difference = differenceOf(made, await to.build(member, roster, { path, summary: made }, directory));
@@ -71,16 +71,18 @@ async function donorOf({ connection, roster: { clusterId, own, peers } }: Source
 }
 
 /** Reads the keys as a client does, so that `verify` relies on no code that has made the copy. */
-async function saveKeys(caller: Caller, roster: Roster, path: string): Promise<void> {
+async function saveKeys({ caller, roster }: Source, path: string, keyCount: number): Promise<void> {
   const inventory = await takeInventory(caller, "", await revisionOf(caller, ""));
   const marks = (await marksOf(caller, roster)).map((id) => id.toString(16));
   const leases = Object.fromEntries(Object.entries(inventory.leases).filter(([id]) => !marks.includes(id)));
-  await saveInventory({ ...inventory, leases, items: withoutLostLeases(inventory) }, path);
-}
-
-/** etcd can have keys whose lease is gone. Synod's copy of them has none. */
-async function* withoutLostLeases({ items, leases }: Inventory): Inventory["items"] {
-  for await (const item of items) {
-    yield item.lease in leases ? item : { ...item, lease: "0" };
+  const onProgress = progressLine("Recording keys");
+  async function* items(): Inventory["items"] {
+    let count = 0;
+    for await (const item of inventory.items) {
+      onProgress(++count, keyCount);
+      // etcd can have keys whose lease is gone. Synod's copy of them has none.
+      yield item.lease in inventory.leases ? item : { ...item, lease: "0" };
+    }
   }
+  await saveInventory({ ...inventory, leases, items: items() }, path);
 }

@@ -25,7 +25,7 @@ export function readRange(caller: Reader, request: RangeRequest, options: ReadOp
 export async function* readPages(
   caller: Reader,
   range: Required<Span> & Pick<RangeRequest, "keysOnly">,
-  options: ListOptions & CallOptions,
+  options: ListOptions & CallOptions & { readonly pageBytes?: number | undefined },
   isWanted: (pair: KeyValue) => boolean = () => true,
 ): AsyncGenerator<Page, void> {
   let request: RangeRequest = { ...range, sortOrder: options.reverse === true ? SORT_ORDER.descend : SORT_ORDER.none };
@@ -42,7 +42,8 @@ export async function* readPages(
     }
     request = { ...request, revision, ...(options.reverse === true ? { rangeEnd: last } : { key: Buffer.concat([last, FIRST_KEY]) }) };
     left -= pairs.length;
-    pageKeys = Math.ceil((PAGE_BYTES * kvs.length) / kvs.reduce((sum, { key, value }) => sum + key.length + value.length + PAIR_BYTES, 0));
+    const bytes = kvs.reduce((sum, { key, value }) => sum + key.length + value.length + PAIR_BYTES, 0);
+    pageKeys = Math.ceil(((options.pageBytes ?? PAGE_BYTES) * kvs.length) / bytes);
   }
 }
 

@@ -31,6 +31,8 @@ export type Inventory = {
 const FORMAT = "synod compare 1";
 const END = '"end"';
 const WRITE_CHARACTERS = 65_536;
+/** etcd counts all remaining keys for each page, so small pages make a large store slow to read. */
+const PAGE_BYTES = 8 * 1024 * 1024;
 
 /** The newest revision of the store. */
 export async function revisionOf(caller: Caller, prefix: string): Promise<number> {
@@ -48,7 +50,7 @@ export async function takeInventory(caller: Caller, prefix: string, revision: nu
 /** The keys of a prefix at the revision `at`. */
 export async function* itemsOf(caller: Pick<Caller, "read">, prefix: string, at: number): AsyncGenerator<Item, void> {
   const { createHash } = process.getBuiltinModule("node:crypto");
-  for await (const { pairs } of readPages(caller, prefixSpan(bytesOf(prefix)), { at })) {
+  for await (const { pairs } of readPages(caller, prefixSpan(bytesOf(prefix)), { at, pageBytes: PAGE_BYTES })) {
     for (const { key, value, lease, ...revisions } of pairs) {
       yield { key: idOf(key), value: createHash("sha256").update(value).digest("base64"), ...revisions, lease: hexId(lease) };
     }
