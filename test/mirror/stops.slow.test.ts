@@ -1,11 +1,17 @@
 /** Each reason for which an exact mirror must stop before the fence, on real servers. Where it may go on afterwards, it does. */
 import { equal } from "node:assert/strict";
-import { rmSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { describe, test } from "node:test";
+import { REMEDIES } from "../../packages/client/src/ctl/move/stops.js";
+import { fileOf } from "../../src/etcd-file/testing/files.js";
+import { leaseId } from "../../src/kv/model.js";
+import { Store as StateMachine } from "../../src/kv/store.js";
 import { LACKS_ETCD } from "../support/etcd.js";
+import { runProgram } from "../support/processes.js";
+import type { Kind } from "../support/stores.js";
 import { until } from "../support/wait.js";
 import { Run } from "./run.js";
-import { ALL, assertIdentical, DIRECTIONS, prefixOf, putOf, RECENT_ETCD, type Store, withStores } from "./stores.js";
+import { ALL, assertIdentical, DIRECTIONS, prefixOf, putOf, RECENT_ETCD, Store, withStores } from "./stores.js";
 
 const [TO_SYNOD, TO_ETCD] = DIRECTIONS;
 
@@ -78,6 +84,8 @@ describe("the exact mirror stops", { skip: LACKS_ETCD, concurrency: 3 }, () => {
         await source.servers.addUser("ann", "secret");
         await run.ends("users-changed", /of the source/);
         await new Run(source, target).ends("users-changed");
+        await target.servers.addUser("eve", "secret");
+        await new Run(source, target).ends("users-changed");
         await target.servers.enableUsers();
         await new Run(source, target).ends("denied", /the target refuses/);
       }));
@@ -114,6 +122,46 @@ describe("the exact mirror stops", { skip: LACKS_ETCD, concurrency: 3 }, () => {
       await source.fence();
       await new Run(source, target).ends("lease-too-short", /none below 6 s/);
     }));
+
+  test("at an etcd that does not renew a restored lease in full", { skip: RECENT_ETCD === undefined && "needs etcd 3.5" }, async () => {
+    const load = StateMachine.load();
+    load.addLease(leaseId(1n), 3600, 3000);
+    const snapshot = fileOf(load.finish({ revision: 1, compactedRevision: 0 }).store);
+    const restored = async (kind: Kind, etcdFlags: readonly string[] = []): Promise<Store> => {
+      const store = await Store.create(kind, { etcdFlags });
+      const { dataDir, paxosAddress } = store.servers.cluster.server(0);
+      const [file, url] = [`${store.servers.cluster.folder}/snapshot`, `http://${paxosAddress}`];
+      writeFileSync(file, snapshot);
+      const member = [`--data-dir=${dataDir}`, `--initial-cluster=default=${url}`, `--initial-advertise-peer-urls=${url}`];
+      const { status, stderr } = await runProgram(`${RECENT_ETCD}utl`, ["snapshot", "restore", file, "--skip-hash-check", ...member]);
+      equal(status, 0, stderr);
+      await store.start();
+      return store;
+    };
+    await using synod = await restored("Synod");
+    await using plain = await restored("etcd");
+    await using advised = await restored("etcd", REMEDIES["lease-cut"].match(/--[\w-]+/g) ?? []);
+    await new Run(synod, plain).ends("lease-cut", /not to 3600 s/);
+    await (await following(synod, advised)).stop();
+    await (await following(plain, synod)).stop();
+  });
+
+  for (const when of ["in its regular comparison", "at the fence"]) {
+    test(`at a target that has other keys at the right revision, ${when}`, () =>
+      withStores(TO_SYNOD, {}, async (source, target) => {
+        await using other = await Store.create("Synod");
+        await other.start();
+        await other.ask("kv/txn", { success: [{ request_put: putOf("city") }, { request_put: putOf("more") }] });
+        const relay = await target.servers.relay();
+        await using run = new Run(source, relay.endpoint, when === "at the fence" ? {} : { compareMs: 200 });
+        await source.put("city");
+        await run.reaches(source);
+        relay.address = other.servers.endpoint(0);
+        relay.reset();
+        await (when === "at the fence" && source.fence());
+        await run.ends("not-a-copy", when === "at the fence" ? /has 1 keys, and the target 2/ : /key more: only in the target/);
+      }));
+  }
 
   test("after a pause that was longer than a lease", () =>
     withStores(TO_ETCD, {}, async (source, target) => {

@@ -2,9 +2,9 @@
 import { FENCE_ID } from "../../../../../src/base/fence.js";
 import { hasCode } from "../../checks.js";
 import { KV } from "../../wire/etcd.js";
-import { FIRST_KEY } from "../../wire/keys.js";
+import { FIRST_KEY, idOf } from "../../wire/keys.js";
 import { isSameCluster } from "../connect/destination.js";
-import { ALARM_TYPES, Upkeep } from "../etcdctl/wire.js";
+import { ALARM_TYPES, Roles, Upkeep, Users } from "../etcdctl/wire.js";
 import { UNKNOWN_USERS } from "../follow/cluster.js";
 import { printable, textOf } from "../output/text.js";
 import { differenceOf, paired } from "../tools/differences.js";
@@ -72,9 +72,11 @@ export async function compareKeys(
 export async function pinUsers({ source, target, say }: Mirror): Promise<(side: Side) => Promise<void>> {
   const versionOf = async (side: Side): Promise<number> => (await side.atOneServer((server) => server.users())).version;
   const pinned = { source: await versionOf(source), target: await versionOf(target) };
-  if (pinned.source === UNKNOWN_USERS || pinned.target === UNKNOWN_USERS) {
+  const isKnown = pinned.source !== UNKNOWN_USERS && pinned.target !== UNKNOWN_USERS;
+  if (!isKnown) {
     say("Warning: etcd 3.4 does not tell whether users or roles have changed. Change none between the snapshot and the switch.");
-  } else if (pinned.source !== pinned.target) {
+  }
+  if ((isKnown && pinned.source !== pinned.target) || (await rightsOf(source)) !== (await rightsOf(target))) {
     throw stop("users-changed", "the target has other users or roles than the source");
   }
   return async (side) => {
@@ -82,6 +84,19 @@ export async function pinUsers({ source, target, say }: Mirror): Promise<(side: 
       throw stop("users-changed", `the users or roles of the ${side.name} have changed`);
     }
   };
+}
+
+/** All users with their roles, and all roles with their permissions. Equal counts of changes do not make those equal. */
+async function rightsOf(side: Side): Promise<string> {
+  const [{ users }, { roles }] = await Promise.all([side.read(Users.list, {}), side.read(Roles.list, {})]);
+  const permissionsOf = async (name: string): Promise<string[]> =>
+    (await side.read(Roles.get, { name })).perm.map(({ permType, key, rangeEnd }) => JSON.stringify([permType, idOf(key), idOf(rangeEnd)]));
+  const lists = await Promise.all([
+    ...users.toSorted().map(async (name) => ["user", name, (await side.read(Users.get, { name })).roles.toSorted()]),
+    // Root may do everything, but only from 3.5 on does etcd list that.
+    ...roles.toSorted().map(async (name) => ["role", name, name === "root" ? [] : (await permissionsOf(name)).sort()]),
+  ]);
+  return JSON.stringify(lists);
 }
 
 /** Notices a write to the target also while the source is idle or away. Gives the target's revision. */

@@ -9,6 +9,8 @@ import { stop } from "./stops.js";
 
 /** For a lease that had ended when the source was asked. The deletion of its keys is on its way. */
 const GONE_TTL_SECONDS = 60;
+/** A snapshot has the remaining time only of leases from this length on. */
+const LONG_TTL_SECONDS = 300;
 const CALLS_AT_ONCE = 256;
 const RENEW_CHECK_MS = 100;
 /** A frozen server must not hold up a renewal for longer than a short lease lives. */
@@ -141,6 +143,11 @@ export class Leases {
     if (lease.ttl > 0) {
       this.held.set(id, lease);
       await this.renew(lease);
+    }
+    // Without checkpoints, etcd 3.5 renews a restored lease only to the time that it had left. It would run out between two renewals.
+    const left = lease.ttl < LONG_TTL_SECONDS ? lease.ttl : (await this.mirror.target.read(Lease.timeToLive, { id })).ttl;
+    if (left >= 0 && left < lease.ttl / 2) {
+      throw stop("lease-cut", `the target renews the lease ${hexId(id)} to ${left} s, not to ${lease.ttl} s`);
     }
   }
 
