@@ -29,6 +29,7 @@ for (const to of KINDS) {
     await early.run(commandOf("check", to));
     await early.refuses(commandOf("copy", to), /no check has passed in the last hour on member[12], member[12]/);
     await site.prepare(to);
+    assert.equal((await fetch(`http://${early.endpoint}/health?exclude=NOSPACE&exclude=CORRUPT&serializable=true`)).status, 200);
     await early.refuses(commandOf("switch", to), /still runs on this member/);
     await early.server?.status("SIGTERM");
     await early.refuses(commandOf("switch", to), /still runs on member[12], member[12]/);
