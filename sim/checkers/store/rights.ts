@@ -11,7 +11,7 @@ import { Violation } from "../../observer.js";
 import type { Replay } from "./replay.js";
 
 /** A stored token ends with the slot of its login. Any other is signed. */
-const STORED_TOKEN = /^[\w-]{32}\.(\d+)$/;
+const STORED_TOKEN = /^[\w-]{32}\.s?(\d+)$/;
 
 /** What a login gave. */
 export type Proof = {
