@@ -56,6 +56,7 @@ export { homeDirectory, isInUse, readPath } from "./ctl/input/path.js";
 export { type ParsedLine, splitWords } from "./ctl/input/words.js";
 export { readYaml, type YamlEntry, YamlError } from "./ctl/input/yaml.js";
 export { checkNoOtherAlarm, fenceWarning, liftFence, raiseFence, readFence } from "./ctl/move/fence.js";
+export { knock } from "./ctl/move/old-servers.js";
 export { fieldLines, framedTable } from "./ctl/output/go.js";
 export { type Pipe, pipeFor } from "./ctl/output/pipe.js";
 export { bytesFor, keyCount, type Line, note, print, show, warn } from "./ctl/output/print.js";
@@ -65,7 +66,7 @@ export { bytesOf, harmless, printable, strayAt, textOf } from "./ctl/output/text
 export { withinRights } from "./ctl/readable.js";
 export { levelLines, narrowedText, readLevel } from "./ctl/tools/browse.js";
 export { compareWith } from "./ctl/tools/compare.js";
-export { type Inventory, loadInventory, revisionOf, saveInventory, takeInventory } from "./ctl/tools/inventory.js";
+export { hexId, type Inventory, loadInventory, revisionOf, saveInventory, takeInventory } from "./ctl/tools/inventory.js";
 export { type Outcome, StoreError, type StoreErrorCode } from "./error.js";
 export { readPages } from "./store/reads.js";
 export { keepAlive, NEVER, within } from "./waiting.js";

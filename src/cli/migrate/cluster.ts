@@ -1,8 +1,6 @@
 /** The running cluster, as seen through the member that is moved. */
-import { once } from "node:events";
-import { Caller, Cluster, type ConnectionOptions, Maintenance, messageOf } from "#client";
+import { Caller, Cluster, type ConnectionOptions, knock, Maintenance, messageOf } from "#client";
 import { isWildcard, joinAddress, lowestAddress, urlOf } from "../../base/address.js";
-import { openSocket } from "../../grpc/tls-client.js";
 import { findAlias } from "../../main/alias.js";
 import { operatorSecret } from "../../settings/operator-secret.js";
 import { clientOptions } from "../client-options.js";
@@ -53,13 +51,8 @@ export async function readRoster(caller: Caller, { config }: Member): Promise<Ro
 /** The addresses of the member at which something listens. This also finds a server in a container, whose locks cannot be seen. */
 export async function takenAddresses({ config }: Member): Promise<readonly string[]> {
   const probes = config.paxosListen.map(async ({ host, port }) => {
-    const socket = openSocket(isWildcard(host) ? "127.0.0.1" : host, port, undefined);
-    return await once(socket, "connect", { signal: AbortSignal.timeout(PROBE_MS) })
-      .then(
-        () => [joinAddress(host, port)],
-        () => [],
-      )
-      .finally(() => socket.destroy());
+    const answer = await knock(joinAddress(isWildcard(host) ? "127.0.0.1" : host, port), PROBE_MS);
+    return answer === "open" ? [joinAddress(host, port)] : [];
   });
   return (await Promise.all(probes)).flat();
 }

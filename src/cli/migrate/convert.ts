@@ -4,6 +4,7 @@ import { join } from "node:path";
 import {
   Caller,
   type ConnectionOptions,
+  hexId,
   type Inventory,
   KV,
   progressLine,
@@ -73,7 +74,7 @@ async function donorOf({ connection, roster: { clusterId, own, peers } }: Source
 /** Reads the keys as a client does, so that `verify` relies on no code that has made the copy. */
 async function saveKeys({ caller, roster }: Source, path: string, keyCount: number): Promise<void> {
   const inventory = await takeInventory(caller, "", await revisionOf(caller, ""));
-  const marks = (await marksOf(caller, roster)).map((id) => id.toString(16));
+  const marks = (await marksOf(caller, roster)).map(hexId);
   const leases = Object.fromEntries(Object.entries(inventory.leases).filter(([id]) => !marks.includes(id)));
   const onProgress = progressLine("Recording keys");
   async function* items(): Inventory["items"] {

@@ -1,3 +1,4 @@
+/** The steps that work on the files of a stopped server: `switch` and `undo`. */
 import { asTyped } from "#client";
 import { connectionTo, stillServing, takenAddresses } from "./cluster.js";
 import type { Member, Store, Task } from "./member.js";

@@ -62,7 +62,8 @@ export async function lookAt(source: Side, server: OldServer): Promise<Sighting>
   return { ...server, state: ports.includes("open") ? "closing" : "stopped" };
 }
 
-function knock(address: string, timeout: number): Promise<"open" | "refused" | "unknown"> {
+/** Whether something listens at an address. `timeout` is in milliseconds. */
+export function knock(address: string, timeout: number): Promise<"open" | "refused" | "unknown"> {
   const { host, port } = splitAddress(address);
   const path = socketPathOf(host);
   const socket = connect(path === undefined ? { host, port, timeout } : { path, timeout });
