@@ -1,3 +1,4 @@
+/** The steps that talk to a running store: `check` and `copy` to the old one, `verify` to the new one. */
 import { join } from "node:path";
 import {
   Authentication,
@@ -20,9 +21,9 @@ import {
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { AdminClient } from "../../client/admin-client.js";
 import type { Summary } from "../../offline/state-summary.js";
-import { connectionTo, readRoster } from "./cluster.js";
+import { readRoster } from "./cluster.js";
 import { convert, type Source } from "./convert.js";
-import { handOver, makeFolder, remove, sync } from "./files.js";
+import { makeFolder, remove, sync, syncAll } from "./files.js";
 import { clearMarks, setMark, unchecked } from "./marks.js";
 import type { Task } from "./member.js";
 import type { Converted } from "./move.js";
@@ -88,7 +89,7 @@ export async function copy(task: Task): Promise<readonly string[]> {
   if (own.users !== checked.own.users || made.users !== checked.made.users) {
     throw usersChanged();
   }
-  handOver(move.path("new"), member.folders.owner);
+  syncAll(move.path("new"));
   sync(move.path("keys"));
   const peers = source.roster.peers.map(({ name, address, clientUrls }) => ({ name, address, clientUrls }));
   const clusterId = String(source.roster.clusterId);
@@ -119,12 +120,11 @@ async function checkReady(task: Task, source: Source): Promise<Converted> {
 }
 
 /** Compares what this member serves with what the old store served behind its fence. */
-export async function verify({ member, from, to, move, isDry, commandFor }: Task): Promise<readonly string[]> {
+export async function verify({ member, connection, from, to, move, isDry, commandFor }: Task): Promise<readonly string[]> {
   const { record } = move;
   if (!move.isSwitched || record?.to !== to.name || record.copy === undefined) {
     throw refusal(`this member has not switched to ${to.name}`, "the earlier steps, with the same --to: see synod migrate --help");
   }
-  const connection = await connectionTo(member);
   await using caller = new Caller(connection.endpoints, connection);
   const status = await compareWith(
     { caller, flags: { ignoreLater: true } },
@@ -149,14 +149,13 @@ export async function verify({ member, from, to, move, isDry, commandFor }: Task
   return [`This member has moved to ${to.name}. Delete ${move.oldFiles.join(" and ")} when you no longer need the old files.`];
 }
 
-async function openSource({ member, from }: Task): Promise<Source> {
+async function openSource({ member, connection, from }: Task): Promise<Source> {
   const { kind, dataDir } = member.folders;
   if (kind !== from.name) {
     const hint =
       kind === undefined ? "the --data-dir that the server runs with" : `--to ${from.name.toLowerCase()}\nto move away from ${kind}`;
     throw refusal(`${dataDir} holds ${kind === undefined ? "no store" : `the data of ${kind} already`}`, hint);
   }
-  const connection = await connectionTo(member);
   if (kind === "Synod") {
     await checkLevel(connection);
   }

@@ -4,8 +4,6 @@ import { dirname, join } from "node:path";
 import { formatBytes } from "../../base/quantities.js";
 import { refusal } from "./refusal.js";
 
-export type Owner = { readonly uid: number; readonly gid: number };
-
 /** The names in a folder; none if it is missing, or a plain file. */
 export function namesIn(folder: string): readonly string[] {
   return fs.existsSync(folder) && fs.statSync(folder).isDirectory() ? fs.readdirSync(folder).sort() : [];
@@ -20,26 +18,22 @@ export function sync(path: string): void {
   }
 }
 
-/** Makes a folder in one that exists. It must be closed to all others: it gets all data, and root must not follow links that they plant. */
+/** Makes a folder in one that exists. It gets all data, so it must be closed to other users. */
 export function makeFolder(path: string): string {
   const found = fs.lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined) {
     fs.mkdirSync(path, { mode: 0o700 });
     sync(dirname(path));
   } else if (!found.isDirectory() || found.uid !== (process.getuid?.() ?? found.uid)) {
-    throw refusal(`${path} is not a folder of this user`, "running all steps as the same user, or moving it away if its move is over");
+    throw refusal(`${path} is not a folder of the service's user`, "giving it to that user, or moving it away if its move is over");
   }
   return path;
 }
 
-/** Gives a file, or a folder with all that is in it, to the user of the service, and syncs it. */
-export function handOver(path: string, { uid, gid }: Owner): void {
-  const inside = fs.lstatSync(path).isDirectory() ? fs.readdirSync(path, { recursive: true, encoding: "utf8" }) : [];
-  for (const one of [...inside.map((name) => join(path, name)), path]) {
-    if (process.getuid?.() === 0) {
-      fs.lchownSync(one, uid, gid);
-    }
-    sync(one);
+/** Syncs a folder with all that is in it. */
+export function syncAll(folder: string): void {
+  for (const name of [...fs.readdirSync(folder, { recursive: true, encoding: "utf8" }), "."]) {
+    sync(join(folder, name));
   }
 }
 

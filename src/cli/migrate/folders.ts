@@ -2,7 +2,7 @@
 import { existsSync, lstatSync, readlinkSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { holdsStore, MEMBER } from "../../main/data-directory.js";
-import { mountsIn, namesIn, type Owner } from "./files.js";
+import { mountsIn, namesIn } from "./files.js";
 import { refusal } from "./refusal.js";
 
 export class Folders {
@@ -41,8 +41,8 @@ export class Folders {
   }
 
   /** The user of the service. */
-  get owner(): Owner {
-    return statSync(existsSync(this.member) ? this.member : this.dataDir);
+  get owner(): { readonly uid: number; readonly gid: number } {
+    return statSync([this.member, this.moves].find(existsSync) ?? this.dataDir); // `member` is missing in the middle of a switch
   }
 
   /** Throws if a switch would fail, or leave files that the service cannot use. */

@@ -1,6 +1,6 @@
 /** The member that is moved, as its flags describe it, and what the two stores each contribute to a move. */
 import { resolve } from "node:path";
-import { badArgument, type Flags } from "#client";
+import { badArgument, type ConnectionOptions, type Flags } from "#client";
 import { readVersion } from "../../main/package.js";
 import type { Summary } from "../../offline/state-summary.js";
 import type { ServerConfig } from "../../server/config.js";
@@ -74,6 +74,7 @@ export async function readMember(flags: Flags, serverFlags: Flags): Promise<Memb
 /** What a step works with. A step gives the lines to print, the last of which names the next step. */
 export type Task = {
   readonly member: Member;
+  readonly connection: ConnectionOptions;
   readonly from: Store;
   readonly to: Store;
   /** The latest move of this member, which may be one in the other direction. */

@@ -12,7 +12,7 @@ import { constants, copyFileSync, existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { isOfFlatStore, MEMBER, SWITCHING } from "../../main/data-directory.js";
 import type { Summary } from "../../offline/state-summary.js";
-import { handOver, makeFolder, moveAll, namesIn, remove, sync, writeWhole } from "./files.js";
+import { makeFolder, moveAll, namesIn, remove, sync, writeWhole } from "./files.js";
 import type { Folders } from "./folders.js";
 import { refusal } from "./refusal.js";
 
@@ -173,15 +173,15 @@ export class Move {
 
   /** Fills --wal-dir while Synod's files keep etcd from starting. etcd would replay any other log over its database. */
   private placeLog(from: string): void {
-    const { walDir, owner } = this.folders;
+    const { walDir } = this.folders;
     if (walDir !== undefined) {
       if (!existsSync(walDir)) {
-        handOver(makeFolder(walDir), owner);
+        makeFolder(walDir);
       }
       this.setLogAside();
       for (const path of logFilesIn(from)) {
         copyFileSync(path, join(walDir, basename(path)), constants.COPYFILE_EXCL);
-        handOver(join(walDir, basename(path)), owner);
+        sync(join(walDir, basename(path)));
       }
       sync(walDir);
     }

@@ -1,5 +1,4 @@
 /** Tries a server's certificates and secret as its start would, so that a mistake shows while the old store still serves. */
-import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
@@ -13,8 +12,8 @@ import { Credentials } from "../../main/credentials.js";
 import type { ServerConfig } from "../../server/config.js";
 import { SILENT_LOGGER } from "../../server/logger.js";
 import { usualSecretFile } from "../../settings/secret-file.js";
-import type { Owner } from "./files.js";
 import { refusal } from "./refusal.js";
+import { OPERATOR_UID } from "./service-user.js";
 
 /** A server would make a missing secret, and its self-signed certificate. This must not. */
 function credentialsOf(config: ServerConfig, readsSecret: boolean): Credentials {
@@ -31,11 +30,11 @@ export function checkCertificateFiles(config: ServerConfig): void {
 }
 
 /** The fingerprint of the secret that the service will have. Undefined if it has none, and `isNeeded` is false. */
-export function checkSecret(config: ServerConfig, { uid, gid }: Owner, isNeeded: boolean): string | undefined {
+export function checkSecret(config: ServerConfig, isNeeded: boolean): string | undefined {
   const { secret, secretFile } = config;
-  const isOtherUser = (process.getuid?.() ?? uid) !== uid;
-  // The default file is in the home of this command's user.
-  if (secret === null && (!existsSync(secretFile) || (isOtherUser && secretFile === usualSecretFile()))) {
+  const uid = process.getuid?.();
+  // The default file is in the operator's home.
+  if (secret === null && (!existsSync(secretFile) || (uid !== OPERATOR_UID && secretFile === usualSecretFile()))) {
     if (!isNeeded) {
       return undefined;
     }
@@ -43,9 +42,6 @@ export function checkSecret(config: ServerConfig, { uid, gid }: Owner, isNeeded:
       `without peer certificates the servers need a shared secret, and the user ${uid} has none in ${secretFile}`,
       "(umask 077; openssl rand -hex 32 > FILE)\ncopy FILE to each member, and set SYNOD_SECRET_FILE=FILE for this command and for the service",
     );
-  }
-  if (secret === null && isOtherUser && spawnSync("test", ["-r", secretFile], { uid, gid }).status !== 0) {
-    throw refusal(`the user ${uid}, who owns the data, may not read ${secretFile}`, "giving the file to that user");
   }
   return credentialsOf(config, true).secrets[0]?.fingerprint;
 }

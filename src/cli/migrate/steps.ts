@@ -8,12 +8,14 @@ import { rmdirSync } from "node:fs";
 import { asTyped, EXIT, type Flags, isSet, oneOf, print, textFlag } from "#client";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { told } from "../commands/file-work.js";
+import { connectionTo } from "./cluster.js";
 import { check, copy, verify } from "./copying.js";
 import { ETCD } from "./etcd.js";
 import { makeFolder, namesIn } from "./files.js";
 import { readMember } from "./member.js";
 import { Move } from "./move.js";
 import { refusal } from "./refusal.js";
+import { becomeServiceUser } from "./service-user.js";
 import { switchOver, undo } from "./switching.js";
 import { SYNOD } from "./synod.js";
 
@@ -28,6 +30,8 @@ export async function runStep(step: keyof typeof STEPS, flags: Flags, serverFlag
   const member = await readMember(flags, serverFlags);
   const { folders } = member;
   folders.checkMovable();
+  const connection = await connectionTo(member); // reads the operator's own certificates
+  becomeServiceUser(folders);
   const lock = await new NodeFileSystem().lock(makeFolder(folders.moves));
   try {
     const move = Move.latest(folders);
@@ -44,7 +48,7 @@ export async function runStep(step: keyof typeof STEPS, flags: Flags, serverFlag
       }
       move.settle();
     }
-    await print(await told(STEPS[step]({ member, from, to, move, isDry, commandFor })));
+    await print(await told(STEPS[step]({ member, connection, from, to, move, isDry, commandFor })));
     return EXIT.ok;
   } finally {
     await lock.release();

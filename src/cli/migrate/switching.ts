@@ -1,11 +1,11 @@
 /** The steps that work on the files of a stopped server: `switch` and `undo`. */
 import { asTyped } from "#client";
-import { connectionTo, stillServing, takenAddresses } from "./cluster.js";
+import { stillServing, takenAddresses } from "./cluster.js";
 import type { Member, Store, Task } from "./member.js";
 import { refusal } from "./refusal.js";
 
 /** Puts the copy in place, if it is still the old store's last state. */
-export async function switchOver({ member, from, to, move, isDry, commandFor }: Task): Promise<readonly string[]> {
+export async function switchOver({ member, connection, from, to, move, isDry, commandFor }: Task): Promise<readonly string[]> {
   const { record, isSwitched } = move;
   if (record?.to !== to.name || record.copy === undefined || !(isSwitched || move.hasCopy)) {
     throw refusal(`this member has no copy for ${to.name}`, `${commandFor("copy")}\nwhile ${from.name} runs`);
@@ -13,7 +13,7 @@ export async function switchOver({ member, from, to, move, isDry, commandFor }: 
   const { own: summary, fencedAt } = record.copy;
   if (!isSwitched) {
     await checkStopped(member, from);
-    const serving = await stillServing(await connectionTo(member), record.copy);
+    const serving = await stillServing(connection, record.copy);
     if (serving.length > 0) {
       throw refusal(`a server still runs on ${serving.join(", ")}`, "stopping the servers of all members");
     }

@@ -39,7 +39,7 @@ export const SYNOD: Store = {
     checkCertificateFiles(config);
     await openUserParts({ ...config, auditLog: null }, SILENT_LOGGER, false);
     const sharesSecret = peers.length > 1 && config.peerCertificate === null;
-    const fingerprint = checkSecret(config, folders.owner, sharesSecret);
+    const fingerprint = checkSecret(config, sharesSecret);
     if (peers.length > 1 && !sharesSecret) {
       await checkPeerCertificate(config, own.address);
     }

@@ -105,9 +105,10 @@ export class Site {
     }
   }
 
-  async start(kind: Kind): Promise<void> {
+  /** `launcher` is a command that runs the server. */
+  async start(kind: Kind, launcher = ""): Promise<void> {
     for (const machine of this.machines) {
-      machine.server = machine.start(`${kind === "etcd" ? "etcd" : "synod server"} $FLAGS`);
+      machine.server = machine.start(`${launcher} ${kind === "etcd" ? "etcd" : "synod server"} $FLAGS`);
     }
     await until(kind, () => this.each("etcdctl get any"));
   }

@@ -155,19 +155,3 @@ test("a Synod with its files flat in the data directory moves to etcd", { skip }
   assert.match(await site.move("etcd", "SIGTERM"), /^Identical: 1 key /);
   assert.equal(await site.at(0).run("ls data"), "member\nmember.migrate\n");
 });
-
-test("root gives the new files to the user of the service", { skip: skip || (process.getuid?.() !== 0 && "needs root") }, async () => {
-  await using site = await Site.create({ size: 1, flags: ["--wal-dir=log"] });
-  await site.start("etcd");
-  for (const plant of ["ln -s .. data/member.migrate", "install -d -o 12345 data/member.migrate"]) {
-    await site.at(0).refuses(`${plant}; ${commandOf("check")}`, /is not a folder of this user/);
-    await site.each("rm -d data/member.migrate");
-  }
-  for (const to of KINDS) {
-    await site.each("chown -R 12345:54321 data/member");
-    await site.prepare(to);
-    await site.stop();
-    assert.doesNotMatch(await site.at(0).run(`${commandOf("switch", to)} >&2; find data/member $(ls log/*.wal) ! -uid 12345`), /./);
-    await site.start(to);
-  }
-});

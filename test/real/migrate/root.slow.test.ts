@@ -1,0 +1,54 @@
+/** `sudo synod migrate`, for a service that runs as another user. On real servers. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ROOT } from "../../support/processes.js";
+import { commandOf, skip as lacksEtcd, Site } from "./site.js";
+
+const skip = lacksEtcd || (process.getuid?.() !== 0 && "needs root");
+const AS_SERVICE = "setpriv --reuid 12345 --regid 54321 --clear-groups";
+
+/** One member whose etcd runs. The programs are copied, because that user may not read this checkout. */
+async function serviceSite(): Promise<Site> {
+  const site = await Site.create({ size: 1, flags: ["--wal-dir=log/wal"] });
+  await site.each(`chmod 755 ..; install -d -o 12345 -g 54321 -m 700 data log; mkdir -p opt/dist
+    cp -r '${ROOT}/bin' '${ROOT}/package.json' opt; cp -r '${ROOT}/dist/synod' opt/dist
+    for name in node etcd etcdutl; do cp "$(command -v $name)" opt/bin; done; chmod -R a+rX .`);
+  const { cwd, env } = site.at(0);
+  site.set({ PATH: `${cwd}/opt/bin:${env["PATH"]}`, SYNOD_SECRET: "ab".repeat(32) });
+  await site.start("etcd", AS_SERVICE);
+  return site;
+}
+
+test("root moves the service there and back, and leaves no file of its own", { skip }, async () => {
+  await using site = await serviceSite();
+  await site.each("etcdctl put a 1");
+  for (const to of ["Synod", "etcd"] as const) {
+    await site.prepare(to);
+    await site.stop();
+    await site.each(commandOf("switch", to));
+    await site.start(to, AS_SERVICE);
+    assert.match(await site.at(0).run(commandOf("verify", to)), /^Identical: 1 key /);
+    assert.equal(await site.at(0).run("find data log ! -uid 12345 -o ! -gid 54321"), "");
+  }
+});
+
+test("the service's user cannot lead root's work elsewhere", { skip }, async () => {
+  await using site = await serviceSite();
+  const machine = site.at(0);
+  await machine.run("mkdir -p roots/trial; touch roots/trial/kept");
+  // The command waits for the paused etcd while its folder is swapped for a link.
+  const swap = `${AS_SERVICE} sh -ec 'mv data/member.migrate data/aside; ln -s ../roots data/member.migrate'`;
+  const pid = machine.server?.child.pid;
+  await machine.refuses(
+    `kill -STOP ${pid}; ${commandOf("check")} & until [ "$(ls -A data/member.migrate)" ] || ! kill -0 $!; do sleep 0.1; done 2>&-
+    ${swap}; kill -CONT ${pid}; wait $!`,
+    /member\.migrate/,
+  );
+  assert.equal(await machine.run("find roots"), "roots\nroots/trial\nroots/trial/kept\n");
+
+  await machine.refuses(commandOf("check"), /member\.migrate is not a folder of the service's user/);
+  await machine.run("rm data/member.migrate; mv data/member data/own; ln -s ../roots data/member");
+  await machine.refuses(commandOf("check"), /data belongs to the user 12345, and the data to the user 0/);
+  await machine.run("rm data/member; mv data/own data/member; chown 0 data");
+  await machine.refuses(commandOf("check"), /the user 12345, who cannot write to .*data: EACCES/);
+});
