@@ -1,5 +1,5 @@
 /** The running cluster, as seen through the member that is moved. */
-import { Caller, Cluster, type ConnectionOptions, knock, Maintenance, messageOf } from "#client";
+import { Caller, Cluster, type ConnectionOptions, knock, Maintenance, messageOf, settingLookup } from "#client";
 import { isWildcard, joinAddress, lowestAddress, urlOf } from "../../base/address.js";
 import { findAlias } from "../../main/alias.js";
 import { operatorSecret } from "../../settings/operator-secret.js";
@@ -19,7 +19,9 @@ const PROBE_MS = 2000;
  */
 export async function connectionTo({ config, flags, serverFlags, folders }: Member): Promise<ConnectionOptions> {
   const endpoints = urlOf(config.clientAddress, config.clientCertificate !== null || config.selfSigned === "true");
-  const options = await clientOptions({ commandTimeout: COMMAND_TIMEOUT, endpoints, discoverySrv: "", ...flags });
+  const own = { endpoints, discoverySrv: "", ...flags };
+  const hasTimeout = settingLookup(own, process.env)("command-timeout") !== undefined;
+  const options = await clientOptions(hasTimeout ? own : { ...own, commandTimeout: COMMAND_TIMEOUT });
   if (options.endpoints.length > 1) {
     throw refusal("--endpoints names several servers", "only this member's address, or leaving the flag out");
   }
