@@ -4,7 +4,6 @@ import {
   Authentication,
   asTyped,
   Caller,
-  type ConnectionOptions,
   checkNoOtherAlarm,
   compareWith,
   EXIT,
@@ -18,8 +17,6 @@ import {
   readFence,
   warn,
 } from "#client";
-import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
-import { AdminClient } from "../../client/admin-client.js";
 import type { Summary } from "../../offline/state-summary.js";
 import { readRoster } from "./cluster.js";
 import { convert, type Source } from "./convert.js";
@@ -28,6 +25,7 @@ import { clearMarks, setMark, unchecked } from "./marks.js";
 import type { Task } from "./member.js";
 import type { Converted } from "./move.js";
 import { refusal } from "./refusal.js";
+import { checkCanLeave } from "./synod.js";
 
 /** Rehearses all but the fence and the switch. */
 export async function check(task: Task): Promise<readonly string[]> {
@@ -157,18 +155,10 @@ async function openSource({ member, connection, from }: Task): Promise<Source> {
     throw refusal(`${dataDir} holds ${kind === undefined ? "no store" : `the data of ${kind} already`}`, hint);
   }
   if (kind === "Synod") {
-    await checkLevel(connection);
+    await checkCanLeave(connection);
   }
   const caller = new Caller(connection.endpoints, connection);
   return { connection, caller, roster: await readRoster(caller, member) };
-}
-
-async function checkLevel(connection: ConnectionOptions): Promise<void> {
-  const admin = new AdminClient(connection);
-  const { level } = await admin.status().finally(() => admin.close());
-  if (!rulesOf(level || LEVEL_MIN).hasFence) {
-    throw refusal("this cluster cannot be fenced at its level", "synod upgrade finish\nonce all servers run this release");
-  }
 }
 
 /** The quick checks. Gives the text of `checkStart`. */

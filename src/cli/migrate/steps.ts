@@ -1,7 +1,7 @@
 /**
  * The steps of `synod migrate`. Each runs on every member, and must never start or stop a server.
  *
- * Why no acknowledged write is lost: such a write is in the logs of a quorum. A member switches only if its stopped server has logged
+ * Why no acknowledged write is lost: such a write is in the logs of a majority. A member switches only if its stopped server has logged
  * nothing that the copy lacks. Synod forms a cluster only of all members, and etcd only of a majority, each with the same copy.
  */
 import { rmdirSync } from "node:fs";

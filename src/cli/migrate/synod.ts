@@ -1,8 +1,10 @@
 /** Synod's part in a move. */
 import { existsSync, realpathSync } from "node:fs";
-import { progressLine, reasonOf, warn } from "#client";
+import { type ConnectionOptions, progressLine, reasonOf, warn } from "#client";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
+import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { formatBytes } from "../../base/quantities.js";
+import { AdminClient } from "../../client/admin-client.js";
 import { freeMemoryBytes } from "../../grpc/machine-memory.js";
 import { restoreAsFounder } from "../../main/last-resort.js";
 import { openUserParts } from "../../main/user-parts.js";
@@ -36,6 +38,7 @@ export const SYNOD: Store = {
     if (peers.length === 1 && config.replicas.length + config.join.length > 1) {
       throw refusal("--initial-cluster lists other members, but the cluster has only this one", "listing only this member");
     }
+    checkMajority(config.quorum, peers.length);
     checkCertificateFiles(config);
     await openUserParts({ ...config, auditLog: null }, SILENT_LOGGER, false);
     const sharesSecret = peers.length > 1 && config.peerCertificate === null;
@@ -77,3 +80,27 @@ export const SYNOD: Store = {
     return differenceOf(summary, summaryOfStore(store)) ?? (fencedAt === undefined || store.isFenced ? undefined : "its fence was lifted");
   },
 };
+
+/** Throws unless the running cluster can be fenced, and needs a majority of its members for each write. */
+export async function checkCanLeave(connection: ConnectionOptions): Promise<void> {
+  const admin = new AdminClient(connection);
+  const status = await admin.status().finally(() => admin.close());
+  if (!rulesOf(status.level || LEVEL_MIN).hasFence) {
+    throw refusal("this cluster cannot be fenced at its level", "synod upgrade finish\nonce all servers run this release");
+  }
+  checkMajority(status.quorum, status.members.filter(({ kind }) => kind !== "other").length);
+  const waiting = status.members.find(({ kind, electable }) => kind === "observer" && electable);
+  if (waiting !== undefined) {
+    throw refusal(`the member at ${waiting.paxosAddress} has no vote yet`, "again once synod status shows it as a voter");
+  }
+}
+
+/** With a shrunk quorum, a write can be on a minority alone. The other members would switch, or undo, and form an etcd without it. */
+function checkMajority(quorum: string, memberCount: number): void {
+  if (quorum !== "majority" && memberCount > 1) {
+    throw refusal(
+      `with quorum: ${quorum} a move could lose a late write`,
+      "quorum: majority on all servers until the move is over; restart running ones one at a time",
+    );
+  }
+}

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KINDS } from "../../support/stores.js";
+import { until } from "../../support/wait.js";
 import { commandOf, type Machine, Site, skip } from "./site.js";
 
 const KILLER = `--import=${new URL("kill-at.js", import.meta.url)}`;
@@ -151,7 +152,27 @@ test("a Synod with its files flat in the data directory moves to etcd", { skip }
   await site.start("Synod");
   await site.at(0).run("test -f data/synod-format; etcdctl put a 1");
   await site.at(0).refuses(`${commandOf("check", "etcd")} --quorum majority`, /etcd would not start with --quorum/);
+  await site.at(0).refuses(commandOf("check", "etcd"), /SYNOD_COMMAND_TIMEOUT/, { SYNOD_COMMAND_TIMEOUT: "soon" });
   await site.at(0).refuses(commandOf("check", "etcd", "--etcdutl synod"), /may be Synod under that name/);
   assert.match(await site.move("etcd", "SIGTERM"), /^Identical: 1 key /);
   assert.equal(await site.at(0).run("ls data"), "member\nmember.migrate\n");
+});
+
+test("a quorum that can shrink, or has shrunk, stops a move before the fence", { skip }, async () => {
+  await using site = await Site.create({ size: 3 });
+  const [first, last] = [site.at(0), site.at(2)];
+  site.set({ SYNOD_QUORUM: "shrinking", SYNOD_REMOVE_AFTER_MS: "1000" });
+  await site.start("etcd");
+  await first.refuses(commandOf("check"), /with quorum: shrinking a move could lose/);
+  await site.stop();
+  await site.each("rm -r data");
+  await site.start("Synod");
+  await first.refuses(commandOf("check", "etcd"), /with quorum: shrinking a move could lose/);
+
+  await last.server?.status("SIGKILL");
+  await until("a lost vote", () => first.run("(synod status || true) | grep -i observer"));
+  await first.server?.status("SIGKILL");
+  first.server = first.start("env -u SYNOD_QUORUM -u SYNOD_REMOVE_AFTER_MS synod server $FLAGS");
+  await until("the restart", () => first.run("etcdctl put a 1"));
+  await first.refuses(commandOf("check", "etcd"), /has no vote yet/);
 });
