@@ -6,7 +6,7 @@
 import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
 import type { ServerStream, StreamHandler } from "../grpc/terms/service.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
-import type { Security } from "../grpc/tls-client.js";
+import type { Security } from "../grpc/tls/client.js";
 import { decodeEnvelope } from "../paxos/codec/message-codec.js";
 import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";

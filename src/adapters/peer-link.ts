@@ -14,7 +14,7 @@ import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions }
 import { TOO_SLOW, UNREACHED } from "../grpc/client.js";
 import { EMPTY_METADATA, type Metadata } from "../grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";
-import { NOT_PROVED, type Security } from "../grpc/tls-client.js";
+import { NOT_PROVED, type Security } from "../grpc/tls/client.js";
 import { Pacer, PIECE_BYTES_MAX } from "../links/pacer.js";
 import type { Address } from "../paxos/terms/ids.js";
 import type { Header, Message } from "../paxos/terms/message.js";

@@ -5,7 +5,7 @@
 import { StoreError } from "#client";
 import { AdminClient, type AdminOptions } from "../client/admin-client.js";
 import type { StatusResponse } from "../gen/admin_pb.js";
-import { NOT_PROVED } from "../grpc/tls-client.js";
+import { NOT_PROVED } from "../grpc/tls/client.js";
 import type { Refusal } from "../operator/gather.js";
 
 const WRONG_LOGIN = /authentication failed/;

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { nearest } from "../base/suggest.js";
-import { SECRET_BYTES } from "../grpc/secret.js";
+import { SECRET_BYTES } from "../grpc/tls/secret.js";
 import { readVersion } from "../main/package.js";
 import { REPLICAS_MAX, type SETTING_TABLE, type ServerConfig } from "../server/config.js";
 import { type RawSettings, type RawValue, SettingError } from "../settings/raw-settings.js";

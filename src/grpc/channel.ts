@@ -5,7 +5,7 @@
 import type { LookupAddress } from "node:dns";
 import type { Metadata } from "./terms/metadata.js";
 import type { GrpcStatus } from "./terms/status.js";
-import type { Security } from "./tls-client.js";
+import type { Security } from "./tls/client.js";
 
 /**
  * The cause of a call's end, which determines what is known of its effect. `answered`: the server, with a status of its own. `untouched`:

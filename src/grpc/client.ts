@@ -5,7 +5,7 @@ import { SocketLink } from "../http2/socket-link.js";
 import type { CallOptions, Channel, ChannelEvents, ClientStream, ClientStreamEvents, ConnectOptions, UnaryReply } from "./channel.js";
 import { ClientConnection, type ClientOwner } from "./client-connection.js";
 import { whenLate } from "./patience.js";
-import { openSocket, type Route } from "./tls-client.js";
+import { openSocket, type Route } from "./tls/client.js";
 
 export const CONNECT_TIMEOUT_MS_DEFAULT = 5000;
 /** A batch of 1 MiB in its envelope, or the answer to a request of 1.5 MiB. */

@@ -15,13 +15,13 @@ import { HpackEncoder } from "../http2/hpack-encoder.js";
 import type { Channel } from "./channel.js";
 import { connect } from "./client.js";
 import type { Pressure } from "./connections.js";
-import { secretOf } from "./secret.js";
 import { GrpcServer, type GrpcServerOptions } from "./server.js";
 import type { Caller } from "./terms/caller.js";
 import type { GrpcLimits } from "./terms/limits.js";
 import { type ServiceLog, testServices } from "./testing/services.js";
 import { dataFrame, grpcMessage, parseFrames, requestFields, u32 } from "./testing/wire.js";
-import { TlsServer } from "./tls-server.js";
+import { secretOf } from "./tls/secret.js";
+import { TlsServer } from "./tls/server.js";
 
 const MIB = 1024 * 1024;
 const linuxOnly = process.platform === "linux" ? {} : { skip: "needs a second loopback address" };

@@ -10,7 +10,6 @@ import { sniffProtocol } from "../http2/sniff.js";
 import { SocketLink } from "../http2/socket-link.js";
 import { bind } from "./bind.js";
 import { Connections, type Conversation, type Pressure } from "./connections.js";
-import { HandshakePace } from "./handshake-pace.js";
 import { HeldHandshakes } from "./held-handshakes.js";
 import type { PortServices } from "./http-stream.js";
 import { DEFAULT_LIMITS } from "./limits.js";
@@ -18,7 +17,8 @@ import { whenLate } from "./patience.js";
 import { ServerConnection } from "./server-connection.js";
 import { type Caller, callerOf, originOf } from "./terms/caller.js";
 import type { GrpcLimits } from "./terms/limits.js";
-import type { TlsServer } from "./tls-server.js";
+import { HandshakePace } from "./tls/handshake-pace.js";
+import type { TlsServer } from "./tls/server.js";
 
 export interface GrpcServerOptions extends PortServices {
   /** Whether a caller is another server of this cluster, and so exempt from the overall limits. Default: no caller is. */

@@ -15,14 +15,14 @@ import { fileURLToPath } from "node:url";
 import { PREFACE } from "../http2/frames.js";
 import type { UnaryReply } from "./channel.js";
 import { connect } from "./client.js";
-import { parseSecrets, type Secret, secretOf } from "./secret.js";
 import { GrpcServer } from "./server.js";
 import type { Caller } from "./terms/caller.js";
 import type { GrpcLimits } from "./terms/limits.js";
 import { GRPC_STATUS } from "./terms/status.js";
 import { testServices } from "./testing/services.js";
-import { type KeyPair, NOT_PROVED, type Security } from "./tls-client.js";
-import { TlsServer, type TlsServerOptions } from "./tls-server.js";
+import { type KeyPair, NOT_PROVED, type Security } from "./tls/client.js";
+import { parseSecrets, type Secret, secretOf } from "./tls/secret.js";
+import { TlsServer, type TlsServerOptions } from "./tls/server.js";
 
 const testdata = fileURLToPath(new URL("../../../src/grpc/testdata", import.meta.url));
 const pem = (name: string): string => readFileSync(join(testdata, `${name}.pem`), "utf8");

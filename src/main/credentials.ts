@@ -5,12 +5,12 @@
  */
 import { existsSync } from "node:fs";
 import { isLoopback, isWildcard, joinAddress } from "../base/address.js";
-import { hintOf, parseSecrets, SECRET_BYTES, SECRET_CIPHER, type Secret, secretOf } from "../grpc/secret.js";
 import type { GrpcServer } from "../grpc/server.js";
 import type { Caller } from "../grpc/terms/caller.js";
-import type { Security } from "../grpc/tls-client.js";
-import type { TlsPolicy } from "../grpc/tls-policy.js";
-import { TlsServer } from "../grpc/tls-server.js";
+import type { Security } from "../grpc/tls/client.js";
+import type { TlsPolicy } from "../grpc/tls/policy.js";
+import { hintOf, parseSecrets, SECRET_BYTES, SECRET_CIPHER, type Secret, secretOf } from "../grpc/tls/secret.js";
+import { TlsServer } from "../grpc/tls/server.js";
 import type { Random } from "../ports/random.js";
 import type { CertificateFiles, ServerConfig } from "../server/config.js";
 import type { Logger } from "../server/logger.js";

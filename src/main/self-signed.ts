@@ -3,7 +3,7 @@ import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { isWildcard, splitAddress } from "../base/address.js";
-import { namesHost } from "../grpc/tls-certificate.js";
+import { namesHost } from "../grpc/tls/certificate.js";
 import type { CertificateFiles, ServerConfig } from "../server/config.js";
 import type { Logger } from "../server/logger.js";
 import { failureOf } from "../storage/storage-failure.js";

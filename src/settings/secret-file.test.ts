@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import type { Secret } from "../grpc/secret.js";
+import type { Secret } from "../grpc/tls/secret.js";
 import { StorageFailure } from "../storage/storage-failure.js";
 import { openSecretFile, readSecretFile } from "./secret-file.js";
 

@@ -8,7 +8,7 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { asUtf8 } from "../base/encoding.js";
 import { isError } from "../base/errors.js";
-import { parseSecrets, SECRET_BYTES, type Secret } from "../grpc/secret.js";
+import { parseSecrets, SECRET_BYTES, type Secret } from "../grpc/tls/secret.js";
 import { StorageFailure } from "../storage/storage-failure.js";
 
 /** The variable that holds the secret itself, in place of a file. */

@@ -1,7 +1,7 @@
 /** Checks the settings for TLS, and puts them together. One that has no effect must never pass without a warning. */
 import { join } from "node:path";
 import { nearest } from "../base/suggest.js";
-import { SUITES, SUITES_OF_TLS_13 } from "../grpc/tls-policy.js";
+import { SUITES, SUITES_OF_TLS_13 } from "../grpc/tls/policy.js";
 import type { CertificateFiles, ScalarSettings, ServerConfig } from "../server/config.js";
 import { type RawSettings, SettingError } from "./raw-settings.js";
 import { settingNamed } from "./settings.js";

@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import { getuid } from "node:process";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { makeToken, TOKEN_MS } from "../../src/api/http/token.js";
-import { secretOf } from "../../src/grpc/secret.js";
+import { secretOf } from "../../src/grpc/tls/secret.js";
 import { type Cluster, type ClusterOptions, withCluster } from "../support/cluster.js";
 import { SECRET } from "../support/processes.js";
 

@@ -14,7 +14,7 @@ import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
 import { type ConnectionOptions, connect as connectTls, createServer } from "node:tls";
 import { MultiPaxos } from "../../src/gen/keyvaluestore_pb.js";
-import { openSocket } from "../../src/grpc/tls-client.js";
+import { openSocket } from "../../src/grpc/tls/client.js";
 import { etcdWithAllChecks } from "../support/etcd.js";
 import { ending, freePorts, runProgram, SYNOD, SYNODCTL, startLogged, synod } from "../support/processes.js";
 import { toolOf } from "../support/snapshots.js";

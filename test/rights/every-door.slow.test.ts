@@ -13,7 +13,7 @@ import { declaredCalls } from "../../src/api/testing/table.js";
 import { startServer } from "../../src/embedded/index.js";
 import { Admin } from "../../src/gen/admin_pb.js";
 import { Auth, KV, Lease, Maintenance } from "../../src/gen/etcd/rpc_pb.js";
-import { secretOf } from "../../src/grpc/secret.js";
+import { secretOf } from "../../src/grpc/tls/secret.js";
 import { askHttp } from "../support/http-ask.js";
 import { freePorts, ROOT, SECRET } from "../support/processes.js";
 import { addUser, bytes, tokenOf, under } from "./people.js";

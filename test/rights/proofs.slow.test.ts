@@ -13,7 +13,7 @@ import { present } from "../../src/base/assert.js";
 import { type EmbeddedServer, type ServerOptions, startServer } from "../../src/embedded/index.js";
 import { Admin } from "../../src/gen/admin_pb.js";
 import { Auth, KV } from "../../src/gen/etcd/rpc_pb.js";
-import { secretOf } from "../../src/grpc/secret.js";
+import { secretOf } from "../../src/grpc/tls/secret.js";
 import { sign } from "../../src/main/x509.js";
 import { freePorts, ROOT, SECRET, synod } from "../support/processes.js";
 import { pause, until } from "../support/wait.js";

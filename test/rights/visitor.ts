@@ -21,7 +21,7 @@ import { splitAddress } from "../../src/base/address.js";
 import type { CallStatus, Channel } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
 import { pathOf } from "../../src/grpc/terms/path.js";
-import type { Security } from "../../src/grpc/tls-client.js";
+import type { Security } from "../../src/grpc/tls/client.js";
 
 export type Fields = Record<string, unknown>;
 export type Credentials = { readonly token?: string; readonly security?: Security; readonly origin?: string };

@@ -12,8 +12,8 @@ import {
 } from "../../src/gen/keyvaluestore_pb.js";
 import type { Channel } from "../../src/grpc/channel.js";
 import { connect } from "../../src/grpc/client.js";
-import { secretOf } from "../../src/grpc/secret.js";
 import { metadataGet } from "../../src/grpc/terms/metadata.js";
+import { secretOf } from "../../src/grpc/tls/secret.js";
 import { SECRET } from "./processes.js";
 
 const PATIENCE_MS = 10_000;

@@ -1,7 +1,7 @@
 /** Web pages that ask a server, and what they get: those of members what programs get, all others nothing. Over real sockets, by requests as browsers send them. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { type Secret, secretOf } from "../../grpc/secret.js";
+import { type Secret, secretOf } from "../../grpc/tls/secret.js";
 import { ask, SECRET, serve } from "./testing/serving.js";
 import { makeToken, TOKEN_MS } from "./token.js";
 

@@ -1,7 +1,7 @@
 /** Tokens in isolation: which secrets accept them, and when they expire. */
 import { equal, notEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { secretOf } from "../../grpc/secret.js";
+import { secretOf } from "../../grpc/tls/secret.js";
 import { makeToken, secretBehind } from "./token.js";
 
 const [old, fresh] = [secretOf(Buffer.alloc(32, 1)), secretOf(Buffer.alloc(32, 2))];

@@ -5,7 +5,7 @@
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { MILLIS_A_SECOND } from "../../base/time.js";
-import type { Secret } from "../../grpc/secret.js";
+import type { Secret } from "../../grpc/tls/secret.js";
 
 /** Only a working day, because URLs with tokens get copied and stay in browser histories. Milliseconds. */
 export const TOKEN_MS = 12 * 3_600_000;

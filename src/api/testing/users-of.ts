@@ -1,7 +1,7 @@
 import { NodeClock } from "../../adapters/node-clock.js";
 import { NodeCrypto } from "../../adapters/node-crypto.js";
 import { NodeRandom } from "../../adapters/node-random.js";
-import { secretOf } from "../../grpc/secret.js";
+import { secretOf } from "../../grpc/tls/secret.js";
 import { LIMITS, type ServerConfig } from "../../server/config.js";
 import { SILENT_LOGGER } from "../../server/logger.js";
 import type { Server } from "../../server/server.js";

@@ -5,7 +5,7 @@ import { isIP } from "node:net";
 import { domainToASCII } from "node:url";
 import { badArgument, EXIT, type Flags, numberFlag, printable, readPath, textFlag } from "#client";
 import { isWildcard, parseAddress } from "../../base/address.js";
-import { SECRET_BYTES } from "../../grpc/secret.js";
+import { SECRET_BYTES } from "../../grpc/tls/secret.js";
 import { DAY_MS, Folder } from "../certs/folder.js";
 import { CLIENT_CA, isForUp, PASSWORD_FILE, report, SECRET_FILE, SERVER_CA } from "../certs/report.js";
 

@@ -2,7 +2,7 @@
  * Completes a refusal for lack of a right. Servers say only "permission denied", because etcd's clients compare that text, so the client
  * adds who asked for what. It must never name a value.
  */
-import { commonNameOf } from "../../../../src/grpc/tls-certificate.js";
+import { commonNameOf } from "../../../../src/grpc/tls/certificate.js";
 import { StoreError } from "../error.js";
 import { type DeleteRangeRequest, KV, Lease, type PutRequest, type TxnRequest, Watch } from "../wire/etcd.js";
 import { asBuffer, FIRST_KEY, prefixSpan, type Span } from "../wire/keys.js";

@@ -5,7 +5,7 @@
 import { splitAddress } from "../../../../src/base/address.js";
 import type { Channel } from "../../../../src/grpc/channel.js";
 import { connect } from "../../../../src/grpc/client.js";
-import { DIAL_AGAIN, type Security } from "../../../../src/grpc/tls-client.js";
+import { DIAL_AGAIN, type Security } from "../../../../src/grpc/tls/client.js";
 import { StoreError, type StoreErrorCode } from "../error.js";
 import { type Bounds, redial, waitFor, within } from "../waiting.js";
 import type { Settings } from "./settings.js";

@@ -1,8 +1,8 @@
 /** Turns a client's options into the proofs that it shows and demands. Node's TLS is loaded only when it is used. */
 import { asUtf8 } from "../../../../src/base/encoding.js";
 import { pemProblem } from "../../../../src/base/pem.js";
-import { parseSecrets } from "../../../../src/grpc/secret.js";
-import type { Security } from "../../../../src/grpc/tls-client.js";
+import type { Security } from "../../../../src/grpc/tls/client.js";
+import { parseSecrets } from "../../../../src/grpc/tls/secret.js";
 import type { ConnectOptions, TlsOptions } from "../api.js";
 import { invalid, messageOf } from "../checks.js";
 import { StoreError } from "../error.js";

@@ -1,7 +1,7 @@
 /** Which failures the wait for a starting store outlasts, and what ends it. */
 import { equal, rejects, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { NOT_PROVED } from "../../../../src/grpc/tls-client.js";
+import { NOT_PROVED } from "../../../../src/grpc/tls/client.js";
 import { connect } from "../connect.js";
 import { StoreError } from "../error.js";
 import { freePort } from "../testing/fake-server.js";

@@ -1,5 +1,5 @@
 /** The wait for a store that starts later than its client. It must never repeat a request that may have had an effect. */
-import { NOT_PROVED } from "../../../../src/grpc/tls-client.js";
+import { NOT_PROVED } from "../../../../src/grpc/tls/client.js";
 import { isPassing } from "../checks.js";
 import { StoreError } from "../error.js";
 import { type Bounds, backOff, keepAlive, NEVER } from "../waiting.js";

@@ -2,7 +2,7 @@
 
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { secretOf } from "../../../grpc/secret.js";
+import { secretOf } from "../../../grpc/tls/secret.js";
 import { nodePorts } from "../../testing/users-of.js";
 import { spareTokens } from "./spare-tokens.js";
 

@@ -1,7 +1,7 @@
 /** The remedy for a refused certificate depends on whose it is. */
 import { doesNotMatch, match } from "node:assert/strict";
 import { test } from "node:test";
-import { certificateFlaw } from "../../../../../src/grpc/tls-reasons.js";
+import { certificateFlaw } from "../../../../../src/grpc/tls/reasons.js";
 import { StoreError } from "../../error.js";
 import { explainRequest } from "./failures.js";
 

@@ -5,15 +5,15 @@
 import { constants, type X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket, type TlsOptions } from "node:tls";
+import { type Caller, callerOf } from "../terms/caller.js";
+import { anchorsOf } from "./anchors.js";
+import { commonNameOf, namesHost } from "./certificate.js";
+import { type Chain, certificatesIn, shownOn, verify } from "./chain.js";
+import type { KeyPair } from "./client.js";
+import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./policy.js";
+import { handshakeProblem } from "./reasons.js";
+import { idOf, type Revoked } from "./revocation.js";
 import { differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.js";
-import { type Caller, callerOf } from "./terms/caller.js";
-import { anchorsOf } from "./tls-anchors.js";
-import { commonNameOf, namesHost } from "./tls-certificate.js";
-import { type Chain, certificatesIn, shownOn, verify } from "./tls-chain.js";
-import type { KeyPair } from "./tls-client.js";
-import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./tls-policy.js";
-import { handshakeProblem } from "./tls-reasons.js";
-import { idOf, type Revoked } from "./tls-revocation.js";
 
 export type TlsServerOptions = {
   /** Callers that know one of them prove it by the handshake. */

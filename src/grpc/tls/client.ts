@@ -1,13 +1,13 @@
 /** Opens the socket to a server: in plain text, with a secret that both know, or by certificates. Must never send a byte to a server that failed to prove itself. */
 import { createConnection, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { isLoopback, socketPathOf } from "../base/address.js";
+import { isLoopback, socketPathOf } from "../../base/address.js";
+import { commonNameOf, hostNamesOf, namesHost } from "./certificate.js";
+import { certificatesIn, shownOn, verify } from "./chain.js";
+import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./policy.js";
+import { handshakeProblem, OTHER_VERSION } from "./reasons.js";
+import type { Revoked } from "./revocation.js";
 import { commonSecret, differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.js";
-import { commonNameOf, hostNamesOf, namesHost } from "./tls-certificate.js";
-import { certificatesIn, shownOn, verify } from "./tls-chain.js";
-import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./tls-policy.js";
-import { handshakeProblem, OTHER_VERSION } from "./tls-reasons.js";
-import type { Revoked } from "./tls-revocation.js";
 
 /** A certificate and its private key, as PEM text. */
 export type KeyPair = { readonly cert: string; readonly key: string };

@@ -7,10 +7,10 @@
  */
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
+import { EXTENSION, type Fields, fieldsOf, itemsOf, pathLengthOf } from "./certificate.js";
 import { valuesIn } from "./der.js";
-import { EXTENSION, type Fields, fieldsOf, itemsOf, pathLengthOf } from "./tls-certificate.js";
-import { certificateFlaw } from "./tls-reasons.js";
-import { idOf, type Revoked } from "./tls-revocation.js";
+import { certificateFlaw } from "./reasons.js";
+import { idOf, type Revoked } from "./revocation.js";
 
 export const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 

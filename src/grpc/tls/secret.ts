@@ -3,7 +3,7 @@
  * two. Reads their text and compares fingerprints; must never put a key itself into a text or onto a wire.
  */
 
-import type { Secret } from "./terms/caller.js";
+import type { Secret } from "../terms/caller.js";
 
 export type { Secret };
 
