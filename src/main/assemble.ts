@@ -29,10 +29,10 @@ import { until } from "../server/lifecycle/waiting.js";
 import type { Logger } from "../server/logger.js";
 import { buildOf } from "../server/loop/replica-options.js";
 import type { Server } from "../server/server.js";
-import { type Credentials, exposureOf, type Ports } from "./credentials.js";
-import type { Disk } from "./disk.js";
+import type { Disk } from "./directory/disk.js";
 import { WEB_FOLDER } from "./package.js";
 import type { Supervisor } from "./supervisor.js";
+import { type Credentials, exposureOf, type Ports } from "./tls/credentials.js";
 import { openUserParts, type UserParts } from "./user-parts.js";
 
 /** How long one server waits for another's answer to a unary call. */

@@ -7,14 +7,14 @@ import { NodeRandom } from "../adapters/node-random.js";
 import type { ServerConfig } from "../server/config.js";
 import { StorageFailure } from "../storage/storage-failure.js";
 import { assemble, type RunningServer } from "./assemble.js";
-import { Credentials } from "./credentials.js";
-import { type Disk, openDisk } from "./disk.js";
+import { type Disk, openDisk } from "./directory/disk.js";
+import { type StartServer, startRejoining } from "./directory/rejoin.js";
 import { createLogger } from "./logger.js";
-import { type StartServer, startRejoining } from "./rejoin.js";
-import { provideSelfSigned } from "./self-signed.js";
 import { StartupPort } from "./startup-port.js";
 import { Supervisor } from "./supervisor.js";
 import { reportToSystemd } from "./systemd.js";
+import { Credentials } from "./tls/credentials.js";
+import { provideSelfSigned } from "./tls/self-signed.js";
 
 /** The input of `runServer`. */
 export type Start = {

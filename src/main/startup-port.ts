@@ -8,7 +8,7 @@ import { startupPages, startupServices } from "../api/http/startup.js";
 import { admissionOf } from "../api/services.js";
 import { GrpcServer } from "../grpc/server.js";
 import type { ServerConfig } from "../server/config.js";
-import type { Credentials } from "./credentials.js";
+import type { Credentials } from "./tls/credentials.js";
 
 /** A start that is shorter opens each port only once. */
 const LONG_START_MS = 1000;

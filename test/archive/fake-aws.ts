@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { temporaryFolder } from "../../src/base/testing/temporary-folder.js";
-import { sign } from "../../src/main/x509.js";
+import { sign } from "../../src/main/tls/x509.js";
 import { NO_AWS } from "../support/processes.js";
 
 export const HOUR_MS = 3_600_000;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { prepare, restore, restoreAsFounder, saveBackup } from "../../src/main/last-resort.js";
+import { prepare, restore, restoreAsFounder, saveBackup } from "../../src/main/files/last-resort.js";
 import { withCluster } from "../support/cluster.js";
 import { ending, runProgram, SYNOD, spawnSynod } from "../support/processes.js";
 import { until } from "../support/wait.js";

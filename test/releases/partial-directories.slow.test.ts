@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { NodeFileSystem } from "../../src/adapters/node-file-system.js";
 import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
 import { temporaryFolder } from "../../src/base/testing/temporary-folder.js";
-import { openDisk } from "../../src/main/disk.js";
+import { openDisk } from "../../src/main/directory/disk.js";
 import { slot } from "../../src/paxos/terms/ids.js";
 import { durableDecided, heldValue } from "../../src/paxos/terms/record.js";
 import { resolveServerConfig } from "../../src/settings/server-config.js";

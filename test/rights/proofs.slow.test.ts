@@ -14,7 +14,7 @@ import { type EmbeddedServer, type ServerOptions, startServer } from "../../src/
 import { Admin } from "../../src/gen/admin_pb.js";
 import { Auth, KV } from "../../src/gen/etcd/rpc_pb.js";
 import { secretOf } from "../../src/grpc/tls/secret.js";
-import { sign } from "../../src/main/x509.js";
+import { sign } from "../../src/main/tls/x509.js";
 import { freePorts, ROOT, SECRET, synod } from "../support/processes.js";
 import { pause, until } from "../support/wait.js";
 import { addUser, bytes, tokenOf } from "./people.js";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { LEVEL_MAX } from "../../src/base/levels.js";
 import type { BackupPart } from "../../src/gen/admin_pb.js";
-import { saveBackup } from "../../src/main/last-resort.js";
+import { saveBackup } from "../../src/main/files/last-resort.js";
 import { withCluster } from "../support/cluster.js";
 import { runProgram, synod } from "../support/processes.js";
 import { buildOf, RELEASES } from "../support/release.js";

@@ -7,7 +7,7 @@ import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { badInput, CliError, EXIT, reasonOf } from "#client";
 import { asUtf8 } from "../../base/encoding.js";
-import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/x509.js";
+import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/tls/x509.js";
 import { makeDirectories } from "../up/directories.js";
 
 /** A certificate that was issued. */

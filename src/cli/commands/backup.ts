@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { asTyped, EXIT, type Flags, interruption, isSet, type Pipe, pipeFor, progressLine } from "#client";
 import { AdminClient } from "../../client/admin-client.js";
-import type { BackupFacts } from "../../main/last-resort.js";
+import type { BackupFacts } from "../../main/files/last-resort.js";
 import { clientAddressBeside } from "../../operator/join-command.js";
 import { operatorOptions } from "../client-options.js";
 import { counted, inputPath, reading, told, warn } from "./file-work.js";
@@ -32,14 +32,14 @@ export async function runBackup(file: string, flags: Flags): Promise<number> {
 }
 
 async function verify(path: string): Promise<void> {
-  const { inspectBackup } = await import("../../main/last-resort.js");
+  const { inspectBackup } = await import("../../main/files/last-resort.js");
   const facts = await told(inspectBackup(path, reading()));
   process.stdout.write(`${path}: ${verdict(facts)}.\n${factLines(facts)}`);
   warn(facts.warnings);
 }
 
 async function saveToFile(client: AdminClient, path: string): Promise<void> {
-  const { saveBackup } = await import("../../main/last-resort.js");
+  const { saveBackup } = await import("../../main/files/last-resort.js");
   const signal = interruption();
   const watching = { catchSignals: () => signal, onWritten: progressLine("Saving"), onRead: progressLine("Verifying") };
   const { index: slot, bytes, depth, warnings } = await told(saveBackup(path, client.backup({ signal }), watching));
@@ -48,7 +48,7 @@ async function saveToFile(client: AdminClient, path: string): Promise<void> {
 }
 
 async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
-  const { saveBackup } = await import("../../main/last-resort.js");
+  const { saveBackup } = await import("../../main/files/last-resort.js");
   const onWritten = progressLine("Saving");
   let written = 0;
   const write = (piece: Uint8Array): Promise<void> => {
@@ -65,7 +65,7 @@ async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
 export async function runRestore(file: string, flags: Flags): Promise<number> {
   const { to, address } = target(flags);
   const path = inputPath(file);
-  const { restore } = await import("../../main/last-resort.js");
+  const { restore } = await import("../../main/files/last-resort.js");
   const made = await told(restore(path, to, address, { ...reading(), onWritten: progressLine("Writing"), catchSignals: interruption }));
   process.stdout.write(
     asTyped(`${path}: ${verdict(made)}.

@@ -22,7 +22,7 @@ export async function runRecover(flags: Flags): Promise<number> {
       "a new directory elsewhere",
     );
   }
-  const { prepare } = await import("../../main/last-resort.js");
+  const { prepare } = await import("../../main/files/last-resort.js");
   const watching = { onRead: progressLine("Reading"), onWritten: progressLine("Writing"), catchSignals: interruption };
   try {
     const recovery = await told(prepare(from, to, address, watching));

@@ -5,7 +5,7 @@
 import { CliError, messageOf, srvUrls } from "#client";
 import { lowestAddress } from "../../base/address.js";
 import { findAlias } from "../../main/alias.js";
-import type { Disk } from "../../main/disk.js";
+import type { Disk } from "../../main/directory/disk.js";
 import type { ServerConfig } from "../../server/config.js";
 import { namesItsMembers, newestConfiguration } from "../../server/lifecycle/directory-checks.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";

@@ -6,7 +6,7 @@
 
 import { CliError, type Flags, isSet } from "#client";
 import { joinAddress, socketPathOf } from "../../base/address.js";
-import type { Disk } from "../../main/disk.js";
+import type { Disk } from "../../main/directory/disk.js";
 import { readVersion } from "../../main/package.js";
 import type { ServerConfig } from "../../server/config.js";
 import { EXIT_STATUS } from "../../server/lifecycle/exit-status.js";

@@ -15,7 +15,7 @@ export async function runSnapshotRestore(file: string, flags: Flags): Promise<nu
   }
   const { dataDir: to, paxosAddress: address, replicas: founders } = await memberOf(flags);
   const path = inputPath(file);
-  const { restoreAsFounder } = await import("../../main/last-resort.js");
+  const { restoreAsFounder } = await import("../../main/files/last-resort.js");
   const { onUnpacked, onProgress } = reading();
   const isListed = String(flags["initialCluster"] ?? "") !== "";
   const options = { path, to, address, founders, isListed, bump, skipHashCheck: isSet(flags, "skipHashCheck"), onProgress };

@@ -4,7 +4,7 @@ import { inputPath, reading, told, warn } from "./file-work.js";
 
 /** Resolves to the exit status. */
 export async function runSnapshotStatus(file: string, flags: Flags): Promise<number> {
-  const { inspectSnapshot } = await import("../../main/last-resort.js");
+  const { inspectSnapshot } = await import("../../main/files/last-resort.js");
   const { hash, revision, keys, bytes, warnings } = await told(inspectSnapshot(inputPath(file), reading()));
   const row = [hash.toString(16), revision, keys, sizeText(bytes)];
   const result = {

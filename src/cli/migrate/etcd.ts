@@ -8,7 +8,7 @@ import { asksForTls, urlOf } from "../../base/address.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import { formatBytes } from "../../base/quantities.js";
 import { type Change, entriesOf, writerOf } from "../../etcd-file/log.js";
-import { MEMBER } from "../../main/data-directory.js";
+import { MEMBER } from "../../main/directory/data-directory.js";
 import { differenceOf, type Summary, summaryOfFile } from "../../offline/state-summary.js";
 import { flagOf, SETTINGS } from "../../settings/settings.js";
 import { ETCD_FLAGS } from "../../settings/sources/etcd/flags.js";

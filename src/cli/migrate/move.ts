@@ -10,7 +10,7 @@
  */
 import { constants, copyFileSync, existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { isOfFlatStore, MEMBER, SWITCHING } from "../../main/data-directory.js";
+import { isOfFlatStore, MEMBER, SWITCHING } from "../../main/directory/data-directory.js";
 import type { Summary } from "../../offline/state-summary.js";
 import { makeFolder, moveAll, namesIn, remove, sync, writeWhole } from "./files.js";
 import type { Folders } from "./folders.js";

@@ -8,7 +8,7 @@ import { NodeRandom } from "../../adapters/node-random.js";
 import { splitAddress } from "../../base/address.js";
 import { openSocket } from "../../grpc/tls/client.js";
 import { SECRET_BYTES } from "../../grpc/tls/secret.js";
-import { Credentials } from "../../main/credentials.js";
+import { Credentials } from "../../main/tls/credentials.js";
 import type { ServerConfig } from "../../server/config.js";
 import { SILENT_LOGGER } from "../../server/logger.js";
 import { usualSecretFile } from "../../settings/secret-file.js";

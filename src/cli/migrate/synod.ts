@@ -6,7 +6,7 @@ import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
 import { formatBytes } from "../../base/quantities.js";
 import { AdminClient } from "../../client/admin-client.js";
 import { freeMemoryBytes } from "../../grpc/machine-memory.js";
-import { restoreAsFounder } from "../../main/last-resort.js";
+import { restoreAsFounder } from "../../main/files/last-resort.js";
 import { openUserParts } from "../../main/user-parts.js";
 import { differenceOf, summaryOfStore } from "../../offline/state-summary.js";
 import { lastStateOf } from "../../offline/stopped-state.js";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { NodeFileSystem } from "../../../src/adapters/node-file-system.js";
-import { openDisk } from "../../../src/main/disk.js";
+import { openDisk } from "../../../src/main/directory/disk.js";
 import { resolveServerConfig } from "../../../src/settings/server-config.js";
 import { readSources } from "../../../src/settings/sources/read-sources.js";
 import { buildOf, RELEASES } from "../../support/release.js";

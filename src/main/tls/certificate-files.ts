@@ -5,15 +5,15 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
-import { messageOf } from "../base/errors.js";
-import { pemProblem } from "../base/pem.js";
-import { PEM_CERTIFICATE } from "../grpc/tls/chain.js";
-import type { KeyPair } from "../grpc/tls/client.js";
-import { type Revoked, revokedInDer, revokedInPem } from "../grpc/tls/revocation.js";
-import type { CertificateFiles } from "../server/config.js";
-import { readSecretText } from "../settings/secret-file.js";
-import { ETCD_FILE_FLAGS } from "../settings/tls-settings.js";
-import { StorageFailure } from "../storage/storage-failure.js";
+import { messageOf } from "../../base/errors.js";
+import { pemProblem } from "../../base/pem.js";
+import { PEM_CERTIFICATE } from "../../grpc/tls/chain.js";
+import type { KeyPair } from "../../grpc/tls/client.js";
+import { type Revoked, revokedInDer, revokedInPem } from "../../grpc/tls/revocation.js";
+import type { CertificateFiles } from "../../server/config.js";
+import { readSecretText } from "../../settings/secret-file.js";
+import { ETCD_FILE_FLAGS } from "../../settings/tls-settings.js";
+import { StorageFailure } from "../../storage/storage-failure.js";
 
 export type Certificates = {
   readonly own: KeyPair;

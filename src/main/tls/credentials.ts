@@ -4,18 +4,18 @@
  * api/rpc/access.ts does.
  */
 import { existsSync } from "node:fs";
-import { isLoopback, isWildcard, joinAddress } from "../base/address.js";
-import type { GrpcServer } from "../grpc/server.js";
-import type { Caller } from "../grpc/terms/caller.js";
-import type { Security } from "../grpc/tls/client.js";
-import type { TlsPolicy } from "../grpc/tls/policy.js";
-import { hintOf, parseSecrets, SECRET_BYTES, SECRET_CIPHER, type Secret, secretOf } from "../grpc/tls/secret.js";
-import { TlsServer } from "../grpc/tls/server.js";
-import type { Random } from "../ports/random.js";
-import type { CertificateFiles, ServerConfig } from "../server/config.js";
-import type { Logger } from "../server/logger.js";
-import { isOpenToOthers, opennessText, openSecretFile, readSecretFile, usualSecretFile } from "../settings/secret-file.js";
-import { StorageFailure } from "../storage/storage-failure.js";
+import { isLoopback, isWildcard, joinAddress } from "../../base/address.js";
+import type { GrpcServer } from "../../grpc/server.js";
+import type { Caller } from "../../grpc/terms/caller.js";
+import type { Security } from "../../grpc/tls/client.js";
+import type { TlsPolicy } from "../../grpc/tls/policy.js";
+import { hintOf, parseSecrets, SECRET_BYTES, SECRET_CIPHER, type Secret, secretOf } from "../../grpc/tls/secret.js";
+import { TlsServer } from "../../grpc/tls/server.js";
+import type { Random } from "../../ports/random.js";
+import type { CertificateFiles, ServerConfig } from "../../server/config.js";
+import type { Logger } from "../../server/logger.js";
+import { isOpenToOthers, opennessText, openSecretFile, readSecretFile, usualSecretFile } from "../../settings/secret-file.js";
+import { StorageFailure } from "../../storage/storage-failure.js";
 import { type Certificates, CLIENT_SETTINGS, type Dates, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.js";
 import { type Following, type FollowOptions, follow } from "./follow.js";
 

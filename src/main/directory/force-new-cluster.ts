@@ -3,12 +3,12 @@
  * left in a manifest, and would then split the cluster that has grown again. The old files are kept.
  */
 import { mkdir, rm } from "node:fs/promises";
-import { NodeClock } from "../adapters/node-clock.js";
-import { NodeRandom } from "../adapters/node-random.js";
-import { address } from "../paxos/terms/ids.js";
-import type { FileSystem } from "../ports/file.js";
-import { listContent, removeIfThere } from "../storage/directory/layout.js";
-import { StorageFailure } from "../storage/storage-failure.js";
+import { NodeClock } from "../../adapters/node-clock.js";
+import { NodeRandom } from "../../adapters/node-random.js";
+import { address } from "../../paxos/terms/ids.js";
+import type { FileSystem } from "../../ports/file.js";
+import { listContent, removeIfThere } from "../../storage/directory/layout.js";
+import { StorageFailure } from "../../storage/storage-failure.js";
 
 /** Exists while every start since the last one without the setting has had it. */
 export const USED_FILE = "force-new-cluster.used";
@@ -23,7 +23,7 @@ const STORE_FILE = /^(synod-format(\.tmp)?|ballast|wal-\d+\.log|snapshot-(\d+\.s
 
 /** Replaces the directory's files by those of a cluster of one at `owner`. Resolves to the report for the log. */
 export async function forceNewCluster(fileSystem: FileSystem, directory: string, owner: string): Promise<string> {
-  const { prepareRecovery, RecoveryRefused } = await import("../offline/forced-recovery.js");
+  const { prepareRecovery, RecoveryRefused } = await import("../../offline/forced-recovery.js");
   const to = `${directory}/${BUILDING}`;
   await rm(to, { recursive: true, force: true });
   const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom() };

@@ -1,14 +1,14 @@
 /** Opens the data directory of a server and finds out which server it belongs to. It must never start anything. */
-import { NodeClock } from "../adapters/node-clock.js";
-import { NodeRandom } from "../adapters/node-random.js";
-import { UNASSIGNED } from "../paxos/terms/ids.js";
-import type { FileSystem } from "../ports/file.js";
-import type { ServerConfig } from "../server/config.js";
-import { newestConfiguration, ownerOf } from "../server/lifecycle/directory-checks.js";
-import { EarlyReplay, type EarlyReplayOptions } from "../server/lifecycle/early-replay.js";
-import { BLOCK_BYTES } from "../storage/limits.js";
-import { openStorage, type Storage } from "../storage/storage.js";
-import { failureOf, type StorageFailure } from "../storage/storage-failure.js";
+import { NodeClock } from "../../adapters/node-clock.js";
+import { NodeRandom } from "../../adapters/node-random.js";
+import { UNASSIGNED } from "../../paxos/terms/ids.js";
+import type { FileSystem } from "../../ports/file.js";
+import type { ServerConfig } from "../../server/config.js";
+import { newestConfiguration, ownerOf } from "../../server/lifecycle/directory-checks.js";
+import { EarlyReplay, type EarlyReplayOptions } from "../../server/lifecycle/early-replay.js";
+import { BLOCK_BYTES } from "../../storage/limits.js";
+import { openStorage, type Storage } from "../../storage/storage.js";
+import { failureOf, type StorageFailure } from "../../storage/storage-failure.js";
 import { findStore, guard, refuseMistaken, refusePartial } from "./data-directory.js";
 import { takeEtcdData } from "./etcd-data.js";
 import { finishForcing, forceNewCluster, markUsed, USED_FILE } from "./force-new-cluster.js";

@@ -2,11 +2,11 @@
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { isWildcard, splitAddress } from "../base/address.js";
-import { namesHost } from "../grpc/tls/certificate.js";
-import type { CertificateFiles, ServerConfig } from "../server/config.js";
-import type { Logger } from "../server/logger.js";
-import { failureOf } from "../storage/storage-failure.js";
+import { isWildcard, splitAddress } from "../../base/address.js";
+import { namesHost } from "../../grpc/tls/certificate.js";
+import type { CertificateFiles, ServerConfig } from "../../server/config.js";
+import type { Logger } from "../../server/logger.js";
+import { failureOf } from "../../storage/storage-failure.js";
 import { CLIENT_SETTINGS, expiryText, readCertificates } from "./certificate-files.js";
 
 const YEAR_MS = 365 * 24 * 3_600_000;
