@@ -5,8 +5,8 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { kvService } from "../../src/api/etcd/kv/kv-service.js";
-import { ANONYMOUS } from "../../src/api/rpc/auth/identity.js";
 import { Gate } from "../../src/api/rpc/gate.js";
+import { ANONYMOUS } from "../../src/api/rpc/terms/identity.js";
 import { sessionService } from "../../src/api/synod/session-service.js";
 import { seedPrng } from "../../src/base/prng.js";
 import { kvError } from "../../src/kv/error.js";

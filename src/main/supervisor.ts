@@ -4,7 +4,7 @@
  */
 import { CutNetwork } from "../adapters/cut-network.js";
 import { SlowDisk } from "../adapters/slow-disk.js";
-import type { ApiError } from "../api/rpc/synod-errors.js";
+import type { ApiError } from "../api/rpc/terms/synod-errors.js";
 import type { TrialCall } from "../api/synod/trial-service.js";
 import type { LogCode } from "../base/log-codes.js";
 import { GRPC_STATUS } from "../grpc/terms/status.js";

@@ -16,11 +16,12 @@ import type { WriteWaiter } from "../../server/requests/write.js";
 import type { Server } from "../../server/server.js";
 import type { Interest } from "../../server/watch/interest.js";
 import type { WatchClient, Watcher } from "../../server/watch/watcher.js";
-import { checkLapse } from "../rpc/auth/lapse.js";
-import { type Failure, REQUEST_MS_MAX } from "../rpc/calls.js";
-import { ofKvError, ofStoreError, Refusal, stopped } from "../rpc/etcd-errors.js";
+import { REQUEST_MS_MAX } from "../rpc/calls.js";
 import type { CallOptions } from "../rpc/handlers.js";
+import { checkLapse } from "../rpc/lapse.js";
 import { type Call, type ColdOptions, cold, type Rpc } from "../rpc/rpc.js";
+import { ofKvError, ofStoreError, Refusal, stopped } from "../rpc/terms/etcd-errors.js";
+import type { Failure } from "../rpc/terms/failure.js";
 import { turnsOf } from "../rpc/turns.js";
 import type { Keys, Right, Who } from "../rpc/who.js";
 

@@ -8,7 +8,7 @@ import { AlarmType } from "../../gen/etcd/rpc_pb.js";
 import { AWAITS_VOTE } from "../../server/knowledge.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
-import { ofStoreError } from "../rpc/etcd-errors.js";
+import { ofStoreError } from "../rpc/terms/etcd-errors.js";
 import { alarmsOf } from "./maintenance/maintenance-service.js";
 
 /** A server that takes longer to answer itself is not healthy. */

@@ -5,11 +5,11 @@
 
 import type { ServerStream } from "../../grpc/terms/service.js";
 import type { Server } from "../../server/server.js";
-import type { Failure } from "../rpc/calls.js";
-import { CUT_OFF, NO_LEADER, stopped } from "../rpc/etcd-errors.js";
 import { lacksLeader, needsLeader } from "../rpc/require-leader.js";
 import type { Rpc } from "../rpc/rpc.js";
-import { Poller } from "../rpc/timers.js";
+import { CUT_OFF, NO_LEADER, stopped } from "../rpc/terms/etcd-errors.js";
+import type { Failure } from "../rpc/terms/failure.js";
+import { Poller } from "../rpc/terms/timers.js";
 import type { RawStreamHandler } from "../rpc/who.js";
 
 /** As in etcd, a stream survives this many election timeouts without a leader. */

@@ -2,7 +2,7 @@
 import { STATUS_CODES } from "node:http";
 import type { Metadata } from "../../grpc/terms/metadata.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import type { Failure } from "../rpc/calls.js";
+import type { Failure } from "../rpc/terms/failure.js";
 import type { HttpResponse } from "./request.js";
 
 export const JSON_TYPE = "application/json";

@@ -11,8 +11,8 @@ import { FIELD_BYTES_MAX } from "../../base/field-writer.js";
 import { MESSAGE_PREFIX_BYTES } from "../../base/message-prefix.js";
 import type { Outflow } from "../../grpc/terms/service.js";
 import { readU32 } from "../../http2/frames.js";
-import type { Failure } from "../rpc/calls.js";
 import type { Clocked } from "../rpc/per-server.js";
+import type { Failure } from "../rpc/terms/failure.js";
 import { turnsOf } from "../rpc/turns.js";
 import { jsonOfBytes } from "./json.js";
 

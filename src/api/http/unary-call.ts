@@ -5,8 +5,8 @@ import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
 import type { CancelReason, Outflow, Responder, Tally } from "../../grpc/terms/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
 import { tallied } from "../../grpc/terms/tallied.js";
-import type { Failure } from "../rpc/calls.js";
 import { gather } from "../rpc/long/outflows.js";
+import type { Failure } from "../rpc/terms/failure.js";
 import type { Carrier } from "./request.js";
 
 /** The bytes of the response are valid until the callback returns. */

@@ -1,9 +1,7 @@
 /** The deadlines of calls, and the adapter through which a write answers its call exactly once. */
 
 import { MICROS_A_MILLI } from "../../base/time.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
 import type { Responder } from "../../grpc/terms/service.js";
-import type { KvError } from "../../kv/error.js";
 import type { Reply } from "../../kv/operations/reply.js";
 import { LIMITS } from "../../server/config.js";
 import type { CutOffWaiter, Patience } from "../../server/requests/cut-off.js";
@@ -11,7 +9,8 @@ import type { StoreError } from "../../server/requests/store-error.js";
 import type { WriteWaiter } from "../../server/requests/write.js";
 import type { Server } from "../../server/server.js";
 import type { LongAnswer } from "./long/long-answer.js";
-import { type ApiError, OUTCOME_TRAILERS, ofKvError, ofStoreError } from "./synod-errors.js";
+import type { Failure, Wording } from "./terms/failure.js";
+import { type ApiError, OUTCOME_TRAILERS, ofKvError, ofStoreError } from "./terms/synod-errors.js";
 
 /** We time out this share ahead of the client's deadline, up to the maximum below, so that the client still hears the reason. */
 const ANSWER_AHEAD_SHARE = 0.1;
@@ -42,15 +41,6 @@ export type CallOf = CutOffWaiter & {
   readonly stream: number;
   readonly deadline: number;
 };
-
-/** How an API words errors. */
-export type Wording = {
-  /** The state machine refused it. `isDoubtful`: see `WriteWaiter.done`. */
-  readonly ofRefusal: (error: KvError, isDoubtful: boolean) => Failure;
-  /** The server has no answer to it. */
-  readonly ofFailure: (error: StoreError) => Failure;
-};
-export type Failure = ApiError & { readonly trailers: Metadata };
 
 export const OWN_WORDING: Wording = {
   ofRefusal: (error, isDoubtful) => {

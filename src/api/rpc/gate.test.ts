@@ -16,9 +16,9 @@ import { StoreError } from "../../server/requests/store-error.js";
 import { aboutTxn } from "../etcd/kv/kv-service.js";
 import { callBytes } from "../etcd/testing/store-backend.js";
 import type { AuditEntry } from "./audit/audit.js";
-import { ANONYMOUS, SECRET_HOLDER } from "./auth/identity.js";
 import { Gate } from "./gate.js";
 import { raw, streaming } from "./rpc.js";
+import { ANONYMOUS, SECRET_HOLDER } from "./terms/identity.js";
 import type { AuthContext } from "./who.js";
 
 const nothing = (): void => {};

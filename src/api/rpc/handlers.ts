@@ -8,10 +8,11 @@ import type { Patience } from "../../server/requests/cut-off.js";
 import type { ReadWaiter } from "../../server/requests/reads.js";
 import type { StoreError } from "../../server/requests/store-error.js";
 import type { Server } from "../../server/server.js";
-import { checkLapse, isProved } from "./auth/lapse.js";
-import { type CallOf, deadlines, type Failure, REQUEST_MS_MAX, type Wording } from "./calls.js";
-import { ETCD_WORDING, Refusal } from "./etcd-errors.js";
+import { type CallOf, deadlines, REQUEST_MS_MAX } from "./calls.js";
+import { checkLapse, isProved } from "./lapse.js";
 import { patienceOf } from "./patience.js";
+import { ETCD_WORDING, Refusal } from "./terms/etcd-errors.js";
+import type { Failure, Wording } from "./terms/failure.js";
 import type { CallBy, RawHandler, RawStreamHandler, Who } from "./who.js";
 
 export type CallOptions = {

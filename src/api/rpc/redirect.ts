@@ -6,9 +6,9 @@ import { MalformedBytes } from "../../base/bytes.js";
 import { HAS_OTHER_SERVERS, type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
 import type { Knowledge } from "../../server/knowledge.js";
 import type { StoreErrorCode } from "../../server/requests/store-error.js";
-import { Refusal } from "./etcd-errors.js";
 import { needsLeader } from "./require-leader.js";
 import type { Rpc } from "./rpc.js";
+import { Refusal } from "./terms/etcd-errors.js";
 
 export type Redirect = {
   /** How long the call waits for this server to catch up. */

@@ -3,7 +3,7 @@
 import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
 import { ETCD_ELECTION_MS } from "../../server/requests/cut-off.js";
 import type { Server } from "../../server/server.js";
-import { NO_LEADER } from "./etcd-errors.js";
+import { NO_LEADER } from "./terms/etcd-errors.js";
 import type { RawHandler } from "./who.js";
 
 /** Whether the call is marked so. */

@@ -10,7 +10,7 @@ import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../kv/limits.j
 import { type SessionId, sessionId } from "../../kv/model.js";
 import type { WriteNumber } from "../../server/requests/write.js";
 import type { Server } from "../../server/server.js";
-import { type ApiError, SESSION_EXPIRED } from "./synod-errors.js";
+import { type ApiError, SESSION_EXPIRED } from "./terms/synod-errors.js";
 
 const MARK_BYTES = 8;
 const SECRET_FROM = 2 * MARK_BYTES;

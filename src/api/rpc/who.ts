@@ -20,10 +20,11 @@ import type { Server } from "../../server/server.js";
 import { type Rule, rightOf } from "./access.js";
 import type { Audit } from "./audit/audit.js";
 import { type About, audited } from "./audit/writes.js";
-import { ANONYMOUS, hasExpired, type Identity } from "./auth/identity.js";
 import type { Logins } from "./auth/logins.js";
-import type { CallOf, Failure } from "./calls.js";
-import { ofKvError } from "./etcd-errors.js";
+import type { CallOf } from "./calls.js";
+import { ofKvError } from "./terms/etcd-errors.js";
+import type { Failure } from "./terms/failure.js";
+import { ANONYMOUS, hasExpired, type Identity } from "./terms/identity.js";
 
 /** How long a refusal waits for a quorum to confirm that this server knows today's rights. After that it stands. */
 const CONFIRM_MS_MAX = 1000;

@@ -13,7 +13,7 @@ import { serverStream } from "../rpc/handlers.js";
 import { type BackupSource, type BackupStreams, chunksOf, type Messages } from "../rpc/long/backup-streams.js";
 import { decodeOr, encode } from "../rpc/messages.js";
 import { type Rpc, streaming } from "../rpc/rpc.js";
-import { ofStoreError } from "../rpc/synod-errors.js";
+import { ofStoreError } from "../rpc/terms/synod-errors.js";
 import { type Here, targetProblem } from "./target.js";
 
 /** `waitMs`: the default timeout of the read that precedes the backup. */

@@ -7,7 +7,7 @@ import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
 import type { Address } from "../../paxos/terms/ids.js";
 import type { Server } from "../../server/server.js";
 import { encode } from "../rpc/messages.js";
-import type { ApiError } from "../rpc/synod-errors.js";
+import type { ApiError } from "../rpc/terms/synod-errors.js";
 
 /** How long an election is waited for, unless the client's deadline is nearer. */
 export const ELECT_WAIT_MS = 3000;

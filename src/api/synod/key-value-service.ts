@@ -16,7 +16,7 @@ import { valuesIn } from "../rpc/long/forms.js";
 import { LongAnswer, SHORT_BYTES_MAX } from "../rpc/long/long-answer.js";
 import { items, message } from "../rpc/long/parts.js";
 import { readWriteNumber, SessionTokens } from "../rpc/session-token.js";
-import { type ApiError, tooLargeRequest } from "../rpc/synod-errors.js";
+import { type ApiError, tooLargeRequest } from "../rpc/terms/synod-errors.js";
 import type { CallBy, RawHandler } from "../rpc/who.js";
 import { compareAndSetTxn, encodeCompareAndSet } from "./compare-and-set.js";
 import { decodeKeyValue, encodeSlice, type KeyValue } from "./key-value-codec.js";

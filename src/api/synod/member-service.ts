@@ -9,8 +9,8 @@ import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Address, address as addressOf, replicaId } from "../../paxos/terms/ids.js";
 import type { MembershipChange } from "../../paxos/terms/message.js";
 import type { Server } from "../../server/server.js";
-import { Refusal, refuseIf } from "../rpc/etcd-errors.js";
 import { type Call, cold, type Rpc } from "../rpc/rpc.js";
+import { Refusal, refuseIf } from "../rpc/terms/etcd-errors.js";
 import { ELECT_WAIT_MS, type ElectOptions, type ElectServer, electCoordinator, successorProblem } from "./elect.js";
 import { targetProblem } from "./target.js";
 

@@ -5,8 +5,8 @@ import { MultiPaxos } from "../../gen/keyvaluestore_pb.js";
 import { metadataGet } from "../../grpc/terms/metadata.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { address as addressOf } from "../../paxos/terms/ids.js";
-import { Refusal, refuseIf } from "../rpc/etcd-errors.js";
 import { cold, type Rpc, raw } from "../rpc/rpc.js";
+import { Refusal, refuseIf } from "../rpc/terms/etcd-errors.js";
 import { ASKED_BY_SERVER, ELECT_WAIT_MS, type ElectOptions, electCoordinator, successorProblem } from "./elect.js";
 
 export function multiPaxosService(options: ElectOptions): readonly Rpc[] {

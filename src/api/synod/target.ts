@@ -2,7 +2,7 @@
 import type { Target } from "../../gen/admin_pb.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type ClusterId, formatClusterId } from "../../paxos/terms/ids.js";
-import type { ApiError } from "../rpc/synod-errors.js";
+import type { ApiError } from "../rpc/terms/synod-errors.js";
 
 /** The cluster as this server knows it; no configuration before the founding. */
 export type Here = { readonly clusterId: ClusterId; readonly configuration: { readonly epoch: number } | null };

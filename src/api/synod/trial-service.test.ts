@@ -6,7 +6,7 @@ import { type Caller, callerOf } from "../../grpc/terms/caller.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Outcome, UnaryCall } from "../http/unary-call.js";
 import { barAt } from "../rpc/access.js";
-import type { ApiError } from "../rpc/synod-errors.js";
+import type { ApiError } from "../rpc/terms/synod-errors.js";
 import { handlersOf } from "../testing/handlers.js";
 import { trialService } from "./trial-service.js";
 

@@ -7,7 +7,7 @@ import { Trial } from "../../gen/trial_pb.js";
 import { pathOf } from "../../grpc/terms/path.js";
 import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { type Rpc, raw } from "../rpc/rpc.js";
-import type { ApiError } from "../rpc/synod-errors.js";
+import type { ApiError } from "../rpc/terms/synod-errors.js";
 
 /** Passes the named method on to be answered. `message` is copied before this returns. */
 export type TrialCall = (method: string, message: Uint8Array) => Promise<Uint8Array | ApiError>;

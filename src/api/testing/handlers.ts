@@ -4,8 +4,8 @@ import { NodeClock } from "../../adapters/node-clock.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import type { Handlers, StreamHandler, UnaryHandler } from "../../grpc/terms/service.js";
 import { AuthTable } from "../../kv/auth/auth-table.js";
-import { ANONYMOUS } from "../rpc/auth/identity.js";
 import type { Rpc } from "../rpc/rpc.js";
+import { ANONYMOUS } from "../rpc/terms/identity.js";
 import { type AuthContext, Who } from "../rpc/who.js";
 
 const nothing = (): void => {};

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { CliError, EXIT } from "#client";
-import type { ApiError } from "../../api/rpc/synod-errors.js";
+import type { ApiError } from "../../api/rpc/terms/synod-errors.js";
 import { LAUNCHER } from "../../main/package.js";
 import type { Faults, ToServer, ToSupervisor, UP_VARIABLE, Warning } from "../../main/supervisor.js";
 import { makeDirectories } from "./directories.js";

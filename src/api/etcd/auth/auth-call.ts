@@ -12,9 +12,9 @@ import type { Server } from "../../../server/server.js";
 import type { Sender } from "../../rpc/auth/passwords.js";
 import type { Users } from "../../rpc/auth/users.js";
 import { deadlines, REQUEST_MS_MAX } from "../../rpc/calls.js";
-import { ofKvError, ofStoreError, Refusal } from "../../rpc/etcd-errors.js";
 import { patienceOf } from "../../rpc/patience.js";
 import type { Call } from "../../rpc/rpc.js";
+import { ofKvError, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.js";
 
 export type AuthOptions = { readonly server: Server; readonly config: ServerConfig; readonly users: Users; readonly random: Random };
 

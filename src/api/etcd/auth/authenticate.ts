@@ -3,7 +3,7 @@ import { utf8Decode } from "../../../base/utf8.js";
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import type { User } from "../../../kv/auth/model.js";
 import { isBcryptHash } from "../../rpc/auth/passwords.js";
-import { Refusal, refusal } from "../../rpc/etcd-errors.js";
+import { Refusal, refusal } from "../../rpc/terms/etcd-errors.js";
 import type { AuthCall } from "./auth-call.js";
 
 /** etcd words these two without its prefix, and has no code for them. */

@@ -1,8 +1,8 @@
 /** The refusals of calls about members. Tools compare etcd's texts, so a reason in our words must never be added to one. */
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { StoreError } from "../../../server/requests/store-error.js";
-import { detail, ofStoreError, Refusal } from "../../rpc/etcd-errors.js";
-import { OUTCOME_TRAILERS } from "../../rpc/synod-errors.js";
+import { detail, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.js";
+import { OUTCOME_TRAILERS } from "../../rpc/terms/synod-errors.js";
 
 const { INVALID_ARGUMENT, NOT_FOUND, FAILED_PRECONDITION, UNAVAILABLE } = GRPC_STATUS;
 

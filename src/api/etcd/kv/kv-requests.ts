@@ -22,7 +22,7 @@ import {
 } from "../../../kv/model.js";
 import { withEnd } from "../../../kv/operations/operation-codec.js";
 import type { Flaws } from "../../../kv/operations/txn-check.js";
-import { refusal } from "../../rpc/etcd-errors.js";
+import { refusal } from "../../rpc/terms/etcd-errors.js";
 
 /** Positions are etcd's numbers. */
 const SORT_ORDERS: readonly SortOrder[] = ["none", "ascend", "descend"];

@@ -6,10 +6,10 @@
 import { fromBase64 } from "../../../base/base64.js";
 import { type Metadata, type MetadataValue, metadataGet } from "../../../grpc/terms/metadata.js";
 import type { WriteNumber } from "../../../server/requests/write.js";
-import { Refusal } from "../../rpc/etcd-errors.js";
 import type { SessionTokens } from "../../rpc/session-token.js";
 import { readWriteNumber } from "../../rpc/session-token.js";
-import { OUTCOME_TRAILERS } from "../../rpc/synod-errors.js";
+import { Refusal } from "../../rpc/terms/etcd-errors.js";
+import { OUTCOME_TRAILERS } from "../../rpc/terms/synod-errors.js";
 
 /** The session that RegisterSession gave, in base64: a text, since clients can send one anywhere. */
 const SESSION = "synod-session";

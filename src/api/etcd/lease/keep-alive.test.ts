@@ -9,7 +9,7 @@ import { leaseId } from "../../../kv/model.js";
 import { bytes } from "../../../kv/testing/kit.js";
 import { idOf, permit, runAs, storeWith } from "../../../kv/testing/users.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
-import { ANONYMOUS } from "../../rpc/auth/identity.js";
+import { ANONYMOUS } from "../../rpc/terms/identity.js";
 import { Who } from "../../rpc/who.js";
 import { keepAliveHandler } from "./keep-alive.js";
 

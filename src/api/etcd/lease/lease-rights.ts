@@ -7,7 +7,7 @@ import { checkRange, hasAllKeys } from "../../../kv/auth/rights.js";
 import type { KvStore, LeaseKeys } from "../../../kv/kv-store.js";
 import type { LeaseId } from "../../../kv/model.js";
 import type { Server } from "../../../server/server.js";
-import type { Failure } from "../../rpc/calls.js";
+import type { Failure } from "../../rpc/terms/failure.js";
 import { turnsOf } from "../../rpc/turns.js";
 import type { Right, Who } from "../../rpc/who.js";
 

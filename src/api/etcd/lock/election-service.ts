@@ -7,10 +7,10 @@ import { Election, type LeaderKey, LeaderRequestSchema, LeaderResponseSchema } f
 import type { ServerStream } from "../../../grpc/terms/service.js";
 import { leaseId, NO_LEASE, type Operation, type Pair } from "../../../kv/model.js";
 import type { Reply } from "../../../kv/operations/reply.js";
-import type { Failure } from "../../rpc/calls.js";
 import { failureOf, serverStream } from "../../rpc/handlers.js";
 import { decode, encode } from "../../rpc/messages.js";
 import { type Rpc, streaming } from "../../rpc/rpc.js";
+import type { Failure } from "../../rpc/terms/failure.js";
 import type { Who } from "../../rpc/who.js";
 import { headerOf } from "../header.js";
 import { inSteps, LocalClient } from "../local-client.js";

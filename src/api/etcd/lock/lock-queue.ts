@@ -14,8 +14,8 @@ import { type LeaseId, type Operation, type Pair, prefixEnd, type Revision } fro
 import type { Command } from "../../../kv/operations/command.js";
 import type { Reply } from "../../../kv/operations/reply.js";
 import { StoreError } from "../../../server/requests/store-error.js";
-import { ofKvError, ofStoreError, Refusal } from "../../rpc/etcd-errors.js";
 import type { RpcOptions } from "../../rpc/rpc.js";
+import { ofKvError, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.js";
 import type { LocalClient } from "../local-client.js";
 
 /** A contender's key, as one call wrote it. */

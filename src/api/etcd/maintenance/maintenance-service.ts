@@ -6,8 +6,8 @@ import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import { checkRoot } from "../../../kv/auth/rights.js";
 import type { Server } from "../../../server/server.js";
 import type { ServerStatus } from "../../../server/status.js";
-import { ofKvError, Refusal } from "../../rpc/etcd-errors.js";
 import { cold, type Rpc } from "../../rpc/rpc.js";
+import { ofKvError, Refusal } from "../../rpc/terms/etcd-errors.js";
 import { headerOf, memberIdOf } from "../header.js";
 import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
 

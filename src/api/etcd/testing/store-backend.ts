@@ -16,8 +16,8 @@ import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { WriteNumber, WriteWaiter } from "../../../server/requests/write.js";
-import type { Failure } from "../../rpc/calls.js";
 import { gather } from "../../rpc/long/outflows.js";
+import type { Failure } from "../../rpc/terms/failure.js";
 
 export class StoreBackend {
   readonly store = Store.empty();

@@ -3,7 +3,7 @@ import { Auth } from "../../../gen/etcd/rpc_pb.js";
 import { pathOf } from "../../../grpc/terms/path.js";
 import { type AuthChange, OPERATOR } from "../../../kv/auth/model.js";
 import type { Server } from "../../../server/server.js";
-import { SECRET_HOLDER } from "../auth/identity.js";
+import { SECRET_HOLDER } from "../terms/identity.js";
 import type { Audit, AuditEntry } from "./audit.js";
 import { auditExpiries } from "./writes.js";
 

@@ -12,8 +12,8 @@ import { type Secret, secretOf } from "../../../grpc/tls/secret.js";
 import { type AuthChange, NOBODY, OPERATOR, STRANGER } from "../../../kv/auth/model.js";
 import type { Reply } from "../../../kv/operations/reply.js";
 import { nodePorts } from "../../testing/users-of.js";
-import type { Failure } from "../calls.js";
-import type { Identity } from "./identity.js";
+import type { Failure } from "../terms/failure.js";
+import type { Identity } from "../terms/identity.js";
 import { isFailure, Logins, type LoginsOptions, PENDING_MAX } from "./logins.js";
 import { spareTokens } from "./spare-tokens.js";
 

@@ -14,9 +14,9 @@ import type { Random } from "../../../ports/random.js";
 import type { ServerConfig } from "../../../server/config.js";
 import { StoreError } from "../../../server/requests/store-error.js";
 import type { Server } from "../../../server/server.js";
-import type { Failure } from "../calls.js";
-import { ofStoreError, refusal } from "../etcd-errors.js";
-import { ANONYMOUS, hasExpired, type Identity, SECRET_HOLDER } from "./identity.js";
+import { ofStoreError, refusal } from "../terms/etcd-errors.js";
+import type { Failure } from "../terms/failure.js";
+import { ANONYMOUS, hasExpired, type Identity, SECRET_HOLDER } from "../terms/identity.js";
 import { remember } from "./remember.js";
 import { TokenClock } from "./token-clock.js";
 

@@ -11,7 +11,7 @@ import type { Clock } from "../../../ports/clock.js";
 import type { Crypto } from "../../../ports/crypto.js";
 import type { Random } from "../../../ports/random.js";
 import { StoreError } from "../../../server/requests/store-error.js";
-import { ofStoreError, Refusal } from "../etcd-errors.js";
+import { ofStoreError, Refusal } from "../terms/etcd-errors.js";
 import { Lanes, type Party, RoundRobin } from "./fair-queue.js";
 import { remember } from "./remember.js";
 

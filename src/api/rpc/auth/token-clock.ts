@@ -6,8 +6,8 @@
 
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import { SERVER } from "../../../kv/auth/model.js";
+import { LIMITS } from "../../../server/config.js";
 import type { Server } from "../../../server/server.js";
-import { REQUEST_MS_MAX } from "../calls.js";
 
 const TICKS_A_TTL = 10;
 const TICK_MS_MIN = 250;
@@ -90,7 +90,7 @@ export class TokenClock {
           this.use(digest);
         }
       };
-      const waiter = { deadline: server.nowMicros() + REQUEST_MS_MAX * MICROS_A_MILLI, needsCoordinator: true, done, fail };
+      const waiter = { deadline: server.nowMicros() + LIMITS.requestTimeoutMs.max * MICROS_A_MILLI, needsCoordinator: true, done, fail };
       this.commandsOut++;
       server.submit({ kind: "auth", change: { kind, digests } }, waiter, undefined, SERVER);
     }

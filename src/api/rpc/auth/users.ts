@@ -7,7 +7,7 @@ import type { ServerConfig } from "../../../server/config.js";
 import type { Server } from "../../../server/server.js";
 import type { Audit } from "../audit/audit.js";
 import { auditChanges } from "../audit/changes.js";
-import { every } from "../timers.js";
+import { every } from "../terms/timers.js";
 import { Logins } from "./logins.js";
 import type { Passwords } from "./passwords.js";
 import { spareTokens } from "./spare-tokens.js";

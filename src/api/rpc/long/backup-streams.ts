@@ -14,7 +14,7 @@ import type { ReadWaiter } from "../../../server/requests/reads.js";
 import type { StoreError } from "../../../server/requests/store-error.js";
 import type { Server } from "../../../server/server.js";
 import type { Backup } from "../../../server/snapshots/backup.js";
-import type { ApiError } from "../synod-errors.js";
+import type { ApiError } from "../terms/synod-errors.js";
 import type { Who } from "../who.js";
 
 const PAUSE_MS = 1;

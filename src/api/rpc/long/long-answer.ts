@@ -11,8 +11,8 @@ import type { Outflow, OutflowSink, Responder } from "../../../grpc/terms/servic
 import { GRPC_STATUS } from "../../../grpc/terms/status.js";
 import type { Pin } from "../../../kv/model.js";
 import { type Clocked, perServer } from "../per-server.js";
-import { OUTCOME_TRAILERS } from "../synod-errors.js";
-import { Poller } from "../timers.js";
+import { OUTCOME_TRAILERS } from "../terms/synod-errors.js";
+import { Poller } from "../terms/timers.js";
 import { turnsOf } from "../turns.js";
 import { PIECE_BYTES_MAX, piece, type Writing } from "./piece.js";
 

@@ -4,7 +4,7 @@
  */
 
 import type { Server } from "../../../server/server.js";
-import { every } from "../../rpc/timers.js";
+import { every } from "../../rpc/terms/timers.js";
 
 const NOTE_EVERY_MS = 1000;
 /** A server that is further behind applies writes noticeably later than they were made. */

@@ -5,7 +5,7 @@
 
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { asTyped, CliError, settingsOf } from "#client";
-import type { ApiError } from "../../../api/rpc/synod-errors.js";
+import type { ApiError } from "../../../api/rpc/terms/synod-errors.js";
 import { MICROS_A_MILLI } from "../../../base/time.js";
 import { AdminClient, type AdminOptions } from "../../../client/admin-client.js";
 import {

@@ -1,9 +1,9 @@
 /** Expected errors as gRPC statuses. Each text says what is wrong, what is allowed, and whether a write may have happened. */
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import { type AuthErrorKind, isAuthError } from "../../kv/auth/errors.js";
-import { errorText, type KvError } from "../../kv/error.js";
-import type { StoreError } from "../../server/requests/store-error.js";
+import type { Metadata } from "../../../grpc/terms/metadata.js";
+import { GRPC_STATUS, type GrpcStatus } from "../../../grpc/terms/status.js";
+import { type AuthErrorKind, isAuthError } from "../../../kv/auth/errors.js";
+import { errorText, type KvError } from "../../../kv/error.js";
+import type { StoreError } from "../../../server/requests/store-error.js";
 
 /** A quota of 0 in a refusal stands for this. */
 const ALARM_RAISED = "An operator has raised the alarm NOSPACE. Nothing was written. `synod alarm disarm` ends it.";

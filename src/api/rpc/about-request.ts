@@ -1,15 +1,15 @@
 /** What a request is about, for the audit log, if the gate refuses it before any handler has read it. It must never pick a password. */
 import type { DescMethod } from "@bufbuild/protobuf";
-import { MalformedBytes } from "../../../base/bytes.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import { Auth, Lease } from "../../../gen/etcd/rpc_pb.js";
-import { PERMISSION_TYPES } from "../../../kv/auth/codec.js";
-import { isProved } from "../auth/lapse.js";
-import { Refusal } from "../etcd-errors.js";
-import { decode } from "../messages.js";
-import type { Rpc } from "../rpc.js";
-import type { Who } from "../who.js";
-import { type About, hexOf } from "./writes.js";
+import { MalformedBytes } from "../../base/bytes.js";
+import { utf8Encode } from "../../base/utf8.js";
+import { Auth, Lease } from "../../gen/etcd/rpc_pb.js";
+import { PERMISSION_TYPES } from "../../kv/auth/codec.js";
+import { type About, hexOf } from "./audit/writes.js";
+import { isProved } from "./lapse.js";
+import { decode } from "./messages.js";
+import type { Rpc } from "./rpc.js";
+import { Refusal } from "./terms/etcd-errors.js";
+import type { Who } from "./who.js";
 
 /** The APIs give the same thing the same name, except that `name` is a user, a role, or the bytes of a lock or an election. */
 type Fields = {

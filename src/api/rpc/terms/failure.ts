@@ -1,0 +1,13 @@
+import type { Metadata } from "../../../grpc/terms/metadata.js";
+import type { KvError } from "../../../kv/error.js";
+import type { StoreError } from "../../../server/requests/store-error.js";
+import type { ApiError } from "./synod-errors.js";
+
+/** How an API words errors. */
+export type Wording = {
+  /** The state machine refused it. `isDoubtful`: see `WriteWaiter.done`. */
+  readonly ofRefusal: (error: KvError, isDoubtful: boolean) => Failure;
+  /** The server has no answer to it. */
+  readonly ofFailure: (error: StoreError) => Failure;
+};
+export type Failure = ApiError & { readonly trailers: Metadata };
