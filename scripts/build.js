@@ -5,7 +5,7 @@
 import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
-import { build } from "esbuild";
+import { build, transform } from "esbuild";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 /** For every bundle and every file that is built. */
@@ -153,10 +153,22 @@ async function bundle(options) {
     alias: { yaml: "./node_modules/yaml/browser/index.js" }, // its ES module: the build for Node calls `require`
     plugins: [LIBRARIES_APART, FEW_FILES_AT_START, ONLY_USED_BUILTINS, ONLY_USED_CLIENT],
   });
-  for (const name of Object.keys(result.metafile.outputs)) {
+  const names = Object.keys(result.metafile.outputs);
+  await Promise.all(names.map((name) => checkConstants(readFileSync(join(root, name), "utf8"), name)));
+  for (const name of names) {
     rewrite(name, (code) => toCommonJs(restoreConstants(code)));
   }
   return result;
+}
+
+/** Rejects if the code assigns to a variable that `toCommonJs` would copy, or `restoreConstants` would make constant. */
+export async function checkConstants(code, sourcefile) {
+  const exported = new Set(/^export \{([^}]*)\};$/m.exec(code)?.[1].match(/(?<=^\s*|,\s*)[\w$]+/g));
+  const declarations = /^(?:var|let) ([\w$]+)(?![\w$]|;\n\(function\()/gm; // not a library's enum, which is set once, in the next line
+  const frozen = code.replace(declarations, (whole, name) => (exported.has(name) ? `const ${name}` : whole));
+  await transform(restoreConstants(frozen), { sourcefile, logOverride: { "assign-to-constant": "error" } }).catch((cause) => {
+    throw new Error("a variable that is exported, or named in capitals, must not change: keep the value in an object", { cause });
+  });
 }
 
 function rewrite(path, change) {
