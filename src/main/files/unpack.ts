@@ -15,7 +15,6 @@ import { writeAt } from "../../storage/directory/layout.js";
 import { isMarked } from "../../storage/snapshots/snapshot-file.js";
 import { codeOf, StorageFailure } from "../../storage/storage-failure.js";
 import { piecesOf, piecesOfPipe, through } from "./pieces.js";
-import { onlyFileOf } from "./zip.js";
 
 /** A few bytes of gzip can hold any amount. A temporary file takes at most this much, and at most half of its disk's free space. */
 const TEMPORARY_BYTES_MAX = 64 * 1024 ** 3;
@@ -54,7 +53,7 @@ export async function openUnpacked(options: UnpackOptions): Promise<File> {
       if (packing === null) {
         break;
       }
-      const content = packing === "gzip" ? through(piecesOf(outer), createGunzip) : await onlyFileOf(outer);
+      const content = packing === "gzip" ? through(piecesOf(outer), createGunzip) : await (await import("./zip.js")).onlyFileOf(outer);
       if (typeof content === "string") {
         throw packedOtherwise(source, content, COMMAND_OF.zip);
       }
