@@ -11,6 +11,7 @@ install_from_debian() {
   command -v ip && command -v nft || missing+=(iproute2 nftables)
   [ -z "$full" ] || command -v tinyproxy || missing+=(tinyproxy-bin)
   [ -z "$full" ] || { command -v haproxy && command -v nginx && command -v caddy; } || missing+=(haproxy nginx caddy)
+  [ -z "$full" ] || { command -v go && [ -d /usr/share/gocode/src/go.etcd.io/etcd ]; } || missing+=(golang-go golang-etcd-server-dev)
   command -v promtool || missing+=(prometheus)
   command -v systemd-analyze || missing+=(systemd)
   command -v age-keygen || missing+=(age)
