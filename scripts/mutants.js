@@ -1,6 +1,6 @@
 /**
  * Hunts the planted bugs (scripts/plant.js): runs seeds of the simulator until one breaks a promise, or the tests that a bug names. The seed
- * that caught a bug before comes first. Writes docs/MUTANTS.md; exit status 1 if a bug survives.
+ * that caught a bug before comes first. Writes sim/mutants/MUTANTS.md; exit status 1 if a bug survives.
  *
  * `npm run mutants [-- NAME ...]`
  */
@@ -14,12 +14,12 @@ import { bundle, readBugs, testFileOf } from "./plant.js";
 
 const script = fileURLToPath(import.meta.url);
 const root = join(dirname(script), "..");
-const page = join(root, "docs", "MUTANTS.md");
+const page = join(root, "sim", "mutants", "MUTANTS.md");
 const SEEDS_MAX = 2000;
 /** Ends a hunt whose bug makes the run hang. */
 const HUNT_MS_MAX = 1_800_000;
 
-/** Reads from docs/MUTANTS.md which check caught each bug last time. `seed` is 0 for bugs that tests catch. */
+/** Reads from sim/mutants/MUTANTS.md which check caught each bug last time. `seed` is 0 for bugs that tests catch. */
 export function readRecord() {
   const rows = existsSync(page) ? readFileSync(page, "utf8").matchAll(/^\| ([a-z0-9-]+) \| .* \| (.*) \| (\d*)(?: \((.*)\))? \|$/gm) : [];
   return new Map([...rows].map(([, name, by, seed, schedule = "swarm"]) => [name, { by, seed: Number(seed), schedule }]));
@@ -41,8 +41,8 @@ function write(bugs, record) {
     page,
     `# Planted bugs
 
-These bugs test the tests. Each is [planted](../sim/mutants/README.md) in a copy of the program, and the ordinary checks
-must catch it. Every implemented invariant of [PROTOCOL §7.1](PROTOCOL.md) has at least one.
+These bugs test the tests. Each is [planted](README.md) in a copy of the program, and the ordinary checks
+must catch it. Every implemented invariant of [PROTOCOL §7.1](../../docs/PROTOCOL.md) has at least one.
 The files in \`sim/mutants\` say in a sentence what each does wrong.
 
 \`npm run sim -- --mutant NAME --seed SEED\` shows how a bug is caught; add \`--storm\` if the seed is a storm.

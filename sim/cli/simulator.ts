@@ -48,7 +48,7 @@ export async function loadPlanted<Module>(mutant: string, entry?: string): Promi
   const names = readBugs().flatMap(({ name, test }) => (test === null || entry !== undefined ? [name] : []));
   if (!names.includes(mutant)) {
     const meant = names.find((name) => name.startsWith(mutant)) ?? nearest(mutant, names) ?? names[0];
-    throw badArgument(`the simulator has no planted bug '${mutant}'; docs/MUTANTS.md lists them`, `${SIM} --mutant ${meant}`);
+    throw badArgument(`the simulator has no planted bug '${mutant}'; sim/mutants/MUTANTS.md lists them`, `${SIM} --mutant ${meant}`);
   }
   return plantedSimulator<Module>(mutant, entry);
 }

@@ -1,5 +1,5 @@
 /**
- * The planted bugs still fit the sources, each invariant that is built has one, and docs/MUTANTS.md lists them. Plants and runs nothing.
+ * The planted bugs still fit the sources, each invariant that is built has one, and MUTANTS.md lists them. Plants and runs nothing.
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { loadPlanter, REPOSITORY } from "../testing/planter.js";
 
 const { readBugs, plant, testFileOf } = await loadPlanter();
 const bugs = readBugs();
-const readDocument = (name: string): string => readFileSync(new URL(`docs/${name}.md`, REPOSITORY), "utf8");
+const readDocument = (path: string): string => readFileSync(new URL(path, REPOSITORY), "utf8");
 
 test("each bug finds its place, whatever file that is in", () => {
   for (const bug of bugs) {
@@ -23,7 +23,7 @@ test("each test that a bug names is there", () => {
 });
 
 test("each invariant that is built has a bug that breaks it", () => {
-  const rows = readDocument("PROTOCOL").matchAll(/^\| (\d+) \| .* \| [AST ]+ \|$/gm);
+  const rows = readDocument("docs/PROTOCOL.md").matchAll(/^\| (\d+) \| .* \| [AST ]+ \|$/gm);
   const built = [...rows].map(([, number]) => `invariant ${number}`);
   ok(built.length > 30);
   const broken = new Set(bugs.map(({ breaks }) => breaks));
@@ -33,7 +33,8 @@ test("each invariant that is built has a bug that breaks it", () => {
   );
 });
 
-test("docs/MUTANTS.md says what caught each of them", () => {
-  const listed = [...readDocument("MUTANTS").matchAll(/^\| ([a-z0-9-]+) \| (?!.*\*\*nothing yet\*\*)/gm)].map(([, name]) => name);
+test("sim/mutants/MUTANTS.md says what caught each of them", () => {
+  const record = readDocument("sim/mutants/MUTANTS.md");
+  const listed = [...record.matchAll(/^\| ([a-z0-9-]+) \| (?!.*\*\*nothing yet\*\*)/gm)].map(([, name]) => name);
   deepEqual(listed.filter((name) => name !== "name").sort(), bugs.map(({ name }) => name).sort(), "npm run mutants writes that page");
 });

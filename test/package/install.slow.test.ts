@@ -24,7 +24,7 @@ const QUICK = ["--no-audit", "--no-fund", "--prefer-offline"];
 const PNPM = ["exec", "--yes", "--prefer-offline", "pnpm@10.34.10", "--"];
 /** Every file that the package may hold. */
 const SHIPPED =
-  /^(LICENSE|\w+\.md|package\.json|bin\/.+|proto\/.+|docs\/.+|bench\/results\/.+|sim\/mutants\/README\.md|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
+  /^(LICENSE|\w+\.md|package\.json|bin\/.+|proto\/.+|docs\/.+|bench\/results\/.+|sim\/mutants\/\w+\.md|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;
 /** Names from the simulator, its planted bugs and the tests, and the mark of a source map. */
 const NOT_THE_PRODUCT = /runScenario|drawScenario|live-quorum|node:test|fast-check|sourceMappingURL/;
 
