@@ -1,4 +1,4 @@
-/** RECOVERY's "A learner at a second site". The operator's machine is that site. */
+/** RECOVERY's "A standby at a second site". The operator's machine is that site. */
 import assert from "node:assert/strict";
 import { until } from "../support/wait.js";
 import type { Manual } from "./pages.js";

@@ -1,5 +1,5 @@
 /**
- * Each cell of the table "When a proof ends" in docs/USERS.md, which is read from that page. For each row, every proof starts calls of all
+ * Each cell of the table "Expiry and revocation" in docs/USERS.md, which is read from that page. For each row, every proof starts calls of all
  * kinds over all its transports (`probes.ts`); then the event happens, and what became of the calls must be what the cell's word means.
  */
 import { deepEqual, equal } from "node:assert/strict";
@@ -27,13 +27,13 @@ const MEANINGS: Readonly<Record<string, Readonly<Record<Kind, readonly Outcome[]
   holds: WORKS,
   lapses: { ...REFUSED, request: ["resumes"], wait: ["resumes"] },
   "lapses if idle": WORKS, // the event waits for an idle token to end
-  "starts nothing": { ...REFUSED, request: ["resumes"], wait: ["works"] },
-  "opens nothing": { ...WORKS, connection: ["lost", "refused"] },
+  "expires for new calls": { ...REFUSED, request: ["resumes"], wait: ["works"] },
+  "expires for new connections": { ...WORKS, connection: ["lost", "refused"] },
   "is cut off": { connection: ["lost", "refused"], call: ["lost"], request: ["lost"], wait: ["lost"] },
   "is denied": { ...REFUSED, request: ["refused"], wait: ["refused"] },
 };
 
-const section = readFileSync(join(ROOT, "docs/USERS.md"), "utf8").split("## When a proof ends")[1] ?? "";
+const section = readFileSync(join(ROOT, "docs/USERS.md"), "utf8").split("## Expiry and revocation")[1] ?? "";
 const [[[, ...PROOFS] = [], ...ROWS] = [], [, ...LEGEND] = []] = [...section.matchAll(/(?:^\|.*\n)+/gm)].map(([table]) =>
   [...table.matchAll(/^\| (.*) \|$/gm)].map(([, row = ""]) => row.split(" | ")),
 );
