@@ -19,7 +19,7 @@ test("every export, type, command, flag, setting, variable, route, method and me
   assert.ok(gone.length === 0, `${REMEDY}\n${render(gone)}`);
 });
 
-test("the protos break no release, but for the one field that docs/UPGRADING.md names", async () => {
+test("the protos break no release, but for the one field that CHANGELOG.md names", async () => {
   assert.deepEqual(await protoBreaks(), [
     'proto/admin.proto: Field "1" with name "successor" on message "HandoverRequest" changed option "json_name" from "heir" to "successor".',
     'proto/admin.proto: Field "1" on message "HandoverRequest" changed name from "heir" to "successor".',
