@@ -42,7 +42,7 @@ export function publishedTable(run: Run, isShown: (row: Row) => boolean): string
     ...others.map(({ results }) => ratioText(overEtcd(results[at] as RowResult).median)),
   ]);
   return tableOf(
-    ["", `Synod on ${majorOf(main)} / etcd`, "ratio", "range", "better", ...others.map((other) => `ratio on ${majorOf(other)}`)],
+    ["", `Synod on ${majorOf(main)} / etcd`, "median of ratios", "range", "better", ...others.map((other) => `ratio on ${majorOf(other)}`)],
     lines,
   );
 }

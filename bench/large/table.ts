@@ -12,6 +12,10 @@ function targetText(target: Target | undefined): string {
   return target === undefined ? "" : "atMost" in target ? `${target.atMost}` : `${target.timesEtcd} x etcd`;
 }
 
+function headOf(size: number): string {
+  return size === 1 ? "Synod / etcd" : `with ${size} of the data: Synod / etcd`;
+}
+
 function cellOf(run: Run | undefined, { name, target }: Figure): string {
   const values = run?.sides.map(({ figures }) => figures.find((figure) => figure.name === name)?.value) ?? [];
   const [ours, theirs = Number.POSITIVE_INFINITY] = values;
@@ -39,7 +43,7 @@ export function textOf(runs: readonly Run[]): string {
   );
   return [
     `${[...systems].sort().join(", ")}. ${[...new Set(runs.map(({ machine }) => machine))].join(" ")}`,
-    tableOf(["row, at size 1", "figure", ...sizes.map((size) => `size ${size}: Synod / etcd`), "target, at most"], lines),
+    tableOf(["workload", "figure", ...sizes.map(headOf), "target, at most"], lines),
     failures.join("\n"),
   ].join("\n\n");
 }

@@ -105,7 +105,7 @@ test("each runtime has its table against etcd, in which a lost row names etcd", 
 
 test("the manual has the first runtime in full, and the ratio of the second", () => {
   const text = publishedTable(runOfThree(), isProduction);
-  assert.ok(text.includes("| Synod on Node 20 / etcd | ratio | range | better | ratio on Node 24 |"), text);
+  assert.ok(text.includes("| Synod on Node 20 / etcd | median of ratios | range | better | ratio on Node 24 |"), text);
   assert.ok(text.includes("| 100 calls a second: p99 of updates | 20 / 10 ms | **2.0x** | 2.0x to 2.0x | etcd | 3.0x |"), text);
   assert.doesNotMatch(text, /small writes/);
 });
