@@ -21,9 +21,9 @@ test("new runs replace their own row and store, and every line keeps its version
   assert.deepEqual(
     page.split("\n").filter((line) => line.includes(" lost |")),
     [
-      "| power-cut | `majority` old | 100 %, 0.8 s, 0 lost | 100 %, 0.8 s, 0 lost | 1 |",
-      "| stalls | etcd 3.5.30 | 100 %, 1.0 s, 0 lost | 100 %, 1.0 s, 0 lost | 1 |",
-      "|  | `majority` new | 100 %, 1.3 s, 0 lost | 100 %, 1.4 s, 0 lost | **2 of 3** |",
+      "| power-cut | `majority` old | 100 %, 0.8 s, 0 lost | 1 |",
+      "| stalls | etcd 3.5.30 | 100 %, 1.0 s, 0 lost | 1 |",
+      "|  | `majority` new | 100 %, 1.2 s, 0 lost; 100 %, 1.4 s, 0 lost | **2 of 3** |",
     ],
   );
   assert.match(page, /worse than etcd in 0 of 1 rows compared\./);
@@ -39,6 +39,15 @@ test("a row that is worse is named with the figure that shows it", () => {
     page,
     /2 of 2 rows compared:\n- power-cut, by the worst \(gap\)\n- stalls, by the median \(gap\) and by the worst \(gap\)\n/,
   );
+});
+
+test("a median takes three runs", () => {
+  const pageWith = (...gapsMs: number[]): string =>
+    pageOf([measured("stalls", "etcd", "3.5.30", [1000]), measured("stalls", "majority", "new", gapsMs)]);
+  assert.match(pageWith(5000), /- stalls, in its one run \(gap\)\n/);
+  assert.doesNotMatch(pageWith(5000), /median|worst/);
+  assert.doesNotMatch(pageWith(5000, 7000), /median/);
+  assert.match(pageWith(5000, 7000, 900), /\| median 100 %, 5.0 s, 0 lost; worst 100 %, 7.0 s, 0 lost \| 3 \|/);
 });
 
 test("the manual shows the recorded runs", () => {

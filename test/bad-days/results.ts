@@ -7,6 +7,8 @@ import { BAD_DAYS } from "./days.js";
 import { type Outcome, outcomeText, summaryOf, worseIn } from "./outcome.js";
 
 const FILE = join(ROOT, "bench", "results", "bad-days.json");
+/** Fewer runs than this are shown one by one. */
+const MEDIAN_RUNS_MIN = 3;
 
 /** In the order of the table. */
 export const STORES = ["etcd", "majority", "shrinking"] as const;
@@ -45,16 +47,22 @@ export function merge(old: readonly Measurement[], fresh: readonly Measurement[]
 export function verdictsOn(results: readonly Measurement[]): ReadonlyMap<string, string> {
   const verdicts = new Map<string, string>();
   for (const { name } of BAD_DAYS) {
-    const [ours, theirs] = ["majority", "etcd"].map((store) => figuresOf(find(results, name, store)));
-    if (ours !== undefined && theirs !== undefined) {
-      const ways = (["median", "worst"] as const).flatMap((figure) => {
-        const worse = worseIn(ours[figure], theirs[figure]);
-        return worse.length === 0 ? [] : `by the ${figure} (${worse.join(", ")})`;
-      });
-      verdicts.set(name, ways.join(" and "));
+    const [ours = [], theirs = []] = ["majority", "etcd"].map((store) => playedOf(find(results, name, store)));
+    if (ours.length > 0 && theirs.length > 0) {
+      verdicts.set(name, verdictOn(ours, theirs));
     }
   }
   return verdicts;
+}
+
+function verdictOn(ours: readonly Outcome[], theirs: readonly Outcome[]): string {
+  const by = (figure: "median" | "worst", words: string): readonly string[] => {
+    const worse = worseIn(summaryOf(ours)[figure], summaryOf(theirs)[figure]);
+    return worse.length === 0 ? [] : [`${words} (${worse.join(", ")})`];
+  };
+  const hasMedians = Math.min(ours.length, theirs.length) >= MEDIAN_RUNS_MIN;
+  const byWorst = by("worst", ours.length === 1 ? "in its one run" : "by the worst");
+  return [...(hasMedians ? by("median", "by the median") : []), ...byWorst].join(" and ");
 }
 
 /** The table, the machines and the verdict, in Markdown. */
@@ -62,11 +70,10 @@ export function pageOf(results: readonly Measurement[]): string {
   const machines = [...new Set(results.map(({ machine }) => machine))];
   const lines = results.map((measurement, at) => {
     const { row, store, version, machine } = measurement;
-    const figures = figuresOf(measurement);
     return [
       results[at - 1]?.row === row ? "" : row,
       `${store === "etcd" ? store : `\`${store}\``} ${version}`,
-      ...(figures === undefined ? ["**not played**", ""] : [figures.median, figures.worst].map(outcomeText)),
+      resultText(playedOf(measurement)),
       `${runsText(measurement)}${machines.length > 1 ? `, machine ${machines.indexOf(machine) + 1}` : ""}`,
     ];
   });
@@ -75,8 +82,8 @@ export function pageOf(results: readonly Measurement[]): string {
   const count = `Under \`majority\`, Synod is worse than etcd in ${worse.length} of ${verdicts.size} rows compared`;
   return [
     [`${count}${worse.length === 0 ? "." : ":"}`, ...worse].join("\n"),
-    "Each cell has the calls served, the longest gap, the calls that failed, and the acknowledged writes that were lost.",
-    tableOf(["row", "store", "median", "worst", "runs"], lines),
+    "A result has the calls served, the longest gap, the calls that failed, and the acknowledged writes that were lost.",
+    tableOf(["row", "store", "result", "runs"], lines),
     ...machines.map((machine, at) => `Machine${machines.length > 1 ? ` ${at + 1}` : ""}: ${machine}`),
   ].join("\n\n");
 }
@@ -85,9 +92,16 @@ function find(results: readonly Measurement[], row: string, store: string): Meas
   return results.find((one) => one.row === row && one.store === store);
 }
 
-function figuresOf(measurement: Measurement | undefined): ReturnType<typeof summaryOf> | undefined {
-  const played = measurement?.runs.filter((run) => run !== null) ?? [];
-  return played.length === 0 ? undefined : summaryOf(played);
+function playedOf(measurement: Measurement | undefined): readonly Outcome[] {
+  return measurement?.runs.filter((run) => run !== null) ?? [];
+}
+
+function resultText(played: readonly Outcome[]): string {
+  if (played.length < MEDIAN_RUNS_MIN) {
+    return played.map(outcomeText).join("; ") || "**not played**";
+  }
+  const { median, worst } = summaryOf(played);
+  return `median ${outcomeText(median)}; worst ${outcomeText(worst)}`;
 }
 
 function runsText({ runs, remark }: Measurement): string {
