@@ -21,11 +21,12 @@ test("new runs replace their own row and store, and every line keeps its version
   assert.deepEqual(
     page.split("\n").filter((line) => line.includes(" lost |")),
     [
-      "| power-cut | `majority` old | 100 %, 0.8 s, 0 lost | 1 |",
-      "| stalls | etcd 3.5.30 | 100 %, 1.0 s, 0 lost | 1 |",
-      "|  | `majority` new | 100 %, 1.2 s, 0 lost; 100 %, 1.4 s, 0 lost | **2 of 3** |",
+      "| power-cut | `majority` | 100 %, 0.8 s, 0 lost |",
+      "| stalls | etcd | 100 %, 1.0 s, 0 lost |",
+      "|  | `majority` new, **2 of 3** runs | 100 %, 1.2 s, 0 lost; 100 %, 1.4 s, 0 lost |",
     ],
   );
+  assert.ok(page.includes("\n- etcd 3.5.30, 1 run\n- `majority` old, 1 run\n"), page);
   assert.match(page, /worse than etcd in 0 of 1 rows compared\./);
 });
 
@@ -47,7 +48,7 @@ test("a median takes three runs", () => {
   assert.match(pageWith(5000), /- stalls, in its one run \(gap\)\n/);
   assert.doesNotMatch(pageWith(5000), /median|worst/);
   assert.doesNotMatch(pageWith(5000, 7000), /median/);
-  assert.match(pageWith(5000, 7000, 900), /\| median 100 %, 5.0 s, 0 lost; worst 100 %, 7.0 s, 0 lost \| 3 \|/);
+  assert.match(pageWith(5000, 7000, 900), /\| median 100 %, 5.0 s, 0 lost; worst 100 %, 7.0 s, 0 lost \|/);
 });
 
 test("the manual shows the recorded runs", () => {

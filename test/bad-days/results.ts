@@ -68,22 +68,24 @@ function verdictOn(ours: readonly Outcome[], theirs: readonly Outcome[]): string
 /** The table, the machines and the verdict, in Markdown. */
 export function pageOf(results: readonly Measurement[]): string {
   const machines = [...new Set(results.map(({ machine }) => machine))];
-  const lines = results.map((measurement, at) => {
-    const { row, store, version, machine } = measurement;
-    return [
-      results[at - 1]?.row === row ? "" : row,
-      `${store === "etcd" ? store : `\`${store}\``} ${version}`,
-      resultText(playedOf(measurement)),
-      `${runsText(measurement)}${machines.length > 1 ? `, machine ${machines.indexOf(machine) + 1}` : ""}`,
-    ];
-  });
+  const originOf = (one: Measurement): string =>
+    `${one.version}, ${runsText(one)}${machines.length > 1 ? `, machine ${machines.indexOf(one.machine) + 1}` : ""}`;
+  const firsts = STORES.flatMap((store) => results.find((one) => one.store === store) ?? []);
+  const usualOrigins = new Map(firsts.map((one) => [one.store, originOf(one)]));
+  const lines = results.map((one, at) => [
+    results[at - 1]?.row === one.row ? "" : one.row,
+    storeText(one.store) + (originOf(one) === usualOrigins.get(one.store) ? "" : ` ${originOf(one)}`),
+    resultText(playedOf(one)),
+  ]);
+  const origins = [...usualOrigins].map(([store, origin]) => `- ${storeText(store)} ${origin}`);
   const verdicts = verdictsOn(results);
   const worse = [...verdicts].flatMap(([row, verdict]) => (verdict === "" ? [] : `- ${row}, ${verdict}`));
   const count = `Under \`majority\`, Synod is worse than etcd in ${worse.length} of ${verdicts.size} rows compared`;
   return [
     [`${count}${worse.length === 0 ? "." : ":"}`, ...worse].join("\n"),
+    ["Unless a line says otherwise, it is from:", ...origins].join("\n"),
     "A result has the calls served, the longest gap, the calls that failed, and the acknowledged writes that were lost.",
-    tableOf(["row", "store", "result", "runs"], lines),
+    tableOf(["row", "store", "result"], lines),
     ...machines.map((machine, at) => `Machine${machines.length > 1 ? ` ${at + 1}` : ""}: ${machine}`),
   ].join("\n\n");
 }
@@ -96,6 +98,10 @@ function playedOf(measurement: Measurement | undefined): readonly Outcome[] {
   return measurement?.runs.filter((run) => run !== null) ?? [];
 }
 
+function storeText(store: string): string {
+  return store === "etcd" ? store : `\`${store}\``;
+}
+
 function resultText(played: readonly Outcome[]): string {
   if (played.length < MEDIAN_RUNS_MIN) {
     return played.map(outcomeText).join("; ") || "**not played**";
@@ -106,5 +112,6 @@ function resultText(played: readonly Outcome[]): string {
 
 function runsText({ runs, remark }: Measurement): string {
   const played = runs.filter((run) => run !== null).length;
-  return `${played === runs.length ? played : `**${played} of ${runs.length}**`}${remark === undefined ? "" : `, ${remark}`}`;
+  const count = played === runs.length ? played : `**${played} of ${runs.length}**`;
+  return `${count} ${runs.length === 1 ? "run" : "runs"}${remark === undefined ? "" : `, ${remark}`}`;
 }
