@@ -29,6 +29,15 @@ test("every link to a page or a heading leads there", () => {
   );
 });
 
+test("the index lists every page of docs/", () => {
+  const index = pages.find(({ path }) => path === "docs/README.md")?.prose ?? "";
+  const names = pages.flatMap(({ path }) => /^docs\/(?!README)([\w-]+\.md)$/.exec(path)?.[1] ?? []);
+  assert.deepEqual(
+    names.filter((name) => !index.includes(`](${name})`)),
+    [],
+  );
+});
+
 test("every page of docs/ that a source names exists", () => {
   const named = texts.flatMap(({ path, text }) => (text.match(/\bdocs\/[A-Z][A-Z\d-]+\.md/g) ?? []).map((target) => ({ path, target })));
   assert.ok(named.length > 20, `${named.length} found`);
