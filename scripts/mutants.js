@@ -144,6 +144,12 @@ export async function hunt(bug, before = { seed: 0, schedule: "swarm" }) {
 
 async function main(names) {
   const bugs = readBugs();
+  const unknown = names.find((name) => !bugs.some((bug) => bug.name === name));
+  if (unknown !== undefined) {
+    const usage = "Usage: npm run mutants [-- NAME ...]\nHunts these planted bugs, or all. sim/mutants/MUTANTS.md has the names.";
+    console.error(unknown === "--help" ? usage : `Error: no planted bug is called ${unknown}\n${usage}`);
+    process.exit(unknown === "--help" ? 0 : 2);
+  }
   const record = readRecord();
   const hunted = bugs.filter(({ name }) => names.length === 0 || names.includes(name));
   const survivors = [];
@@ -159,7 +165,7 @@ async function main(names) {
   };
   await Promise.all(Array.from({ length: Math.min(2, availableParallelism()) }, work));
   console.log(`${hunted.length - survivors.length} of ${hunted.length} planted bugs were caught.`);
-  process.exitCode = survivors.length === 0 && hunted.length >= Math.max(1, names.length) ? 0 : 1;
+  process.exitCode = survivors.length === 0 && hunted.length > 0 ? 0 : 1;
 }
 
 if (argv[1] === script) {

@@ -45,7 +45,7 @@ const PROGRAMS = {
 const [script, ...words] = process.argv.slice(2);
 const programs = PROGRAMS[script];
 const name = /^[a-z][a-z-]*$/.test(words[0] ?? "") ? words.shift() : "";
-const rows = Object.entries(programs).map(([one, [, purpose]]) => `  ${(one || "(no name)").padEnd(14)}${purpose}\n`);
+const rows = Object.entries(programs).map(([one, [, purpose]]) => `  ${(one || "(no name)").padEnd(16)}${purpose}\n`);
 const usage = `Usage: npm run ${script} -- NAME [flags]\n\n${rows.join("")}`;
 const isKnown = Object.hasOwn(programs, name);
 
