@@ -91,6 +91,17 @@ for (const hosts of [undefined, ["127.0.0.1"]]) {
   });
 }
 
+test("a proxy that asks for a login and resets the connection is named too", async (t) => {
+  const proxy = createServer((socket) =>
+    socket.once("data", () => socket.write("HTTP/1.1 407 Login\r\nContent-Length: 99\r\n\r\n<html>", () => socket.resetAndDestroy())),
+  );
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  t.after(() => proxy.close());
+  const aws = await FakeAws.start(t);
+  const env = { ...aws.env, ...aws.webIdentity, HTTP_PROXY: `127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+  assert.match((await synod(["archive", "list", "s3://b"], { env })).stderr, /HTTP 407\ntry: the proxy's login/);
+});
+
 test("a signal ends the wait for a proxy that does not answer, and closes the connection", async (t) => {
   const [aws, stop, silent] = [await FakeAws.start(t, ["127.0.0.1"]), new AbortController(), createServer()];
   await once(silent.listen(0, "127.0.0.1"), "listening");

@@ -31,7 +31,8 @@ export async function exchange(wanted: Request, route: Route): Promise<Answer> {
       const read = async (response: IncomingMessage): Promise<Answer> => ({
         status: response.statusCode ?? 0,
         headers: response.headers,
-        body: Buffer.concat(await response.toArray()),
+        // A proxy that wants a login may close without reading the request, and that reset cuts its own page off.
+        body: Buffer.concat(response.statusCode === 407 ? [] : await response.toArray()),
       });
       // While it waits for a tunnel, a request has no socket, and notices neither its timeout nor its signal.
       unanswered = setTimeout(() => reject("ETIMEDOUT"), IDLE_MS);
