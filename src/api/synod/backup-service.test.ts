@@ -51,9 +51,10 @@ class FakeServer implements BackupServer {
   }
 
   readonly clock = new NodeClock();
+  private readonly startMs = Date.now();
 
   nowMicros(): number {
-    return 0;
+    return 1000 * (Date.now() - this.startMs);
   }
 
   replicaStatus() {
@@ -176,7 +177,7 @@ class FakeStream implements ServerStream {
   }
 }
 
-mock.timers.enable({ apis: ["setTimeout"] });
+mock.timers.enable({ apis: ["setTimeout", "Date"] });
 
 /** Time stands still but for this. */
 function pass(ms: number): void {
@@ -239,14 +240,15 @@ test("the end waits for room as well, and is said once", () => {
 });
 
 test("one at a time; a client that goes away, or a read that fails, makes room for the next", () => {
-  const server = new FakeServer(100);
+  const server = new FakeServer(1000);
   const handler = handlerOf(server);
   const first = new FakeStream();
   handler(first);
   server.reads[0]?.answer();
   const second = new FakeStream();
   handler(second);
-  assert.equal(second.status, GRPC_STATUS.RESOURCE_EXHAUSTED);
+  pass(500);
+  assert.equal(second.status, GRPC_STATUS.RESOURCE_EXHAUSTED, "after half of its time");
   first.cancel();
   assert.equal(server.closed, 1);
   const third = new FakeStream();
@@ -259,6 +261,19 @@ test("one at a time; a client that goes away, or a read that fails, makes room f
   assert.equal(server.reads[2]?.isGone?.(), true);
   server.reads[2]?.answer();
   assert.equal(server.opened, 1, "nothing is opened for a client that is gone");
+});
+
+test("a backup waits for a short one that is under way, unless its client has left", () => {
+  const server = new FakeServer(3);
+  const streams = [new FakeStream(), new FakeStream(), new FakeStream()];
+  streams.forEach(handlerOf(server));
+  streams[1]?.cancel();
+  for (const turn of [0, 1]) {
+    assert.deepEqual([server.reads.length, server.closed], [turn + 1, turn]);
+    server.reads[turn]?.answer();
+    pass(200);
+  }
+  assert.deepEqual([streams[0]?.status, streams[2]?.status, server.opened], [GRPC_STATUS.OK, GRPC_STATUS.OK, 2]);
 });
 
 test("a client says how long it waits; an invalid request is refused", () => {

@@ -18,13 +18,15 @@ import type { ApiError } from "../terms/synod-errors.js";
 import type { Who } from "../who.js";
 
 const PAUSE_MS = 1;
+/** How often a waiting backup checks whether it is its turn. */
+const TURN_POLL_MS = 50;
 /** A backup is ended if its client reads nothing for this long, ms. */
 const STALL_MS = 30_000;
 
 /** The public part of a Backup. */
 export type BackupSource = Pick<Backup, keyof Backup>;
 /** The part of a server that backups use. */
-export type BackupServer = Pick<Server, "read" | "readStale" | "clock"> & {
+export type BackupServer = Pick<Server, "read" | "readStale" | "clock" | "nowMicros"> & {
   readonly store: Pick<KvStore, "busy">;
   openBackup(withBeats: boolean): BackupSource;
 };
@@ -71,14 +73,20 @@ export class BackupStreams {
     return { view, messages: messagesOf(view) };
   }
 
-  /** Sends a backup on `stream` and ends it. */
+  /** Sends a backup on `stream` and ends it. It waits for its turn for half of its time, which leaves the rest for its read. */
   begin(stream: ServerStream, order: BackupOrder): void {
-    if (this.newest?.isGone() === false) {
-      stream.end(GRPC_STATUS.RESOURCE_EXHAUSTED, "Another backup of this server is under way: wait for it, or ask another server.");
-      return;
-    }
-    this.newest = new BackupCall(this, stream, order);
-    this.newest.read();
+    const waitUntil = (this.server.nowMicros() + order.deadline) / 2;
+    const attempt = (): void => {
+      if (this.newest?.isGone() !== false) {
+        this.newest = new BackupCall(this, stream, order);
+        this.newest.read();
+      } else if (this.server.nowMicros() < waitUntil) {
+        this.server.clock.after(TURN_POLL_MS, () => stream.closed || attempt());
+      } else {
+        stream.end(GRPC_STATUS.RESOURCE_EXHAUSTED, "Another backup of this server is under way: wait for it, or ask another server.");
+      }
+    };
+    attempt();
   }
 }
 
