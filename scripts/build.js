@@ -97,7 +97,7 @@ const LIBRARIES_APART = {
 
 /** Makes dist/synod: the program behind `bin/synod`, and the two modules. */
 export async function buildCommand() {
-  const apart = { libraries: { "s3-libraries": LIBRARIES }, threads: ["src/adapters/bcrypt-worker.ts"] };
+  const apart = { libraries: { "s3-libraries": LIBRARIES }, threads: ["src/adapters/bcrypt-worker.ts", "src/adapters/sha256-worker.ts"] };
   await buildPackage("dist/synod", "src/cli/main.ts", MODULES, apart);
 }
 

@@ -10,6 +10,7 @@ import { uncleared } from "../base/native.js";
 import type { DirectoryLock, File, FileSystem, OpenOptions } from "../ports/file.js";
 import { FlushPace } from "./flush-pace.js";
 import { lockDirectory } from "./node-directory-lock.js";
+import type { Sha256Job } from "./sha256-worker.js";
 
 const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
 /** Only the server's user may read the files, which hold clients' data and the secrets of their sessions. */
@@ -126,6 +127,13 @@ class NodeFile implements File {
 
   protected readSome(into: Uint8Array, position: number): Promise<number> | number {
     return read(this.descriptor, into, position);
+  }
+
+  async sha256(end: number): Promise<Uint8Array> {
+    const { Worker } = process.getBuiltinModule("node:worker_threads"); // on demand: it would delay each start
+    const workerData: Sha256Job = { descriptor: this.descriptor, end };
+    const worker = new Worker(new URL("./sha256-worker.js", import.meta.url), { workerData, execArgv: [], env: {} });
+    return await new Promise((resolve, reject) => worker.once("message", resolve).once("error", reject));
   }
 
   sync(): Promise<void> {

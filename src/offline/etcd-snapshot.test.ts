@@ -53,7 +53,7 @@ async function restore(bytes: Uint8Array, options: OpenOptions = {}): Promise<st
 test("a snapshot is taken without a warning, and its progress rises to the end", async () => {
   const shares: number[] = [];
   assert.equal(await restore(SNAPSHOT, { onProgress: (done, all) => shares.push(done / all) }), "taken. ");
-  assert.deepEqual([shares.length > 2, shares.at(-1), shares], [true, 1, shares.toSorted()]);
+  assert.deepEqual([shares.length > 1, shares.at(-1), shares], [true, 1, shares.toSorted()]);
 });
 
 test("a wrong checksum is refused, or warned of if the operator skips the check", async () => {

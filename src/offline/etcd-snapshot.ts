@@ -15,13 +15,14 @@ const SECTOR_BYTES = 512;
 const CHECKSUM_BYTES = 32;
 /** It stays in the processor's cache between the read and the checksum. */
 const BLOCK_BYTES = 256 * 1024;
+/** Less is hashed sooner than a thread starts. */
+const THREAD_BYTES_MIN = 32 * 1024 * 1024;
 
 export const NO_CHECKSUM =
   "The file has no checksum, like the member/snap/db of a stopped etcd. Such a file may be behind etcd's log, and lack the last " +
   "writes. If etcd can still run, use `etcdctl snapshot save`.";
 
 export type OpenOptions = {
-  /** A file with a checksum is read twice, and `bytesInAll` counts that. */
   readonly onProgress?: (bytesRead: number, bytesInAll: number) => void;
   /** The memory of this machine. A file of etcd's that does not fit is refused. */
   readonly memoryBytesMax?: number;
@@ -44,21 +45,27 @@ export async function openEtcdSnapshot(
     }
     warnings.push(`The file is damaged: ${finding}. Data may be wrong or missing.`);
   };
-  const checked = size % SECTOR_BYTES === 0 ? 0 : size;
-  if (checked === 0) {
-    warnings.push(NO_CHECKSUM);
-  } else if (!(await matchesChecksum(file, size, (bytes) => onProgress(bytes, checked + size)))) {
-    distrust("it does not match its checksum");
-  }
-  const imported = await importStore(bolt, {
+  const check = async (): Promise<void> => {
+    if (size % SECTOR_BYTES === 0) {
+      warnings.push(NO_CHECKSUM);
+    } else if (!equalBytes(await sha256Of(file, size - CHECKSUM_BYTES), await file.read(size - CHECKSUM_BYTES, CHECKSUM_BYTES))) {
+      distrust("it does not match its checksum");
+    }
+  };
+  const checking = check();
+  const importing = importStore(bolt, {
     memoryBytesMax: pageBytesFor(storeBytesWithin(memoryBytesMax)),
-    onLeaf: () => onProgress(checked + bolt.bytesRead, checked + size),
+    onLeaf: () => onProgress(bolt.bytesRead, size),
   });
+  // Both end before the file is closed. A wrong checksum is told first, because it explains any other failure.
+  await Promise.allSettled([checking, importing]);
+  await checking;
+  const imported = await importing;
   // Under a good checksum a gap is etcd's own, such as in data that were migrated from its v2 store.
   if (imported.missingRevision !== undefined && warnings.length > 0) {
     distrust(`writes of revision ${imported.missingRevision} are missing`);
   }
-  onProgress(checked + size, checked + size);
+  onProgress(size, size);
   const { store } = imported;
   return {
     store,
@@ -81,15 +88,18 @@ export async function statusOfEtcdSnapshot(
   }
 }
 
-async function matchesChecksum(file: File, size: number, onRead: (bytes: number) => void): Promise<boolean> {
-  const end = size - CHECKSUM_BYTES;
+async function sha256Of(file: File, end: number): Promise<Uint8Array> {
+  // A limit of the process may forbid a thread. An error of the file comes again below.
+  const fromThread = end < THREAD_BYTES_MIN ? undefined : await file.sha256?.(end).catch(() => undefined);
+  if (fromThread !== undefined) {
+    return fromThread;
+  }
   const checksum = sha256();
   const room = new Uint8Array(Math.min(BLOCK_BYTES, end));
   for (let at = 0; at < end; at += room.length) {
-    onRead(at);
     checksum.update(await file.read(at, Math.min(room.length, end - at), room));
   }
-  return equalBytes(checksum.digest(), await file.read(end, CHECKSUM_BYTES));
+  return checksum.digest();
 }
 
 /** The file has no quota, and the servers' settings are not known here. */

@@ -34,6 +34,8 @@ export interface File {
    * It may be a view of `room`, which must have at least `length` bytes.
    */
   read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array>;
+  /** The SHA-256 of the bytes before `end`, from another thread. The file must stay open until it settles. */
+  readonly sha256?: ((end: number) => Promise<Uint8Array>) | undefined;
   /** Resolves when all written data is on disk. After a rejection the file's content is unknown. */
   sync(): Promise<void>;
   /** Bytes. */

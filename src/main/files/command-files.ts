@@ -86,6 +86,7 @@ export class CommandFiles extends NodeFileSystem {
         this.options.onWritten?.(this.bytesWritten);
         file.write(position, bytes, (error) => done(this.signal?.aborted === true ? this.signal.reason : error));
       },
+      sha256: file.sha256?.bind(file),
       sync: () => file.sync(),
       size: () => file.size(),
       truncate: (size) => file.truncate(size),
