@@ -45,7 +45,8 @@ export async function openUnpacked(options: UnpackOptions): Promise<File> {
   const { fileSystem, path } = options;
   const pipe = await pipeAt(path);
   let source: Source = { ...options, layers: pipe === undefined ? [] : ["pipe"] };
-  let file = pipe === undefined ? await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true }) : await copyOf(pipe, source);
+  let file =
+    pipe === undefined ? await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true }) : await copyOf(pipe, source);
   for (let left = LAYERS_MAX; left > 0; left--) {
     const outer = file;
     try {
