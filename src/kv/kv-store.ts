@@ -279,6 +279,8 @@ export interface KvStore {
   maintain(units: number): boolean;
   /** While the store is filled as fast as possible, another thread prepares its memory. */
   expectGrowth(isExpected: boolean): void;
+  /** From now on, takes and frees memory in steps that are small beside `memoryBytes`. */
+  fitPagesTo(memoryBytes: number): void;
   /** The hash of the whole replicated state; equal states have equal hashes. Not while a batch is under way. */
   stateHash(): Hash64;
   stats(): KvStats;

@@ -112,6 +112,21 @@ test("large pages are emptied and given up while values grow and shrink", () => 
   assert.equal(restoreFrom(chunksOf(store.openReadView())).stateHash(), store.stateHash());
 });
 
+test("a small server's store never holds much more than its data, also while pages are emptied", () => {
+  const store = Store.empty();
+  const prng = seedPrng(7);
+  store.fitPagesTo(256 * PAGE_BYTES);
+  fill(store, 400, 100_000);
+  for (let i = 0; i < 2000; i++) {
+    run(store, { kind: "put", key: keyOf(nextInt(prng, 0, 400)), value: new Uint8Array(100_000) });
+    run(store, { kind: "compact", revision: store.revision });
+    do {
+      const { memoryBytes, liveBytes } = store.stats();
+      assert.ok(memoryBytes < liveBytes / 0.75 + 12 * PAGE_BYTES, `${memoryBytes} bytes for ${liveBytes}`);
+    } while (!store.maintain(100));
+  }
+});
+
 test("a snapshot passes in slices over keys that it leaves out: newer ones, and deleted ones", () => {
   const store = Store.empty();
   const early = store.openReadView();

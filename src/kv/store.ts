@@ -343,6 +343,10 @@ export class Store implements KvStore {
     this.mvcc.versions.slab.expectGrowth(isExpected);
   }
 
+  fitPagesTo(memoryBytes: number): void {
+    this.mvcc.versions.slab.fitPagesTo(memoryBytes);
+  }
+
   stateHash(withBeats = true): Hash64 {
     assert(!this.busy, "the state between the slices of a batch has no hash");
     const { mvcc, sessions, hasher } = this;

@@ -28,6 +28,8 @@ export const FIRST_PAGE_BYTES = PAGE_BYTES / 16;
  * it is freed; smaller blocks stay with the process.
  */
 export const LARGE_PAGE_BYTES = 32 * PAGE_BYTES;
+/** The largest share of a server's memory that one page takes. */
+const PAGE_SHARE_MAX = 1 / 64;
 /** Empty pages kept for reuse; more go back to the runtime. */
 const SPARE_PAGES_MAX = 4;
 
@@ -54,6 +56,7 @@ export class Slab {
   private current = -1;
   private allocated = 0;
   private liveTotal = 0;
+  private pageBytesMax = LARGE_PAGE_BYTES;
   private isGrowing = false;
   /** A prepared page arrives only when the event loop turns. A load that never lets it turn must not pile them up. */
   private isPreparing = false;
@@ -124,6 +127,14 @@ export class Slab {
     this.donated = undefined;
   }
 
+  /**
+   * Keeps new pages small beside the server's memory: while a page is emptied, and until it is collected, its records are held twice.
+   * Such a page is the start of a large array, so that it still goes back to the system. The untouched rest takes no memory.
+   */
+  fitPagesTo(memoryBytes: number): void {
+    this.pageBytesMax = Math.max(2, Math.floor((memoryBytes * PAGE_SHARE_MAX) / PAGE_BYTES)) * PAGE_BYTES;
+  }
+
   private get currentPage(): Page {
     return this.current < 0 ? NO_PAGE : this.pageAt(this.current);
   }
@@ -153,7 +164,7 @@ export class Slab {
       });
     }
     if (donated?.length !== bytes) {
-      return pageOf(uncleared(bytes));
+      return pageOf(uncleared(bytes).subarray(0, this.pageBytesMax));
     }
     this.donated = undefined;
     return pageOf(donated);

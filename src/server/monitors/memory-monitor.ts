@@ -113,6 +113,7 @@ export class MemoryMonitor {
     const { config, driver, log, applier } = this.options;
     this.writtenBytes += driver.replica.decidedBytes - this.tickedAt;
     this.tickedAt = driver.replica.decidedBytes;
+    applier.store.fitPagesTo(config.maxMemoryBytes); // each time, because a snapshot replaces the store
     const { memoryBytes, dataBytes } = applier.store.stats();
     const isClogged =
       applier.store.hasCompacted && memoryBytes > pageBytesFor(Math.max(dataBytes, storeBytesWithin(config.maxMemoryBytes)));
