@@ -44,6 +44,8 @@ export const SPARE_SEGMENTS_LOW = 2;
 /** Zeros are written ahead in slices with a sync and a pause each: a large backlog slows every commit for seconds. */
 export const PREFILL_SLICE_BYTES = 256 * KIB;
 export const PREFILL_PAUSE_MS = 1;
+/** The slice while a commit waits for the file. Each costs it two turns of a busy event loop, and many would look like a hanging disk. */
+export const PREFILL_URGENT_BYTES = 4 * MIB;
 
 /** A segment is read in windows of this size, unless all of it is needed and its end is known. */
 export const READ_WINDOW_BYTES = MIB;

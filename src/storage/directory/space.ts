@@ -93,7 +93,7 @@ export class SpaceKeeper {
    * Creates a file of `bytes` zeros; the caller syncs the directory if needed.
    * Returns false and leaves no file if space runs out or `pause` stops it (see fillZeros).
    */
-  async makeFile(path: string, bytes: number, pause?: () => Promise<boolean>): Promise<boolean> {
+  async makeFile(path: string, bytes: number, pause?: Pause): Promise<boolean> {
     const { fileSystem } = this.options;
     let complete = false;
     try {
@@ -156,17 +156,19 @@ export class SpaceKeeper {
   }
 }
 
-/** The zeros that new files are filled with. Never write to it. */
-const ZEROS: Uint8Array = new Uint8Array(PREFILL_SLICE_BYTES);
+/** Runs after each slice of zeros, and resolves with the bytes of the next one; 0 stops. */
+export type Pause = () => Promise<number>;
 
-/** Fills a new file with `bytes` zeros, syncing slice by slice; `pause` runs between slices and may stop it by returning false. */
-async function fillZeros(file: File, bytes: number, pause?: () => Promise<boolean>): Promise<boolean> {
-  for (let at = 0; at < bytes; at += PREFILL_SLICE_BYTES) {
-    await writeAt(file, at, ZEROS.subarray(0, Math.min(PREFILL_SLICE_BYTES, bytes - at)));
+/** Fills a new file with `bytes` zeros, syncing slice by slice. Returns false if `pause` has stopped that. */
+async function fillZeros(file: File, bytes: number, pause?: Pause): Promise<boolean> {
+  let zeros = new Uint8Array(0);
+  let sliceBytes = PREFILL_SLICE_BYTES;
+  for (let at = 0; at < bytes && sliceBytes > 0; at += zeros.length) {
+    const length = Math.min(sliceBytes, bytes - at);
+    zeros = zeros.length === length ? zeros : new Uint8Array(length);
+    await writeAt(file, at, zeros);
     await file.sync();
-    if (pause !== undefined && !(await pause())) {
-      return false;
-    }
+    sliceBytes = pause === undefined ? sliceBytes : await pause();
   }
-  return true;
+  return sliceBytes > 0;
 }

@@ -5,8 +5,8 @@
 import type { Clock } from "../../ports/clock.js";
 import type { File, FileSystem } from "../../ports/file.js";
 import { pathIn, segmentName } from "../directory/layout.js";
-import type { SpaceKeeper } from "../directory/space.js";
-import { PREFILL_PAUSE_MS, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "../limits.js";
+import type { Pause, SpaceKeeper } from "../directory/space.js";
+import { PREFILL_PAUSE_MS, PREFILL_SLICE_BYTES, PREFILL_URGENT_BYTES, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "../limits.js";
 import { failureOf, REMEDY_FULL, StorageFailure } from "../storage-failure.js";
 import type { SegmentFile } from "./live-segment.js";
 
@@ -28,7 +28,7 @@ export class SegmentPool {
   /** Removals and the prefill run one after another, beside the commits. */
   private background: Promise<void> = Promise.resolve();
   private prefilling = false;
-  /** Somebody waits for the prefill: no more pauses. */
+  /** Somebody waits for the prefill: no more pauses, and large slices. */
   private urgent = false;
   private wake: (() => void) | null = null;
   private lastNumber: number;
@@ -136,7 +136,7 @@ export class SegmentPool {
   }
 
   /** Makes `target` a file of zeros, durably. False where there was no space, or `pause` said to stop: then there is no file. */
-  private async makeSegment(target: SegmentFile, pause?: () => Promise<boolean>): Promise<boolean> {
+  private async makeSegment(target: SegmentFile, pause: Pause = () => Promise.resolve(PREFILL_URGENT_BYTES)): Promise<boolean> {
     const { fileSystem, directory, space } = this.options;
     const complete = await space.makeFile(target.path, target.bytes, pause);
     if (complete) {
@@ -145,16 +145,20 @@ export class SegmentPool {
     return complete;
   }
 
-  /** Between two slices of zeros; resolves with whether to go on. */
-  private pause(): Promise<boolean> {
+  private get sliceBytes(): number {
+    return this.closed ? 0 : this.urgent ? PREFILL_URGENT_BYTES : PREFILL_SLICE_BYTES;
+  }
+
+  /** Between two slices of zeros. */
+  private pause(): Promise<number> {
     if (this.urgent || this.closed) {
-      return Promise.resolve(!this.closed);
+      return Promise.resolve(this.sliceBytes);
     }
     return new Promise((resolve) => {
       const goOn = (): void => {
         timer.cancel();
         this.wake = null;
-        resolve(!this.closed);
+        resolve(this.sliceBytes);
       };
       const timer = this.options.clock.after(PREFILL_PAUSE_MS, goOn);
       this.wake = goOn;
