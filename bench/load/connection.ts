@@ -117,7 +117,9 @@ export class Connection implements FrameSink {
     }
     this.socket.write(this.output.subarray(0, used));
     if (this.socket.writableLength > 0) {
-      this.output = Buffer.allocUnsafeSlow(OUTPUT_BYTES); // the socket still needs the old one
+      // The socket still needs those bytes, with TLS always. A new buffer for each call would put our collector into the latencies.
+      const rest = this.output.subarray(used);
+      this.output = rest.length >= OUTPUT_BYTES / 2 ? rest : Buffer.allocUnsafeSlow(OUTPUT_BYTES);
     }
   }
 
