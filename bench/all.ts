@@ -27,6 +27,7 @@ const TRIAL: Pace = {
   firstWarmUpMs: 200,
   measureMs: 300,
   productionMs: 500,
+  pacedCallsMin: 0,
   ageMs: 0,
   idleMs: 500,
 };

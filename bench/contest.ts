@@ -26,6 +26,8 @@ export type Pace = {
   readonly measureMs: number;
   /** A turn of a production row, which needs more calls than a second has. */
   readonly productionMs: number;
+  /** A paced one goes on for at least this many calls, so that its p99 is more than its few slowest. */
+  readonly pacedCallsMin?: number;
   /** How long a cluster is idle or lightly loaded before its CPU time counts, and one round of that. */
   readonly ageMs: number;
   readonly idleMs: number;
@@ -206,7 +208,8 @@ export class Contest {
     return await this.again(`${row.name}: ${cluster.system.name}`, async () => {
       const before = await viewOf(cluster.servers);
       const [coordinator] = before.servers;
-      const measureMs = row.kind === "production" ? this.pace.productionMs : this.pace.measureMs;
+      const pacedMs = (this.pace.pacedCallsMin ?? 0) * (row.load.everyMs ?? 0);
+      const measureMs = row.kind === "production" ? Math.max(this.pace.productionMs, pacedMs) : this.pace.measureMs;
       const warmUpMs = row.kind === "cold" ? 0 : this.pace.warmUpMs;
       const othersPercent = cpuMeter(all.filter((other) => other !== cluster).flatMap(pidsOf));
       const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports: portsOf(row, before), warmUpMs, measureMs });

@@ -11,6 +11,7 @@ export const FULL: Pace = {
   warmUpMs: 200,
   measureMs: 1000,
   productionMs: 3000,
+  pacedCallsMin: 1800,
   ageMs: 30_000,
   idleMs: 2000,
   faultMs: 3000,

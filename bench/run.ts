@@ -21,7 +21,7 @@ import { etcdIfAny, type System, synodAt } from "./systems.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-const QUICK: Pace = { ...FULL, rounds: 3, clusterWarmUpMs: 8000, productionMs: 2000 };
+const QUICK: Pace = { ...FULL, rounds: 3, clusterWarmUpMs: 8000, productionMs: 2000, pacedCallsMin: 0 };
 const TLS_ROWS = "put 1x1,put 16x16,get 16x16,100 KB";
 const MS_A_MINUTE = 60_000;
 
