@@ -16,7 +16,7 @@ import type { Users } from "./rpc/auth/users.js";
 import { Gate } from "./rpc/gate.js";
 import { BackupStreams } from "./rpc/long/backup-streams.js";
 import { fitLongAnswers } from "./rpc/long/long-answer.js";
-import { type Rpc, raw, streaming } from "./rpc/rpc.js";
+import { OWN_SERVICES, type Rpc, raw, streaming } from "./rpc/rpc.js";
 import { SECRET_HOLDER } from "./rpc/terms/identity.js";
 import { OUTCOME_TRAILERS, tooLargeRequest } from "./rpc/terms/synod-errors.js";
 import { trafficOf } from "./rpc/traffic/traffic.js";
@@ -39,8 +39,6 @@ const ADMIN = "/synod.Admin";
 const RECORDING = "/synod.Recording";
 /** All services of etcd's API. */
 const ETCD = "/etcdserverpb.";
-/** The others have etcd's errors, whose texts clients compare. */
-const OWN_SERVICES = /^\/(synod|keyvaluestore)\./;
 
 /** Synod's alternatives to etcd calls that it does not serve. */
 const REMEDIES: ReadonlyMap<string, string> = new Map([[`${ETCD}Maintenance/Downgrade`, "Synod has no cluster version to lower"]]);

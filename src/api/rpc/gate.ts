@@ -20,7 +20,7 @@ import { fail } from "./handlers.js";
 import { isPatient } from "./patience.js";
 import { type Redirect, redirectOf } from "./redirect.js";
 import { lacksLeader, needsLeader } from "./require-leader.js";
-import type { Rpc } from "./rpc.js";
+import { OWN_SERVICES, type Rpc } from "./rpc.js";
 import { NO_LEADER, ofStoreError } from "./terms/etcd-errors.js";
 import type { Failure } from "./terms/failure.js";
 import { ANONYMOUS, type Identity, SECRET_HOLDER } from "./terms/identity.js";
@@ -274,7 +274,7 @@ function userOf(found: Who | Promise<Who> | undefined): string {
 /** etcd's clients compare texts, and Synod's own show them. */
 function worded({ path }: GatedMethod, error: StoreError): Failure {
   const failure = ofStoreError(error);
-  return /^\/(synod|keyvaluestore)\./.test(path) ? { ...failure, text: error.message } : failure;
+  return OWN_SERVICES.test(path) ? { ...failure, text: error.message } : failure;
 }
 
 async function later(found: Promise<Verdict>, door: GatedMethod, caller: Caller, metadata: Metadata): Promise<Who> {

@@ -104,6 +104,9 @@ class ColdAnswer<Out extends DescMessage> {
   }
 }
 
+/** Matches the paths of Synod's own services. The others have etcd's errors, whose texts clients compare. */
+export const OWN_SERVICES = /^\/(synod|keyvaluestore)\./;
+
 function entryOf(method: DescMethod, { http = [], ...options }: RpcOptions) {
   const path = pathOf(method);
   return { ...options, method, path, routes: path.startsWith("/synod.") ? [path.replace(".", "/")] : [http].flat() };
