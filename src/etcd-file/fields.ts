@@ -1,4 +1,4 @@
-/** The values in etcd's file as protobuf messages. The generated code belongs to the layers that see Node. */
+/** The values in etcd's file as protobuf messages. Unlike generated code, the reader refuses a field of the wrong wire type. */
 import { EMPTY_BYTES, MalformedBytes } from "../base/bytes.js";
 import { bytesTag, FieldReader, numberTag } from "../base/field-reader.js";
 import { FIELD_BYTES_MAX, FieldWriter } from "../base/field-writer.js";
