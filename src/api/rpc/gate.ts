@@ -12,6 +12,7 @@ import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { NOBODY } from "../../kv/auth/model.js";
 import type { ServerConfig } from "../../server/config.js";
 import { REQUIRES_LEADER } from "../../server/requests/cut-off.js";
+import type { ReadWaiter } from "../../server/requests/reads.js";
 import { StoreError } from "../../server/requests/store-error.js";
 import { aboutRequest } from "./about-request.js";
 import { type AdminFrom, needsRoot, needsUser, refusalWithoutUsers } from "./access.js";
@@ -201,41 +202,53 @@ export class Gate {
     });
   }
 
+  /** A held call goes through `wait`, `identify`, `confirm` and `authorize`. This takes the result of `identify` to its stage. */
   private decide(call: Held, found: Who | Promise<Who> | undefined): void {
-    const { door, caller, metadata, deadline, isGone, then } = call;
-    const { server } = this.guard;
-    const patience = needsLeader(metadata) ? REQUIRES_LEADER : undefined;
-    const waiter = {
-      deadline,
-      isGone,
-      patience,
-      needsCoordinator: !isPatient(metadata),
-      fail: (error: StoreError) => then(worded(door, error)),
-    };
     if (found === undefined) {
-      const answer = (): void => this.decide(call, this.identify(door, caller, metadata));
-      lacksLeader(server, metadata) ? then(NO_LEADER) : server.knowledge.await(door.needs, { ...waiter, answer });
+      this.wait(call);
     } else if (found instanceof Promise) {
-      void found.then((who) => this.decide(call, who));
-    } else if (this.isClear(door, found)) {
-      then(found);
+      void found.then((who) => this.confirm(call, who));
+    } else {
+      this.confirm(call, found);
+    }
+  }
+
+  /** Identifies the caller once the server knows what the call needs. */
+  private wait(call: Held): void {
+    const { door, caller, metadata, then } = call;
+    const { server } = this.guard;
+    const answer = (): void => this.decide(call, this.identify(door, caller, metadata));
+    lacksLeader(server, metadata) ? then(NO_LEADER) : server.knowledge.await(door.needs, waiterOf(call, answer));
+  }
+
+  /** Waits for a read round if the verdict rests on rights that may have changed. */
+  private confirm(call: Held, who: Who): void {
+    const { door, then } = call;
+    const { server } = this.guard;
+    if (this.isClear(door, who)) {
+      then(who);
     } else if (!server.store.auth.isEnabled) {
-      then(this.refusalOf(call, found) ?? found);
-    } else if (found.lack() !== undefined || !needsUser(door.access)) {
+      then(this.authorize(call, who));
+    } else if (who.lack() !== undefined || !needsUser(door.access)) {
       // The right may just have been granted. Without a quorum's word the refusal stands.
-      found.confirmRights((isConfirmed) => {
-        const refusal = this.refusalOf(call, found);
-        refusal !== undefined || isConfirmed ? then(refusal ?? found) : this.decide(call, found);
+      who.confirmRights((isConfirmed) => {
+        const verdict = this.authorize(call, who);
+        verdict instanceof Who && !isConfirmed ? this.confirm(call, who) : then(verdict);
       });
     } else {
       // Root here, which it may no longer be.
+      const waiter = waiterOf(call, () => then(this.authorize(call, who)));
       server.read({
         ...waiter,
         needsCoordinator: waiter.needsCoordinator || door.needs === "data",
-        answer: () => then(this.refusalOf(call, found) ?? found),
-        fail: (error) => (this.isClear(door, found) ? then(found) : waiter.fail(error)),
+        fail: (error) => (this.isClear(door, who) ? then(who) : waiter.fail(error)),
       });
     }
+  }
+
+  /** The verdict by the rights of this moment. A refusal is written to the audit log. */
+  private authorize(call: Held, who: Who): Who | Failure {
+    return this.refusalOf(call, who) ?? who;
   }
 
   private refusalOf({ door, message }: Pick<Held, "door" | "message">, who: Who): Failure | undefined {
@@ -264,6 +277,12 @@ export class Gate {
       });
     }
   }
+}
+
+/** If the wait fails, so does the call. */
+function waiterOf({ door, metadata, deadline, isGone, then }: Held, answer: () => void): ReadWaiter {
+  const patience = needsLeader(metadata) ? REQUIRES_LEADER : undefined;
+  return { deadline, isGone, patience, needsCoordinator: !isPatient(metadata), answer, fail: (error) => then(worded(door, error)) };
 }
 
 /** Empty also while the caller's proof cannot be checked yet. */
