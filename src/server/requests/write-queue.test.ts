@@ -19,14 +19,8 @@ import { isKept } from "../testing/is-kept.js";
 import { SCAN_WAITING_MIN } from "./abandoned-scan.js";
 import { Arena } from "./arena.js";
 import { readForward } from "./forwards.js";
-import {
-  type BatchCaps,
-  WRITES_UNDER_WAY_BYTES_MAX,
-  WRITES_UNDER_WAY_MAX,
-  WRITES_WAITING_BYTES_MAX,
-  WRITES_WAITING_MAX,
-  WriteQueue,
-} from "./write-queue.js";
+import { WRITES_UNDER_WAY_BYTES_MAX, WRITES_UNDER_WAY_MAX } from "./held-writes.js";
+import { type BatchCaps, WRITES_WAITING_BYTES_MAX, WRITES_WAITING_MAX, WriteQueue } from "./write-queue.js";
 
 const CAPS = { bytes: 1 << 20, commands: 1000 };
 const MANY = { bytes: 1 << 30, commands: 1 << 20 };

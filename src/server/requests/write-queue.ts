@@ -3,15 +3,11 @@
  * Each has a number (session, seq) under which the state machine executes it once, however often it is proposed.
  * A write whose answer may have been lost is therefore simply sent again.
  *
- * Only so many writes of our clients are under way at once. The others are held back, and their callers take turns. So a caller that asks
- * for little passes one that asks for much, here and at the coordinator, and only the greediest is refused when too many are held.
- *
  * A call must never be answered twice. Once its write was sent, it must never be told "not applied", unless the state machine refused it.
  */
 import { EMPTY_BYTES } from "../../base/bytes.js";
-import { type Caller, NOBODY as NO_USER } from "../../kv/auth/model.js";
+import type { Caller } from "../../kv/auth/model.js";
 import type { KvErrorKind } from "../../kv/error.js";
-import { SESSION_OUTSTANDING_MAX } from "../../kv/limits.js";
 import { NO_SESSION, type SessionId } from "../../kv/model.js";
 import type { BatchBuilder } from "../../kv/operations/batch.js";
 import { encodeCommand } from "../../kv/operations/command.js";
@@ -21,21 +17,18 @@ import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { RequestMeter } from "../meters/request-meter.js";
 import { AbandonedRequestScan } from "./abandoned-scan.js";
 import { ARENA_BYTES } from "./arena.js";
-import { CallerQueue } from "./caller-queue.js";
 import { failureCodeOf, givesUp, type Outage } from "./cut-off.js";
 import type { ForwardedCommand, ForwardedReply, ForwardReplies } from "./forwards.js";
+import { HeldWrites } from "./held-writes.js";
 import { OwnSession } from "./own-session.js";
 import { isReplyTo, isSameSort } from "./reply-fit.js";
 import { numberTaken, StoreError, type StoreErrorCode } from "./store-error.js";
 import { Witnesses } from "./witnesses.js";
-import type { ForwardedCall, Load, Sent, Write, WriteNumber, WriteWaiter } from "./write.js";
+import { type ForwardedCall, isWaiting, type Load, type Sent, type Write, type WriteNumber, type WriteWaiter } from "./write.js";
 
 /** Limits on waiting writes, by count and by bytes. They apply separately to our own clients and to other servers. */
 export const WRITES_WAITING_MAX = 65_536;
 export const WRITES_WAITING_BYTES_MAX = 64 * 1024 * 1024;
-/** Limits on our clients' writes that are under way. Enough to keep the log busy; each one more would only delay those that follow. */
-export const WRITES_UNDER_WAY_MAX = SESSION_OUTSTANDING_MAX;
-export const WRITES_UNDER_WAY_BYTES_MAX = 8 * 1024 * 1024;
 /** Calls that repeat a waiting write take no room in the queue, and are refused once this many calls wait. */
 const CALLS_MAX = 2 * WRITES_WAITING_MAX;
 
@@ -64,11 +57,9 @@ const UNNUMBERED: WriteNumber = { session: NO_SESSION, seq: 0, firstUnacked: 0 }
 export class WriteQueue implements ReplySink {
   readonly witnesses = new Witnesses();
   private readonly options: WriteQueueOptions;
-  /** The write that crosses one of these bounds is still taken, so that one of any size gets through. */
+  /** The write that crosses this bound is still taken, so that one of any size gets through. */
   private readonly bytesMax: number;
-  private readonly underWayBytesMax: number;
-  /** Writes of our clients that wait for their turn; those that were settled meanwhile are skipped. */
-  private readonly held = new CallerQueue<Write>();
+  private readonly held: HeldWrites;
   /** Writes to be sent, in this order; those that were settled meanwhile are skipped. */
   private queue: Write[] = [];
   /** Writes of clients without a session that wait for a number: ours is not registered, or has no number free. */
@@ -90,17 +81,14 @@ export class WriteQueue implements ReplySink {
   constructor(options: WriteQueueOptions) {
     this.options = options;
     this.bytesMax = options.waitingBytesMax ?? WRITES_WAITING_BYTES_MAX;
-    this.underWayBytesMax = Math.min(Math.max(WRITES_UNDER_WAY_BYTES_MAX, options.windowBytes ?? 0), this.bytesMax / 2);
+    this.held = new HeldWrites({
+      writesMax: WRITES_WAITING_MAX,
+      bytesMax: this.bytesMax,
+      windowBytes: options.windowBytes ?? 0,
+      underWay: this.ofClients,
+      onShed: (write, why) => this.onShed(write, why),
+    });
     this.registration = this.register();
-  }
-
-  /** Whether one more write of a client may be under way. */
-  private get hasRoom(): boolean {
-    return this.ofClients.writes < WRITES_UNDER_WAY_MAX && this.ofClients.bytes < this.underWayBytesMax;
-  }
-
-  private get isFull(): boolean {
-    return this.held.size >= WRITES_WAITING_MAX || this.held.bytes >= this.bytesMax - this.underWayBytesMax;
   }
 
   /** Calls of clients that wait for an answer. */
@@ -119,12 +107,12 @@ export class WriteQueue implements ReplySink {
 
   /** Whether `fill` may find something. */
   get hasWork(): boolean {
-    return this.queue.length > 0 || (this.unnumbered.length > 0 && this.own.hasRoom) || (this.held.size > 0 && this.hasRoom);
+    return this.queue.length > 0 || (this.unnumbered.length > 0 && this.own.hasRoom) || (this.held.size > 0 && this.held.hasRoom);
   }
 
   /** Queues a client's write, or attaches the call to the same write if it is already in progress. `encoded` is kept. */
   submit(encoded: Uint8Array, waiter: WriteWaiter, number?: WriteNumber, user?: Caller): void {
-    const mustWait = this.held.size > 0 || !this.hasRoom;
+    const mustWait = this.held.size > 0 || !this.held.hasRoom;
     // A held write may outlast its neighbours in the arena, and would keep all their memory.
     const command = mustWait && encoded.length <= ARENA_BYTES / 4 ? new Uint8Array(encoded) : encoded;
     const known = number === undefined ? undefined : this.others.get(number.session)?.get(number.seq);
@@ -147,7 +135,7 @@ export class WriteQueue implements ReplySink {
     write.waiters = known === undefined ? [waiter] : [...known.waiters, waiter];
     write.arrival ??= this.options.meter.arrive();
     if (known === undefined) {
-      mustWait ? this.hold(write, callerOf(waiter, user)) : this.start(write, this.ofClients);
+      mustWait ? this.held.hold(write, waiter, user) : this.start(write, this.ofClients);
     }
     this.options.driver.wantTurn();
   }
@@ -400,29 +388,18 @@ export class WriteQueue implements ReplySink {
     this.unnumbered = given > 0 ? this.unnumbered.slice(given) : this.unnumbered;
   }
 
-  /** Lets the write wait for its turn. If too many do, the caller that holds the most is refused its newest ones. */
-  private hold(write: Write, caller: string): void {
-    const wasFull = this.isFull;
-    this.held.push(caller, write, write.command.length);
-    while (wasFull && this.isFull) {
-      const limit = `${WRITES_WAITING_MAX} writes or ${this.bytesMax} bytes of them`;
-      for (const shed of this.held.shed().filter(isWaiting)) {
-        if (shed.forwardedBy === null) {
-          this.fail(shed, shed.waiters, `At most ${limit} may wait, and this caller has the most.`, "overloaded");
-        } else {
-          this.start(shed, this.ofServers); // another server asks for it too
-        }
-      }
+  private onShed(write: Write, why: string): void {
+    if (write.forwardedBy === null) {
+      this.fail(write, write.waiters, why, "overloaded");
+    } else {
+      this.start(write, this.ofServers); // another server asks for it too
     }
   }
 
   /** Starts held writes while there is room, skipping cancelled ones. */
   private giveTurns(): void {
-    while (this.held.size > 0 && this.hasRoom) {
-      const write = this.held.shift();
-      if (write !== undefined && isWaiting(write)) {
-        isTakenBack(write) ? this.release(write) : this.start(write, this.ofClients);
-      }
+    for (let write = this.held.next(); write !== undefined; write = this.held.next()) {
+      isTakenBack(write) ? this.release(write) : this.start(write, this.ofClients);
     }
   }
 
@@ -524,12 +501,12 @@ export class WriteQueue implements ReplySink {
   private dropSettled(): void {
     this.queue = this.queue.filter(isWaiting);
     this.unnumbered = this.unnumbered.filter(isWaiting);
-    this.held.keep(isWaiting);
+    this.held.prune();
   }
 
   /** Every write that somebody waits for. */
   private unanswered(): readonly Write[] {
-    const held = this.held.keep(isWaiting).filter(({ session }) => session === NO_SESSION);
+    const held = this.held.prune().filter(({ session }) => session === NO_SESSION);
     return this.numbered().concat(this.unnumbered, held);
   }
 
@@ -541,16 +518,9 @@ export class WriteQueue implements ReplySink {
   }
 }
 
-const isWaiting = ({ state }: Write): boolean => state !== "settled";
-
 /** Whether nobody waits any more for a write that was never sent. A client may open calls and reset them faster than the log takes writes. */
 function isTakenBack({ wasSent, forwardedBy, waiters }: Write): boolean {
   return !wasSent && forwardedBy === null && waiters.length > 0 && waiters.every(isGone);
-}
-
-/** Who takes turns: each connection and, where one carries several users, each of those. */
-function callerOf({ connection = "" }: WriteWaiter, user: Caller = NO_USER): string {
-  return user === NO_USER ? connection : `${connection} ${user}`;
 }
 
 const isGone = (waiter: WriteWaiter): boolean => waiter.isGone?.() === true;

@@ -1,4 +1,4 @@
-/** A write on its way, and its waiters. Types only; write-queue.ts moves it on. */
+/** A write on its way, and its waiters. write-queue.ts moves it on. */
 import type { ByteWriter } from "../../base/bytes.js";
 import type { SessionId } from "../../kv/model.js";
 import type { Execution, Reply } from "../../kv/operations/reply.js";
@@ -70,3 +70,5 @@ export type Write = {
   /** Null where this server proposed it, or the coordinator has replied. */
   sentIn: Sent | null;
 };
+
+export const isWaiting = ({ state }: Write): boolean => state !== "settled";
