@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { connect } from "../../packages/client/src/index.js";
+import { nextInt, seedPrng } from "../../src/base/prng.js";
 import { withCluster } from "../support/cluster.js";
 import { synod } from "../support/processes.js";
 import type { ServerProcess } from "../support/server-process.js";
@@ -64,5 +65,28 @@ test("history and data stay within the memory, also under a quota that does not 
     assertFits("restart");
     await db.deleteRange({ prefix: "key/" });
     await db.put("new", VALUE);
+  });
+});
+
+test("a full server replays a long log of scattered updates within the memory", { skip }, async (t) => {
+  const memoryBytes = 640 * 1024 * 1024;
+  const keys = 2550;
+  const commandOf = ([, ...command]: readonly string[]) => ["env", `SYNOD_MAX_MEMORY_BYTES=${memoryBytes}`, "sh", ...command];
+  await withCluster({ size: 1, settings: { quota_bytes: 2 * 1024 ** 3 }, commandOf }, async (cluster) => {
+    const server = cluster.server(0);
+    const prng = seedPrng(1);
+    await using db = connect(server.clientAddress, { timeoutMs: 60_000 });
+    for (let round = 0; round < 4; round++) {
+      for (let i = 0; i < keys; i += 10) {
+        await Promise.all(Array.from({ length: 10 }, (_, k) => db.put(`key/${round === 0 ? i + k : nextInt(prng, 0, keys)}`, VALUE)));
+      }
+      assert.ok(peakBytesOf(server) < memoryBytes, `writes: ${peakBytesOf(server)} bytes`);
+      t.diagnostic(`writes: at most ${Math.round(peakBytesOf(server) / 2 ** 20)} MiB`);
+      await server.kill();
+      cluster.start();
+      await cluster.awaitCoordinator();
+      assert.equal(await db.get("key/0"), VALUE);
+      assert.ok(peakBytesOf(server) < memoryBytes, `restart: ${peakBytesOf(server)} bytes`);
+    }
   });
 });

@@ -82,7 +82,7 @@ async function open(config: ServerConfig, fileSystem: FileSystem, onProgress: On
     early = failure;
   };
   const clock = new NodeClock();
-  const replay = new EarlyReplay({ clock, onProgress });
+  const replay = new EarlyReplay({ clock, onProgress, memoryBytes: config.maxMemoryBytes });
   const storage = await openStorage({
     fileSystem,
     clock,

@@ -17,11 +17,12 @@ import type { SnapshotStore } from "../../ports/snapshot-store.js";
 import { loadingText, replayText } from "../knowledge.js";
 import { loadStore } from "./load-store.js";
 import { takeOrigin } from "./origin.js";
-import { applyPiece, pieceOf } from "./replay.js";
+import { applyPiece, pieceOf, stayWithin } from "./replay.js";
 
 export type EarlyReplayOptions = {
   readonly clock: Pick<Clock, "endOfTurn">;
   readonly sessions?: SessionLimits | undefined;
+  readonly memoryBytes?: number;
   /** Told at each stage how to ask for its progress. */
   readonly onProgress?: ((progress: () => string) => void) | undefined;
 };
@@ -83,6 +84,7 @@ export class EarlyReplay implements LogFollower {
 
   private async apply(attempt: Attempt, durable: Durable, decided: Slot): Promise<Attempt> {
     const { store, digests } = attempt;
+    stayWithin(store, this.options.memoryBytes);
     // Only commands are left on disk. The replica applies whatever follows the last of them.
     let last = decided;
     while (last > store.appliedSlot && heldValue(durable, last)?.kind !== "commands") {

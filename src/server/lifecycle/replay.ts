@@ -5,6 +5,7 @@
 import { present } from "../../base/assert.js";
 import { MalformedBytes } from "../../base/bytes.js";
 import { LEVEL_MIN, rulesOf } from "../../base/levels.js";
+import { collectGarbage } from "../../base/native.js";
 import type { KvStore } from "../../kv/kv-store.js";
 import type { ReplySink } from "../../kv/operations/reply.js";
 import { type Batch, batchBytes, configurationAfter } from "../../paxos/terms/batch.js";
@@ -18,18 +19,21 @@ import { takeOrigin } from "./origin.js";
 /** The most that is read or applied at once, unless one batch is larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 const PIECE_SLOTS = 4096;
+/** What a replay at full speed needs beside the store. Most of it is read log and dropped pages that V8 has not collected yet. */
+const HEADROOM_BYTES = 512 * 1024 * 1024;
 
 const NO_SINK: ReplySink = { onReply: () => {} };
 
 type Log = Pick<Storage, "durable" | "wal">;
 
 /** Brings `store`, which holds the newest snapshot, to the last slot that recovery left on disk. Rejects with a StorageFailure. */
-export async function replayStored(store: KvStore, log: Log, directory: string): Promise<void> {
+export async function replayStored(store: KvStore, log: Log, directory: string, memoryBytes?: number): Promise<void> {
   const { durable } = log;
   const last = lastStored(durable);
   takeOrigin(store, durable);
   let configuration = durable.snapshot?.configuration ?? durable.trimmedConfiguration;
   while (store.appliedSlot < last) {
+    stayWithin(store, memoryBytes);
     const from = slotOf(store.appliedSlot + 1);
     const digests = pieceOf(durable, from, last).map(({ digest }) => digest);
     const piece = await log.wal.read(from, digests);
@@ -44,6 +48,15 @@ export async function replayStored(store: KvStore, log: Log, directory: string):
     } catch (error) {
       throw error instanceof MalformedBytes ? unreadable(store.appliedSlot + 1, error, directory) : error;
     }
+  }
+}
+
+/** Between the steps of a replay: gives up speed if memory is short. A server that is killed for memory here could never start again. */
+export function stayWithin(store: KvStore, memoryBytes = Number.POSITIVE_INFINITY): void {
+  store.fitPagesTo(memoryBytes);
+  if (store.stats().memoryBytes + HEADROOM_BYTES > memoryBytes) {
+    store.expectGrowth(false);
+    collectGarbage();
   }
 }
 

@@ -65,7 +65,7 @@ async function loadState({ storage, sessions, config }: StartOptions, onProgress
       ? Store.empty(sessions)
       : await loadStore(snapshots, durable.snapshot, Store.restore(sessions)).catch((error) => refuseSnapshot(error, config.dataDir));
   onProgress?.(() => replayText(store.appliedSlot, durableDecided(durable)));
-  await replayStored(store, storage, config.dataDir);
+  await replayStored(store, storage, config.dataDir, config.maxMemoryBytes);
   return store;
 }
 
