@@ -26,6 +26,8 @@ const FILLING_BYTES = 256 * 1024;
 export const WAIT_MS_MAX = 3000;
 /** Each write leaves several copies of itself as garbage, and V8 lets 100 MiB of that gather. A small server collects it more often. */
 const SMALL_BYTES = 512 * 1024 * 1024;
+/** So does any server whose store leaves it less than this. */
+const HEADROOM_BYTES = 384 * 1024 * 1024;
 const COLLECTION_BYTES = 8 * 1024 * 1024;
 const REMEDY = "give it more memory (max_memory_bytes)";
 
@@ -48,6 +50,8 @@ export class MemoryMonitor {
   holdsWrites = false;
   /** The bytes of writes that arrived or were decided since the last collection of garbage. Refused ones leave garbage too. */
   private writtenBytes = 0;
+  /** Whether there is no room for garbage, as of the last tick. */
+  private isTight = false;
   /** The bytes that were decided at the last tick. */
   private tickedAt = 0;
   /** The server that has only `bytes`. */
@@ -101,7 +105,7 @@ export class MemoryMonitor {
   }
 
   private get isCollectionDue(): boolean {
-    return this.writtenBytes >= COLLECTION_BYTES && this.options.config.maxMemoryBytes <= SMALL_BYTES;
+    return this.writtenBytes >= COLLECTION_BYTES && this.isTight;
   }
 
   /** Whether so much was written since the last tick that the next one should come soon. */
@@ -124,6 +128,7 @@ export class MemoryMonitor {
     this.who = isOther ? smallest.address : "this server";
     this.bytes = isOther ? smallest.bytes : config.maxMemoryBytes;
     this.dataBytesMax = dataBytesWithin(this.bytes);
+    this.isTight = config.maxMemoryBytes <= Math.max(SMALL_BYTES, memoryBytes + HEADROOM_BYTES);
     if (this.isCollectionDue) {
       this.writtenBytes = 0;
       collectGarbage();
