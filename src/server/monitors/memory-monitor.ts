@@ -29,6 +29,8 @@ const SMALL_BYTES = 512 * 1024 * 1024;
 /** So does any server whose store leaves it less than this. */
 const HEADROOM_BYTES = 384 * 1024 * 1024;
 const COLLECTION_BYTES = 8 * 1024 * 1024;
+/** The store shrinks by moving records out of pages that are a quarter free, and then drops the whole pages. */
+const DROPPED_BYTES_PER_FREED = 4;
 const REMEDY = "give it more memory (max_memory_bytes)";
 
 export type MemoryMonitorOptions = {
@@ -48,10 +50,10 @@ export class MemoryMonitor {
   private cloggedSince: Micros | null = null;
   /** Whether no batch may be proposed now. */
   holdsWrites = false;
-  /** The bytes of writes that arrived or were decided since the last collection of garbage. Refused ones leave garbage too. */
-  private writtenBytes = 0;
-  /** Whether there is no room for garbage, as of the last tick. */
-  private isTight = false;
+  /** Since the last collection: dropped pages, and writes that arrived or were decided. Refused ones leave garbage too. */
+  private garbageBytes = 0;
+  /** The store's memory at the last tick. */
+  private storeBytes = 0;
   /** The bytes that were decided at the last tick. */
   private tickedAt = 0;
   /** The server that has only `bytes`. */
@@ -74,7 +76,7 @@ export class MemoryMonitor {
   /** Why there is no memory for `command`; null if there is. This is the hot path. */
   refusalOf(command: Command): StoreError | null {
     const growth = command.kind === "put" || command.kind === "txn" ? growthOf(command, null) : 0;
-    this.writtenBytes += growth;
+    this.garbageBytes += growth;
     const lack = this.lackOfRoom(command, growth);
     if (lack !== null) {
       return new StoreError("no-space", "not-applied", `${lack} Nothing was written.`);
@@ -105,7 +107,8 @@ export class MemoryMonitor {
   }
 
   private get isCollectionDue(): boolean {
-    return this.writtenBytes >= COLLECTION_BYTES && this.isTight;
+    const isTight = this.options.config.maxMemoryBytes <= Math.max(SMALL_BYTES, this.storeBytes + HEADROOM_BYTES);
+    return isTight && this.garbageBytes >= COLLECTION_BYTES;
   }
 
   /** Whether so much was written since the last tick that the next one should come soon. */
@@ -115,7 +118,7 @@ export class MemoryMonitor {
 
   tick(now: Micros): void {
     const { config, driver, log, applier } = this.options;
-    this.writtenBytes += driver.replica.decidedBytes - this.tickedAt;
+    this.garbageBytes += driver.replica.decidedBytes - this.tickedAt;
     this.tickedAt = driver.replica.decidedBytes;
     applier.store.fitPagesTo(config.maxMemoryBytes); // each time, because a snapshot replaces the store
     const { memoryBytes, dataBytes } = applier.store.stats();
@@ -128,9 +131,10 @@ export class MemoryMonitor {
     this.who = isOther ? smallest.address : "this server";
     this.bytes = isOther ? smallest.bytes : config.maxMemoryBytes;
     this.dataBytesMax = dataBytesWithin(this.bytes);
-    this.isTight = config.maxMemoryBytes <= Math.max(SMALL_BYTES, memoryBytes + HEADROOM_BYTES);
+    this.garbageBytes += DROPPED_BYTES_PER_FREED * Math.max(0, this.storeBytes - memoryBytes);
+    this.storeBytes = memoryBytes;
     if (this.isCollectionDue) {
-      this.writtenBytes = 0;
+      this.garbageBytes = 0;
       collectGarbage();
     }
     if (now >= this.nextCheck) {
