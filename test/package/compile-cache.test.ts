@@ -138,3 +138,14 @@ test("synod get loads neither the commands for servers nor their settings", asyn
     assert.deepEqual([get.includes(text), server.includes(text)], [false, true], text);
   }
 });
+
+test("a server keeps its heap's sizes, and can still use the compiled code of Node's own modules", async () => {
+  const report = `import v8 from "node:v8";
+    process.on("exit", () => console.error(v8.cachedDataVersionTag(), v8.getHeapStatistics().heap_size_limit));`;
+  const env = { NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(report)}` };
+  const figuresOf = async (program: string, ...words: string[]) => (await runProgram(program, words, { env })).stderr.split(" ");
+  const [plainTag] = await figuresOf("node", "-e", "0");
+  const [, limit] = await figuresOf("node", "--max-semi-space-size=8", "-e", "0");
+  assert.ok(Number(limit) > 0);
+  assert.deepEqual(await figuresOf("sh", join(ROOT, "bin/synod"), "server", "--help"), [plainTag, limit]);
+});

@@ -49,7 +49,7 @@ function compile(name: string, filename: string): Script {
   if (folder === undefined) {
     return scriptOf();
   }
-  // V8 rejects code that was compiled under other flags, and a server has more flags than a command.
+  // V8 rejects code that was compiled under other flags, so starts with different flags keep their own.
   const path = join(folder, `${name}-${process.version}-${process.execArgv.length}`);
   // V8 notices neither damage nor a changed source of the same length.
   const checksumOf = (code: Buffer): number => crc32(code, crc32(source, crc32(process.execPath)));
