@@ -33,7 +33,7 @@ const TRIAL: Pace = {
 };
 const TRIAL_KEYS_MAX = 1000;
 /** A program that takes longer is ended, so that the others still run. */
-const PROGRAM_MS_MAX = 300_000;
+const PROGRAM_MS_MAX = 600_000;
 const NOT_MEASURED = "Not measured.";
 
 /** `marks` are the places in the page that `measure` fills. */
