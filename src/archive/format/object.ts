@@ -6,8 +6,8 @@
  */
 import { createHash } from "node:crypto";
 import { promisify } from "node:util";
-import { gunzip, gzip } from "node:zlib";
-import { MalformedBytes } from "../../base/bytes.js";
+import { constants, gunzip, gzip } from "node:zlib";
+import { ByteReader, MalformedBytes } from "../../base/bytes.js";
 import type { Bucket } from "../bucket/bucket.js";
 import type { Decrypt, Encrypt } from "./encryption.js";
 
@@ -18,6 +18,8 @@ const CHECKSUM_BYTES = 32;
 /** No object is shorter: its line has its name. */
 export const OBJECT_BYTES_MIN = 128;
 const NEWLINE = 0x0a;
+/** Twice a piece. The size that a gzip states is not checked until it is unpacked. */
+const CHUNK_BYTES_MAX = 16 * 2 ** 20;
 
 /** The digest of a timeline's history up to a revision: see `nextDigest`. */
 export type Link = readonly [revision: number, digest: string];
@@ -169,11 +171,19 @@ export async function readIfWhole<K extends Header["kind"]>(bucket: Bucket, name
 
 /** The content of a part or a piece. `decrypt` is called only if the object is encrypted. */
 export async function unpack({ isEncrypted, body }: Checked, decrypt: Decrypt): Promise<Uint8Array> {
-  // Most parts are small, and a day has thousands.
-  const chunkSize = Math.min(256 * 1024, 8 * body.length + 1024);
-  return promisify(gunzip)(isEncrypted ? await decrypt(body) : body, { chunkSize }).catch(() => {
+  const zipped = isEncrypted ? await decrypt(body) : body;
+  return promisify(gunzip)(zipped, { chunkSize: chunkBytesFor(zipped) }).catch(() => {
     throw new MalformedBytes("its body is not gzipped");
   });
+}
+
+/**
+ * Room for the whole content, whose size ends a gzip. After each full chunk the thread pool would wait for the main thread, which would
+ * also have to join the chunks.
+ */
+function chunkBytesFor(zipped: Uint8Array): number {
+  const statedBytes = zipped.length < 4 ? 0 : new ByteReader(zipped.subarray(-4)).u32();
+  return Math.min(statedBytes + constants.Z_MIN_CHUNK, CHUNK_BYTES_MAX);
 }
 
 /** A line of JSON, which a checksum has vouched for, and what follows it. */

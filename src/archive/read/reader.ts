@@ -9,10 +9,13 @@ import type { Part } from "../format/log-index.js";
 import { pieceName } from "../format/names.js";
 import { type Checked, checkObject, type Header, NewerFormat, type PartHeader, unpack } from "../format/object.js";
 import { decodePart, type PartContent } from "../format/part.js";
+import { workAhead } from "./ahead.js";
 
 /** Parts that are asked for at once. A day has thousands, and S3 takes tens of milliseconds for each. */
 const READ_AHEAD = 8;
 const READ_AHEAD_BYTES = 16 * 2 ** 20;
+/** Objects that the thread pool unpacks while the caller works on an earlier one. Each takes some megabytes. */
+const UNPACK_AHEAD = 2;
 const WITHOUT_KEY = "without a key, synod archive list shows the timelines, and synod archive verify checks the checksums";
 
 export type ReaderOptions = {
@@ -28,6 +31,9 @@ export type ReaderOptions = {
 };
 
 export type OpenPart = Part & PartContent & { readonly header: PartHeader };
+
+/** A piece of a base, as its manifest lists it. The base has `count` of them. */
+export type ListedPiece = { readonly name: string; readonly checksum: string; readonly count: number };
 
 /** An object that cannot be used. Another one may serve instead. */
 export class Damage extends Error {
@@ -112,33 +118,50 @@ export class ArchiveReader {
   }
 
   /** Checks `parts` in order, some ahead of the caller. Needs no key. */
-  async *checkParts(parts: AsyncIterable<Part>): AsyncGenerator<readonly [Part, Checked<PartHeader> | Damage]> {
-    const asked: (readonly [Part, Promise<Checked<PartHeader> | Damage>])[] = [];
-    const isFarAhead = (): boolean => asked.length > READ_AHEAD || asked.reduce((sum, [{ bytes }]) => sum + bytes, 0) > READ_AHEAD_BYTES;
-    for await (const part of parts) {
-      const answer = orDamage(this.check(part.name, "part"));
-      answer.catch(() => "thrown when its turn comes");
-      asked.push([part, answer]);
-      for (const [due, checked] of asked.splice(0, Number(isFarAhead()))) {
-        yield [due, await checked];
-      }
-    }
-    for (const [part, checked] of asked) {
-      yield [part, await checked];
+  checkParts(parts: AsyncIterable<Part>): AsyncGenerator<readonly [Part, Checked<PartHeader> | Damage]> {
+    return workAhead(
+      parts,
+      ({ name }) => orDamage(this.check(name, "part")),
+      (asked) => asked.length > READ_AHEAD || asked.reduce((sum, { bytes }) => sum + bytes, 0) > READ_AHEAD_BYTES,
+    );
+  }
+
+  /** Checks and opens `parts` in order, some ahead of the caller. */
+  async *openParts(parts: AsyncIterable<Part>): AsyncGenerator<readonly [Part, OpenPart | Damage]> {
+    const opening = workAhead(
+      this.checkParts(parts),
+      async ([part, checked]) => (checked instanceof Damage ? checked : await orDamage(this.part(part, checked))),
+      hasUnpackedEnough,
+    );
+    for await (const [[part], opened] of opening) {
+      yield [part, opened];
     }
   }
 
   /** The pieces that the manifest of `base` lists. Needs no key. */
-  async *pieces(base: Base): AsyncGenerator<{ readonly name: string; readonly piece: Checked; readonly count: number }> {
-    const { pieces } = (await this.check(base.manifest, "manifest")).header;
-    for (const [at, checksum] of pieces.entries()) {
-      const name = pieceName(base, at + 1);
-      const piece = await this.check(name, "piece");
-      if (piece.checksum !== checksum) {
-        throw new Damage(`${name} is not the piece that its manifest lists`);
-      }
-      yield { name, piece, count: pieces.length };
+  async *pieces(base: Base): AsyncGenerator<Checked> {
+    for (const listed of await this.listPieces(base)) {
+      yield await this.checkPiece(listed);
     }
+  }
+
+  /** Checks and opens the pieces of `base` in order, some ahead of the caller. */
+  async *openPieces(base: Base): AsyncGenerator<readonly [ListedPiece, Uint8Array]> {
+    const open = async (listed: ListedPiece): Promise<Uint8Array> => await this.open(listed.name, await this.checkPiece(listed));
+    yield* workAhead(await this.listPieces(base), open, hasUnpackedEnough);
+  }
+
+  private async listPieces(base: Base): Promise<readonly ListedPiece[]> {
+    const { pieces } = (await this.check(base.manifest, "manifest")).header;
+    return pieces.map((checksum, at) => ({ name: pieceName(base, at + 1), checksum, count: pieces.length }));
+  }
+
+  private async checkPiece({ name, checksum }: ListedPiece): Promise<Checked> {
+    const piece = await this.check(name, "piece");
+    if (piece.checksum !== checksum) {
+      throw new Damage(`${name} is not the piece that its manifest lists`);
+    }
+    return piece;
   }
 
   /** The error for a state that cannot be restored. No damage was found in `timeline` up to `goodLast`. */
@@ -159,6 +182,10 @@ export class ArchiveReader {
   flagsFor(revision: number, timeline: string): string {
     return `--rev ${revision}${this.catalog.timelines.length > 1 ? ` --timeline ${timeline}` : ""}`;
   }
+}
+
+function hasUnpackedEnough(begun: readonly unknown[]): boolean {
+  return begun.length > UNPACK_AHEAD;
 }
 
 export function orDamage<T>(work: Promise<T>): Promise<T | Damage> {

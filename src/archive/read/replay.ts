@@ -2,7 +2,7 @@
 import type { Pair } from "../../kv/model.js";
 import type { Timeline } from "../format/catalog.js";
 import { frameEvents, nextDigest, pairOf } from "../format/part.js";
-import { type ArchiveReader, Damage, type OpenPart, orDamage } from "./reader.js";
+import { type ArchiveReader, Damage, type OpenPart } from "./reader.js";
 
 /** The revisions above `from`, up to `last`. */
 export type Stretch = { readonly timeline: Timeline; readonly from: number; readonly last: number };
@@ -27,11 +27,10 @@ export async function* replay(archive: ArchiveReader, { timeline, from, last }: 
   const damaged: { readonly last: number; readonly damage: Damage }[] = [];
   let reached = from;
   let leading: OpenPart | undefined;
-  for await (const [named, checked] of archive.checkParts(parts)) {
+  for await (const [named, part] of archive.openParts(parts)) {
     if (named.first > reached + 1) {
       break;
     }
-    const part = checked instanceof Damage ? checked : await orDamage(archive.part(named, checked));
     if (part instanceof Damage) {
       damaged.push({ last: named.last, damage: part });
       continue;

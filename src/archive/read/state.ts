@@ -152,8 +152,7 @@ async function readBase(archive: ArchiveReader, base: Base, load: Load) {
   try {
     const onFetched = archive.progress("Fetching the base");
     let [pieces, bytes] = [0, 0];
-    for await (const { name, piece, count } of archive.pieces(base)) {
-      const content = await archive.open(name, piece);
+    for await (const [{ count }, content] of archive.openPieces(base)) {
       await file.writeFile(content).catch(failScratch);
       bytes += content.length;
       onFetched(++pieces, count);

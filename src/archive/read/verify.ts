@@ -65,7 +65,7 @@ async function checkObjects(archive: ArchiveReader, timeline: Timeline, report: 
   let isEncrypted = false;
   for (const base of timeline.bases.filter(({ flaw }) => flaw === undefined)) {
     const checkPieces = async (): Promise<void> => {
-      for await (const { piece } of archive.pieces(base)) {
+      for await (const piece of archive.pieces(base)) {
         isEncrypted ||= piece.isEncrypted;
       }
     };
