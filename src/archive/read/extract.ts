@@ -1,14 +1,15 @@
 /** Writes a state as etcd's snapshot file. It must never replace a file, nor leave a part of one under its name. */
 import { createHash, randomBytes } from "node:crypto";
-import { access, constants, link, lstat, rename, rm, writeFile } from "node:fs/promises";
+import { access, constants, link, lstat, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { badArgument, CliError, EXIT, reasonOf } from "#client";
 import { NodeFileSystem } from "../../adapters/node-file-system.js";
 import { exportStore } from "../../etcd-file/export.js";
 import type { KvStore } from "../../kv/kv-store.js";
+import { WriteBehind } from "../../storage/snapshots/write-behind.js";
 
-/** A snapshot holds every value, secrets included. */
-const OWNER_ONLY = 0o600;
+/** The disk works while later pieces are made, so that little is left for the last sync. */
+const SYNC_EVERY_BYTES = 32 * 2 ** 20;
 
 /** The file in pieces that are valid until the next: the database, and then its SHA-256. */
 export function* snapshotOf(store: KvStore, onProgress: (done: number, all: number) => void): Generator<Uint8Array, void> {
@@ -42,7 +43,7 @@ export async function checkNewFile(path: string): Promise<void> {
 export async function writeNewFile(path: string, pieces: Iterable<Uint8Array>, signal: AbortSignal): Promise<void> {
   const unfinished = `${path}.${randomBytes(4).toString("hex")}.part`;
   try {
-    await writeFile(unfinished, pieces, { mode: OWNER_ONLY, flag: "wx", flush: true, signal });
+    await writeDurably(unfinished, pieces, signal);
     // A link fails if the name was taken meanwhile. Some file systems have no links.
     await link(unfinished, path).catch(async () => {
       await checkNewFile(path);
@@ -54,6 +55,29 @@ export async function writeNewFile(path: string, pieces: Iterable<Uint8Array>, s
     throw error instanceof CliError ? error : unwritable(path, error);
   } finally {
     await rm(unfinished, { force: true }).catch(() => "the first error says more");
+  }
+}
+
+/** Only its owner may read the file: a snapshot holds every value, secrets included. */
+async function writeDurably(path: string, pieces: Iterable<Uint8Array>, signal: AbortSignal): Promise<void> {
+  const file = await new NodeFileSystem().open(path, { mode: "create", durable: false });
+  const behind = new WriteBehind(file);
+  try {
+    let [position, synced] = [0, 0];
+    for (const piece of pieces) {
+      signal.throwIfAborted();
+      await behind.write(position, piece);
+      position += piece.length;
+      if (position - synced >= SYNC_EVERY_BYTES) {
+        await behind.beginSync();
+        synced = position;
+      }
+    }
+    await behind.drain();
+    await file.sync();
+  } finally {
+    await behind.drain().catch(() => "the first error says more");
+    await file.close();
   }
 }
 
