@@ -13,7 +13,7 @@ for (const isPrefilling of [true, false]) {
     const fileSystem = new TestDisk().fileSystem();
     await fileSystem.makeDirectory("/data");
     const anyFile = await fileSystem.open("/data/any", { mode: "create", durable: false });
-    const { mock } = t.mock.method(Object.getPrototypeOf(anyFile), "write");
+    const { mock } = t.mock.method(Object.getPrototypeOf(anyFile) as typeof anyFile, "write");
     const written = () => mock.calls.map((call) => call.arguments[1].length);
     const common = { fileSystem, clock: new TestClock(), directory: "/data", onFailure: assert.ifError };
     const space = new SpaceKeeper({ ...common, ballastBytes: 0, reserveBytes: 0, onCheck: () => {} }, 2 ** 30, false);
