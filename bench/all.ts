@@ -61,7 +61,7 @@ const NAMES = PARTS.map(({ name }) => name);
 
 const HELP = `Usage: npm run bench -- all [options]
 
-Measures every table of docs/PERFORMANCE.md, in about 22 minutes. It needs etcd 3.5, kube-apiserver and Patroni.
+Measures every table of docs/PERFORMANCE.md, in about 35 minutes. It needs etcd 3.5, kube-apiserver and Patroni.
 
   --node PATH   the Node.js of the image, on which Synod is measured; some tables have the running Node.js beside it
   --write       write the page, the chart and the README's figures
