@@ -16,6 +16,17 @@ const PAGE_SLACK_BYTES = 12 * MIB;
 const HISTORY_SHARE_MIN = 1 / 8;
 /** Leases live on the JavaScript heap, which V8 limits to half of the memory. This many bytes for each keep them well below that. */
 const LEASE_BYTES = 2048;
+/** Each write leaves several copies of itself as garbage, and V8 lets 100 MiB of that gather. A small server collects it more often. */
+const SMALL_BYTES = 512 * MIB;
+/** So does any server whose store leaves it less than this. */
+const HEADROOM_BYTES = 384 * MIB;
+/** What a replay at full speed needs beside the store. Most of it is read log and dropped pages that V8 has not collected yet. */
+export const REPLAY_HEADROOM_BYTES = 512 * MIB;
+
+/** Whether a running server must collect its garbage sooner than V8 would. */
+export function isTight(memoryBytes: number, storeBytes: number): boolean {
+  return memoryBytes <= Math.max(SMALL_BYTES, storeBytes + HEADROOM_BYTES);
+}
 
 /** The bound of one kind of buffer: `usual`, or `share` of the memory if that is less. */
 export function bufferBytes(memoryBytes: number, share: number, usual: number): number {

@@ -14,13 +14,12 @@ import { type Slot, slot as slotOf } from "../../paxos/terms/ids.js";
 import { type Durable, heldValue, lastStored } from "../../paxos/terms/record.js";
 import type { Storage } from "../../storage/storage.js";
 import { REMEDY_CORRUPT, StorageFailure } from "../../storage/storage-failure.js";
+import { REPLAY_HEADROOM_BYTES } from "../memory.js";
 import { takeOrigin } from "./origin.js";
 
 /** The most that is read or applied at once, unless one batch is larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 const PIECE_SLOTS = 4096;
-/** What a replay at full speed needs beside the store. Most of it is read log and dropped pages that V8 has not collected yet. */
-const HEADROOM_BYTES = 512 * 1024 * 1024;
 
 const NO_SINK: ReplySink = { onReply: () => {} };
 
@@ -54,7 +53,7 @@ export async function replayStored(store: KvStore, log: Log, directory: string, 
 /** Between the steps of a replay: gives up speed if memory is short. A server that is killed for memory here could never start again. */
 export function stayWithin(store: KvStore, memoryBytes = Number.POSITIVE_INFINITY): void {
   store.fitPagesTo(memoryBytes);
-  if (store.stats().memoryBytes + HEADROOM_BYTES > memoryBytes) {
+  if (store.stats().memoryBytes + REPLAY_HEADROOM_BYTES > memoryBytes) {
     store.expectGrowth(false);
     collectGarbage();
   }

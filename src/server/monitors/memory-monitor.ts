@@ -16,7 +16,7 @@ import type { ServerConfig } from "../config.js";
 import type { Logger } from "../logger.js";
 import type { Applier } from "../loop/applier.js";
 import type { ReplicaDriver } from "../loop/replica-driver.js";
-import { dataBytesWithin, leasesWithin, pageBytesFor, storeBytesWithin } from "../memory.js";
+import { dataBytesWithin, isTight, leasesWithin, pageBytesFor, storeBytesWithin } from "../memory.js";
 import { StoreError } from "../requests/store-error.js";
 
 const CHECK_INTERVAL_MS = 1000;
@@ -24,10 +24,6 @@ const CHECK_INTERVAL_MS = 1000;
 const FILLING_BYTES = 256 * 1024;
 /** How long writes wait for memory to be freed. After that puts are refused, so that all else goes on. */
 export const WAIT_MS_MAX = 3000;
-/** Each write leaves several copies of itself as garbage, and V8 lets 100 MiB of that gather. A small server collects it more often. */
-const SMALL_BYTES = 512 * 1024 * 1024;
-/** So does any server whose store leaves it less than this. */
-const HEADROOM_BYTES = 384 * 1024 * 1024;
 const COLLECTION_BYTES = 8 * 1024 * 1024;
 /** The store shrinks by moving records out of pages that are a quarter free, and then drops the whole pages. */
 const DROPPED_BYTES_PER_FREED = 4;
@@ -107,8 +103,7 @@ export class MemoryMonitor {
   }
 
   private get isCollectionDue(): boolean {
-    const isTight = this.options.config.maxMemoryBytes <= Math.max(SMALL_BYTES, this.storeBytes + HEADROOM_BYTES);
-    return isTight && this.garbageBytes >= COLLECTION_BYTES;
+    return isTight(this.options.config.maxMemoryBytes, this.storeBytes) && this.garbageBytes >= COLLECTION_BYTES;
   }
 
   /** Whether so much was written since the last tick that the next one should come soon. */
