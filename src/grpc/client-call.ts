@@ -10,7 +10,7 @@ import { RECEIVE_STREAM_WINDOW, type Session } from "../http2/session.js";
 import { onAbort } from "./abort.js";
 import type { CallEnding, CallOptions, CallStatus, ClientStream, ClientStreamEvents } from "./channel.js";
 import { MessageReader } from "./message-reader.js";
-import { EMPTY_METADATA, metadataFromFields } from "./terms/metadata.js";
+import { EMPTY_METADATA, fieldOf, metadataFromFields } from "./terms/metadata.js";
 import { decodeStatusMessage, GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
 
 /** The part of its connection that a call uses. */
@@ -257,15 +257,6 @@ type Finish = {
 };
 const ANSWERED: Finish = { unread: false, soon: false, isLastFrame: true };
 const CUT_OFF: Finish = { unread: false, soon: false, isLastFrame: false };
-
-function fieldOf(fields: HeaderFields, name: string): string | undefined {
-  for (let i = 0; i < fields.length; i += 2) {
-    if (fields[i] === name) {
-      return fields[i + 1];
-    }
-  }
-  return undefined;
-}
 
 function hasEmptyName(fields: HeaderFields): boolean {
   return fields.some((text, i) => i % 2 === 0 && text === "");

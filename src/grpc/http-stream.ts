@@ -9,10 +9,11 @@ import { SendQueue } from "../http2/sender.js";
 import { RECEIVE_STREAM_WINDOW } from "../http2/session.js";
 import { Gzipped } from "./gzipped.js";
 import type { HttpFlows } from "./http-flows.js";
-import { type Origins, type RequestHead, requestField } from "./request.js";
+import type { Origins, RequestHead } from "./request.js";
 import type { End } from "./response-fields.js";
 import type { CallHost } from "./server-call.js";
 import type { Caller } from "./terms/caller.js";
+import { fieldOf } from "./terms/metadata.js";
 import type { GrpcServices } from "./terms/service.js";
 import { GRPC_STATUS } from "./terms/status.js";
 
@@ -72,7 +73,7 @@ export class HttpStream {
     this.body.expect(Math.min(this.bodyBytesMax, host.streamWindow));
     this.hold(0);
     host.deadlines.set(stream, this.openedAt + handler.requestMsMax);
-    if (requestField(head, "expect") !== undefined) {
+    if (fieldOf(head.fields, "expect") !== undefined) {
       host.session.writer.headers(stream, [":status", "100"], false);
     }
   }
@@ -170,7 +171,7 @@ export class HttpStream {
     const body = this.body.take();
     this.whole = body.length === this.receivedBytes ? body : null;
     deadlines.delete(this.stream);
-    if (requestField(this.head, "content-encoding") === "gzip") {
+    if (fieldOf(this.head.fields, "content-encoding") === "gzip") {
       intake.leave(this.stream); // a share for the compressed bytes
       intake.whenIn(this.stream, Math.min(new Gzipped(body).declaredBytes, this.handler.bodyBytesMax), queue);
     } else {

@@ -5,7 +5,7 @@
 import type { HeaderFields } from "../http2/hpack-decoder.js";
 import { MethodCounts } from "./terms/call-counts.js";
 import type { Caller } from "./terms/caller.js";
-import { EMPTY_METADATA, type Metadata, metadataFromFields } from "./terms/metadata.js";
+import { EMPTY_METADATA, fieldOf, type Metadata, metadataFromFields } from "./terms/metadata.js";
 import type { GrpcServices, StreamHandler, UnaryHandler } from "./terms/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
 import { parseTimeout } from "./timeout.js";
@@ -50,11 +50,6 @@ export interface RequestHead {
 export function requestMetadata(head: RequestHead): Metadata {
   head.metadata ??= head.fields.length === 0 ? EMPTY_METADATA : metadataFromFields(head.fields);
   return head.metadata;
-}
-
-/** The first value of a header or pseudo-header. */
-export function requestField({ fields }: Pick<RequestHead, "fields">, name: string): string | undefined {
-  return fields.find((_, i) => i % 2 === 1 && fields[i - 1] === name);
 }
 
 const CONNECTION_SPECIFIC: ReadonlySet<string> = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
@@ -106,7 +101,7 @@ export function readRequest(
   if (services.http !== undefined && !GRPC_CONTENT_TYPE.test(seen.contentType ?? "")) {
     return { ...refused(fields, undefined), isHttp: true, contentLength };
   }
-  const refusal = refusalOf(seen) ?? refusalOfPage(requestField({ fields }, "origin") ?? "", caller, services.http);
+  const refusal = refusalOf(seen) ?? refusalOfPage(fieldOf(fields, "origin") ?? "", caller, services.http);
   if (refusal !== undefined) {
     return refused(fields, refusal);
   }

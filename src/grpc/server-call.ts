@@ -13,10 +13,10 @@ import type { Deadlines } from "./deadlines.js";
 import { Gzipped } from "./gzipped.js";
 import type { Intake } from "./intake.js";
 import { MessageReader, type ReadFault, tooLarge } from "./message-reader.js";
-import { type RequestHead, requestField, requestMetadata } from "./request.js";
+import { type RequestHead, requestMetadata } from "./request.js";
 import { type End, headerFields, trailerFields, trailersOnlyFields } from "./response-fields.js";
 import type { Caller } from "./terms/caller.js";
-import { EMPTY_METADATA, type Metadata } from "./terms/metadata.js";
+import { EMPTY_METADATA, fieldOf, type Metadata } from "./terms/metadata.js";
 import type { CancelReason, Outflow, ServerStream, Tally, Unhandled } from "./terms/service.js";
 import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
 
@@ -350,7 +350,7 @@ export class ServerCall implements ServerStream {
     const { unhandled, messageBytesMax } = this.host;
     const isUnhandled = this.head.streaming === undefined && unhandled !== undefined;
     return isUnhandled
-      ? unhandled.tooLarge(bytes, messageBytesMax, requestField(this.head, ":path") ?? "")
+      ? unhandled.tooLarge(bytes, messageBytesMax, fieldOf(this.head.fields, ":path") ?? "")
       : tooLarge(bytes, messageBytesMax);
   }
 

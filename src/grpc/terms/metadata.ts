@@ -72,3 +72,13 @@ export function appendMetadata(fields: string[], metadata: Metadata): void {
 
 /** The header by which Synod's client says that it would rather try another server than wait for this one to start. */
 export const HAS_OTHER_SERVERS = "synod-has-other-servers";
+
+/** The first value of a header or pseudo-header. */
+export function fieldOf(fields: readonly string[], name: string): string | undefined {
+  for (let i = 0; i < fields.length; i += 2) {
+    if (fields[i] === name) {
+      return fields[i + 1];
+    }
+  }
+  return undefined;
+}
