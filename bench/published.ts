@@ -62,7 +62,7 @@ export function headline(run: Run): string {
   return [
     wrap(`Three servers of Synod on ${majorOf(main)} against three of ${systems.slice(1).map(fullName)}, on ${MACHINE.cores} cores:`, ""),
     tableOf(["", "times better than etcd"], figures),
-    [...list("etcd is better", "etcd"), ...list("No clear difference", "neither")].join("\n"),
+    [...list("etcd is better", "etcd"), ...list("Neither wins every round", "neither")].join("\n"),
   ].join("\n\n");
 }
 

@@ -129,7 +129,7 @@ test("the headline has five figures in which more is better, and names each loss
   const [figures = "", losses = "", ties = ""] = text.replaceAll("\n  ", " ").split("\n- ");
   assert.deepEqual(text.match(/[\d.]+(?=x)/g)?.map(Number), [0.5, 2, 2, 0.5, 0.5]);
   assert.ok(figures.includes("| rate of small writes, 256 at once | 2.0x |"), text);
-  assert.equal(ties, "**No clear difference:** rate of lease renewals.");
+  assert.equal(ties, "**Neither wins every round:** rate of lease renewals.");
   assert.match(
     losses,
     /^\*\*etcd is better.*600 calls a second: CPU time for a call;.*CPU time of an idle server; memory of an empty server/,
