@@ -83,14 +83,17 @@ test("one command: the prompt shows the messages of a PUT, and that a killed ser
   // `npm start` builds, and then runs this.
   const up = start(`${commands[0]?.replace("npm start --", "bin/synod up")} --port ${port} --paxos-port ${port + 5}`);
   await up.prints(/Running\./);
-  await until("a Propose that fails", async () => {
+  // Not every PUT shows these: fail_rate is random, an Inform can ride on the Propose, and one Accepted can answer several slots.
+  const failure = /^server \d: fail_rate \w+ propose .* put "apple" from server \d$/m;
+  const phases = /^server \d: sends propose \S+ slot=(\d+) put "apple" to servers \d \d$.*receives accepted \S+ slot=\1 .*inform /ms;
+  await until("a Propose that fails, and the phases of a PUT", async () => {
     const done = (): number => up.output.match(/^OK$/gm)?.length ?? 0;
     const before = done();
     up.child.stdin.write(`${put}\n`);
     await until("the PUT", () => done() > before || null);
-    return /^server \d: fail_rate \w+ propose .* put "apple" from server \d$/m.exec(up.output);
+    match(up.output, failure);
+    match(up.output, phases);
   });
-  await up.prints(/^server \d: sends propose \S+ slot=(\d+) put "apple" to servers \d \d$.*receives accepted \S+ slot=\1 .*inform /ms);
   doesNotMatch(up.output, /green/);
   up.child.stdin.write(`${rest.join("\n")}\n`);
   await up.prints(/server 2 is killed.*^server 2: This server has caught up/ms);
