@@ -7,8 +7,10 @@ import { utf8Encode } from "../../base/utf8.js";
 import { leaseId } from "../../kv/model.js";
 import type { Command } from "../../kv/operations/command.js";
 import type { ServerConfig } from "../config.js";
+import { SILENT_LOGGER } from "../logger.js";
 import { dataBytesWithin, leasesWithin, quotaWithin, storeBytesWithin } from "../memory.js";
 import { REVISIONS_INTERVAL_MS } from "../upkeep/retention.js";
+import { MemoryMonitor } from "./memory-monitor.js";
 
 const MIB = 1024 * 1024;
 const GIB = 1024 * MIB;
@@ -193,4 +195,42 @@ test("a server without room for two states drops its own to load a snapshot, and
   deepEqual([...seen], ["4 keys, serves", "0 keys, refuses"]);
   equal(await cluster.outcomeOf(cluster.put(behind, "b", "new")), "ok");
   equal(await cluster.outcomeOf(cluster.get(behind, "a")), `${VALUE.slice(2)}59`);
+});
+
+/** A monitor of an idle server with `memoryMib`, whose store takes as much as each `tick` says. */
+async function monitorOf(memoryMib: number) {
+  const { store, replicaState } = (await TestCluster.started(1)).server(0);
+  const config = { maxMemoryBytes: memoryMib * MIB, quotaBytes: 0, historyMaxBytes: 0, isSet: UNSET };
+  const monitor = new MemoryMonitor({ config, log: SILENT_LOGGER, applier: { store }, driver: { replica: replicaState } });
+  const stats = store.stats();
+  const tick = (storeMib: number): void => {
+    store.stats = () => ({ ...stats, memoryBytes: storeMib * MIB });
+    monitor.tick(0);
+  };
+  const isDueAfterPut = (mib: number): boolean => {
+    monitor.refusalOf({ kind: "put", key: utf8Encode("k"), value: new Uint8Array(mib * MIB) });
+    return monitor.isFilling;
+  };
+  return { tick, isDueAfterPut };
+}
+
+for (const [memoryMib, storeMib, isDue] of [
+  [512, 0, true],
+  [1024, 600, false],
+  [1024, 700, true],
+] as const) {
+  test(`with a store of ${storeMib} in ${memoryMib} MiB, garbage is ${isDue ? "collected early" : "left to V8"}`, async () => {
+    const { tick, isDueAfterPut } = await monitorOf(memoryMib);
+    tick(storeMib);
+    deepEqual([isDueAfterPut(5), isDueAfterPut(5)], [false, isDue]);
+    tick(storeMib);
+    equal(isDueAfterPut(5), false);
+  });
+}
+
+test("the pages that a shrinking store drops count as garbage", async () => {
+  const { tick, isDueAfterPut } = await monitorOf(512);
+  tick(100);
+  tick(99);
+  equal(isDueAfterPut(5), true);
 });
