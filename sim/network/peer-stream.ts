@@ -96,6 +96,9 @@ export class PeerStream implements Dialler, ReturnStream {
       this.redialMs = REDIAL_MS_FIRST;
       this.dial();
     } else if (isNewStream && this.silentChecks >= DEAF_CHECKS) {
+      this.beMorePatient(PATIENCE_MAX);
+      this.giveUp(this.connection);
+    } else if (isNewStream && !this.isOpen && this.patience > PATIENCE_UNREACHED) {
       this.giveUp(this.connection);
     }
   }
@@ -191,7 +194,6 @@ export class PeerStream implements Dialler, ReturnStream {
   /** Drops a connection whose peer is silent, and dials again at once. */
   private giveUp(connection: Connection): void {
     this.options.tally.add("net given up");
-    this.beMorePatient(PATIENCE_MAX);
     this.options.link.abort(connection);
     this.redialMs = REDIAL_MS_FIRST;
     this.onLost(false);
@@ -214,6 +216,7 @@ export class PeerStream implements Dialler, ReturnStream {
         this.patience = Math.max(1, this.patience / 2);
       }
       if (this.silentChecks >= SILENCE_CHECKS) {
+        this.beMorePatient(PATIENCE_MAX);
         this.giveUp(this.connection);
       } else {
         this.checkSilence(this.silentChecks + 1);

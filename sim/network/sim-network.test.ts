@@ -175,6 +175,16 @@ test("a long pause has the others give up their streams, but finds nobody gone",
   ok(world.heard(0, 2).length > 0);
 });
 
+test("a process that hangs for long and then dies is met at once in its next life", async () => {
+  const world = await pair();
+  world.host(1).pause();
+  await world.run(70_000);
+  world.kill(1);
+  world.start(1);
+  await world.run(REDIAL_MS_LAST);
+  deepEqual(world.of(0, "connected"), ["connected 1"]);
+});
+
 test("a stream whose peer says nothing is replaced, not before the limit of silence", async () => {
   const world = await pair();
   await world.run(SILENCE_MS_MIN - 100);

@@ -245,6 +245,24 @@ test("the time to connect grows for a slow server, and only a little for a machi
   deepEqual(harness(5000).timeouts, [15_000]);
 });
 
+test("a new stream of the peer replaces a dial with a long timeout, and leaves the next one as much time", () => {
+  const { clock, seen, last, link, timeouts } = harness();
+  for (let dial = 0; dial < 2; dial++) {
+    link.greeted(true); // at a start both sides dial
+    last().onClosed("no answer", TOO_SLOW);
+    clock.next();
+  }
+  link.greeted(false);
+  equal(seen.includes("abort"), false);
+  link.greeted(true);
+  equal(seen.at(-1), "abort");
+  clock.next();
+  deepEqual(timeouts, [2000, 4000, 8000, 8000]);
+  last().onConnected();
+  link.greeted(true);
+  equal(seen.at(-1), "connected");
+});
+
 test("each stream that is replaced gives the next more time, which shrinks while the peer is heard", () => {
   const { clock, last, link, timeouts } = harness();
   last().onConnected();

@@ -172,7 +172,8 @@ export class PeerLink {
 
   /**
    * The peer sent a Hello, so it is up and can be dialled at once. `isNewStream`: it has redialled us.
-   * If it was silent before that, our own stream predates the outage and is dead.
+   * If it was silent before that, our own stream predates the outage and is dead. A pending dial can be dead too, if a hung process
+   * took it and its machine was then reset. Only the timeout would end that dial, so one with a long timeout is replaced.
    */
   greeted(isNewStream: boolean): void {
     if (this.channel === null) {
@@ -180,6 +181,8 @@ export class PeerLink {
       this.dial();
     } else if (isNewStream && this.silentChecks >= DEAF_CHECKS) {
       this.beMorePatient(PATIENCE_MAX); // or two slow servers would replace each other's streams for ever
+      this.giveUp();
+    } else if (isNewStream && !this.connected && this.patience > PATIENCE_UNREACHED) {
       this.giveUp();
     }
   }
