@@ -89,9 +89,15 @@ export class Who {
     return hasExpired(this.identity, this.context.guard.server.clock);
   }
 
-  /** Nobody while users are off: commands then name no caller. */
+  /** Nobody while users are off. */
   get id(): UserId {
     return this.auth.isEnabled ? this.identity.id : NOBODY;
+  }
+
+  /** The caller that its commands name. A certificate or the secret also counts while users are off: an enable may be decided first. */
+  get signer(): UserId {
+    const { id, proof } = this.identity;
+    return (proof === "certificate" || proof === "secret") && this.signsCommands ? id : this.id;
   }
 
   /** The keys that the caller may read now. */
@@ -153,12 +159,12 @@ export class Who {
 
   /** Writes as the caller. The server checks the rights to keys, at its door and when it applies the command. */
   submit(server: Pick<Server, "submit">, command: Command, waiter: WriteWaiter, number?: WriteNumber): void {
-    server.submit(command, this.audited(command, waiter, number), number, this.id);
+    server.submit(command, this.audited(command, waiter, number), number, this.signer);
   }
 
   /** Undoes a write of this call, even if its caller has lost the right to. */
   cleanUp(server: Pick<Server, "submit">, command: Command, waiter: WriteWaiter): void {
-    server.submit(command, this.audited(command, waiter), undefined, this.auth.isEnabled ? SERVER : NOBODY);
+    server.submit(command, this.audited(command, waiter), undefined, this.signsCommands ? SERVER : NOBODY);
   }
 
   /** Writes a line of the audit log. */
@@ -173,6 +179,11 @@ export class Who {
   private audited(command: Command, waiter: WriteWaiter, number?: WriteNumber): WriteWaiter {
     const { isOn, wantsWrites } = this.context.guard.audit;
     return isOn ? audited(this, command, waiter, { wantsWrites, number }) : waiter;
+  }
+
+  /** An enable needs the user root, so a store without users saves the bytes. */
+  private get signsCommands(): boolean {
+    return this.auth.isEnabled || this.auth.users.size > 0;
   }
 
   private get auth(): Auth {

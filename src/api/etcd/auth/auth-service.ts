@@ -168,7 +168,7 @@ async function manage(options: AuthOptions, call: Call, wanted: Management, pass
     }
     // Scripts disable what may be off already, and that needs no level that has users.
     const isNeedless = change.kind === "disable" && !server.store.auth.isEnabled;
-    const reply = isNeedless ? undefined : await steps.submit(change, who.id);
+    const reply = isNeedless ? undefined : await steps.submit(change, who.signer);
     users.audit.record({ ...entry, slot: reply?.slot, result: "ok" });
     return { header: headerOf(server, reply?.revision ?? server.store.revision) };
   } catch (error) {

@@ -8,12 +8,16 @@ import { Jwt } from "../../../adapters/jwt.js";
 import { present } from "../../../base/assert.js";
 import { EMPTY_BYTES } from "../../../base/bytes.js";
 import type { Caller } from "../../../grpc/terms/caller.js";
+import type { Metadata } from "../../../grpc/terms/metadata.js";
 import { type Secret, secretOf } from "../../../grpc/tls/secret.js";
 import { type AuthChange, NOBODY, OPERATOR, STRANGER } from "../../../kv/auth/model.js";
 import type { Reply } from "../../../kv/operations/reply.js";
+import { bytes } from "../../../kv/testing/kit.js";
+import { outcomeOf } from "../../../kv/testing/users.js";
 import { nodePorts } from "../../testing/users-of.js";
 import type { Failure } from "../terms/failure.js";
 import type { Identity } from "../terms/identity.js";
+import { Who } from "../who.js";
 import { isFailure, Logins, type LoginsOptions, PENDING_MAX } from "./logins.js";
 import { spareTokens } from "./spare-tokens.js";
 
@@ -70,7 +74,11 @@ async function started(jwt: LoginsOptions["jwt"] = null, certUsers: "true" | "fa
     await change(wanted);
   }
   await cluster.run(300);
-  return { cluster, leader, one, other, at, change, login, who, pass };
+  const callAt = (i: number, caller: Caller, metadata: Metadata = []): Who => {
+    const guard = { server: cluster.server(i), logins: at(i), audit: { isOn: false, wantsWrites: false, record: () => {} } };
+    return new Who({ guard, path: "", access: "writer" }, caller, metadata, at(i).identify(metadata, caller) as Identity);
+  };
+  return { cluster, leader, one, other, at, change, login, who, pass, callAt };
 }
 
 test("a token is read from either header, with or without Bearer, and without a promise", async () => {
@@ -151,15 +159,45 @@ test("a certificate names the user, but not for a page, behind a bad token, or w
 });
 
 test("the secret is root while users are on, and nobody while they are off", async () => {
-  const { leader, at, change } = await started();
+  const { leader, callAt, change } = await started();
   const callers: readonly Caller[] = [
     { ...PLAIN, proof: { kind: "secret", fingerprint: "f" } },
     { ...PLAIN, token: "f" },
   ];
-  const ids = () => callers.map((caller) => (at(leader).identify([], caller) as Identity).id);
+  const ids = () => callers.map((caller) => callAt(leader, caller).id);
   deepEqual(ids(), [OPERATOR, OPERATOR]);
   await change({ kind: "disable" });
   deepEqual(ids(), [NOBODY, NOBODY]);
+});
+
+test("a write that an enable overtakes has the rights of its certificate or secret, and no others", async () => {
+  const { cluster, one, change, callAt } = await started();
+  await change({ kind: "disable" });
+  await cluster.run(300);
+  cluster.delay = (_, to) => (to === cluster.addresses[one] ? 200 : 0);
+  await change({ kind: "enable" });
+  const server = cluster.server(one);
+  equal(server.store.auth.isEnabled, false);
+  const cases = [
+    [callAt(one, certified("root")), "submit", "ok"],
+    [callAt(one, { ...PLAIN, proof: { kind: "secret", fingerprint: "f" } }), "submit", "ok"],
+    [callAt(one, PLAIN), "cleanUp", "ok"],
+    [callAt(one, certified("ada")), "submit", "permission-denied"],
+    [callAt(one, certified("eve")), "submit", "user-empty"],
+    [callAt(one, { ...certified("root"), isPage: true }), "submit", "user-empty"],
+    [callAt(one, certified("root"), [["token", "bad"]]), "submit", "user-empty"],
+    [callAt(one, PLAIN), "submit", "user-empty"],
+  ] as const;
+  const outcomes = cases.map(() => "");
+  for (const [i, [who, method]] of cases.entries()) {
+    const done = (reply: Reply) => outcomes.splice(i, 1, outcomeOf(reply));
+    who[method](server, { kind: "put", key: bytes("a"), value: EMPTY_BYTES }, { deadline: server.nowMicros() + 5e6, done, fail: () => {} });
+  }
+  await cluster.until(() => !outcomes.includes(""));
+  deepEqual(
+    outcomes,
+    cases.map(([, , outcome]) => outcome),
+  );
 });
 
 test("a JWT of release 0.2.0 holds in its own cluster, and ours lack the claim that such a server would refuse", async () => {

@@ -107,23 +107,22 @@ export class Logins {
     return `${identity?.clusterId}.${identity?.lineage.number}.${identity?.lineage.random}`;
   }
 
-  /** While users are off, every caller has the id NOBODY; its name and proof are only for the audit log. */
   private withoutToken({ proof, token, isPage }: Caller): Identity {
     const { auth } = this.options.server.store;
     if (proof?.kind === "secret" || token !== undefined) {
-      return auth.isEnabled ? SECRET_HOLDER : { ...SECRET_HOLDER, id: NOBODY };
+      return SECRET_HOLDER;
     }
     // A browser shows its certificate for every site that makes it call.
     if (proof === null || proof.commonName === "" || isPage === true || this.options.config.certUsers === "false") {
       return ANONYMOUS;
     }
     const name = proof.commonName;
-    return { id: auth.isEnabled ? (auth.users.get(name)?.id ?? STRANGER) : NOBODY, name, proof: "certificate" };
+    return { id: auth.users.get(name)?.id ?? (auth.isEnabled ? STRANGER : NOBODY), name, proof: "certificate" };
   }
 
   private admit(header: string, found: Identity | Failure, caller: Caller): Identity | Failure {
     if (!this.options.server.store.auth.isEnabled) {
-      return this.withoutToken(caller);
+      return { ...this.withoutToken(caller), id: NOBODY }; // its other proof is only for the audit log
     }
     if (isFailure(found)) {
       return found;
