@@ -23,6 +23,8 @@ export interface Conversation {
   readonly held: number;
   /** HTTP/1 has no pings. */
   readonly keepAlive?: KeepAlive;
+  /** After `drain`: whether a unary call is unanswered, or may still be on its way here. */
+  readonly awaitsCalls?: boolean;
   /** Takes no new calls, finishes those that are open, then closes the connection. */
   drain(why?: string): void;
   /** Ends every open call, and the connection. */

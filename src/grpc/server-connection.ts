@@ -151,6 +151,10 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     return this.awaited.size + this.calls.size + this.streams.size + this.replies.size;
   }
 
+  get awaitsCalls(): boolean {
+    return !this.closed && (this.leaving === "announced" || this.openCalls > this.streaming + this.replies.size);
+  }
+
   // --- what handlers do -------------------------------------------------------------------------------------------
 
   reply(stream: number, message: Uint8Array): void {

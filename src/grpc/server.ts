@@ -108,6 +108,11 @@ export class GrpcServer {
     clearTimeout(shutDown);
   }
 
+  /** Whether a drain still needs the handlers of unary calls. */
+  get awaitsCalls(): boolean {
+    return this.draining && [...this.open.all()].some(([, connection]) => connection?.awaitsCalls === true);
+  }
+
   /** Ends everything at once. */
   close(): void {
     this.stopListening();

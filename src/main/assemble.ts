@@ -112,6 +112,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     finishesUpgrade: given.isLocal === true || supervisor != null,
     rootPasswordHash: userParts.rootPasswordHash,
     onLeaving: () => void ports.client.drain(config.drainMs),
+    awaitsCalls: () => ports.client.awaitsCalls,
     onStuck: given.onStuck ?? (() => shut(EXIT_STATUS.storage, new Error(`The disk of ${config.dataDir} hangs: its files stay open.`))),
     onQuarantined: () => given.onQuarantined?.(server),
     onFatal: (status) => shut(status),

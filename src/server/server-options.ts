@@ -38,6 +38,8 @@ export type ServerOptions = {
   readonly restore: () => Restore;
   /** The server was removed from the cluster and ends soon: clients should turn to others. Called at most once. */
   readonly onLeaving: () => void;
+  /** Whether the draining client port has calls that may not have reached the server's queues yet. */
+  readonly awaitsCalls?: () => boolean;
   /** The replica is in quarantine, and requests are refused. Called at most once. */
   readonly onQuarantined?: () => void;
   /** The disk hangs on close, so the process must be killed. Called at most once. */

@@ -9,6 +9,7 @@ import type { ReplicaDriver } from "../loop/replica-driver.js";
 import type { Changes } from "../requests/changes.js";
 import type { Proposals } from "../requests/proposals.js";
 import type { Reads } from "../requests/reads.js";
+import type { ServerOptions } from "../server-options.js";
 import { EXIT_STATUS } from "./exit-status.js";
 import type { Lifecycle } from "./lifecycle.js";
 import { until } from "./waiting.js";
@@ -19,7 +20,7 @@ const HANDOVER_MS = 1500;
 const TIE_BREAK_MS = 1000;
 const STOPPING = "This server is stopping.";
 
-export type DepartureOptions = {
+export type DepartureOptions = Pick<ServerOptions, "awaitsCalls"> & {
   readonly config: Pick<ServerConfig, "drainMs" | "coordinatorPriority">;
   readonly clock: Clock;
   readonly life: Lifecycle;
@@ -83,8 +84,8 @@ export class Departure {
   }
 
   private async drain(): Promise<void> {
-    const { config, proposals, reads } = this.options;
-    await this.until(() => proposals.writes.waiting === 0 && reads.count === 0, config.drainMs);
+    const { config, proposals, reads, awaitsCalls } = this.options;
+    await this.until(() => proposals.writes.waiting === 0 && reads.count === 0 && awaitsCalls?.() !== true, config.drainMs);
     this.options.life.guard(() => this.options.driver.deliver({ kind: "keepDecided" }));
     await this.until(() => this.options.driver.synced, config.drainMs);
   }
