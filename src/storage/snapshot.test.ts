@@ -110,6 +110,37 @@ test("a superseded snapshot stays while a peer reads it", async () => {
   assert.equal(await storage.snapshots.readChunk(slot(5), 0), null);
 });
 
+/** A running store whose snapshot at slot 5 failed its first read, because of a flipped bit in its tail. */
+async function afterFailedOpen() {
+  const disk = new TestDisk();
+  const world = await openWorld(disk, 1);
+  const { snapshots } = world.storage;
+  await commit(world.storage, [{ kind: "snapshot", meta: await takeSnapshot(snapshots, 5) }]);
+  const flip = () => disk.inode(`${DIRECTORY}/${fileOf(5)}`).rot(snapshots.diskBytes() - 1, 1);
+  flip();
+  await Promise.all([0, 1].map((chunk) => assert.rejects(snapshots.readChunk(slot(5), chunk), /the tail is damaged/)));
+  return { ...world, disk, flip };
+}
+
+test("a snapshot that failed to open is removed once it is superseded", async () => {
+  const { storage, clock, disk, failures } = await afterFailedOpen();
+  await commit(storage, [{ kind: "snapshot", meta: await takeSnapshot(storage.snapshots, 9) }]);
+  await clock.run(SNAPSHOT_SERVED_KEEP_MS * 3);
+  assert.deepEqual(failures, []);
+  assert.deepEqual(await snapshotFiles(disk), [fileOf(9)]);
+});
+
+test("a snapshot that failed to open does not fail the store's close (seed 400171447)", async () => {
+  const { storage } = await afterFailedOpen();
+  await assert.doesNotReject(storage.close());
+});
+
+test("a snapshot that failed to open is served once it can be read again", async () => {
+  const { storage, flip } = await afterFailedOpen();
+  flip();
+  assert.deepEqual(await storage.snapshots.readChunk(slot(5), 0), chunksAt(5)[0]);
+});
+
 test("received in any order, and installed without losing the entries above it", async () => {
   const disk = new TestDisk();
   const { storage, clock } = await openWorld(disk, 1);

@@ -169,14 +169,23 @@ export class DiskSnapshotStore implements SnapshotStore {
     this.placed.set(index, { index, path, bytes, opened: null, readers: 0, lastServed: served });
   }
 
+  /** A failure is for the current readers only: the next read tries again, and there is no file to close. */
   private opened(placed: Placed): NonNullable<Placed["opened"]> {
-    placed.opened ??= this.openPlaced(placed);
+    placed.opened ??= this.openPlaced(placed).catch((error: unknown) => {
+      placed.opened = null;
+      throw error;
+    });
     return placed.opened;
   }
 
   private async openPlaced(placed: Placed): Promise<{ readonly file: File; readonly content: SnapshotContent }> {
     const file = await this.options.fileSystem.open(placed.path, { mode: "read", durable: false });
-    return { file, content: await readContent(file, placed.path) };
+    try {
+      return { file, content: await readContent(file, placed.path) };
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
   }
 
   /** Removes superseded snapshots one by one in the background. One that is being read is retried later. */
