@@ -91,6 +91,16 @@ test("a Promise that reports a decided value keeps every invariant", async () =>
   ok(seen > 0, "no Promise reported a decided value");
 });
 
+test("a long lease ends amid handovers although acceptors fail on slow links", async () => {
+  const base = drawScenario(400173617, {});
+  equal(base.settings.failRate, 0.3);
+  for (let seed = 1; seed <= 4; seed++) {
+    const { violation, tally } = await runScenario({ ...base, seed, faults: [], durationMs: 10_000 }, { drain });
+    equal(violation, null, `seed ${seed}`);
+    equal(tally.of("long lease ended on time"), 1, `seed ${seed}`);
+  }
+});
+
 test("another version of Node runs the same", {
   skip: ONLY_IN_FULL || (OTHER_NODE === undefined && "SYNOD_OTHER_NODE names no other Node"),
 }, async () => {

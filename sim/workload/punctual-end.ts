@@ -15,6 +15,8 @@ const GRANT_WAIT_MS = 10_000;
 const HANDOVER_EVERY_MICROS = 2_300_000;
 /** What a beat, and the End, may lose to a commit and a handover. */
 const CHANGE_SECONDS = 0.5;
+/** What they lose instead with a `failRate`: each Prepare or Propose that is ignored waits for its retransmission, which may fail too. */
+const FAILING_CHANGE_SECONDS = 3;
 
 /** Does nothing without long leases, or below the level that has beats. */
 export async function demandEndOnTime(cluster: Cluster, core: readonly number[], scenario: Scenario): Promise<void> {
@@ -34,8 +36,9 @@ export async function demandEndOnTime(cluster: Cluster, core: readonly number[],
   }
   const grantedAt = engine.now;
   const beats = Math.ceil((ttlSeconds * (1 + END_LATE_SHARE) + END_LATE_MS / 1000) / timing.beatSeconds) + 1;
+  const changeSeconds = settings.failRate > 0 ? FAILING_CHANGE_SECONDS : CHANGE_SECONDS;
   // An idle server ticks once for each Ping. A beat may just miss the last tick of one coordinator, and wait for the first of the next.
-  const slipSeconds = Math.max(1, (2 * settings.pingMs) / 1000 + CHANGE_SECONDS);
+  const slipSeconds = Math.max(1, (2 * settings.pingMs) / 1000 + changeSeconds);
   const deadline = grantedAt + (beats * (timing.beatSeconds + slipSeconds) + slipSeconds) * MICROS_A_SECOND;
   // With only half of the voters, each new coordinator decides nothing until the others have timed out (PROTOCOL §1.5).
   const isMajority = census.isSomeQuorum(({ index }) => core.includes(index), "majority");
